@@ -209,6 +209,44 @@ impl<'a> History<'a> {
         }
     }
 
+    /// The events in which a server starts or restarts, the earliest first.
+    pub(super) fn starts(&self, server: usize) -> impl DoubleEndedIterator<Item = &'a Event> {
+        let is_it =
+            move |event: &&Event| matches!(event.what, What::Start { life, .. } if life.server == server);
+        self.events.iter().copied().filter(is_it)
+    }
+
+    /// Whether a server started between these two events.
+    pub(super) fn starts_between(&self, server: usize, after: Number, before: Number) -> bool {
+        self.starts(server).any(|start| after < start.number && start.number < before)
+    }
+
+    /// The last snapshot that a server was sent, if it reaches beyond everything that the service has applied since the
+    /// server started. Returns the snapshot's last index and its arrival time. The entry applied at `except` does not
+    /// count.
+    pub(super) fn pending_snapshot(&self, server: usize, except: Option<u64>) -> Option<(u64, Duration)> {
+        let (mut applied, mut sent) = (0, None);
+        for event in &self.events {
+            match &event.what {
+                What::Apply { life, index, .. } | What::ApplySnapshot { life, index, .. }
+                    if life.server == server && Some(*index) != except =>
+                {
+                    applied = *index;
+                    // An entry beyond the snapshot shows that the service has passed it. A busy service may still apply
+                    // older entries after the snapshot arrived.
+                    sent = sent.filter(|(upto, _)| upto >= index);
+                }
+                What::Start { life, .. } if life.server == server => (applied, sent) = (0, None),
+                _ => {}
+            }
+            let beyond = |upto: &u64| *upto > applied && except.is_none_or(|index| *upto < index);
+            if let Some(upto) = snapshot_for(server, event).filter(beyond) {
+                sent = Some((upto, event.at));
+            }
+        }
+        sent
+    }
+
     /// The candidate that a server voted for in a term, as far as messages show it.
     pub(super) fn vote(&self, server: usize, term: u64) -> Option<usize> {
         let itself = self.elections.iter().find(|it| (it.server, it.term) == (server, term));
@@ -218,6 +256,24 @@ impl<'a> History<'a> {
         };
         itself.map(|it| it.server).or_else(|| Some(self.calls.iter().find(given)?.from))
     }
+}
+
+/// The last index of the snapshot that the event delivers to this server.
+pub(super) fn snapshot_for(server: usize, event: &Event) -> Option<u64> {
+    let arrival = event.seen().arrival.filter(|arrival| arrival.to.server == server)?;
+    let Content::InstallSnapshot(sent) = arrival.request else { return None };
+    Some(sent.last_included_index)
+}
+
+/// The last index of the snapshot that the service of this server makes in the event.
+pub(super) fn snapshot_by(server: usize, event: &Event) -> Option<u64> {
+    let What::Snapshot { life, index } = event.what else { return None };
+    (life.server == server).then_some(index)
+}
+
+/// Whether the server makes or receives the snapshot up to `upto` in the event.
+pub(super) fn gets_snapshot(server: usize, upto: u64, event: &Event) -> bool {
+    snapshot_by(server, event).or_else(|| snapshot_for(server, event)) == Some(upto)
 }
 
 impl<'a> Call<'a> {

@@ -140,8 +140,8 @@ struct Calls {
     open_since: Duration,
     /// When the last call was made or answered.
     last: Duration,
-    /// Calls that have no answer yet, with the time of each call. A leader that repeats a failed call at once has
-    /// hundreds of thousands of them.
+    /// Calls that have no answer yet, with the time of each call. A leader that repeats a failed call at once adds
+    /// one with each attempt, so no event may search them all.
     pending: BTreeMap<CallId, Duration>,
     /// The term of the last AppendEntries.
     term: u64,

@@ -281,9 +281,7 @@ fn still_waiting(write: &Operation<'_>, history: &History<'_>) -> Option<String>
     let reply = write.answer()?;
     let (came, answered) = (reply.arrived.first()?.number, reply.answered?);
     // No request survives a restart.
-    let started = history.events.iter().rfind(|event| {
-        event.number < came && matches!(event.what, What::Start { life, .. } if life.server == reply.server)
-    });
+    let started = history.starts(reply.server).rfind(|start| start.number < came);
     let life = started.map_or(0, |event| event.number)..came;
     let waits = |it: &Request| {
         let is_earlier =
@@ -730,9 +728,8 @@ fn of_writes(judged: &[&Operation<'_>], history: &History<'_>) -> Option<String>
 /// Whether the server restarted between a write and a read, and stood for election shortly before the read returned.
 fn is_catching_up(server: usize, write: &Operation<'_>, read: &Operation<'_>, history: &History<'_>) -> bool {
     let Some((written, end)) = write.returned.zip(read.returned) else { return false };
-    let mut between = history.events.iter().filter(|it| written.number < it.number && it.number < end.number);
     let election = history.elections.iter().rfind(|it| it.server == server && it.begun.number < end.number);
-    between.any(|event| matches!(event.what, What::Start { life, .. } if life.server == server))
+    history.starts_between(server, written.number, end.number)
         && election.is_some_and(|it| end.at < it.begun.at + SETTLED)
 }
 

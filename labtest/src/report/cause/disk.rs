@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use super::snapshots::gets_snapshot;
 use super::{Call, Case};
 use crate::events::{Content, Death, Event, What};
+use crate::report::history::gets_snapshot;
 use crate::text::{count, seconds};
 
 /// A crash within this time of a new snapshot may have interrupted its save.

@@ -6,12 +6,11 @@ use labrpc::Step;
 use litemap::LiteMap;
 
 use super::Case;
-use super::snapshots::snapshot_for;
 use crate::events::picture::{Changes, Picture, Role};
 use crate::events::seen_log::Cell;
 use crate::events::{AppendEntries, Command, Content, Event, Party, What};
 use crate::order;
-use crate::report::history::History;
+use crate::report::history::{History, snapshot_for};
 use crate::text::seconds;
 
 /// How many places in a log are looked up on the disk. Each search reads the disk several times.
@@ -262,8 +261,7 @@ pub(super) fn lost_after_answer(case: &Case<'_>) -> Option<String> {
     let brought = answers.iter().rev().find_map(|(number, sent)| {
         Some((*number, sent.prev_log_index, sent.indexed().find(|(at, _)| *at == index)?.1))
     });
-    let is_start = |event: &&Event| matches!(&event.what, What::Start { life, .. } if life.server == server);
-    if case.history.events.iter().filter(|event| event.number > since).any(is_start) {
+    if case.history.starts(server).any(|start| start.number > since) {
         let command = brought?.2.command;
         return command.is_in(case.saved?).then(|| {
             format!("{command}, the command of entry {index}, is on its disk: does `new` read back every entry, and its term?")
@@ -413,10 +411,7 @@ pub(super) fn own_entry_lost(case: &Case<'_>) -> Option<String> {
     let loser = voters.filter_map(|vote| {
         let granted = vote.reply?.1.number;
         let sender = calls.iter().filter(|call| call.sent.number < granted).rfind(carries)?;
-        let restarts = case.history.events.iter().any(|event| {
-            let within = sender.sent.number < event.number && event.number < granted;
-            within && matches!(&event.what, What::Start { life, .. } if life.server == vote.to)
-        });
+        let restarts = case.history.starts_between(vote.to, sender.sent.number, granted);
         (sender.from == vote.to && restarts).then_some((vote.to, granted))
     });
     loser.max_by_key(|(_, at)| *at).map(|(server, _)| {

@@ -10,6 +10,7 @@ use super::{Call, Case, ELECTIONS, OFTEN, SETTLED};
 use crate::events::picture::{Peer, Role};
 use crate::events::{AppendEntries, Content, Event, What};
 use crate::order;
+use crate::report::history::gets_snapshot;
 use crate::text::{count, seconds};
 
 /// Messages that did not fit a follower's log, each with its call.
@@ -60,9 +61,7 @@ fn why_refused(case: &Case<'_>, leader: usize, follower: usize, asked: &AppendEn
     let base = |server: usize| case.history.now.servers.get(server).map_or(0, |peer| peer.log.base().0);
     let covered = base(follower);
     // The last snapshot that the follower has answered since it last started.
-    let is_start =
-        |event: &&&Event| matches!(&event.what, What::Start { life, .. } if life.server == follower);
-    let started = case.history.events.iter().rfind(is_start).map_or(0, |event| event.number);
+    let started = case.history.starts(follower).next_back().map_or(0, |event| event.number);
     let since = case.history.calls.iter().filter(|call| call.sent.number > started);
     let answered = since
         .filter(|call| (call.from, call.to) == (leader, follower))
@@ -98,7 +97,7 @@ fn why_refused(case: &Case<'_>, leader: usize, follower: usize, asked: &AppendEn
         .and_then(|peer| peer.life)
         .is_some_and(|it| it.incarnation > 0);
     let mut before_restart = case.history.events.iter().take_while(|event| event.number < started);
-    let had_it = before_restart.any(|event| super::snapshots::gets_snapshot(follower, index, event));
+    let had_it = before_restart.any(|event| gets_snapshot(follower, index, event));
     if has_restarted && had_it && covered == index {
         return "its snapshot ends at this index, and it has restarted since it got that snapshot. Is last_included_term saved with the \
                 snapshot, and does `new` restore that term, not the current one or 0?"
@@ -562,7 +561,7 @@ pub(super) fn not_applied(case: &Case<'_>) -> Option<String> {
             // If the leader has not applied the entries either, heartbeats are not the problem.
             let is_only_follower =
                 now.is.role != Role::Leader && case.history.now.servers.iter().any(|peer| peer.is.applied >= committed);
-            let why = match super::snapshots::pending_snapshot(server, None, case.history) {
+            let why = match case.history.pending_snapshot(server, None) {
                 None if applied + 1 == committed && was_held_up(case, server, applied) => format!(
                     "Entry {applied} was applied late. If the service is busy, does the send wait without a timeout, and is the commit index \
                      read again afterwards?"

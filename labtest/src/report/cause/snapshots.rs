@@ -5,61 +5,13 @@ use std::time::Duration;
 use super::{Case, OFTEN, SETTLED};
 use crate::events::picture::Role;
 use crate::events::{Content, Event, What};
-use crate::report::history::History;
+use crate::report::history::{snapshot_by, snapshot_for};
 use crate::text::{count, seconds};
-
-/// The last snapshot that a server was sent, if it reaches beyond everything that the service has applied since the
-/// server started. Returns the snapshot's last index and its arrival time. The entry applied at `except` does not
-/// count.
-pub(super) fn pending_snapshot(
-    server: usize,
-    except: Option<u64>,
-    history: &History<'_>,
-) -> Option<(u64, Duration)> {
-    let (mut applied, mut sent) = (0, None);
-    for event in &history.events {
-        match &event.what {
-            What::Apply { life, index, .. } | What::ApplySnapshot { life, index, .. }
-                if life.server == server && Some(*index) != except =>
-            {
-                applied = *index;
-                // An entry beyond the snapshot shows that the service has passed it. A busy service may still apply
-                // older entries after the snapshot arrived.
-                sent = sent.filter(|(upto, _)| upto >= index);
-            }
-            What::Start { life, .. } if life.server == server => (applied, sent) = (0, None),
-            _ => {}
-        }
-        let beyond = |upto: &u64| *upto > applied && except.is_none_or(|index| *upto < index);
-        if let Some(upto) = snapshot_for(server, event).filter(beyond) {
-            sent = Some((upto, event.at));
-        }
-    }
-    sent
-}
-
-/// The last index of the snapshot that the event delivers to this server.
-pub(super) fn snapshot_for(server: usize, event: &Event) -> Option<u64> {
-    let arrival = event.seen().arrival.filter(|arrival| arrival.to.server == server)?;
-    let Content::InstallSnapshot(sent) = arrival.request else { return None };
-    Some(sent.last_included_index)
-}
-
-/// The last index of the snapshot that the service of this server makes in the event.
-fn snapshot_by(server: usize, event: &Event) -> Option<u64> {
-    let What::Snapshot { life, index } = event.what else { return None };
-    (life.server == server).then_some(index)
-}
-
-/// Whether the server makes or receives the snapshot up to `upto` in the event.
-pub(super) fn gets_snapshot(server: usize, upto: u64, event: &Event) -> bool {
-    snapshot_by(server, event).or_else(|| snapshot_for(server, event)) == Some(upto)
-}
 
 /// A server that has stopped answering since it had a snapshot to hand to its service.
 pub(super) fn blocked_by_service(case: &Case<'_>) -> Option<String> {
     case.objection.servers.iter().find_map(|&server| {
-        let (upto, at) = pending_snapshot(server, None, case.history)?;
+        let (upto, at) = case.history.pending_snapshot(server, None)?;
         let since = case.history.calls.iter().rev().filter(|call| call.to == server && call.arrived.is_some_and(|it| it.at >= at));
         let unanswered = Vec::from_iter(since.take_while(|call| call.reply.is_none()));
         let first = unanswered.last()?.arrived.filter(|it| unanswered.len() >= OFTEN || it.at + SETTLED <= case.at)?;
@@ -74,7 +26,7 @@ pub(super) fn blocked_by_service(case: &Case<'_>) -> Option<String> {
 /// A server that applied an index too early: it was sent a snapshot, but did not pass it to its service.
 pub(super) fn snapshot_not_applied(case: &Case<'_>) -> Option<String> {
     let index = case.objection.index;
-    let pending = |&server: &usize| Some((server, pending_snapshot(server, index, case.history)?));
+    let pending = |&server: &usize| Some((server, case.history.pending_snapshot(server, index)?));
     let (server, (upto, at)) = case.objection.servers.iter().find_map(pending)?;
     let is_passed = |event: &&Event| matches!(event.what, What::ApplySnapshot { life, index, .. } if (life.server, index) == (server, upto));
     if case.history.events.iter().filter(|event| event.at >= at).any(is_passed) {
@@ -136,7 +88,7 @@ fn is_of_place(case: &Case<'_>) -> bool {
 /// A panic after a snapshot arrived. The log now begins at another index, and no entry after it has been applied yet.
 pub(super) fn place_before_snapshot(case: &Case<'_>) -> Option<String> {
     let server = case.server.filter(|_| is_of_place(case) && case.history.now.applies)?;
-    let (upto, at) = pending_snapshot(server, None, case.history)?;
+    let (upto, at) = case.history.pending_snapshot(server, None)?;
     let older = case.history.events.iter().rev().take_while(|event| event.at >= at).find_map(|event| {
         match event.what {
             What::Apply { life, index, .. } if life.server == server && index < upto => {
@@ -253,8 +205,7 @@ pub(super) fn snapshot_overtaken(case: &Case<'_>) -> Option<String> {
 pub(super) fn empty_snapshot(case: &Case<'_>) -> Option<String> {
     let server = *case.objection.servers.first().filter(|_| case.objection.text.contains("empty"))?;
     let events = &case.history.events;
-    let started =
-        events.iter().rfind(|event| matches!(event.what, What::Start { life, .. } if life.server == server));
+    let started = case.history.starts(server).next_back();
     let came = case.history.calls.iter().rev().find_map(|call| match call.request {
         Content::InstallSnapshot(sent)
             if call.to == server && Some(call.arrived?.number) > started.map(|it| it.number) =>
