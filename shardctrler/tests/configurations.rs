@@ -125,7 +125,15 @@ fn step_objection(before: &Config, after: &Config) -> Option<Broken> {
     let now = loads(after);
     let (most, least) = (now.iter().max().copied()?, now.iter().min().copied()?);
     if most > least + 1 {
-        let text = format!("{}: one group has {}, but another only {least}", told(), count(most, "shard"));
+        let why = match after.groups.len() < before.groups.len() {
+            true => {
+                "A leave must even out all shards, not only those of the groups that leave, among \
+                 all groups that stay, also those without a shard."
+            }
+            false => "A join must even out all shards among all groups, also those without a shard.",
+        };
+        let text =
+            format!("{}: one group has {}, but another only {least}. {why}", told(), count(most, "shard"));
         return Some((&rules::SHARDS_BALANCED, text));
     }
     // Groups keep the most shards if the largest shares go to the groups that had the most.
@@ -195,6 +203,14 @@ mod tests {
         let why = |shards| step_objection(&two, &config(3, shards, &[7, 8, 9])).unwrap().1;
         assert!(why([7, 7, 7, 7, 8, 8, 8, 9, 9, 9]).contains("Group 8 both lost and got a shard"));
         assert!(why([7, 7, 7, 9, 9, 8, 8, 8, 9, 9]).contains("The larger shares"));
+    }
+
+    #[test]
+    fn uneven_shares_are_blamed_on_the_join_or_the_leave() {
+        let why =
+            |groups| step_objection(&config(2, [7; SHARDS], &[7, 8, 9]), &config(3, [7; SHARDS], groups));
+        assert!(why(&[7, 8]).unwrap().1.contains("A leave must"));
+        assert!(why(&[6, 7, 8, 9]).unwrap().1.contains("A join must"));
     }
 
     #[test]

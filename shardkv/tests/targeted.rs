@@ -1096,7 +1096,8 @@ fn waiting_for_a_shard_4B() {
         let back = cfg.spawn("a clerk", |cfg| cfg.clerk().check(KEY, "here"));
         cfg.check_under(&rules::SHARDS_SERVED, back.is_done_within(Duration::from_secs(5)), || {
             "group 100 does not serve a shard within 6 s after group 101 has left. Before, several reads had waited \
-             at the leader of group 101 at once: does one of its threads still wait for a read or a command?"
+             at the leader of group 101 at once: if one round of answers confirms several reads, does each of them go \
+             on? Or does one of its threads still wait for a command?"
         });
         check_served(cfg, KEY, "here");
     });

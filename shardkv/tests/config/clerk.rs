@@ -17,7 +17,7 @@ use crate::appends;
 const OF_STORE: &str = "the shard's group must serve it as soon as it has arrived";
 
 /// Advice for a shard to which no write has been answered yet.
-const OF_FIRST: &str = "no write to this shard has been answered yet. If its group has a leader: does it wait \
+const OF_FIRST: &str = "no write to this shard has been answered yet.\nIf its group has a leader: does it wait \
                         for the shard, although no group has had it before?";
 
 /// Advice that is added for a shard that belonged to no group.
@@ -169,7 +169,7 @@ impl TestClerk {
         });
         let Some((from, to)) = self.cfg.owners.moved(self.number, key, missing) else {
             let why =
-                ". Did a late copy of the shard replace it, or did a server answer that no longer leads?";
+                ".\nDid a late copy of the shard replace it, or did a server answer that no longer leads?";
             self.cfg.run.fail_under(rule, text + why + &refused)
         };
         let shard = shard_of(key);

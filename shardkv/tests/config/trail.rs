@@ -197,7 +197,10 @@ impl Seen {
             let table = match self.writes.iter().any(|other| other.text != text && self.is_recognized(other))
             {
                 true => "Other such writes were recognized.",
-                false => "The table of executed requests must move with the shard.",
+                false => {
+                    "The table of executed requests must move with the shard, and raise the number of each clerk, also of \
+                     one that the group already knows."
+                }
             };
             let is_meanwhile = |(at, id): &(Duration, u64)| {
                 [from, to].contains(&id) && (write.called..write.returned).contains(at)
@@ -302,7 +305,11 @@ impl Seen {
             let is_first = |it: &&Message| it.bytes == copy.bytes && it.sent < write.returned;
             copy.from != writer && copy.arrived > Some(write.returned) && without.iter().any(is_first)
         };
-        if let Some(old) = without.iter().rfind(is_old) {
+        let is_kept = |it: &&Write| it.group == reader && value.contains(&it.text);
+        // The old copy explains nothing if its receiver has gone on to send the shard with the write.
+        let is_harmless =
+            |old: &Message| with.iter().any(|it| it.from == old.to && Some(it.sent) > old.arrived);
+        if let Some(old) = without.iter().rfind(is_old).filter(|old| old.to == reader || !is_harmless(old)) {
             return Some(format!(
                 "an older copy of the shard, without that write, reached group {} at {}. A group must install a \
                  shard only once, and only if it is the one that it waits for in its present configuration",
@@ -341,13 +348,25 @@ impl Seen {
                 copy.to
             ));
         }
-        let is_kept = |it: &&Write| it.group == reader && value.contains(&it.text);
+        // A server that was down has caught up from a snapshot.
+        let has_crashed = self
+            .crashes
+            .iter()
+            .any(|(at, id)| *id == reader && earlier.last().is_some_and(|it| it.called < *at));
         match (reader == writer, has_had) {
             (true, _) => None,
             (false, true) if earlier.last().is_some_and(is_kept) => Some(format!(
                 "a copy of the shard with that write had reached group {reader}, but it used the old contents that it \
-                 had given away. Does a server still have these as its own? A shard that returns must replace them, \
-                 and a leader's snapshot must replace all of a server's shards"
+                 had given away. {}",
+                match has_crashed {
+                    true =>
+                        "Its servers have restarted since: does a snapshot replace all of a server's \
+                             shards, or is it merged into them? And does the group wait for a shard that returns, \
+                             instead of using the copy that it gave away?",
+                    false =>
+                        "A group must wait for a shard that returns, and replace the copy that it gave away. \
+                              A leader's snapshot must also replace all of a server's shards",
+                }
             )),
             (false, true) => Some(format!(
                 "a copy of the shard with that write had reached group {reader}. Had it begun with an empty shard \
@@ -490,6 +509,20 @@ mod tests {
             assert!(text.contains(part), "{part}: {text}");
         }
         assert_eq!(why([7, 7], &[whole, (7, 8, 7, "first second")], 7, false), "", "it came back whole");
+    }
+
+    /// Regression test: a late copy that had done no harm was blamed.
+    #[test]
+    fn old_contents_are_told_from_a_late_copy() {
+        let why = |passed_on, crashes: bool| {
+            let messages = [(2, 8, 7, "first"), (6, 8, 7, "first"), (7, 7, 8, passed_on)];
+            let mut seen = seen(&[(1, 8, "first"), (5, 7, "second")], &messages);
+            seen.crashes.extend(crashes.then_some((Duration::from_secs(3), 8)));
+            seen.why_missing("k", "second", "first", 8, false, &[8, 7, 8]).unwrap()
+        };
+        assert!(why("first", false).contains("an older copy"));
+        assert!(why("first second", false).contains("must wait for a shard that returns"));
+        assert!(why("first second", true).contains("is it merged into them?"));
     }
 
     #[test]

@@ -149,12 +149,16 @@ impl Command {
         self.len as usize
     }
 
-    /// Whether these bytes contain the command, as far as it was kept. Returns false for a short command, which may
-    /// occur in them by chance.
+    /// Whether the command is long enough to be searched for. A short one may occur in any bytes by chance.
+    pub fn is_findable(&self) -> bool {
+        const SHORT: u32 = 4;
+        self.len >= SHORT
+    }
+
+    /// Whether the command is findable and these bytes contain it, as far as it was kept.
     pub fn is_in(&self, bytes: &[u8]) -> bool {
-        const SHORT: usize = 4;
         let kept = &self.head[..HEAD.min(self.len as usize)];
-        kept.len() >= SHORT && bytes.windows(kept.len()).any(|window| window == kept)
+        self.is_findable() && bytes.windows(kept.len()).any(|window| window == kept)
     }
 }
 

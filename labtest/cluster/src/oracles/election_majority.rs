@@ -103,7 +103,7 @@ impl ElectionMajority {
                         What::Accept { .. } => "and `start` still accepts commands.",
                         What::State { .. } => "and `state` still reports it as leader.",
                         _ => {
-                            "and now sends a leader's message with the new term. Did it not step down, or did a late vote make it leader again? \
+                            "and now sends a leader's message with the new term.\nDid it not step down, or did a late vote make it leader again? \
                              Or does it read the term for a message after it has released the lock under which it checked its role?"
                         }
                     };
@@ -143,7 +143,7 @@ impl ElectionMajority {
                 election.voters.keys().copied().filter(|it| !voters.contains(it)).collect();
             (!voters.is_empty()).then(|| {
                 format!(
-                    " In term {then}, {} voted for it, but a vote counts only in its own term.",
+                    "\nIn term {then}, {} voted for it, but a vote counts only in its own term.",
                     text::servers(&voters)
                 )
             })
@@ -171,7 +171,7 @@ impl ElectionMajority {
             format!(" Server {voter} granted its vote more than once: does each voter count only once?")
         });
         RULE.broken(format!(
-            "{said}server {server} leads term {term}, but it has only {votes} of {} votes, from {others}.{repeated}{stale}{candidate}{refused}",
+            "{said}server {server} leads term {term}, but it has only {votes} of {} votes, from {others}.{repeated}{candidate}{refused}{stale}",
             self.servers
         ))
         .server(server)

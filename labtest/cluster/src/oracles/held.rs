@@ -235,11 +235,11 @@ impl Server {
         });
         let why = |tip: &Tip| match self.stood_in > asked.term {
             true => format!(
-                "it is in term {} after starting an election, but its reply does not say so. A reply must contain the server's \
+                ": it is in term {} after starting an election, but its reply does not say so. A reply must contain the server's \
                  own term, so that the old leader steps down.",
                 self.stood_in
             ),
-            false => format!("{}, or it stored the entry with the wrong term", tip.if_lost(self.started)),
+            false => format!("\n{}, or it stored the entry with the wrong term", tip.if_lost(self.started)),
         };
         let voted = self.voted.filter(|(term, candidate, since)| {
             let is_since = acknowledged.is_some_and(|tip| tip.event < *since);
@@ -270,7 +270,7 @@ impl Server {
             Some(tip) => KEPT
                 .broken(format!(
                     "server {} acknowledged entry {} of term {} to the leader of term {}, but then refused the entries after it, \
-                     although no later leader has sent it anything: {}",
+                     although no later leader has sent it anything{}",
                     follower.server, tip.index, tip.term, tip.under, why(&tip)
                 ))
                 .server(follower.server)

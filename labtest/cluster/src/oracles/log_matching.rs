@@ -118,7 +118,7 @@ impl LogMatching {
                 .broken(format!(
                     "entry {index} of term {term} has two different commands: {} before, and now {command} on server {server}.{}",
                     known.command,
-                    came_back(self.started.get(&server), known)
+                    after_restart(self.started.get(&server), known, "did it read back entries that had been replaced, or with wrong terms?")
                 ))
                 .server(server)
                 .index(index)
@@ -131,7 +131,7 @@ impl LogMatching {
                 .broken(format!(
                     "the entry before entry {index} of term {term} has two different terms: {before} before, and now {now} on \
                      server {server}.{}",
-                    came_back(self.started.get(&server), known)
+                    after_restart(self.started.get(&server), known, "is each entry saved and read back with its own term? Or did it read back entries that had been replaced?")
                 ))
                 .server(server)
                 .index(index)
@@ -147,13 +147,13 @@ impl LogMatching {
     }
 }
 
-/// How a restart after the entry was first seen may explain the objection.
-fn came_back(started: Option<&Number>, known: &Known) -> &'static str {
+/// Asks the question if the server has restarted since the entry was first seen.
+fn after_restart(started: Option<&Number>, known: &Known, question: &str) -> String {
     match started {
         Some(started) if *started > known.event => {
-            " The server restarted in between: did it read back entries that had been replaced, or with wrong terms?"
+            format!(" The server restarted in between: {question}")
         }
-        _ => "",
+        _ => String::new(),
     }
 }
 

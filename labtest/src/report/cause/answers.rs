@@ -314,6 +314,10 @@ fn mistaken(op: &Operation<'_>, history: &History<'_>) -> String {
         _ if earlier.len() >= MANY_OPERATIONS => {
             "The clerk had made many operations: do its numbers overflow or start again?"
         }
+        None => {
+            "It was the clerk's first operation. Does each clerk have its own id, such as 64 random bits? And does the table take an \
+             unknown clerk's first number, such as 0, for executed?"
+        }
         _ => "Each clerk needs its own id, such as 64 random bits, and each operation its own number.",
     };
     format!("Did the server take this one for a repetition? {why}")
@@ -410,14 +414,14 @@ fn not_recognized(arrivals: &[&(&Request, Moment)], recognizes: bool, history: &
         if let Some((other, _)) = arrivals.iter().rfind(|(it, _)| it.server != one.server) {
             let room = match writes {
                 MANY_WRITES.. => format!(
-                    " {} came in between: does the table have a limited size?",
+                    " {} came in between: does the table have a limited size, instead of an entry for each clerk?",
                     count(writes, "other write")
                 ),
                 _ => String::new(),
             };
             return format!(
-                "first server {} led, then server {}. Every server must note the latest number of each clerk when it applies a \
-                 command, also as a follower, and never forget it.{room}{same}",
+                "first server {} led, then server {}.{room} Every server must note the latest number of each clerk when it applies a \
+                 command, also as a follower, and never forget it.{same}",
                 one.server, other.server
             );
         }
@@ -425,8 +429,8 @@ fn not_recognized(arrivals: &[&(&Request, Moment)], recognizes: bool, history: &
             let has_snapshots =
                 |event: &&Event| matches!(event.what, What::Start { snapshot_bytes: 1.., .. });
             return format!(
-                "server {} led the first time and the last, {} and {} later. It must never forget a clerk's latest number: not \
-                 after some time, {}and not to make room for others.{same}",
+                "server {} led the first time and the last, {} and {} later. It must never forget a clerk's latest number: {}not \
+                 after some time, and not to make room for others.{same}",
                 one.server,
                 seconds(last.at - first.at),
                 count(writes, "other write"),
@@ -712,7 +716,7 @@ fn of_writes(judged: &[&Operation<'_>], history: &History<'_>) -> Option<String>
         }
         Some((op, _)) if is_catching_up(server, op, last, history) => format!(
             "server {server} restarted after {op}, and had just been elected when it answered a read without it. Every read must \
-             wait until the log is executed again. Does the applied index rise only when a command is executed, and is the value looked \
+             wait until the log is executed again, up to the commit index and not just to last_applied. Does the applied index rise only when a command is executed, and is the value looked \
              up only after the wait?"
         ),
         Some((op, other)) if other != server => format!(

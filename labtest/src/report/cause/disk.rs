@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Call, Case};
+use super::{Call, Case, OFTEN};
 use crate::events::{Content, Death, Event, What};
 use crate::report::history::gets_snapshot;
 use crate::text::{count, seconds};
@@ -66,8 +66,24 @@ pub(super) fn snapshot_erased(case: &Case<'_>) -> Option<String> {
     })
 }
 
+/// A server whose saved state has grown from one restart to the next, without ever having a snapshot.
+pub(super) fn grown_across_restarts(case: &Case<'_>) -> Option<String> {
+    let sizes = case.history.starts(*case.objection.servers.first()?).map(|start| match start.what {
+        What::Start { state_bytes, snapshot_bytes: 0, .. } => Some(state_bytes),
+        _ => None,
+    });
+    let sizes: Vec<usize> = sizes.collect::<Option<_>>()?;
+    let last = sizes.last().filter(|_| sizes.len() > OFTEN && sizes.is_sorted())?;
+    Some(format!(
+        "it has restarted {}, the last time with {} of state, and never had a snapshot. Does the service count only the log or the \
+         commands since its start? Compare the whole saved state with the limit.",
+        count(sizes.len() - 1, "time"),
+        count(*last, "byte")
+    ))
+}
+
 /// The last crash of a server.
-fn last_crash<'a>(case: &Case<'a>, server: usize) -> Option<&'a Event> {
+pub(super) fn last_crash<'a>(case: &Case<'a>, server: usize) -> Option<&'a Event> {
     let is_it = |event: &&Event| matches!(event.what, What::Crash { life, .. } if life.server == server);
     case.history.events.iter().copied().rfind(is_it)
 }

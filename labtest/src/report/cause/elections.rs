@@ -379,10 +379,11 @@ pub(super) fn vote_forgotten(case: &Case<'_>) -> Option<String> {
     let (&(begun, first), &(next, _)) = (votes.first()?, votes.last().filter(|_| votes.len() > 1)?);
     let between = || case.history.events.iter().filter(|event| first < event.number && event.number < until);
     let start = between().find_map(|event| match event.what {
-        What::Start { life, state_bytes, .. } if life.server == voter => Some(state_bytes),
+        What::Start { life, state_bytes, .. } if life.server == voter => Some((state_bytes, event.number)),
         _ => None,
     });
-    if let Some(bytes) = start {
+    if let Some((bytes, started)) = start {
+        let was = case.picture_until(|event| event.number >= started).servers.get(voter)?.is.term;
         return Some(match bytes {
             0 if super::disk::crashed_while_writing(case, voter) => {
                 "it crashed while it saved a message, and its disk was empty afterwards: replace the old state in one step, and never \
@@ -392,6 +393,11 @@ pub(super) fn vote_forgotten(case: &Case<'_>) -> Option<String> {
             0 => "its disk was empty when it restarted: save each vote before the answer, and replace the old state in one step, because \
                   the server may crash at any moment"
                 .to_owned(),
+            _ if was > term => format!(
+                "it was in term {was} before its crash, so it has lost its term too, although its disk had {}. Does `new` read term and \
+                 vote back in the order in which they were written, and is each new term saved?",
+                count(bytes, "byte")
+            ),
             _ => format!(
                 "its disk had {} when it restarted: save votedFor after each change, even if the term stays the same or the vote is for the \
                  server itself, and read term and vote back in `new` as they were written",
@@ -443,10 +449,10 @@ pub(super) fn vote_forgotten(case: &Case<'_>) -> Option<String> {
         terms.filter(|(asked, said)| is_heard && asked < said && *said <= term)
     });
     if let Some((asked, said)) = raised.next_back() {
-        let also = if how.is_empty() { "" } else { ". Also, " };
+        let also = if how.is_empty() { "" } else { " Also, " };
         return Some(format!(
-            "between its votes it got an answer of term {said} to a request of term {asked}: does that clear votedFor? Compare an answer's \
-             term with the current term, not with the request's{also}{how}"
+            "between its votes it got an answer of term {said} to a request of term {asked}. Compare an answer's term with the current \
+             term, not with the request's: only a higher one may change the term and clear votedFor.{also}{how}"
         ));
     }
     let since = messages_between(case, voter, term, (first, until));

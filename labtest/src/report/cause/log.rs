@@ -19,10 +19,13 @@ const LATEST_ENDS: usize = 200;
 /// Explains how a server came to apply the wrong command.
 pub(super) fn wrong_command(case: &Case<'_>) -> Option<String> {
     let index = case.objection.index?;
-    case.objection.servers.iter().find_map(|&server| applied(server, index, case.history))
+    let mut servers = case.objection.servers.iter().enumerate();
+    servers
+        .find_map(|(place, &server)| applied(server, index, case.saved.filter(|_| place == 0), case.history))
 }
 
-fn applied(server: usize, index: u64, history: &History<'_>) -> Option<String> {
+/// `saved` is the server's saved state, if it is known.
+fn applied(server: usize, index: u64, saved: Option<&[u8]>, history: &History<'_>) -> Option<String> {
     let mut picture = history.before.clone();
     let mut changes = Changes::default();
     // The text about the last message that told the server that the index is committed, if the message does not fit the
@@ -47,8 +50,9 @@ fn applied(server: usize, index: u64, history: &History<'_>) -> Option<String> {
     for event in &history.events {
         match &event.what {
             What::Apply { life, index: at, command } if (life.server, *at) == (server, index) => {
-                let kept =
-                    should.filter(|(_, had, _)| had != command).map(|had| kept(server, had, straddling));
+                let kept = should
+                    .filter(|(_, had, _)| had != command)
+                    .map(|had| kept(server, had, straddling, saved));
                 let back = cut.filter(|(_, had, restarted)| had == command && *restarted);
                 let back = back.map(|(since, ..)| {
                     format!(
@@ -263,8 +267,17 @@ pub(super) fn lost_after_answer(case: &Case<'_>) -> Option<String> {
     });
     if case.history.starts(server).any(|start| start.number > since) {
         let command = brought?.2.command;
-        return command.is_in(case.saved?).then(|| {
-            format!("{command}, the command of entry {index}, is on its disk: does `new` read back every entry, and its term?")
+        let (saved, (base, _)) = (case.saved?, case.history.now.servers.get(server)?.log.base());
+        if command.is_in(saved) {
+            return Some(format!(
+                "{command}, the command of entry {index}, is on its disk: does `new` read back every entry, and its term?"
+            ));
+        }
+        return (command.is_findable() && index > base).then(|| {
+            format!(
+                "it has restarted since, and {command}, the command of entry {index}, cannot be found on its disk. Does a follower save \
+                 new entries before it answers AppendEntries (figure 2, persistent state)?"
+            )
         });
     }
     // Handlers run side by side, so a message that was answered before the acknowledgement may have taken effect after it.
@@ -449,6 +462,7 @@ fn kept(
     server: usize,
     (since, command, restarted): (Duration, Command, bool),
     straddling: Option<(u64, u64)>,
+    saved: Option<&[u8]>,
 ) -> String {
     if let Some((prev, base)) = straddling.filter(|_| !restarted) {
         return format!(
@@ -457,7 +471,10 @@ fn kept(
              2, AppendEntries receiver 3)."
         );
     }
-    let why = if restarted {
+    let why = if restarted && saved.is_some_and(|saved| command.is_in(saved)) {
+        "and has it on its disk, but it has restarted since. When `new` reads the disk, an entry that was saved later must replace the \
+         earlier one at its index."
+    } else if restarted {
         "but it has restarted since: save the log after replacing entries, and do not read the replaced ones back"
     } else {
         "but applied an older entry. Delete a conflicting entry and all that follow it, from the log and from any cache or queue \
@@ -466,7 +483,7 @@ fn kept(
     format!("server {server} should have {command} at this index since {}, {why}", seconds(since))
 }
 
-fn cell(picture: &Picture, server: usize, index: u64) -> Option<Cell> {
+pub(super) fn cell(picture: &Picture, server: usize, index: u64) -> Option<Cell> {
     let (at, cell) = picture.servers.get(server)?.log.from(index).next()?;
     (at == index && cell.term > 0).then_some(*cell)
 }

@@ -10,6 +10,7 @@ mod code;
 mod disk;
 mod elections;
 mod log;
+mod panics;
 mod races;
 mod replication;
 mod services;
@@ -116,8 +117,10 @@ const HINTS: &[Hint] = &[
     Hint(Of::Rule(&rules::APPLIED_IN_ORDER), Names::Step, disk::skipped_after_restart),
     Hint(Of::Rule(&rules::SNAPSHOT_BOUNDARY), Names::Step, snapshots::empty_snapshot),
     Hint(Of::Rule(&rules::SNAPSHOT_BOUNDARY), Names::Step, snapshots::snapshot_overtaken),
+    Hint(Of::Rule(&rules::SNAPSHOT_BOUNDARY), Names::Step, snapshots::own_snapshot_returned),
     Hint(Of::Rule(&rules::SNAPSHOT_BOUNDARY), Names::Step, snapshots::snapshot_mislabelled),
     Hint(Of::Rule(&rules::LOG_TRIMMED), Names::Step, snapshots::snapshot_ignored),
+    Hint(Of::Rule(&rules::LOG_TRIMMED), Names::Habit, disk::grown_across_restarts),
     Hint(Of::Rule(&rules::ACKNOWLEDGED), Names::Step, races::accepted_in_later_term),
     Hint(Of::Rule(&rules::ACKNOWLEDGED), Names::Step, snapshots::lost_by_snapshot),
     Hint(Of::Rule(&rules::ACKNOWLEDGED), Names::Step, log::lost_after_answer),
@@ -140,6 +143,7 @@ const HINTS: &[Hint] = &[
     Hint(Of::Rule(&rules::COMMIT), Names::Step, races::answer_counted_later),
     Hint(Of::Rule(&rules::COMMIT), Names::Step, replication::earlier_answer_counted),
     Hint(Of::Rule(&rules::COMMIT), Names::Step, replication::unsent_entries_counted),
+    Hint(Of::Rule(&rules::COMMIT), Names::Lack, replication::too_few_counted),
     Hint(Of::Rule(&rules::TERMS), Names::Step, elections::lower_term_adopted),
     Hint(Of::Rule(&rules::HEARTBEATS), Names::Habit, replication::growing_pauses),
     Hint(Of::Thread, Names::Step, races::vote_beside_entries),
@@ -149,6 +153,10 @@ const HINTS: &[Hint] = &[
     Hint(Of::Thread, Names::Step, races::overtaken_handler),
     Hint(Of::Thread, Names::Step, log::gap_on_disk),
     Hint(Of::Thread, Names::Habit, code::slow_call),
+    Hint(Of::Thread, Names::Habit, panics::between_writes),
+    Hint(Of::Thread, Names::Habit, panics::unfit_entries),
+    Hint(Of::Thread, Names::Habit, panics::late_refusal),
+    Hint(Of::Thread, Names::Lack, panics::majority_within_snapshot),
     // During a slow call the test counts more heartbeats, and leaders are deposed.
     Hint(Of::Rule(&rules::RPC_BUDGET), Names::Habit, code::slow_call),
     Hint(Of::Rule(&rules::RPC_BUDGET), Names::Habit, replication::many_heartbeats),
@@ -265,6 +273,7 @@ mod tests {
         script::check("log.txt", said);
         script::check("disk.txt", said);
         script::check("races.txt", said);
+        script::check("panics.txt", said);
         script::check("answers.txt", said);
     }
 }

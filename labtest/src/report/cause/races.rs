@@ -294,9 +294,9 @@ pub(super) fn writes_at_once(case: &Case<'_>) -> Option<String> {
         && open.any(|sent| sent.indexed().any(|(at, _)| at == index))
     {
         return Some(format!(
-            "at the same time it was still handling another AppendEntries that contains entry {index}. Does it answer at once if the \
-             entries are in its log already, while another thread is still writing them? Write to the disk before you release the lock, \
-             or let the answer wait."
+            "at the same time it was still handling another AppendEntries that contains entry {index}. Does it write to the disk after it has \
+             released the lock? Then a copy of a message finds its entries in the log and is answered before they are written, and an older \
+             state can replace a newer one. Write under the lock, or keep the writes in order and let every answer wait for them."
         ));
     }
     let (is_open, other) = others

@@ -84,9 +84,17 @@ fn why_refused(case: &Case<'_>, leader: usize, follower: usize, asked: &AppendEn
     if let Some(older) =
         snapshots.filter(is_later).filter_map(|call| call.installed()).find(|older| *older < index)
     {
+        let arrived = came.map_or(0, |came| came.number);
+        let then = case.picture_until(|event| event.number >= arrived);
+        let must = match then.servers.get(follower).is_some_and(|peer| peer.is.commit >= older) {
+            true => "It must ignore a snapshot that is not beyond its commit index.",
+            false => {
+                "Does installing a snapshot raise the commit index? Only then can the server see that the older one is not beyond that \
+                 index, and ignore it."
+            }
+        };
         return format!(
-            "it answered a snapshot up to index {index}, and an older one, up to index {older}, after that had arrived. It must ignore a \
-             snapshot that is not beyond its commit index, and each snapshot that it installs must raise that index."
+            "it answered a snapshot up to index {index}, and an older one, up to index {older}, after that had arrived. {must}"
         );
     }
     let has_restarted = case
@@ -143,9 +151,15 @@ fn why_refused(case: &Case<'_>, leader: usize, follower: usize, asked: &AppendEn
     if index == base(leader)
         && of_term.clone().all(|call| !matches!(call.request, Content::InstallSnapshot(_)))
     {
+        let empty = match case.history.now.servers.get(leader).is_some_and(|peer| peer.log.last() == index) {
+            true => {
+                "Its log is empty after the snapshot: does it conclude that it has nothing to send? Or does"
+            }
+            false => "Does",
+        };
         return format!(
             "the leader continues after its snapshot up to index {index}, but must first send this snapshot to the follower (section 7). \
-             Does making a snapshot raise next_index or match_index, or can next_index not fall below the start of the log?"
+             {empty} making a snapshot raise next_index or match_index, or can next_index not fall below the start of the log?"
         );
     }
     if is_gone {
@@ -177,6 +191,14 @@ fn why_refused(case: &Case<'_>, leader: usize, follower: usize, asked: &AppendEn
             "the leader went back from index {first}, but no further. Does the follower's hint lead no further back, or does a refusal \
              raise match_index? Only a successful answer may raise it. Or does the leader take an old refusal for a new one?"
         );
+    }
+    // A leader that answers each refusal at once has not overlooked it.
+    let reacts = of_term.clone().filter(|call| call.refused().is_some()).count() > 100 * OFTEN;
+    if acknowledged.is_none() && reacts {
+        return "the leader retries at once, but has never gone back. Does match_index keep next_index from falling? After an election it \
+                must be 0 for every follower, also for a voter, until a successful answer raises it. If it is, does the leader decrease \
+                next_index after each refusal (figure 2, rules for leaders 3)?"
+            .to_owned();
     }
     let what =
         acknowledged.map_or("nothing".to_owned(), |(end, _)| format!("only the entries up to index {end}"));
@@ -457,6 +479,36 @@ pub(super) fn earlier_answer_counted(case: &Case<'_>) -> Option<String> {
         format!(
             "the answer of server {follower} arrived in term {then}, before the last election: match_index must start at 0 after each \
              election (figure 2, volatile state on leaders)"
+        )
+    })
+}
+
+/// A leader that commits an entry with too few copies. The hint says in which situation it miscounts.
+pub(super) fn too_few_counted(case: &Case<'_>) -> Option<String> {
+    let (leader, term) = (*case.objection.servers.first()?, case.objection.term?);
+    let now = &case.history.now;
+    let known = now.servers.get(leader).filter(|peer| peer.is.term == term)?;
+    let (matched, _) = now.of_majority(leader);
+    if matched >= case.objection.index? {
+        return None;
+    }
+    if known.progress.iter().all(|follower| follower.matched == 0) {
+        return Some(format!(
+            "no follower had acknowledged anything in term {term} yet. Such a follower counts as a server with match_index 0: the leader \
+             needs {} of all {} servers, including itself.",
+            now.servers.len() / 2 + 1,
+            now.servers.len()
+        ));
+    }
+    let sent = case.history.calls.iter().filter_map(|call| match call.request {
+        Content::AppendEntries(sent) => Some(sent.leader_commit),
+        _ => None,
+    });
+    (order::set_of(sent).len() > 2 * OFTEN).then(|| {
+        format!(
+            "a majority had reached only index {matched}, although earlier commits had one. Does the leader keep a count, or an \
+             order of its followers, that has gone stale? Sort the match_index of all servers anew each time. If it does, is one of \
+             them higher than the answers justify?"
         )
     })
 }

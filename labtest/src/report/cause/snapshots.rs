@@ -1,7 +1,6 @@
 //! Hints for snapshots that are sent, installed or applied wrongly.
 
-use std::time::Duration;
-
+use super::panics::{STALL, is_of_place};
 use super::{Case, OFTEN, SETTLED};
 use crate::events::picture::Role;
 use crate::events::{Content, Event, What};
@@ -33,6 +32,18 @@ pub(super) fn snapshot_not_applied(case: &Case<'_>) -> Option<String> {
         let is_due = case.history.now.servers.get(server)?.is.commit > upto && index != Some(upto + 1);
         return is_due.then(|| stopped_after_snapshot(upto));
     }
+    let earlier =
+        case.history.events.iter().filter(|event| event.at >= at).find_map(|event| match event.what {
+            What::ApplySnapshot { life, index, .. } if life.server == server && index < upto => Some(index),
+            _ => None,
+        });
+    if let Some(earlier) = earlier {
+        return Some(format!(
+            "a snapshot up to index {upto} arrived at {}, while the one up to index {earlier} was on its way to the service, and was \
+             never passed on. After the hand-over, does the code count the newest snapshot as applied, instead of the one that it handed over?",
+            seconds(at)
+        ));
+    }
     Some(format!(
         "the server received a snapshot up to index {upto} at {} but has not passed it to its service: apply the snapshot before the \
          entries after it",
@@ -44,7 +55,8 @@ pub(super) fn snapshot_not_applied(case: &Case<'_>) -> Option<String> {
 pub(super) fn stopped_after_snapshot(upto: u64) -> String {
     format!(
         "the service got the snapshot up to index {upto}, but not entry {}, which is committed. After a snapshot, is last_applied the \
-         snapshot's last index, not the commit index? And does the server go on with the entries that were committed meanwhile?",
+         snapshot's last index? It must not be the commit index, nor grow by earlier entries that were still being handed over. And does the server go \
+         on with the entries that were committed meanwhile?",
         upto + 1
     )
 }
@@ -70,21 +82,6 @@ pub(super) fn snapshot_repeated(case: &Case<'_>) -> Option<String> {
     ))
 }
 
-/// Whether the text of a panic suggests a wrong position in the log.
-fn is_of_place(case: &Case<'_>) -> bool {
-    const OF_PLACE: [&str; 8] = [
-        "ut of bounds",
-        "out of range",
-        "slice index",
-        "split index",
-        "with overflow",
-        "on a `None` value",
-        "entry",
-        "snapshot",
-    ];
-    OF_PLACE.iter().any(|words| case.objection.text.contains(words))
-}
-
 /// A panic after a snapshot arrived. The log now begins at another index, and no entry after it has been applied yet.
 pub(super) fn place_before_snapshot(case: &Case<'_>) -> Option<String> {
     let server = case.server.filter(|_| is_of_place(case) && case.history.now.applies)?;
@@ -102,8 +99,8 @@ pub(super) fn place_before_snapshot(case: &Case<'_>) -> Option<String> {
     });
     let why = match older {
         Some(did) => format!(
-            ", and then its service still {did}. Neither last_applied nor the start of the log may go back: ignore an older snapshot, and \
-             only ever raise last_applied."
+            ", and then its service still {did}. Neither last_applied nor the start of the log may go back: the thread that handed over \
+             the older entries must not lower last_applied afterwards, and `snapshot` must ignore an older index."
         ),
         None => " and has applied nothing after it yet. Its log now starts after the snapshot: does the code still use an old position, or \
                  an old last_applied?"
@@ -139,8 +136,8 @@ pub(super) fn lost_by_snapshot(case: &Case<'_>) -> Option<String> {
     if let Some((came, restarted)) = older {
         return Some(if restarted {
             format!(
-                "before it restarted, {came}: a server must ignore a snapshot that is not beyond its commit index. If yours already \
-                 ignores it, was the log never saved?"
+                "{came}, and then it restarted. A server must ignore a snapshot that is not beyond its commit index: did this one replace \
+                 its log? If not, was the log never saved?"
             )
         } else {
             format!("{came}: did it replace the server's longer log?")
@@ -168,8 +165,6 @@ pub(super) fn lost_by_snapshot(case: &Case<'_>) -> Option<String> {
 
 /// A leader that panics at a place in its log right after its service has shortened the log.
 pub(super) fn shortened_meanwhile(case: &Case<'_>) -> Option<String> {
-    /// The longest stall of a thread in the tests of lab 2D.
-    const STALL: Duration = Duration::from_millis(200);
     let server = case.server.filter(|_| case.stalls && is_of_place(case))?;
     let mut recent = case.history.events.iter().rev().take_while(|event| case.at <= event.at + STALL);
     let upto = recent.find_map(|event| snapshot_by(server, event))?;
@@ -197,6 +192,22 @@ pub(super) fn snapshot_overtaken(case: &Case<'_>) -> Option<String> {
             "this snapshot reached it at {}, when it had applied only index {applied}, so later entries have overtaken it: hand snapshots \
              and entries to the service in the order of the log, from one thread",
             seconds(came.at)
+        )
+    })
+}
+
+/// A server that hands its service a snapshot that no leader has sent: the service's own, in the same life.
+pub(super) fn own_snapshot_returned(case: &Case<'_>) -> Option<String> {
+    let (server, index) = (*case.objection.servers.first()?, case.objection.index?);
+    let started = case.history.starts(server).next_back().map_or(0, |start| start.number);
+    let life = || case.history.events.iter().filter(|event| event.number > started);
+    let is_applied = |event: &&Event| matches!(event.what, What::ApplySnapshot { life, index: at, .. } if (life.server, at) == (server, index));
+    let is_own = life().any(|event| snapshot_by(server, event) == Some(index))
+        && life().all(|event| snapshot_for(server, event).is_none());
+    (is_own && life().any(is_applied)).then(|| {
+        format!(
+            "its service made this snapshot itself, with `snapshot({index})`: hand a snapshot to the service only if it comes from a leader, \
+             or from the disk after a restart"
         )
     })
 }
