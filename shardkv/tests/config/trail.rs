@@ -306,9 +306,11 @@ impl Seen {
             copy.from != writer && copy.arrived > Some(write.returned) && without.iter().any(is_first)
         };
         let is_kept = |it: &&Write| it.group == reader && value.contains(&it.text);
-        // The old copy explains nothing if its receiver has gone on to send the shard with the write.
-        let is_harmless =
-            |old: &Message| with.iter().any(|it| it.from == old.to && Some(it.sent) > old.arrived);
+        // The old copy explains nothing if its receiver has sent the shard on with the write, and never without it.
+        let is_harmless = |old: &Message| {
+            with.iter().any(|it| it.from == old.to)
+                && !without.iter().any(|it| it.from == old.to && Some(it.sent) > old.arrived)
+        };
         if let Some(old) = without.iter().rfind(is_old).filter(|old| old.to == reader || !is_harmless(old)) {
             return Some(format!(
                 "an older copy of the shard, without that write, reached group {} at {}. A group must install a \

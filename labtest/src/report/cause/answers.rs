@@ -315,8 +315,8 @@ fn mistaken(op: &Operation<'_>, history: &History<'_>) -> String {
             "The clerk had made many operations: do its numbers overflow or start again?"
         }
         None => {
-            "It was the clerk's first operation. Does each clerk have its own id, such as 64 random bits? And does the table take an \
-             unknown clerk's first number, such as 0, for executed?"
+            "It was the clerk's first operation. Does the table take an unknown clerk's first number, such as 0, for executed? \
+             And does each clerk have its own id, such as 64 random bits?"
         }
         _ => "Each clerk needs its own id, such as 64 random bits, and each operation its own number.",
     };

@@ -148,18 +148,27 @@ fn why_refused(case: &Case<'_>, leader: usize, follower: usize, asked: &AppendEn
              snapshot that was answered, not of a newer one or of its log, and continue after it."
         );
     }
+    // A leader that retries at once has not overlooked the refusals. Heartbeats alone are refused far less often.
+    let reacts =
+        of_term.clone().filter(|call| call.sent.at >= case.since() && call.refused().is_some()).count()
+            > 100 * OFTEN;
     if index == base(leader)
         && of_term.clone().all(|call| !matches!(call.request, Content::InstallSnapshot(_)))
     {
-        let empty = match case.history.now.servers.get(leader).is_some_and(|peer| peer.log.last() == index) {
-            true => {
-                "Its log is empty after the snapshot: does it conclude that it has nothing to send? Or does"
+        let is_empty = case.history.now.servers.get(leader).is_some_and(|peer| peer.log.last() == index);
+        let sends = case.history.calls.iter().any(|call| matches!(call.request, Content::InstallSnapshot(_)));
+        let why = match (reacts, is_empty && sends) {
+            (true, _) => "It retries at once: can next_index not fall below the start of the log?",
+            (false, true) => {
+                "Other snapshots were sent, but now its log is empty: does it conclude that it has nothing to send? Or does making a \
+                 snapshot raise next_index or match_index?"
             }
-            false => "Does",
+            (false, false) => {
+                "Does making a snapshot raise next_index or match_index, or can next_index not fall below the start of the log?"
+            }
         };
         return format!(
-            "the leader continues after its snapshot up to index {index}, but must first send this snapshot to the follower (section 7). \
-             {empty} making a snapshot raise next_index or match_index, or can next_index not fall below the start of the log?"
+            "the leader continues after its snapshot up to index {index}, but must first send this snapshot to the follower (section 7). {why}"
         );
     }
     if is_gone {
@@ -192,8 +201,6 @@ fn why_refused(case: &Case<'_>, leader: usize, follower: usize, asked: &AppendEn
              raise match_index? Only a successful answer may raise it. Or does the leader take an old refusal for a new one?"
         );
     }
-    // A leader that answers each refusal at once has not overlooked it.
-    let reacts = of_term.clone().filter(|call| call.refused().is_some()).count() > 100 * OFTEN;
     if acknowledged.is_none() && reacts {
         return "the leader retries at once, but has never gone back. Does match_index keep next_index from falling? After an election it \
                 must be 0 for every follower, also for a voter, until a successful answer raises it. If it is, does the leader decrease \

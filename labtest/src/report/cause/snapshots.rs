@@ -39,8 +39,9 @@ pub(super) fn snapshot_not_applied(case: &Case<'_>) -> Option<String> {
         });
     if let Some(earlier) = earlier {
         return Some(format!(
-            "a snapshot up to index {upto} arrived at {}, while the one up to index {earlier} was on its way to the service, and was \
-             never passed on. After the hand-over, does the code count the newest snapshot as applied, instead of the one that it handed over?",
+            "a snapshot up to index {upto} arrived at {}, while the one up to index {earlier} was on its way to the service, and the \
+             entries after it did not wait for it. Does another thread hand snapshots over? If not, does the code count the newest snapshot \
+             as applied after a hand-over, instead of the one that it handed over?",
             seconds(at)
         ));
     }
