@@ -93,7 +93,12 @@ impl TestClerk {
             let usual = if its.owners.was_served(shard) { OF_STORE } else { OF_FIRST };
             let orphan = if its.owners.was_nobodys(shard) { OF_ORPHANS } else { "" };
             let why = its.scene.asks_wrong_group(asker, shard).or_else(|| its.why_not_served(shard));
-            why.unwrap_or_else(|| usual.to_owned()) + orphan
+            let why = why.unwrap_or_else(|| usual.to_owned());
+            // A guess stays below the first line.
+            match why.split_once(".\n") {
+                Some((fact, guess)) => format!("{fact}{orphan}.\n{guess}"),
+                None => why + orphan,
+            }
         };
         let duty = Duty { rule: &rules::SHARDS_SERVED, hint: Arc::new(hint) };
         let answer = cfg.waiting.call(duty, what, || operation(clerk));

@@ -306,11 +306,8 @@ impl Seen {
             copy.from != writer && copy.arrived > Some(write.returned) && without.iter().any(is_first)
         };
         let is_kept = |it: &&Write| it.group == reader && value.contains(&it.text);
-        // The old copy explains nothing if its receiver has sent the shard on with the write, and never without it.
-        let is_harmless = |old: &Message| {
-            with.iter().any(|it| it.from == old.to)
-                && !without.iter().any(|it| it.from == old.to && Some(it.sent) > old.arrived)
-        };
+        // The old copy explains nothing if its receiver has sent the shard on with the write.
+        let is_harmless = |old: &Message| with.iter().any(|it| it.from == old.to);
         if let Some(old) = without.iter().rfind(is_old).filter(|old| old.to == reader || !is_harmless(old)) {
             return Some(format!(
                 "an older copy of the shard, without that write, reached group {} at {}. A group must install a \
@@ -362,7 +359,7 @@ impl Seen {
                  had given away. {}",
                 match has_crashed {
                     true =>
-                        "Its servers have restarted since: does a snapshot replace all of a server's \
+                        "A server of this group has crashed since: does a snapshot replace all of a server's \
                              shards, or is it merged into them? And does the group wait for a shard that returns, \
                              instead of using the copy that it gave away?",
                     false =>

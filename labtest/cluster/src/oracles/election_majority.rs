@@ -143,7 +143,7 @@ impl ElectionMajority {
                 election.voters.keys().copied().filter(|it| !voters.contains(it)).collect();
             (!voters.is_empty()).then(|| {
                 format!(
-                    "\nIn term {then}, {} voted for it, but a vote counts only in its own term.",
+                    " In term {then}, {} voted for it.\nA vote counts only in its own term.",
                     text::servers(&voters)
                 )
             })
@@ -171,7 +171,7 @@ impl ElectionMajority {
             format!(" Server {voter} granted its vote more than once: does each voter count only once?")
         });
         RULE.broken(format!(
-            "{said}server {server} leads term {term}, but it has only {votes} of {} votes, from {others}.{repeated}{candidate}{refused}{stale}",
+            "{said}server {server} leads term {term}, but it has only {votes} of {} votes, from {others}.{repeated}{stale}{candidate}{refused}",
             self.servers
         ))
         .server(server)

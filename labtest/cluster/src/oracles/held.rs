@@ -239,7 +239,9 @@ impl Server {
                  own term, so that the old leader steps down.",
                 self.stood_in
             ),
-            false => format!("\n{}, or it stored the entry with the wrong term", tip.if_lost(self.started)),
+            false => {
+                format!(".\nEither {}, or it stored the entry with the wrong term", tip.if_lost(self.started))
+            }
         };
         let voted = self.voted.filter(|(term, candidate, since)| {
             let is_since = acknowledged.is_some_and(|tip| tip.event < *since);

@@ -314,8 +314,9 @@ fn mistaken(op: &Operation<'_>, history: &History<'_>) -> String {
         _ if earlier.len() >= MANY_OPERATIONS => {
             "The clerk had made many operations: do its numbers overflow or start again?"
         }
-        None => {
-            "It was the clerk's first operation. Does the table take an unknown clerk's first number, such as 0, for executed? \
+        // The events of a long run lack its beginning.
+        None if history.before.servers.is_empty() => {
+            "It was the clerk's first operation. Does the table treat a new clerk's first number, such as 0, as already executed? \
              And does each clerk have its own id, such as 64 random bits?"
         }
         _ => "Each clerk needs its own id, such as 64 random bits, and each operation its own number.",

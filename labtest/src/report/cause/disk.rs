@@ -66,17 +66,19 @@ pub(super) fn snapshot_erased(case: &Case<'_>) -> Option<String> {
     })
 }
 
-/// A server whose saved state has grown from one restart to the next, without ever having a snapshot.
+/// A server whose saved state has grown from one restart to the next, and that had no snapshot at any of them.
 pub(super) fn grown_across_restarts(case: &Case<'_>) -> Option<String> {
-    let sizes = case.history.starts(*case.objection.servers.first()?).map(|start| match start.what {
+    // In lab 2 the service belongs to the test.
+    let server = *case.objection.servers.first().filter(|_| !case.history.now.applies)?;
+    let sizes = case.history.starts(server).map(|start| match start.what {
         What::Start { state_bytes, snapshot_bytes: 0, .. } => Some(state_bytes),
         _ => None,
     });
     let sizes: Vec<usize> = sizes.collect::<Option<_>>()?;
     let last = sizes.last().filter(|_| sizes.len() > OFTEN && sizes.is_sorted())?;
     Some(format!(
-        "it has restarted {}, the last time with {} of state, and never had a snapshot. Does the service count only the log or the \
-         commands since its start? Compare the whole saved state with the limit.",
+        "it has restarted {} without a snapshot, the last time with {} of state. If the service makes snapshots in other tests: \
+         does it count only the log or the commands since its start? Compare the whole saved state with the limit.",
         count(sizes.len() - 1, "time"),
         count(*last, "byte")
     ))

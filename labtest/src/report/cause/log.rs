@@ -267,16 +267,19 @@ pub(super) fn lost_after_answer(case: &Case<'_>) -> Option<String> {
     });
     if case.history.starts(server).any(|start| start.number > since) {
         let command = brought?.2.command;
-        let (saved, (base, _)) = (case.saved?, case.history.now.servers.get(server)?.log.base());
+        let (saved, log) = (case.saved?, &case.history.now.servers.get(server)?.log);
         if command.is_in(saved) {
             return Some(format!(
                 "{command}, the command of entry {index}, is on its disk: does `new` read back every entry, and its term?"
             ));
         }
-        return (command.is_findable() && index > base).then(|| {
+        // A solution may encode commands in a way that hides them all. A disk with fewer bytes than entries hides nothing.
+        let mut others = log.from(log.base().0 + 1).filter_map(|(_, cell)| cell.command).take(LATEST_ENDS);
+        let is_plain = saved.len() < index as usize || others.any(|other| other.is_in(saved));
+        return (command.is_findable() && index > log.base().0 && is_plain).then(|| {
             format!(
                 "it has restarted since, and {command}, the command of entry {index}, cannot be found on its disk. Does a follower save \
-                 new entries before it answers AppendEntries (figure 2, persistent state)?"
+                 new entries before it answers AppendEntries (figure 2, persistent state)? If it does, did `new` drop the entry?"
             )
         });
     }

@@ -155,16 +155,13 @@ fn why_refused(case: &Case<'_>, leader: usize, follower: usize, asked: &AppendEn
     if index == base(leader)
         && of_term.clone().all(|call| !matches!(call.request, Content::InstallSnapshot(_)))
     {
-        let is_empty = case.history.now.servers.get(leader).is_some_and(|peer| peer.log.last() == index);
-        let sends = case.history.calls.iter().any(|call| matches!(call.request, Content::InstallSnapshot(_)));
-        let why = match (reacts, is_empty && sends) {
-            (true, _) => "It retries at once: can next_index not fall below the start of the log?",
-            (false, true) => {
-                "Other snapshots were sent, but now its log is empty: does it conclude that it has nothing to send? Or does making a \
-                 snapshot raise next_index or match_index?"
+        let why = match reacts {
+            true => {
+                "It retries at once: does something keep next_index from falling below the start of the log?"
             }
-            (false, false) => {
-                "Does making a snapshot raise next_index or match_index, or can next_index not fall below the start of the log?"
+            false => {
+                "Does making a snapshot raise next_index or match_index? Or does the leader conclude from an empty log that it has \
+                 nothing to send?"
             }
         };
         return format!(
@@ -203,7 +200,7 @@ fn why_refused(case: &Case<'_>, leader: usize, follower: usize, asked: &AppendEn
     }
     if acknowledged.is_none() && reacts {
         return "the leader retries at once, but has never gone back. Does match_index keep next_index from falling? After an election it \
-                must be 0 for every follower, also for a voter, until a successful answer raises it. If it is, does the leader decrease \
+                must be 0 for every follower, also for a voter, until a successful answer raises it. If match_index is right, does the leader decrease \
                 next_index after each refusal (figure 2, rules for leaders 3)?"
             .to_owned();
     }
@@ -496,13 +493,15 @@ pub(super) fn too_few_counted(case: &Case<'_>) -> Option<String> {
     let now = &case.history.now;
     let known = now.servers.get(leader).filter(|peer| peer.is.term == term)?;
     let (matched, _) = now.of_majority(leader);
-    if matched >= case.objection.index? {
+    // The oracle may add a guess after the highest commit index. That guess rests on more than these counts.
+    let has_guess = case.objection.text.rsplit_once("at most ").is_none_or(|(_, rest)| rest.contains(' '));
+    if matched >= case.objection.index? || has_guess {
         return None;
     }
     if known.progress.iter().all(|follower| follower.matched == 0) {
         return Some(format!(
-            "no follower had acknowledged anything in term {term} yet. Such a follower counts as a server with match_index 0: the leader \
-             needs {} of all {} servers, including itself.",
+            "no follower had acknowledged anything in term {term} yet. The leader needs {} of all {} servers, including itself, \
+             also before any follower has answered. Does match_index start at 0, and rise only with a successful answer?",
             now.servers.len() / 2 + 1,
             now.servers.len()
         ));
@@ -513,7 +512,7 @@ pub(super) fn too_few_counted(case: &Case<'_>) -> Option<String> {
     });
     (order::set_of(sent).len() > 2 * OFTEN).then(|| {
         format!(
-            "a majority had reached only index {matched}, although earlier commits had one. Does the leader keep a count, or an \
+            "a majority had reached only index {matched}, and the mistake shows only late in the run. Does the leader keep a count, or an \
              order of its followers, that has gone stale? Sort the match_index of all servers anew each time. If it does, is one of \
              them higher than the answers justify?"
         )
