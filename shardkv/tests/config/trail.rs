@@ -352,6 +352,7 @@ impl Seen {
             .crashes
             .iter()
             .any(|(at, id)| *id == reader && earlier.last().is_some_and(|it| it.called < *at));
+        let has_returned = owners.iter().filter(|owner| **owner == reader).count() > 1;
         match (reader == writer, has_had) {
             (true, _) => None,
             (false, true) if earlier.last().is_some_and(is_kept) => Some(format!(
@@ -368,8 +369,9 @@ impl Seen {
                 }
             )),
             (false, true) => Some(format!(
-                "a copy of the shard with that write had reached group {reader}. Had it begun with an empty shard \
-                 before? Until a new shard is installed, a group must refuse requests for it"
+                "a copy of the shard with that write had reached group {reader}. Had it begun with {}an empty shard \
+                 before? Until a new shard is installed, a group must refuse requests for it",
+                if has_returned { "the copy that it once gave away, or with " } else { "" }
             )),
             (false, false) if last.is_some_and(|copy| copy.to != reader && copy.arrived.is_some()) => None,
             (false, false) => {
@@ -519,6 +521,9 @@ mod tests {
             seen.crashes.extend(crashes.then_some((Duration::from_secs(3), 8)));
             seen.why_missing("k", "second", "first", 8, false, &[8, 7, 8]).unwrap()
         };
+        let unknown = seen(&[(5, 7, "second")], &[(7, 7, 8, "second")]);
+        let text = unknown.why_missing("k", "second", "", 8, false, &[8, 7, 8]).unwrap();
+        assert!(text.contains("the copy that it once gave away"), "{text}");
         assert!(why("first", false).contains("an older copy"));
         assert!(why("first second", false).contains("must wait for a shard that returns"));
         assert!(why("first second", true).contains("is it merged into them?"));
