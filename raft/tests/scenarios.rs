@@ -46,6 +46,7 @@ scenarios! {
     older_log_2B
     older_term_newer_log_2B
     one_way_2A
+    split_vote_2A
     own_entry_kept_2C
     own_vote_kept_2C
     own_snapshot_2D
@@ -68,6 +69,7 @@ scenarios! {
     three_of_seven_2B
     vote_kept_2C
     vote_kept_by_snapshot_2D
+    deposed_by_snapshot_2D
     vote_kept_in_known_term_2C
     vote_kept_in_silence_2A
 }
