@@ -23,7 +23,7 @@
 //! there is a second copy of it. `@a` gives the request a name: `arrive @a` then delivers it, or its copy, and
 //! `0<1 yes @a` answers it.
 //!
-//! In the value of an operation, `_` stands for a space. The command `ab*500` is `ab`, repeated 500 times.
+//! In the value of an operation, `_` stands for a space; `returns ""` returns nothing. The command `ab*500` is `ab`, repeated 500 times.
 //! All events pass through the recorder, [`Events`], as those of a real run do.
 
 use std::fmt::Write;
@@ -239,7 +239,7 @@ impl Script {
         match *what {
             ["returns", ref value @ ..] => {
                 let id = self.operations.iter().rfind(|(its, _)| *its == client).expect("it has asked").1;
-                let value = value.first().map(|value| value.replace('_', " "));
+                let value = value.first().map(|value| value.trim_matches('"').replace('_', " "));
                 self.record(|events, at| events.beside(at, What::Return { id, value }));
             }
             [op, key, ref value @ ..] => {

@@ -169,13 +169,12 @@ impl TestClerk {
         // at the clerk's next attempt.
         let refused = self.cfg.owners.refused_by(key, missing).map_or(String::new(), |server| {
             format!(
-                " Or did server {server}, which the clerk had asked before, refuse the write, and count it as executed all the same?"
+                " Did server {server}, which the clerk had asked before, refuse the write, and count it as executed all the same?"
             )
         });
         let Some((from, to)) = self.cfg.owners.moved(self.number, key, missing) else {
-            let why =
-                ".\nDid a late copy of the shard replace it, or did a server answer that no longer leads?";
-            self.cfg.run.fail_under(rule, text + why + &refused)
+            let why = "Did a late copy of the shard replace it, or did a server answer that no longer leads?";
+            self.cfg.run.fail_under(rule, format!("{text}.{refused}\n{why}"))
         };
         let shard = shard_of(key);
         if self.cfg.owners.was_nobodys(shard) {

@@ -71,7 +71,8 @@ fn alone(read: &Operation<'_>, history: &History<'_>) -> Option<String> {
 /// Explains what happened to a write, if the right servers answered.
 pub(super) fn lost_write(case: &Case<'_>) -> Option<String> {
     let of_clients = case.objection.rule != Some(&rules::EXECUTED_ONCE);
-    put_again(case).or_else(|| of_writes(&judged(case), case.history)).filter(|_| of_clients)
+    let is_missing = case.objection.text.contains("write vanished");
+    put_again(case).or_else(|| of_writes(&judged(case), is_missing, case.history)).filter(|_| of_clients)
 }
 
 /// The events at a server between the arrival of a request and its answer.
@@ -588,7 +589,8 @@ fn must_not_repeat(put: &Operation<'_>, (request, at): (&Request, Moment), histo
 }
 
 /// Explains what happened to the writes that the last of these operations depends on, if the right servers answered.
-fn of_writes(judged: &[&Operation<'_>], history: &History<'_>) -> Option<String> {
+/// `is_missing` tells whether the check has seen that a write is missing.
+fn of_writes(judged: &[&Operation<'_>], is_missing: bool, history: &History<'_>) -> Option<String> {
     let History { operations: all, events, .. } = history;
     let (first, last) = (judged.first()?, judged.last()?);
     let end = last.returned?;
@@ -696,7 +698,8 @@ fn of_writes(judged: &[&Operation<'_>], history: &History<'_>) -> Option<String>
             let is_since = came.last().is_some_and(|(_, at)| since < at.number && at.number < end.number);
             op.op == "append" && came.len() > 1 && is_since
         })?;
-        return repeated(again, last, history).map(|why| format!("if a text is there twice: {why}"));
+        let why = repeated(again, last, history).filter(|_| !is_missing)?;
+        return Some(format!("if a text is there twice: {why}"));
     }
     last.result?;
     let is_shown = |op: &Operation<'_>| {
@@ -723,6 +726,11 @@ fn of_writes(judged: &[&Operation<'_>], history: &History<'_>) -> Option<String>
         Some((op, other)) if other != server => format!(
             "server {other} answered {op}, and server {server} later answered a read without it: every server must execute each \
              command, also as a follower, and a read must wait until the server has executed all that is committed"
+        ),
+        _ if value.is_empty() && due.len() >= MANY_WRITES => format!(
+            "server {server} returned nothing after {}. Did this read get the result of another request, such as a write? A waiting \
+             request must be matched by both its clerk's id and its number. Or had the server not yet executed its log?",
+            count(due.len(), "write")
         ),
         _ => format!(
             "before server {server} answers a read, it must have executed every earlier command in the log, in order"

@@ -42,10 +42,11 @@ pub(super) fn unanswered(case: &Case<'_>) -> Option<String> {
     let late: Vec<_> = requests.windows(2).filter(is_late).collect();
     let answered = requests.iter().filter(|request| request.server == leader && request.answered.is_some());
     let answered: Vec<_> = answered.collect();
-    if late.len() >= OFTEN {
+    // A lossy network makes a few answers late.
+    if late.len() >= OFTEN && 2 * late.len() > answered.len() {
         let waited = late.iter().map(|pair| pair[1].sent.at - pair[0].sent.at).max()?;
         return Some(format!(
-            "server {leader}, leader of term {term}, has answered {client} {}, but always too late: {client} waited at most {}. It must \
+            "server {leader}, leader of term {term}, has answered {client} {}, but mostly too late: {client} waited at most {}. It must \
              wait longer.",
             count(late.len(), "time"),
             seconds(waited)
@@ -82,8 +83,8 @@ pub(super) fn unanswered(case: &Case<'_>) -> Option<String> {
         true if !of_term => ", and its log has hardly grown: a new leader can answer reads only once an entry of its own term is committed \
                              (section 8), so it must append one itself"
             .to_owned(),
-        true => ", and its log has hardly grown: it must either append the read to the log, or answer it once a majority has confirmed that \
-                 it still leads"
+        true => ", and its log has hardly grown: each time a read arrives, also a repeated one, it must either append it to the log, or \
+                 answer it once a majority has confirmed that it still leads"
             .to_owned(),
         false => format!(", and its log has hardly grown: {propose}"),
     };

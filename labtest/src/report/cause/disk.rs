@@ -84,6 +84,20 @@ pub(super) fn grown_across_restarts(case: &Case<'_>) -> Option<String> {
     ))
 }
 
+/// A server that has forgotten a term which it began itself, as a candidate.
+pub(super) fn candidacy_not_saved(case: &Case<'_>) -> Option<String> {
+    let server = *case.objection.servers.first()?;
+    let crash = last_crash(case, server)?;
+    let was = case.picture_until(|event| event.number >= crash.number).servers.get(server)?.is;
+    let has_stood = case.history.elections.iter().any(|it| (it.server, it.term) == (server, was.term));
+    (has_stood && case.objection.text.contains("restarted")).then(|| {
+        format!(
+            "it had begun term {} itself, as a candidate: does it save its new term and its vote before it asks for votes?",
+            was.term
+        )
+    })
+}
+
 /// The last crash of a server.
 pub(super) fn last_crash<'a>(case: &Case<'a>, server: usize) -> Option<&'a Event> {
     let is_it = |event: &&Event| matches!(event.what, What::Crash { life, .. } if life.server == server);

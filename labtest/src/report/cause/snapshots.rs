@@ -164,6 +164,16 @@ pub(super) fn lost_by_snapshot(case: &Case<'_>) -> Option<String> {
     })
 }
 
+/// A server that lacks an acknowledged entry right after its service has made a snapshot that ends before that entry.
+pub(super) fn lost_by_own_snapshot(case: &Case<'_>) -> Option<String> {
+    let (server, index) = (*case.objection.servers.first()?, case.objection.index?);
+    let mut recent = case.history.events.iter().rev().take_while(|event| case.at <= event.at + STALL);
+    let upto = recent.find_map(|event| snapshot_by(server, event)).filter(|upto| *upto < index)?;
+    Some(format!(
+        "its service had just called `snapshot({upto})`: does `snapshot` keep all entries after index {upto}?"
+    ))
+}
+
 /// A leader that panics at a place in its log right after its service has shortened the log.
 pub(super) fn shortened_meanwhile(case: &Case<'_>) -> Option<String> {
     let server = case.server.filter(|_| case.stalls && is_of_place(case))?;
