@@ -131,7 +131,8 @@ impl LogMatching {
                 .broken(format!(
                     "the entry before entry {index} of term {term} has two different terms: {before} before, and now {now} on \
                      server {server}.{}",
-                    after_restart(self.started.get(&server), known, "is each entry saved and read back with its own term? Or did it read back entries that had been replaced?")
+                    after_restart(self.started.get(&server), known, "is each entry saved and read back with its own term? \
+                     Or did it read back entries that had been replaced?")
                 ))
                 .server(server)
                 .index(index)

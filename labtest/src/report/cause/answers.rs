@@ -720,7 +720,8 @@ fn of_writes(judged: &[&Operation<'_>], is_missing: bool, history: &History<'_>)
         }
         Some((op, _)) if is_catching_up(server, op, last, history) => format!(
             "server {server} restarted after {op}, and had just been elected when it answered a read without it. Every read must \
-             wait until the log is executed again, up to the commit index and not just to last_applied. Does the applied index rise only when a command is executed, and is the value looked \
+             wait until the log is executed again, up to the commit index and not just to last_applied. \
+             Does the applied index rise only when a command is executed, and is the value looked \
              up only after the wait?"
         ),
         Some((op, other)) if other != server => format!(

@@ -116,7 +116,7 @@ pub(super) fn unfit_entries(case: &Case<'_>) -> Option<String> {
         last.filter(|(event, it)| it.step == Step::Delivered && is_recent(case, event.at))?;
     let Content::AppendEntries(asked) = &*passage.content else { return None };
     let (index, term) = (asked.prev_log_index, asked.prev_log_term);
-    // The picture does not show what other handlers have stored so far.
+    // The picture lacks the entries of handlers that have not answered yet.
     let open = case.calls().filter(|call| call.to == server && call.reply.is_none());
     if open.filter_map(|call| call.arrived).any(|it| it.number != event.number && is_recent(case, it.at)) {
         return None;

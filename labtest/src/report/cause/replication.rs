@@ -200,8 +200,8 @@ fn why_refused(case: &Case<'_>, leader: usize, follower: usize, asked: &AppendEn
     }
     if acknowledged.is_none() && reacts {
         return "the leader retries at once, but has never gone back. Does match_index keep next_index from falling? After an election it \
-                must be 0 for every follower, also for a voter, until a successful answer raises it. If match_index is right, does the leader decrease \
-                next_index after each refusal (figure 2, rules for leaders 3)?"
+                must be 0 for every follower, also for a voter, until a successful answer raises it. If match_index is right, \
+                does the leader decrease next_index after each refusal (figure 2, rules for leaders 3)?"
             .to_owned();
     }
     let what =

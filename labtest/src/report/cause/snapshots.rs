@@ -56,8 +56,8 @@ pub(super) fn snapshot_not_applied(case: &Case<'_>) -> Option<String> {
 pub(super) fn stopped_after_snapshot(upto: u64) -> String {
     format!(
         "the service got the snapshot up to index {upto}, but not entry {}, which is committed. After a snapshot, is last_applied the \
-         snapshot's last index, not the commit index? Earlier entries that were still being handed over must not increase it afterwards. And does the server go \
-         on with the entries that were committed meanwhile?",
+         snapshot's last index, not the commit index? Earlier entries that were still being handed over must not increase it \
+         afterwards. And does the server go on with the entries that were committed meanwhile?",
         upto + 1
     )
 }
