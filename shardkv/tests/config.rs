@@ -16,7 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use labkit::shards::{self, Configurations, Contract};
-use labkit::{ClerkHistory, Endpoint, Groups, Setup, Testbed, Watchdog, kv};
+use labkit::{ClerkHistory, Endpoint, Groups, Setup, Testbed, Watchdog, kv, raft_decoder};
 pub(crate) use labkit::{NO_SNAPSHOTS, Net};
 use labnode::State;
 use labrpc::{Client, Faults};
@@ -164,9 +164,8 @@ where
 
 impl Config {
     fn new(run: &Run, name: TestName, net: Net, limit: Option<usize>) -> Config {
-        // The messages are not decoded, because the oracles assume a single group. Labs 2 and 3 have checked the
-        // rules of Raft.
-        let testbed = Testbed::new(run, Setup::in_groups(SERVERS, net), move |seat| Server::new(seat, limit));
+        let setup = Setup { decoder: raft_decoder!(raft), ..Setup::in_groups(SERVERS, net) };
+        let testbed = Testbed::new(run, setup, move |seat| Server::new(seat, limit));
         testbed.start_all();
         let configurations = Arc::new(Configurations::new(run));
         let watchdog = Watchdog::start(run);

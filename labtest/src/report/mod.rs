@@ -94,9 +94,8 @@ impl Report {
     /// Adds the objection of a check made after the run, also to `failure`, which is the run's failure.
     pub(crate) fn add(&mut self, found: &Objection, failure: &mut Failure, run: &Run, style: Style) {
         let events = run.shared.events.lock();
-        let history = History::of(events.before(), events.kept());
         let mut found = Failure::new(found.clone(), failure.at);
-        let causes = cause(&Case::of(&found, &history));
+        let causes = with_history(&events, |history| cause(&Case::of(&found, history)));
         // The cause and the rule are shown below the first line. If a check during the run has already noticed the same
         // problem, they go to that failure.
         let is_known = is_same(failure.objection.rule, found.objection.rule);
@@ -132,6 +131,16 @@ fn is_same(one: Option<&Rule>, other: Option<&Rule>) -> bool {
         || [one, other].iter().all(|it| it.is_some_and(|rule| OF_CLIENTS.contains(&rule)))
 }
 
+/// Calls `ask` with the history that hints may read. They compare terms and count majorities over all servers, so they
+/// do not get the content of Raft's messages if the cluster has several groups.
+fn with_history<T>(events: &Events, ask: impl FnOnce(&History<'_>) -> T) -> T {
+    if events.groups().is_none_or(|groups| groups.is_single()) {
+        return ask(&History::of(events.before(), events.kept()));
+    }
+    let (before, kept) = events.undecoded();
+    ask(&History::of(&before, &kept))
+}
+
 /// Adds the cause to the run's failure, if the history shows it.
 pub(crate) fn explain(run: &Run) {
     labsim::observe(|| {
@@ -147,9 +156,10 @@ pub(crate) fn explain(run: &Run) {
         let Some(failure) = &mut progress.failure else { return };
         let (slow, stalls) = run.lives(|lives| (lives.slow.clone(), lives.all.iter().any(|it| it.stalls())));
         let events = run.shared.events.lock();
-        let history = History::of(events.before(), events.kept());
-        let case = Case { slow: &slow, busy, stalls, saved: saved.as_deref(), ..Case::of(failure, &history) };
-        cause(&case).into_iter().for_each(|cause| failure.explain(cause));
+        let found = with_history(&events, |history| {
+            cause(&Case { slow: &slow, busy, stalls, saved: saved.as_deref(), ..Case::of(failure, history) })
+        });
+        found.into_iter().for_each(|cause| failure.explain(cause));
         if run.trim().is_some() {
             // A shortened run is small enough to be followed message by message.
             let about = match &failure.objection.servers[..] {

@@ -245,13 +245,7 @@ impl<N: Node> Cluster<N> {
 
     /// The server that leads the highest term of a group at this moment, if there is one.
     pub fn leader(&self, group: u64) -> Option<usize> {
-        // The oracles assume a single group. They would take the leaders of several groups for rivals, so those
-        // answers are not recorded.
-        let state = |server| match self.groups().is_single() {
-            true => self.state(server),
-            false => Some(self.node(server)?.0.state()),
-        };
-        let states = self.groups().members(group).filter_map(|server| Some((server, state(server)?)));
+        let states = self.groups().members(group).filter_map(|server| Some((server, self.state(server)?)));
         states
             .filter(|(_, state)| state.is_leader)
             .max_by_key(|(_, state)| state.term)

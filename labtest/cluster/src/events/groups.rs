@@ -18,6 +18,11 @@ impl Groups {
         Groups(Cow::Owned(vec![(0, servers)]))
     }
 
+    /// Groups with these numbers of servers, and ids from 0.
+    pub(crate) fn of_sizes(sizes: &[usize]) -> Groups {
+        Groups((0..).zip(sizes.iter().copied()).collect())
+    }
+
     /// Number of servers in all groups.
     pub fn servers(&self) -> usize {
         self.0.iter().map(|(_, size)| size).sum()
@@ -54,7 +59,8 @@ impl Groups {
         id
     }
 
-    fn iter(&self) -> impl Iterator<Item = (u64, Range<usize>)> {
+    /// Each group's id and servers.
+    pub fn iter(&self) -> impl Iterator<Item = (u64, Range<usize>)> {
         self.0.iter().scan(0, |next, &(id, size)| {
             *next += size;
             Some((id, *next - size..*next))

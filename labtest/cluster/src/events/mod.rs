@@ -24,6 +24,7 @@ mod recorder;
 #[path = "../../../tests/unit/script.rs"]
 pub mod script;
 pub mod seen_log;
+mod undecoded;
 
 use std::fmt;
 use std::sync::Arc;

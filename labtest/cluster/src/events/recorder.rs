@@ -398,7 +398,7 @@ mod tests {
     #[test]
     fn an_objection_names_its_evidence_and_is_the_last_event() {
         let mut script = Script::of("servers 3");
-        script.recorder.judge(3, crate::oracles::watcher(3, Default::default()));
+        script.recorder.judge(3, crate::oracles::watcher(&Groups::single(3), Default::default()));
         ["0>2 vote 5 last 0/0 yes", "1>2 vote 5 last 0/0 yes", "wait 1"]
             .iter()
             .for_each(|it| script.line(it));

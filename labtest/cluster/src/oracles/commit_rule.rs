@@ -30,6 +30,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::ops::Range;
 
 use labrecord::Fact;
 
@@ -60,6 +61,8 @@ impl fmt::Display for Claim {
 }
 
 pub(crate) struct CommitRule {
+    /// The servers of the group.
+    members: Range<usize>,
     servers: Vec<Server>,
     /// Acknowledgements of the followers, by leader and term.
     reigns: BTreeMap<(usize, u64), Reign>,
@@ -110,14 +113,14 @@ struct Ack {
 }
 
 impl CommitRule {
-    pub(crate) fn new(servers: usize) -> CommitRule {
-        let servers = (0..servers).map(|_| Server::default()).collect();
-        CommitRule { servers, reigns: BTreeMap::new(), highest: 0 }
+    pub(crate) fn new(members: Range<usize>) -> CommitRule {
+        let servers = (0..members.end).map(|_| Server::default()).collect();
+        CommitRule { members, servers, reigns: BTreeMap::new(), highest: 0 }
     }
 
     pub(crate) fn see(&mut self, seen: &Seen<'_>) -> Judged {
         // A single server commits without sending a message, so there is nothing to check.
-        if self.servers.len() == 1 {
+        if self.members.len() == 1 {
             return Ok(());
         }
         if let Some((from, to, content)) = seen.sent {
@@ -212,6 +215,7 @@ impl CommitRule {
             _ => return,
         };
         let (follower, leader) = (answer.from.server, answer.to.server);
+        let members = self.members.clone();
         let Reign { acknowledged, again, majority } = self.reign(leader, reign);
         if follower == leader {
             return;
@@ -224,8 +228,8 @@ impl CommitRule {
             return;
         }
         acknowledged[follower] = Ack { index, term, event: answer.number };
-        // The leader itself counts, so half of the cluster's servers, rounded down, must have acknowledged the entry.
-        let mut others = acknowledged.clone();
+        // The leader itself counts, so half of the group's servers, rounded down, must have acknowledged the entry.
+        let mut others = acknowledged[members].to_vec();
         others.sort_unstable();
         others.reverse();
         *majority = others[others.len() / 2 - 1];
@@ -276,7 +280,7 @@ impl CommitRule {
     fn unjustified(&self, leader: usize, term: u64, what: Claim, index: u64) -> Judged {
         let server = &self.servers[leader];
         let reign = &self.reigns[&(leader, term)];
-        let (majority, others) = (reign.majority, self.servers.len() - 1);
+        let (majority, others) = (reign.majority, self.members.len() - 1);
         let acks = reign.acknowledged.iter().enumerate().filter(|(_, ack)| ack.index >= index);
         let who: Vec<usize> = acks.clone().map(|(server, _)| server).collect();
         // Servers that acknowledged the index to the same leader in an earlier term.
@@ -293,11 +297,10 @@ impl CommitRule {
         let twice = twice.filter(|(_, (ack, again))| ack.index < index && index <= ack.index + **again);
         let twice: Vec<usize> = twice.map(|(server, _)| server).collect();
         // The indexes of the followers that lack the entry. Those that have it may be the largest group without being a majority.
-        let behind = reign
-            .acknowledged
-            .iter()
-            .enumerate()
-            .filter(|(server, ack)| *server != leader && ack.index < index);
+        let behind =
+            reign.acknowledged.iter().enumerate().filter(|(server, ack)| {
+                self.members.contains(server) && *server != leader && ack.index < index
+            });
         let behind: Vec<u64> = behind.map(|(_, ack)| ack.index).collect();
         let is_rarer = |one: &u64| behind.iter().filter(|other| *other == one).count() <= who.len();
         let is_most_common = behind.len() > who.len() + 1 && behind.iter().all(is_rarer);
@@ -326,7 +329,7 @@ impl CommitRule {
                  one, but {} of the {others} other servers must. Does the leader find the highest index that a majority has, and \
                  check the term of that entry?",
                 servers(&own),
-                self.servers.len() / 2
+                self.members.len() / 2
             )
         } else if is_old {
             format!(
@@ -345,7 +348,7 @@ impl CommitRule {
                 "only {} acknowledged entry {index} in term {term}, but {} of the {others} other servers must. The commit \
                  index can be at most {}.{earlier}",
                 servers(&who),
-                self.servers.len() / 2,
+                self.members.len() / 2,
                 server.bound
             )
         };
@@ -380,7 +383,7 @@ mod tests {
         let fact = |history: &str| {
             let mut script = Script::default();
             history.split("; ").for_each(|line| script.line(line));
-            let mut oracles = Oracles::new(3, DisabledRules::default());
+            let mut oracles = Oracles::new(0..3, DisabledRules::default());
             script.events.iter().find_map(|event| oracles.see(event).err()).expect("an objection").fact
         };
         let elected = "servers 3; 0>1 vote 4 last 0/0 yes; 0>2 vote 4 last 0/0 yes";

@@ -13,7 +13,7 @@ const ALL: &str = "all";
 const EVENTS: &str = "events";
 
 /// The rules that are switched off.
-#[derive(Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct DisabledRules {
     rules: Vec<&'static str>,
     /// Whether recording is off too.

@@ -8,6 +8,7 @@
 //! *Assumed:* a candidate that asks for votes with RequestVote counts only the answers to RequestVote.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use litemap::LiteMap;
 
@@ -18,6 +19,7 @@ use crate::sort;
 use crate::text;
 
 pub(crate) struct ElectionMajority {
+    /// Number of servers in the group.
     servers: usize,
     /// Elections by candidate and term.
     elections: BTreeMap<(usize, u64), Election>,
@@ -38,8 +40,9 @@ struct Election {
 }
 
 impl ElectionMajority {
-    pub(crate) fn new(servers: usize) -> ElectionMajority {
-        ElectionMajority { servers, elections: BTreeMap::new(), told_otherwise: vec![false; servers] }
+    pub(crate) fn new(members: Range<usize>) -> ElectionMajority {
+        let told_otherwise = vec![false; members.end];
+        ElectionMajority { servers: members.len(), elections: BTreeMap::new(), told_otherwise }
     }
 
     pub(crate) fn see(&mut self, seen: &Seen<'_>) -> Judged {

@@ -16,8 +16,8 @@ use labcodec::Limits;
 use labrpc::{CallId, MessageId, Step};
 use serde::{Deserialize, Serialize};
 
-use super::{DisabledRules, Oracles};
-use crate::events::{Answered, Command, Content, Death, Event, Life, Number, Party, Passage, What};
+use super::{DisabledRules, Oracles, PerGroup};
+use crate::events::{Answered, Command, Content, Death, Event, Groups, Life, Number, Party, Passage, What};
 use crate::rule;
 
 /// The largest cluster that oracles watch.
@@ -31,7 +31,8 @@ pub type Review = fn(&[u8]) -> Result<(), String>;
 /// `C` is the content of a message: borrowed when the record is written, owned when it is read.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Record<C> {
-    servers: usize,
+    /// The number of servers in each group.
+    sizes: Vec<usize>,
     /// The number of the first event that the run has kept, whether or not oracles look at it.
     first: Number,
     /// Each message content once, shared by all steps of the message.
@@ -61,9 +62,9 @@ enum Shown {
     },
 }
 
-/// Encodes the evidence: the events that oracles look at, on a cluster of `servers` servers, and what the suite left.
+/// Encodes the evidence: the events that oracles look at, on a cluster with these groups, and what the suite left.
 pub(crate) fn encode<'a>(
-    servers: usize,
+    groups: &Groups,
     events: impl IntoIterator<Item = &'a Event>,
     of_suite: &[u8],
 ) -> Vec<u8> {
@@ -79,7 +80,8 @@ pub(crate) fn encode<'a>(
     };
     let shown =
         events.filter_map(|event| Some((event.number, Shown::of(&event.what, &mut place)?))).collect();
-    let record = Record { servers, first, contents, events: shown, of_suite: of_suite.to_vec() };
+    let sizes = groups.iter().map(|(_, members)| members.len()).collect();
+    let record = Record { sizes, first, contents, events: shown, of_suite: of_suite.to_vec() };
     // A record above the limits is left empty, and the process that reads it objects.
     LIMITS.encode(&record).unwrap_or_default()
 }
@@ -90,20 +92,28 @@ pub fn review(evidence: &[u8], of_suite: Option<Review>) -> Result<(), String> {
     if record.first != 0 {
         return Err("its beginning is missing".to_owned());
     }
-    let mut oracles = Oracles::new(record.servers, DisabledRules::default());
-    events.iter().try_for_each(|event| oracles.see(event)).map_err(|objection| rule::in_words(&objection))?;
+    let groups = Groups::of_sizes(&record.sizes);
+    let mut oracles = PerGroup::new(&groups, |members| Oracles::new(members, DisabledRules::default()));
+    events
+        .iter()
+        .try_for_each(|event| oracles.show(event, Oracles::see))
+        .map_err(|objection| rule::in_words(&objection))?;
     of_suite.map_or(Ok(()), |review| review(&record.of_suite))
 }
 
 /// Reads the record and its events. Returns `None` if the record is incomplete or invalid.
 pub(crate) fn read(evidence: &[u8]) -> Option<(Record<Content>, Vec<Event>)> {
     let mut record: Record<Content> = LIMITS.decode(evidence).ok()?;
+    let servers = record.sizes.iter().try_fold(0_usize, |sum, size| sum.checked_add(*size))?;
+    if servers.max(record.sizes.len()) > SERVERS_MAX {
+        return None;
+    }
     let contents: Vec<Arc<Content>> = record.contents.drain(..).map(Arc::new).collect();
     let event = |(number, shown): (Number, Shown)| {
-        Some(Event { number, at: Duration::ZERO, what: shown.what(record.servers, &contents)? })
+        Some(Event { number, at: Duration::ZERO, what: shown.what(servers, &contents)? })
     };
     let events = std::mem::take(&mut record.events).into_iter().map(event).collect::<Option<_>>()?;
-    (record.servers <= SERVERS_MAX).then_some((record, events))
+    Some((record, events))
 }
 
 impl Shown {
@@ -198,20 +208,26 @@ mod tests {
     #[test]
     fn the_suite_reviews_its_own_evidence() {
         let of_suite: Review = |left| if left == b"fine" { Ok(()) } else { Err("it is not".to_owned()) };
-        assert_eq!(review(&encode(3, &starts(), b"fine"), Some(of_suite)), Ok(()));
-        assert_eq!(review(&encode(3, &starts(), b"bad"), Some(of_suite)), Err("it is not".to_owned()));
-        assert_eq!(review(&encode(0, [], b""), None), Ok(()), "a test without servers");
+        assert_eq!(review(&encode(&Groups::single(3), &starts(), b"fine"), Some(of_suite)), Ok(()));
+        assert_eq!(
+            review(&encode(&Groups::single(3), &starts(), b"bad"), Some(of_suite)),
+            Err("it is not".to_owned())
+        );
+        assert_eq!(review(&encode(&Groups::single(0), [], b""), None), Ok(()), "a test without servers");
     }
 
     #[test]
     fn an_incomplete_record_is_refused_as_evidence() {
-        let whole = encode(3, &starts(), b"");
+        let whole = encode(&Groups::single(3), &starts(), b"");
         for cut in 0..whole.len() {
             assert!(review(&whole[..cut], None).is_err(), "cut at {cut}");
         }
-        assert!(review(&encode(2, &starts(), b""), None).is_err(), "a server too many");
-        assert!(review(&encode(65, &starts(), b""), None).is_err(), "more than oracles watch");
-        let late = encode(3, &starts()[1..], b"");
+        assert!(review(&encode(&Groups::single(2), &starts(), b""), None).is_err(), "a server too many");
+        assert!(
+            review(&encode(&Groups::single(65), &starts(), b""), None).is_err(),
+            "more than oracles watch"
+        );
+        let late = encode(&Groups::single(3), &starts()[1..], b"");
         assert_eq!(review(&late, None), Err("its beginning is missing".to_owned()));
     }
 }

@@ -19,6 +19,7 @@
 //!   make every vote impossible to judge. The starter files say so beside the messages.
 //! - *A message between two servers is not delivered if its sender crashed*, except a reply that was already on its
 //!   way.
+//! - *Each Raft group has its own oracles* (`per_group`). They see no message between two groups.
 //!
 //! To add an oracle, add a line to the table `Oracles` below, and its rule to `labtest/record/src/rules.rs`.
 
@@ -34,6 +35,7 @@ mod leader_completeness;
 mod log_matching;
 mod one_leader;
 mod one_vote;
+mod per_group;
 pub mod rules;
 mod snapshot_bounds;
 mod stale_term;
@@ -41,34 +43,38 @@ mod state_machine;
 mod terms;
 pub(crate) mod timing;
 
+use std::ops::Range;
+
 use acknowledged_entries::AcknowledgedEntries;
 pub use disabled_rules::{DisabledRules, VARIABLE};
+use per_group::PerGroup;
 pub use rules::RULES;
 
 pub use crate::compat::oracles::*;
-use crate::events::{Content, Event, Life, Seen, Watcher};
+use crate::events::{Content, Event, Groups, Life, Seen, Watcher};
 pub(crate) use crate::rule::{Judged, Rule};
 
-/// The watcher for a cluster of `servers` servers, or `None` if every rule is off.
-pub(crate) fn watcher(servers: usize, uneven: timing::Uneven) -> Option<Watcher> {
+/// The watcher for a cluster with these groups, or `None` if every rule is off.
+pub(crate) fn watcher(groups: &Groups, uneven: timing::Uneven) -> Option<Watcher> {
     let off = DisabledRules::here();
     if off.all() {
         return None;
     }
-    let mut oracles = Oracles::new(servers, off);
+    let mut oracles = PerGroup::new(groups, |members| Oracles::new(members, off.clone()));
     // Timing is judged only in virtual time, because real time depends on the machine.
-    let mut timing = labsim::is_simulated().then(|| timing::Timing::new(servers, uneven));
+    let mut timing = labsim::is_simulated()
+        .then(|| PerGroup::new(groups, |members| timing::Timing::new(members.end, uneven.clone())));
     Some(Box::new(move |event| {
-        oracles.see(event)?;
-        timing.as_mut().map_or(Ok(()), |timing| timing.see(event))
+        oracles.show(event, Oracles::see)?;
+        timing.as_mut().map_or(Ok(()), |timing| timing.show(event, timing::Timing::see))
     }))
 }
 
 /// Makes `Oracles` from a table. Each line has the oracle's field, type and initial state (if it keeps any), and the
 /// call that shows it an event.
 macro_rules! oracles {
-    ($servers:ident, $all:ident, $seen:ident: $($($name:ident: $oracle:ty = $new:expr)? => $see:expr;)*) => {
-        /// All oracles that watch one cluster.
+    ($members:ident, $servers:ident, $all:ident, $seen:ident: $($($name:ident: $oracle:ty = $new:expr)? => $see:expr;)*) => {
+        /// All oracles that watch one group.
         pub(crate) struct Oracles {
             $($($name: $oracle,)?)*
             /// The last term that each server showed to lead.
@@ -77,8 +83,10 @@ macro_rules! oracles {
         }
 
         impl Oracles {
-            /// Creates the oracles for a cluster of `$servers` servers. They ignore the rules that are `off`.
-            pub(crate) fn new($servers: usize, off: DisabledRules) -> Oracles {
+            /// Creates the oracles for the group with these servers. They ignore the rules that are `off`.
+            pub(crate) fn new($members: Range<usize>, off: DisabledRules) -> Oracles {
+                // The length of a table that is indexed by server.
+                let $servers = $members.end;
                 assert!($servers <= 64, "the oracles watch clusters of at most 64 servers");
                 Oracles { $($($name: $new,)?)* leading: vec![None; $servers], off }
             }
@@ -94,11 +102,11 @@ macro_rules! oracles {
 }
 
 // Causes come before consequences: a second vote before a second leader.
-oracles! { servers, all, seen:
+oracles! { members, servers, all, seen:
     => stale_term::see(seen, &all.terms);
     one_vote: one_vote::OneVote = Default::default() => all.one_vote.see(seen);
     terms: terms::Terms = terms::Terms::new(servers) => all.terms.see(seen);
-    election_majority: election_majority::ElectionMajority = election_majority::ElectionMajority::new(servers)
+    election_majority: election_majority::ElectionMajority = election_majority::ElectionMajority::new(members.clone())
         => all.election_majority.see(seen);
     one_leader: one_leader::OneLeader = Default::default() => all.one_leader.see(seen);
     acknowledged: AcknowledgedEntries = AcknowledgedEntries::new(servers) => all.acknowledged.see(seen);
@@ -106,7 +114,7 @@ oracles! { servers, all, seen:
         => all.consistency_check.see(seen, &all.log_matching);
     log_matching: log_matching::LogMatching = Default::default() => all.log_matching.see(seen);
     append_only: append_only::AppendOnly = Default::default() => all.append_only.see(seen);
-    commit_rule: commit_rule::CommitRule = commit_rule::CommitRule::new(servers) => all.commit_rule.see(seen);
+    commit_rule: commit_rule::CommitRule = commit_rule::CommitRule::new(members) => all.commit_rule.see(seen);
     leader_completeness: leader_completeness::LeaderCompleteness = Default::default()
         => all.leader_completeness.see(seen, &all.log_matching, &all.append_only);
     => state_machine::see(seen, &all.log_matching, &all.leader_completeness);
@@ -149,12 +157,18 @@ mod tests {
     use crate::events::script::{self, Script};
     use crate::rule::{self, Objection};
 
-    /// The first objection to a history, with its rule's name.
-    fn objection(script: &Script, _question: &str) -> String {
-        let mut oracles = Oracles::new(script.recorder.servers(), DisabledRules::default());
-        let objection = script.events.iter().find_map(|event| oracles.see(event).err());
+    /// The first objection to a history, with its rule's name. `? oracles 3 5` asks about groups of these sizes.
+    fn objection(script: &Script, question: &str) -> String {
+        let sizes: Vec<usize> = question.split(' ').filter_map(|word| word.parse().ok()).collect();
+        let groups = if sizes.is_empty() {
+            Groups::single(script.recorder.servers())
+        } else {
+            Groups::of_sizes(&sizes)
+        };
+        let mut oracles = PerGroup::new(&groups, |members| Oracles::new(members, DisabledRules::default()));
+        let objection = script.events.iter().find_map(|event| oracles.show(event, Oracles::see).err());
         let said = objection.as_ref().map(|objection| rule::in_words(objection));
-        is_seen_again(script, said);
+        is_seen_again(script, &groups, said);
         objection.map_or(String::new(), |objection| {
             let Objection { rule, text, evidence, .. } = *objection;
             assert!(evidence.iter().all(|&event| event < script.events.len() as u64));
@@ -163,8 +177,8 @@ mod tests {
     }
 
     /// Checks that a review of the history's evidence reaches the same verdict.
-    fn is_seen_again(script: &Script, said: Option<String>) {
-        let whole = evidence::encode(script.recorder.servers(), &script.events, b"");
+    fn is_seen_again(script: &Script, groups: &Groups, said: Option<String>) {
+        let whole = evidence::encode(groups, &script.events, b"");
         assert_eq!(evidence::review(&whole, None).err(), said);
         // Corrupt evidence must not make its reader panic.
         for at in (0..whole.len()).step_by(7) {

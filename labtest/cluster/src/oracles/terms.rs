@@ -166,7 +166,7 @@ mod tests {
         let fact = |history: &str| {
             let mut script = Script::default();
             history.split("; ").for_each(|line| script.line(line));
-            let mut oracles = Oracles::new(3, DisabledRules::default());
+            let mut oracles = Oracles::new(0..3, DisabledRules::default());
             script.events.iter().find_map(|event| oracles.see(event).err()).expect("an objection").fact
         };
         assert_eq!(

@@ -39,7 +39,7 @@ use rand::SeedableRng;
 use rand::rngs::StdRng;
 
 pub use crate::compat::run::*;
-use crate::events::{Consequences, Events, Hook, Number, Promise, What};
+use crate::events::{Consequences, Events, Groups, Hook, Number, Promise, What};
 use crate::name::TestName;
 use crate::oracles::timing::Uneven;
 use crate::oracles::{self, evidence};
@@ -250,9 +250,13 @@ impl Run {
         labsim::observe(|| self.shared.events.lock().hook(Arc::new(hook)));
     }
 
-    /// From now on, lets the oracles judge the events of a cluster of `servers` servers.
+    /// From now on, lets the oracles judge the events of a cluster of `servers` servers, each of its groups separately.
     pub fn judge_events(&self, servers: usize, uneven: Uneven) {
-        labsim::observe(|| self.shared.events.lock().judge(servers, oracles::watcher(servers, uneven)));
+        labsim::observe(|| {
+            let mut events = self.shared.events.lock();
+            let watcher = oracles::watcher(&groups_of(&events, servers), uneven);
+            events.judge(servers, watcher);
+        });
     }
 
     /// Records an event. If an oracle objects, the run fails. Returns the promise that the event contains, with the
@@ -374,7 +378,10 @@ impl Run {
     /// The evidence that the run leaves for its review. Call it when the run is over.
     pub fn evidence(&self) -> Vec<u8> {
         let of_suite = self.attached(|attached| std::mem::take(&mut attached.evidence));
-        self.events(|events| evidence::encode(events.judged_servers().unwrap_or(0), events.kept(), &of_suite))
+        self.events(|events| {
+            let groups = groups_of(events, events.judged_servers().unwrap_or(0));
+            evidence::encode(&groups, events.kept(), &of_suite)
+        })
     }
 
     /// Makes `failure` the failure of the run. If the run already has one or is over, returns `failure` instead.
@@ -397,6 +404,12 @@ impl Run {
         self.shared.over.notify_all();
         self.shared.news.notify_all();
     }
+}
+
+/// The groups of the run's cluster if it has `servers` servers, and otherwise a single group of that size.
+fn groups_of(events: &Events, servers: usize) -> Groups {
+    let known = events.groups().filter(|groups| groups.servers() == servers);
+    known.cloned().unwrap_or_else(|| Groups::single(servers))
 }
 
 pub(crate) fn unwind() -> ! {
