@@ -135,6 +135,10 @@ CHECKED {
         "a group deletes a shard once the shard's new owner has it";
     progress SHARDS_SERVED "shards-are-served", "the contract of lab 4":
         "a shard that does not move stays available, and one that moves is available as soon as it has arrived";
+    safety ONE_CONFIGURATION "one-configuration-per-number", "the contract of lab 5":
+        "configurations are published in the order of their numbers, and each number belongs to one configuration";
+    progress CHANGES_FINISH "changes-finish", "the contract of lab 5":
+        "a change of the configuration finishes once its groups are running, and every controller that can reach the store returns";
 }}
 
 /// Whether this is a safety rule, which says what must never happen. The other rules say what must happen in time.
