@@ -51,6 +51,12 @@ impl<M: Model> Machine for Steps<'_, M> {
         let op = self.part.operation(index);
         self.model.is_read(&op.input, op.output().filter(|_| answer_counts))
     }
+
+    fn is_read_from(&self, state: &M::State, op: usize) -> bool {
+        let (index, answer_counts) = self.ops[op];
+        let op = self.part.operation(index);
+        self.model.is_read_from(state, &op.input, op.output().filter(|_| answer_counts))
+    }
 }
 
 impl<'a, M: Model> Steps<'a, M> {

@@ -72,6 +72,13 @@ pub trait Model: Sync {
         false
     }
 
+    /// Like [`is_read`](Model::is_read), but only about `state` and the states that can follow it. Override
+    /// this if an operation can become unable to change anything, such as a write at an outdated version.
+    fn is_read_from(&self, state: &Self::State, input: &Self::Input, output: Option<&Self::Output>) -> bool {
+        let _ = state;
+        self.is_read(input, output)
+    }
+
     /// The independent part of the object that this operation concerns, such as a key or an element. Each
     /// part is checked separately, starting from [`initial`](Model::initial). By default there is one part.
     fn partition<'a>(&self, input: &'a Self::Input) -> Cow<'a, str> {

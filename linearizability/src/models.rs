@@ -7,6 +7,7 @@ mod per_key;
 mod queue;
 mod set;
 mod stack;
+mod versioned;
 
 pub use cas_register::{CasInput, CasOutput, CasRegister};
 pub use kv::{KvCall, KvClient, KvInput, KvRecorder, KvStore};
@@ -15,3 +16,4 @@ pub use per_key::{Keyed, PerKey};
 pub use queue::{Queue, QueueInput};
 pub use set::{Set, SetInput};
 pub use stack::{Stack, StackInput};
+pub use versioned::{PutError, VersionedInput, VersionedOutput, VersionedStore};

@@ -16,8 +16,8 @@
 //! Five rules reduce the number of configurations without losing a linearization:
 //!
 //! - *Lazy*: an operation is linearized before its return only if this allows another one to return.
-//! - *Readers first*: an operation that can never change the state is linearized as soon as its answer fits,
-//!   without trying alternatives. (It is not enough that it changes nothing *now*: a write of the present
+//! - *Readers first*: an operation that can no longer change the state is linearized as soon as its answer
+//!   fits, without trying alternatives. (It is not enough that it changes nothing *now*: a write of the present
 //!   value may be needed later.)
 //! - *Useful effects only*: a pending operation is linearized only where it changes the state.
 //! - *Twins*: of two operations with equal input and output, the one called and returned no later goes first.
@@ -47,6 +47,11 @@ pub(crate) trait Machine: Send {
 
     /// See [`Model::is_read`](crate::Model::is_read).
     fn is_read(&self, op: usize) -> bool;
+
+    /// See [`Model::is_read_from`](crate::Model::is_read_from).
+    fn is_read_from(&self, _state: &Self::State, op: usize) -> bool {
+        self.is_read(op)
+    }
 }
 
 /// How a search ended.
@@ -198,7 +203,9 @@ impl<M: Machine> Search<M> {
             for op in unasked.drain(..) {
                 let from = effects.len();
                 self.step(config.state, op, &mut effects);
-                if effects.len() > from && self.machine.is_read(op as usize) {
+                if effects.len() > from
+                    && self.machine.is_read_from(self.states.get(config.state), op as usize)
+                {
                     effects.truncate(from);
                     config.done.insert(self.timeline.slot(op));
                     self.order.push(op);

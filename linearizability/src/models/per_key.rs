@@ -54,6 +54,10 @@ impl<M: Model> Model for PerKey<M> {
         self.0.is_read(&input.input, output)
     }
 
+    fn is_read_from(&self, state: &M::State, input: &Self::Input, output: Option<&M::Output>) -> bool {
+        self.0.is_read_from(state, &input.input, output)
+    }
+
     fn partition<'a>(&self, input: &'a Self::Input) -> Cow<'a, str> {
         match self.0.partition(&input.input) {
             part if part.is_empty() => Cow::Borrowed(&input.key),
