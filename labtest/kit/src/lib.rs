@@ -38,6 +38,8 @@
 //! | drop, delay, hold and release single messages | [`MessageControl`]; or its part [`HeldMessages`] |
 //! | keep clerks busy during faults | [`Round`]; or its part [`Workers`] |
 //! | test a store with get, put and append | [`kv`] |
+//! | test a store whose puts name a version | [`versioned`] |
+//! | run the tests that both kinds of replicated store share | [`scenarios`] |
 //! | test a shard controller | [`shards`] |
 //!
 //! The kit imports no lab. Suites pass it the functions of their lab's contract. The suites of labs 0 and 2 do not
@@ -55,9 +57,11 @@ mod log_sizes;
 mod message_control;
 mod network;
 mod recent_calls;
+pub mod scenarios;
 mod setup;
 pub mod shards;
 mod testbed;
+pub mod versioned;
 mod watchdog;
 
 pub use clerks::{Clerk, Clerks};

@@ -19,6 +19,20 @@ impl<N: Node> Testbed<N> {
         disk.state_size() + disk.snapshot_size()
     }
 
+    /// Fails if a snapshot has more than `max` bytes. `state` tells the student what a snapshot must contain.
+    #[track_caller]
+    pub fn check_snapshots_within(&self, max: usize, state: &str) {
+        for server in self.all() {
+            let size = self.snapshot_size(server);
+            self.check_under(&rules::LOG_TRIMMED, size <= max, || {
+                format!(
+                    "the snapshot of server {server} has {size} bytes, more than {max}: it must contain only \
+                     {state}, not a history"
+                )
+            });
+        }
+    }
+
     /// Fails if one of these servers has more Raft state than 8 times `max_raft_state`, or has made a snapshot
     /// although `max_raft_state` is `None`.
     #[track_caller]

@@ -56,7 +56,7 @@ pub struct Setup {
     /// The latency of a message.
     pub latency: RangeInclusive<Duration>,
     /// Translates messages for the oracles, which then check the rules of Raft: see
-    /// [`raft_decoder`](crate::raft_decoder). The oracles assume a single group.
+    /// [`raft_decoder`](crate::raft_decoder). Each group is judged separately.
     pub decoder: fn(&Method, &dyn AnyMessage) -> Content,
 }
 

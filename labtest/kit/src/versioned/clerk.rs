@@ -1,0 +1,181 @@
+//! [`TestClerk`]: the operations and checks with which tests use a store with versions.
+
+use std::ops::Deref;
+use std::sync::Arc;
+
+use labrpc::Client;
+use labtest::{Node, Run, TestName, rules};
+use linearizability::Model;
+
+use super::attempts::Attempts;
+use super::{PutError, Store, VersionedInput, VersionedOutput, VersionedStore};
+use crate::clerks::{Clerk, Clerks};
+use crate::hosts::Host;
+use crate::message_control::End;
+use crate::testbed::Testbed;
+
+/// The clerks of a run. Clones refer to the same ones.
+#[derive(Clone)]
+pub struct TestClerks {
+    clerks: Arc<Clerks<VersionedStore>>,
+    attempts: Arc<Attempts>,
+}
+
+impl Deref for TestClerks {
+    type Target = Arc<Clerks<VersionedStore>>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.clerks
+    }
+}
+
+impl TestClerks {
+    /// Supervises clerks from now on, as [`Clerks::new`] does, and checks when their puts return `Maybe`.
+    pub fn new<N: Node>(testbed: &Testbed<N>, name: TestName) -> TestClerks {
+        let attempts = Arc::new(Attempts::default());
+        testbed.network().observe(attempts.clone());
+        TestClerks { clerks: Clerks::new(testbed, name), attempts }
+    }
+
+    /// Adds the clerk that runs on this machine. `make` receives a client for each server, in a random order.
+    pub fn clerk(&self, host: Host, make: impl FnOnce(Vec<Client>) -> Store) -> TestClerk {
+        let clerk = self.clerks.clerk(host);
+        TestClerk { store: make(clerk.clients()), clerk, all: self.clone() }
+    }
+}
+
+/// The student's clerk, with every operation recorded and supervised. When it is dropped, its connections close.
+pub struct TestClerk {
+    clerk: Clerk<VersionedStore>,
+    store: Store,
+    all: TestClerks,
+}
+
+impl TestClerk {
+    /// The clerk's number, from 0.
+    pub fn number(&self) -> usize {
+        self.clerk.number()
+    }
+
+    /// The clerk as a sender or receiver, for a [`MessageControl`](crate::MessageControl).
+    pub fn end(&self) -> End {
+        End::Clerk(self.number())
+    }
+
+    pub(super) fn run(&self) -> &Run {
+        &self.all.run
+    }
+
+    /// Returns the value and the version of a key.
+    #[track_caller]
+    pub fn get(&mut self, key: &str) -> Option<(String, u64)> {
+        let input = VersionedInput::Get { key: key.into() };
+        let VersionedOutput::Get(read) = self.clerk.execute(&input, || (self.store)(&input)) else {
+            unreachable!("a store answers a get with a value")
+        };
+        read.map(|(value, version)| (value.as_str().to_owned(), version))
+    }
+
+    /// The version of a key, or 0 if it is missing.
+    #[track_caller]
+    pub fn version(&mut self, key: &str) -> u64 {
+        self.get(key).map_or(0, |(_, version)| version)
+    }
+
+    /// Writes a key if it has this version. Fails if the result is `Maybe` or `Version` where the other is due.
+    #[track_caller]
+    pub fn put(&mut self, key: &str, value: &str, version: u64) -> Result<(), PutError> {
+        let input = put(key, value, version);
+        self.all.attempts.begin(self.number());
+        let VersionedOutput::Put(result) = self.clerk.execute(&input, || (self.store)(&input)) else {
+            unreachable!("a store answers a put with a result")
+        };
+        if let Some(objection) = self.all.attempts.end(self.number(), result) {
+            self.run().fail(format!("{} {objection}", self.describe(&input)));
+        }
+        result
+    }
+
+    /// Puts a value at a version that no other clerk competes for. Fails unless the result is `Ok` or `Maybe`.
+    #[track_caller]
+    pub fn write(&mut self, key: &str, value: &str, version: u64) {
+        let result = self.put(key, value, version);
+        if !matches!(result, Ok(()) | Err(PutError::Maybe)) {
+            let why = "the key had this version, and no other clerk wrote it. If an earlier request of this put \
+                       was executed, the result is `Maybe`";
+            self.fail(
+                &put(key, value, version),
+                VersionedOutput::Put(result),
+                VersionedOutput::Put(Ok(())),
+                why,
+            );
+        }
+    }
+
+    /// Writes a key that no other clerk writes now, whatever its version. Returns the new version.
+    #[track_caller]
+    pub fn set(&mut self, key: &str, value: &str) -> u64 {
+        let version = self.version(key);
+        self.write(key, value, version);
+        version + 1
+    }
+
+    /// Fails unless a put has the `expected` result. `why` gives the reason for that result.
+    #[track_caller]
+    pub fn check_put(
+        &mut self,
+        key: &str,
+        value: &str,
+        version: u64,
+        expected: Result<(), PutError>,
+        why: &str,
+    ) {
+        let result = self.put(key, value, version);
+        if result != expected {
+            self.fail(
+                &put(key, value, version),
+                VersionedOutput::Put(result),
+                VersionedOutput::Put(expected),
+                why,
+            );
+        }
+    }
+
+    /// Fails unless `key` has this value and this version.
+    #[track_caller]
+    pub fn check(&mut self, key: &str, value: &str, version: u64) {
+        self.check_get(key, Some((value, version)), "each put that takes effect raises the version by one");
+    }
+
+    /// Fails if `key` exists.
+    #[track_caller]
+    pub fn check_missing(&mut self, key: &str) {
+        self.check_get(key, None, "no put has created this key");
+    }
+
+    /// Fails unless a get has the `expected` result. `why` gives the reason for that result.
+    #[track_caller]
+    pub fn check_get(&mut self, key: &str, expected: Option<(&str, u64)>, why: &str) {
+        let read = self.get(key);
+        let read = read.as_ref().map(|(value, version)| (value.as_str(), *version));
+        if read != expected {
+            let [read, expected] = [read, expected]
+                .map(|entry| VersionedOutput::Get(entry.map(|(value, version)| (value.into(), version))));
+            self.fail(&VersionedInput::Get { key: key.into() }, read, expected, why);
+        }
+    }
+
+    #[track_caller]
+    fn fail(&self, input: &VersionedInput, got: VersionedOutput, expected: VersionedOutput, why: &str) -> ! {
+        let text = format!("{} returned {got}, expected {expected}: {why}", self.describe(input));
+        self.run().fail_under(&rules::LINEARIZABLE, text)
+    }
+
+    fn describe(&self, input: &VersionedInput) -> String {
+        format!("clerk {}'s {}", self.number(), VersionedStore.describe(input, None))
+    }
+}
+
+fn put(key: &str, value: &str, version: u64) -> VersionedInput {
+    VersionedInput::Put { key: key.into(), value: value.into(), version }
+}

@@ -1,0 +1,92 @@
+//! The load of a store with versions: clerks that compete for keys, and the count of their puts.
+
+use std::collections::BTreeMap;
+use std::iter::Sum;
+use std::ops::AddAssign;
+
+use labtest::{count, rules};
+use rand::seq::IndexedRandom;
+
+use super::{PutError, TestClerk};
+use crate::load::Stop;
+
+/// The number of puts that have taken effect, and of those that may have, for each key.
+#[derive(Clone, Debug, Default)]
+pub struct Tally(BTreeMap<String, Puts>);
+
+#[derive(Clone, Copy, Debug, Default)]
+struct Puts {
+    done: u64,
+    maybe: u64,
+}
+
+/// Until it is stopped, reads one of `keys` at random, and puts a new value at the version that it has read.
+///
+/// # Panics
+/// If `keys` is empty.
+#[track_caller]
+pub fn keep_writing(clerk: &mut TestClerk, keys: &[String], stop: &Stop) -> Tally {
+    let mut random = clerk.run().rng(&format!("keys of clerk {}", clerk.number()));
+    let mut tally = Tally::default();
+    for number in (0..).take_while(|_| !stop.is_requested()) {
+        let key = keys.choose(&mut random).expect("a load has keys");
+        let version = clerk.version(key);
+        let puts = tally.0.entry(key.clone()).or_default();
+        match clerk.put(key, &format!("{}.{number}", clerk.number()), version) {
+            Ok(()) => puts.done += 1,
+            Err(PutError::Maybe) => puts.maybe += 1,
+            Err(PutError::Version) => {}
+            Err(error @ (PutError::NoKey | PutError::TooLarge)) => clerk.run().fail_under(
+                &rules::LINEARIZABLE,
+                format!(
+                    "clerk {}'s put of a short value returned {error:?}, although it had just read version \
+                     {version} of {key:?}",
+                    clerk.number()
+                ),
+            ),
+        }
+    }
+    tally
+}
+
+impl Tally {
+    /// Number of puts that returned `Ok` or `Maybe`.
+    pub fn puts(&self) -> u64 {
+        self.0.values().map(|puts| puts.done + puts.maybe).sum()
+    }
+
+    /// Reads each key, and fails unless its version fits the results of its puts. The tally must include all
+    /// puts that these keys ever had.
+    #[track_caller]
+    pub fn check(&self, clerk: &mut TestClerk) {
+        for (key, &Puts { done, maybe }) in &self.0 {
+            let version = clerk.version(key);
+            clerk.run().check_under(&rules::LINEARIZABLE, (done..=done + maybe).contains(&version), || {
+                let why = match version < done {
+                    true => "a put was lost, or returned `Ok` without taking effect",
+                    false => "a put took effect twice, or although it returned `Version`",
+                };
+                let done = count(done as usize, "put");
+                format!("{key:?} has version {version}, but {done} returned `Ok` and {maybe} `Maybe`: {why}")
+            });
+        }
+    }
+}
+
+impl AddAssign for Tally {
+    fn add_assign(&mut self, other: Tally) {
+        for (key, more) in other.0 {
+            let puts = self.0.entry(key).or_default();
+            puts.done += more.done;
+            puts.maybe += more.maybe;
+        }
+    }
+}
+
+impl Sum for Tally {
+    fn sum<I: Iterator<Item = Tally>>(tallies: I) -> Tally {
+        let mut sum = Tally::default();
+        tallies.for_each(|tally| sum += tally);
+        sum
+    }
+}
