@@ -44,3 +44,41 @@ impl Package {
     pub const Ping: Package = Package("ping");
     pub const ALL: [Package; 5] = [Self::Raft, Self::KvRaft, Self::ShardCtrler, Self::ShardKv, Self::Ping];
 }
+
+/// The module `starter` exports these.
+pub(crate) mod of_starter {
+    use crate::course::syllabus::Syllabus;
+    use crate::starter::{Files, StarterError, tree};
+
+    #[doc(hidden)]
+    pub const ROOMS: [&str; 5] = ["raft/src", "kvraft/src", "shardctrler/src", "shardkv/src", "ping/src"];
+    #[doc(hidden)]
+    pub const OF_LAB_3: [&str; 3] = ["kvraft", "labserve", "linearizability"];
+    #[doc(hidden)]
+    pub const OF_LAB_4: [&str; 2] = ["shardctrler", "shardkv"];
+
+    /// The labs that a tree contains.
+    #[doc(hidden)]
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+    pub enum Labs {
+        /// 2A to 2D: Raft
+        #[value(name = "2")]
+        Raft,
+        /// 2A to 3B: Raft and the key/value service
+        #[value(name = "3")]
+        Service,
+        /// 2A to 4B: Raft, the key/value service and the sharded store
+        #[value(name = "4")]
+        All,
+    }
+
+    #[doc(hidden)]
+    pub fn starter(course: &Files, labs: Labs) -> Result<Files, StarterError> {
+        let last = match labs {
+            Labs::Raft => Some(2),
+            Labs::Service => Some(3),
+            Labs::All => None,
+        };
+        tree(course, Syllabus::DEFAULT, last)
+    }
+}

@@ -27,7 +27,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let workspace = Workspace::find()?;
     if !workspace.root().join("labserve").is_dir() {
         return Err(io::Error::other(
-            "this tree has no `labserve`: `cargo lab update` brings it, unless the tree was made for lab 2 alone",
+            "this tree has no `labserve`, which runs the store of lab 3A: `cargo lab update --course 2023` brings both",
         ));
     }
     let mut program = Command::new(cargo());

@@ -20,7 +20,8 @@ pub(crate) fn names(root: &Path) -> io::Result<Vec<String>> {
     Ok(names.into_iter().filter(|name| root.join(name).is_file()).collect())
 }
 
-fn below(root: &Path, directory: &str) -> io::Result<Vec<String>> {
+/// All files below a directory of `root`, except build output.
+pub(crate) fn below(root: &Path, directory: &str) -> io::Result<Vec<String>> {
     let mut names = Vec::new();
     for entry in fs::read_dir(root.join(directory))? {
         let entry = entry?;

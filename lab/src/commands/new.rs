@@ -6,14 +6,21 @@ use std::path::{Component, Path, PathBuf, absolute};
 use std::process::ExitCode;
 
 use crate::course::embedded;
+use crate::course::syllabus::Syllabus;
 use crate::engine::workspace::tree_around;
 use crate::system::git;
 
 /// Makes a new tree to work in, as a git repository
 #[derive(Debug, clap::Args)]
+#[command(after_help = "Examples:
+  cargo lab new my-raft                  Raft and the services on it, as MIT taught them in 2023
+  cargo lab new my-labs --course 2026    MIT's present labs, from MapReduce to shards")]
 pub struct Args {
     /// A directory that does not exist yet or is empty
     directory: PathBuf,
+    /// The course whose labs the tree has, by the year in which MIT taught it
+    #[arg(long, value_enum, default_value_t = Syllabus::DEFAULT)]
+    course: Syllabus,
 }
 
 /// Runs `cargo lab new`.
@@ -34,7 +41,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
         .tempdir_in(if out.exists() { &out } else { parent })
         .map_err(failed)?;
     let tree = draft.path().join("tree");
-    embedded::write(&embedded::tree()?, &tree).map_err(failed)?;
+    embedded::write(&embedded::tree(args.course)?, &tree).map_err(failed)?;
     let commit = match &others {
         Some(repository) => {
             Err(format!("it is inside the git repository {}, so commit it there", repository.display()))

@@ -36,15 +36,22 @@ pub struct Args {
     json: bool,
 }
 
-/// Parses the name of a lab as people type it: in any letter case, or 0 for lab 0.
+/// Parses the name of a lab as people type it: in any letter case, or 0 for lab 0. In a tree, the error
+/// names only the labs of its course.
 pub fn lab(name: &str) -> Result<Lab, String> {
-    name.parse()
+    Workspace::find().map_or_else(|_| name.parse(), |workspace| workspace.lab(name))
 }
 
 /// The progress of one lab.
 #[derive(Debug, Serialize)]
 struct LabStatus {
     lab: Lab,
+    /// MIT's name for the lab, if it differs from ours in the tree's course.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    mit: Option<&'static str>,
+    /// Both names.
+    #[serde(skip)]
+    label: String,
     title: String,
     steps: Vec<StepStatus>,
 }
@@ -75,6 +82,8 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let course = Course::read(root, None)?;
     let lab = |(lab, steps): &(Lab, LabSteps)| LabStatus {
         lab: *lab,
+        mit: course.syllabus.mit_name(*lab),
+        label: course.syllabus.label(*lab),
         title: steps.title(language).to_owned(),
         steps: Vec::new(),
     };
@@ -112,6 +121,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
 /// A line for each lab, followed by its steps if the lab is `open`.
 fn shown(labs: &[LabStatus], open: impl Fn(Lab) -> bool) -> String {
     let mut text = String::new();
+    let width = labs.iter().map(|lab| lab.label.len()).max().unwrap_or_default();
     for lab in labs {
         let done = lab.steps.iter().filter(|step| step.state == Done::Done).count();
         let stale = lab.steps.iter().filter(|step| step.state == Done::Stale).count();
@@ -119,7 +129,12 @@ fn shown(labs: &[LabStatus], open: impl Fn(Lab) -> bool) -> String {
         let warned =
             lab.steps.iter().filter(|step| step.tests.iter().any(|it| !it.warnings.is_empty())).count();
         let warned = if warned > 0 { format!(", {warned} with warnings") } else { String::new() };
-        text += &format!("{}  {done} of {} steps{again}{warned}: {}\n", lab.lab, lab.steps.len(), lab.title);
+        text += &format!(
+            "{:<width$}  {done} of {} steps{again}{warned}: {}\n",
+            lab.label,
+            lab.steps.len(),
+            lab.title
+        );
         if !open(lab.lab) {
             continue;
         }
@@ -199,7 +214,13 @@ mod tests {
         let tests = ["b_2A", "c_2A", "d_2A"].map(|name| test(name, failed()));
         let tests = [test("a_2A", State::Passed { seeds: 3 })].into_iter().chain(tests).collect();
         let step = StepStatus { step: "2A.1".into(), title: "It begins".into(), state: Done::Failed, tests };
-        let labs = [LabStatus { lab: lab("2a").unwrap(), title: "elections".into(), steps: vec![step] }];
+        let labs = [LabStatus {
+            lab: lab("2a").unwrap(),
+            mit: None,
+            label: "2A".into(),
+            title: "elections".into(),
+            steps: vec![step],
+        }];
         let text = shown(&labs, |_| true);
         assert!(text.starts_with("2A  0 of 1 steps: elections\n    FAILED  2A.1  It begins\n"), "{text}");
         let failures: Vec<&str> = text.lines().skip(2).map(str::trim).collect();

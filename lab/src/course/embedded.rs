@@ -4,17 +4,18 @@ use std::fs;
 use std::io;
 use std::path::Path;
 
+use crate::course::syllabus::Syllabus;
 use crate::sources;
 use crate::starter::parts::carried;
-use crate::starter::{self, Files, Labs};
+use crate::starter::{self, Files};
 use crate::system::files::write_source;
 
 /// File names and contents. Empty unless this is a release build.
 static CARRIED: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/carried.rs"));
 
 /// The tree that `cargo lab new` writes.
-pub(crate) fn tree() -> io::Result<Files> {
-    starter::starter(&course()?, Labs::All).map_err(io::Error::other)
+pub(crate) fn tree(syllabus: Syllabus) -> io::Result<Files> {
+    starter::tree(&course()?, syllabus, None).map_err(io::Error::other)
 }
 
 /// The sources of this command, with the labs that it embeds.

@@ -1,5 +1,6 @@
 //! The labs and their crates, as the file `lab.toml` in each crate declares them. `build.rs` embeds these files.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::path::Path;
 use std::str::FromStr;
@@ -10,6 +11,9 @@ use serde::{Deserialize, Serialize};
 /// The directory of each lab's crate, with its declaration.
 const FILES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/declarations.rs"));
 
+/// The course of the labs that have a `number` outside of any table.
+pub(super) const DEFAULT_COURSE: &str = "2023";
+
 /// The contents of a `lab.toml`. `raft/lab.toml` explains each key.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -19,7 +23,7 @@ struct Declaration {
     /// The paths of the student's directory and of its `lib.rs`.
     #[serde(skip)]
     paths: [String; 2],
-    number: u32,
+    number: Option<u32>,
     parts: Vec<String>,
     seeds: u32,
     #[serde(default)]
@@ -27,19 +31,56 @@ struct Declaration {
     #[serde(default)]
     needs: Vec<String>,
     graded: Option<bool>,
+    #[serde(default)]
+    pages: Vec<String>,
+    /// By the name of the course. [`Declaration::parse`] adds the default course.
+    #[serde(default, rename = "course")]
+    places: BTreeMap<String, Place>,
 }
 
-/// The declarations, in the order in which students do the labs.
-static DECLARATIONS: LazyLock<Vec<Declaration>> = LazyLock::new(|| {
-    let read = |(directory, text): &(&'static str, &str)| match toml::from_str(text) {
-        Ok(declaration) => {
-            let paths = ["src", "src/lib.rs"].map(|path| format!("{directory}/{path}"));
-            Declaration { directory, paths, ..declaration }
+/// The place of a crate's labs in one course.
+#[derive(Debug, Deserialize, PartialEq, Eq, PartialOrd, Ord)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Place {
+    pub(super) number: u32,
+    /// MIT's name for each part. Empty if MIT has no such lab, or the same names.
+    #[serde(default)]
+    pub(super) mit: Vec<String>,
+}
+
+impl Declaration {
+    fn parse(directory: &'static str, text: &str) -> Result<Declaration, String> {
+        let mut it: Declaration = toml::from_str(text).map_err(|error| error.to_string())?;
+        it.places.extend(it.number.map(|number| (DEFAULT_COURSE.into(), Place { number, mit: Vec::new() })));
+        if it.places.is_empty() {
+            return Err(
+                "the lab is in no course: give it a `number`, or a table such as [course.2026]".into()
+            );
         }
-        Err(error) => panic!("{directory}/lab.toml: {error}"),
+        if it.places.values().any(|place| !place.mit.is_empty() && place.mit.len() != it.parts.len()) {
+            return Err("`mit` must have one name for each of the `parts`".into());
+        }
+        let paths = ["src", "src/lib.rs"].map(|path| format!("{directory}/{path}"));
+        Ok(Declaration { directory, paths, ..it })
+    }
+
+    /// The default course if it has the lab, and otherwise the earliest that has it, with the lab's place there.
+    fn home(&self) -> (&String, &Place) {
+        let default = self.places.get_key_value(DEFAULT_COURSE);
+        default.or(self.places.first_key_value()).expect("a lab is in a course")
+    }
+}
+
+/// The declarations: those of the default course in its order, then those that each other course adds.
+static DECLARATIONS: LazyLock<Vec<Declaration>> = LazyLock::new(|| {
+    let read = |(directory, text): &(&'static str, &str)| {
+        Declaration::parse(directory, text).unwrap_or_else(|error| panic!("{directory}/lab.toml: {error}"))
     };
     let mut all: Vec<Declaration> = FILES.iter().map(read).collect();
-    all.sort_by(|a, b| (a.number, &a.parts).cmp(&(b.number, &b.parts)));
+    all.sort_by(|a, b| {
+        let [a, b] = [a, b].map(|it| (it.home().0 != DEFAULT_COURSE, it.home(), &it.parts));
+        a.cmp(&b)
+    });
     all
 });
 
@@ -48,7 +89,7 @@ static DECLARATIONS: LazyLock<Vec<Declaration>> = LazyLock::new(|| {
 pub struct Package(pub(crate) &'static str);
 
 impl Package {
-    /// All packages, in the order of their labs. Exercises such as lab 0 come last, so that tests are looked
+    /// The packages of all courses, in the order of their labs. Exercises such as lab 0 come last, so that tests are looked
     /// for in the other labs first.
     pub fn all() -> impl Iterator<Item = Package> + Clone {
         let of = |graded| {
@@ -91,9 +132,23 @@ impl Package {
         root.join(self.0).join("tests/suite.rs").is_file()
     }
 
-    /// The number of the lab in the course, such as 2 for 2A to 2D.
+    /// The number of the lab in the first course that has it, such as 2 for 2A to 2D.
     pub fn number(self) -> u32 {
-        self.declaration().number
+        self.declaration().home().1.number
+    }
+
+    /// The names of the courses that have this package.
+    pub(super) fn courses(self) -> impl Iterator<Item = &'static str> {
+        self.declaration().places.keys().map(String::as_str)
+    }
+
+    pub(super) fn place_in(self, course: &str) -> Option<&'static Place> {
+        self.declaration().places.get(course)
+    }
+
+    /// The names of the pages in `docs` that belong to this package, besides the guides of its labs.
+    pub(crate) fn pages(self) -> impl Iterator<Item = &'static str> {
+        self.declaration().pages.iter().map(String::as_str)
     }
 
     /// The default number of seeds for each test, in virtual time.
@@ -130,7 +185,8 @@ impl PartialOrd for Package {
     }
 }
 
-/// A lab: the tests whose names end in `_` and the lab's name. Labs are ordered as students do them.
+/// A lab: the tests whose names end in `_` and the lab's name. The labs of the default course come
+/// first, in its order. A [`Syllabus`](super::syllabus::Syllabus) has the order of any course.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Lab(usize);
@@ -142,13 +198,26 @@ static LABS: LazyLock<Vec<(&str, Package)>> = LazyLock::new(|| {
 });
 
 impl Lab {
+    /// The labs of all courses.
     pub fn all() -> impl Iterator<Item = Lab> {
         (0..LABS.len()).map(Lab)
     }
 
-    /// The labs that a policy grades by default: all except exercises such as lab 0.
+    /// The labs that a policy grades by default: those of the default course, except exercises such as lab 0.
     pub fn graded() -> impl Iterator<Item = Lab> {
-        Lab::all().filter(|lab| lab.package().is_graded())
+        Lab::all().filter(|lab| lab.is_graded() && lab.package().place_in(DEFAULT_COURSE).is_some())
+    }
+
+    /// Whether the lab is more than an exercise.
+    pub fn is_graded(self) -> bool {
+        self.package().is_graded()
+    }
+
+    /// The name of the lab's guide in `docs`.
+    pub fn guide(self) -> String {
+        let number = self.package().number().to_string();
+        let name = if self.name() == format!("L{number}") { number } else { self.name().to_lowercase() };
+        format!("lab-{name}.md")
     }
 
     /// Translates a user's filter: `2b` becomes lab 2B, and `0` becomes lab 0.
@@ -198,10 +267,10 @@ impl TryFrom<String> for Lab {
 impl FromStr for Lab {
     type Err = String;
 
-    /// Accepts any letter case, and a number that only one lab has, such as `0`.
+    /// Accepts any letter case, and a number that only one lab of the default course has, such as `0`.
     fn from_str(name: &str) -> Result<Lab, String> {
-        let numbered: Vec<Lab> =
-            Lab::all().filter(|lab| lab.package().number().to_string() == name).collect();
+        let number = |lab: &Lab| lab.package().place_in(DEFAULT_COURSE).map(|it| it.number.to_string());
+        let numbered: Vec<Lab> = Lab::all().filter(|lab| number(lab).as_deref() == Some(name)).collect();
         let found = Lab::all().find(|lab| lab.name().eq_ignore_ascii_case(name));
         found.or(numbered.first().copied().filter(|_| numbered.len() == 1)).ok_or_else(|| {
             let known: Vec<_> = Lab::all().map(Lab::name).collect();
@@ -239,8 +308,9 @@ mod tests {
             mistakes.push(format!("the crate must be called {name}, like its directory"));
         }
         let dependencies = manifest["dependencies"].as_table().unwrap().keys();
-        let used =
-            dependencies.filter(|it| Package::named(it).is_some() && !declaration.builds_on.contains(it));
+        let direct = dependencies.filter_map(|it| Package::named(it));
+        let used = direct.flat_map(|it| it.builds_on().chain([it])).map(Package::name);
+        let used = used.filter(|lab| !declaration.builds_on.iter().any(|it| it == lab));
         mistakes.extend(used.map(|lab| format!("`builds_on` lacks {lab}")));
         let unknown = declaration.builds_on.iter().filter(|lab| Package::named(lab).is_none());
         mistakes.extend(unknown.map(|lab| format!("{lab} is no lab's crate")));
@@ -266,7 +336,11 @@ mod tests {
             assert_eq!(mistakes(declaration, &manifest(directory)), [""; 0], "{directory}/lab.toml");
         }
         let wrong = "number = 5\nseeds = 1\nparts = [\"5a\", \"X2A\"]\nbuilds_on = [\"rft\"]";
-        let wrong = Declaration { directory: "new/store", ..toml::from_str(wrong).unwrap() };
+        let wrong = Declaration::parse("new/store", wrong).unwrap();
         assert_eq!(mistakes(&wrong, &manifest("kvraft")).len(), 5);
+        let error =
+            |more| Declaration::parse("a", &format!("seeds = 1\nparts = [\"X\"]\n{more}")).unwrap_err();
+        assert!(error("").contains("in no course"));
+        assert!(error("[course.2026]\nnumber = 1\nmit = [\"1A\", \"1B\"]").contains("one name for each"));
     }
 }

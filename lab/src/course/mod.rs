@@ -1,6 +1,7 @@
-//! The parts of the course: labs, their steps and tests, and the files of a new tree.
+//! The parts of the course: labs, their order, steps and tests, and the files of a new tree.
 
 pub(crate) mod embedded;
 pub mod labs;
 pub mod steps;
+pub mod syllabus;
 pub mod test_names;

@@ -31,6 +31,9 @@ pub struct LabSteps {
 pub struct Description {
     /// The name of the test, without its modules.
     pub name: String,
+    /// The tests of MIT's present labs that this one ports, without `Test` at the beginning of their names.
+    #[serde(default)]
+    pub mit: Vec<String>,
     en: [String; 2],
     zh: [String; 2],
 }

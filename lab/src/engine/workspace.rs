@@ -5,6 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use crate::course::labs::{Lab, Package};
+use crate::course::syllabus::Syllabus;
 use crate::course::test_names;
 use crate::engine::builder::build_shown;
 use crate::engine::suite::Suite;
@@ -60,6 +61,19 @@ impl Workspace {
         &self.root
     }
 
+    /// The course of the tree. Returns an error if this program does not know it.
+    pub fn syllabus(&self) -> io::Result<Syllabus> {
+        Syllabus::of_tree(&self.root)
+    }
+
+    /// The lab with this name, if the tree or its course has it. The error is for the user.
+    pub(crate) fn lab(&self, name: &str) -> Result<Lab, String> {
+        match name.parse::<Lab>() {
+            Ok(lab) if lab.package().is_in(&self.root) => Ok(lab),
+            _ => self.syllabus().map_err(|error| error.to_string())?.lab(name),
+        }
+    }
+
     /// Builds the necessary suites and selects the tests that match any of `filters`. The name of a lab
     /// selects all its tests. Any other text selects the tests whose names contain it, in any letter case.
     /// Without filters, selects all tests. Cargo prints its progress. If a filter matches nothing, returns an
@@ -83,7 +97,7 @@ impl Workspace {
             filters.iter().find(|filter| !selection.tests.iter().any(|it| means(filter, &it.name)))
         {
             let names: Vec<_> = selection.tests.iter().map(|test| test.name.clone()).collect();
-            return Err(io::Error::other(no_such_test(filter, &names)));
+            return Err(io::Error::other(no_such_test(filter, &names, self.syllabus()?)));
         }
         selection
             .tests
@@ -94,9 +108,17 @@ impl Workspace {
     /// The packages whose suites have tests that match the filters. If a filter matches tests in several
     /// packages, only the first counts, so that a student at lab 2 need not wait for the build of lab 3.
     fn packages(&self, filters: &[String]) -> io::Result<Vec<Package>> {
-        let there = Package::all().filter(|package| package.is_in(&self.root));
+        let syllabus = self.syllabus()?;
+        let mut there: Vec<Package> = syllabus.labs_then_others().map(Lab::package).collect();
+        there.retain(|package| package.is_in(&self.root));
+        there.dedup();
+        there.sort_by_key(|package| !package.is_graded());
         if filters.is_empty() {
-            return Ok(there.collect());
+            return Ok(there);
+        }
+        // MIT's `2` would match the tests of Raft, which is not what the student means.
+        if let Some(translation) = filters.iter().find_map(|filter| syllabus.translation(filter)) {
+            return Err(io::Error::other(translation));
         }
         let (mut packages, mut known) = (Vec::new(), Vec::new());
         let mut left: Vec<&String> = filters.iter().collect();
@@ -113,7 +135,7 @@ impl Workspace {
             known.extend(names);
         }
         match left.first() {
-            Some(filter) => Err(io::Error::other(no_such_test(filter, &known))),
+            Some(filter) => Err(io::Error::other(no_such_test(filter, &known, syllabus))),
             None => Ok(packages),
         }
     }
@@ -202,9 +224,9 @@ impl Test {
 }
 
 /// The error message for a filter that matches none of `tests`.
-fn no_such_test(filter: &str, tests: &[String]) -> String {
+fn no_such_test(filter: &str, tests: &[String], syllabus: Syllabus) -> String {
     if let Ok(lab) = filter.parse::<Lab>() {
-        return format!("this tree has no tests of lab {lab}");
+        return syllabus.lab(filter).err().unwrap_or(format!("this tree has no tests of lab {lab}"));
     }
     let said = format!("no test has {filter:?} in its name");
     let likeness = |test: &String| strsim::jaro_winkler(filter, short_name(test));
@@ -212,7 +234,7 @@ fn no_such_test(filter: &str, tests: &[String]) -> String {
     if let Some(test) = nearest.filter(|test| likeness(test) > ALIKE) {
         return format!("{said}; did you mean {}?", short_name(test));
     }
-    let labs: Vec<_> = Lab::all().map(Lab::name).collect();
+    let labs: Vec<_> = syllabus.labs().map(Lab::name).collect();
     format!(
         "{said}. A filter is a lab ({}) or a part of a test's name, which the lab's guide in docs lists",
         labs.join(", ")
@@ -233,7 +255,7 @@ mod tests {
             ("basic_agre_2B", "no test has \"basic_agre_2B\" in its name; did you mean basic_agree_2B?"),
             ("zzz", "A filter is a lab (L0, 2A, 2B, 2C, 2D, 3A, 3B, 4A, 4B) or a part of a test's name"),
         ] {
-            let said = no_such_test(filter, &names);
+            let said = no_such_test(filter, &names, Syllabus::DEFAULT);
             assert!(said.contains(hint), "{said}");
         }
     }

@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use toml::value::Datetime;
 
 use crate::course::labs::Lab;
+use crate::course::syllabus::Syllabus;
 use crate::engine::batches::Batches;
 use crate::engine::workspace::short_name;
 use crate::system::files::{digest, naming, read_text};
@@ -32,6 +33,8 @@ const SECRET_MIN: usize = 16;
 #[serde(deny_unknown_fields, default)]
 pub struct Policy {
     pub assignment: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    course: Option<Syllabus>,
     pub labs: Vec<Lab>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     only: Vec<String>,
@@ -115,6 +118,7 @@ impl Default for Policy {
     fn default() -> Policy {
         Policy {
             assignment: ASSIGNMENT.into(),
+            course: None,
             labs: Lab::graded().collect(),
             only: Vec::new(),
             secret: None,
@@ -200,6 +204,12 @@ impl Policy {
         policy
     }
 
+    /// The course that the policy names. Without one, the first course that has all its labs, or else the default.
+    pub fn syllabus(&self) -> Syllabus {
+        let has_all = |syllabus: &Syllabus| self.labs.iter().all(|lab| syllabus.has(lab.package()));
+        self.course.or_else(|| Syllabus::all().find(has_all)).unwrap_or(Syllabus::DEFAULT)
+    }
+
     /// Reads and checks a policy and the files that it names. Each error names the file.
     pub fn read(path: &Path) -> io::Result<Policy> {
         let policy = Policy::read_without_hidden_tests(path)?;
@@ -215,7 +225,7 @@ impl Policy {
     pub(crate) fn read_without_hidden_tests(path: &Path) -> io::Result<Policy> {
         let wrong = |what: String| naming(path)(io::Error::other(what));
         let text = read_text(path).map_err(naming(path))?;
-        let mut policy: Policy = toml::from_str(&text).map_err(|error| wrong(error.to_string()))?;
+        let mut policy = Policy::parse(&text).map_err(wrong)?;
         let beside = |name: &Path| path.parent().unwrap_or(Path::new(".")).join(name);
         policy.secret_paths.extend(policy.secret.is_some().then(|| path.to_owned()));
         if let Some(file) = policy.secret_file.take() {
@@ -230,6 +240,26 @@ impl Policy {
         policy.secret_paths.extend(policy.hidden.clone());
         policy.check().map_err(wrong)?;
         Ok(policy)
+    }
+
+    fn parse(text: &str) -> Result<Policy, String> {
+        /// The keys that depend on each other.
+        #[derive(Deserialize)]
+        struct Choice {
+            course: Option<Syllabus>,
+            labs: Option<Vec<String>>,
+        }
+        let choice: Choice = toml::from_str(text).map_err(|error| error.to_string())?;
+        let labs = match (choice.course, choice.labs) {
+            (None, _) => None,
+            (Some(course), None) => Some(course.graded().collect()),
+            (Some(course), Some(labs)) => {
+                let labs: Result<_, _> = labs.iter().map(|lab| course.lab(lab)).collect();
+                Some(labs.map_err(|why| format!("`labs`: {why}"))?)
+            }
+        };
+        let policy: Policy = toml::from_str(text).map_err(|error| error.to_string())?;
+        Ok(Policy { labs: labs.unwrap_or(policy.labs), ..policy })
     }
 
     fn check(&self) -> Result<(), String> {
@@ -308,7 +338,7 @@ impl Policy {
         let Policy { points, visibility, .. } = Policy::default();
         let policy = self.clone();
         let (hidden, deadline, test) = (None, None, BTreeMap::new());
-        Policy { labs: labs.to_owned(), points, visibility, hidden, deadline, test, ..policy }
+        Policy { course: None, labs: labs.to_owned(), points, visibility, hidden, deadline, test, ..policy }
     }
 
     /// A digest of the points and the visibility of tests.
@@ -409,6 +439,8 @@ mod tests {
         for (text, what) in [
             ("labs = []", "nothing would be graded"),
             ("labs = [\"2e\"]", "`2e` is not a lab; labs are L0, 2A"),
+            ("course = 2062", "`2062` is not a course; courses are 2023, 2026"),
+            ("course = \"2026\"\nlabs = [\"3A\"]", "`labs`: MIT's lab 3A is called 2A here"),
             ("assigment = \"x\"", "unknown field `assigment`"),
             ("points = -1.0", "points are 0 or more"),
             ("points = nan", "points are 0 or more"),
@@ -437,6 +469,18 @@ mod tests {
         let secret: Vec<_> = policy.secret_paths.iter().map(|path| path.file_name().unwrap()).collect();
         assert_eq!(secret, ["key", "unseen"]);
         assert!(read(SECRET).unwrap().secret_paths[0].ends_with("policy.toml"));
+    }
+
+    #[test]
+    fn the_course_decides_the_default_labs() {
+        let present: Syllabus = "2026".parse().unwrap();
+        for (text, syllabus) in
+            [("", Syllabus::DEFAULT), ("course = 2026", present), ("course = '2026'", present)]
+        {
+            let policy = read(&format!("{SECRET}{text}")).unwrap();
+            let theirs = read(&toml::to_string(&policy.for_students(|_| false).unwrap()).unwrap()).unwrap();
+            assert_eq!((theirs.syllabus(), theirs.labs), (syllabus, syllabus.graded().collect()));
+        }
     }
 
     /// Regression test: an invisible byte order mark in the file with the secret changed all seeds.

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::forbidden_code;
 use crate::course::embedded;
 use crate::course::labs::Package;
+use crate::course::syllabus::Syllabus;
 use crate::starter::Files;
 use crate::starter::list::checksum;
 use crate::starter::parts::{self, in_room};
@@ -70,10 +71,7 @@ pub enum Refusal {
     /// A problem that does not justify a zero, so the staff has to look at the submission.
     #[error("{0}")]
     Unread(String),
-    #[error(
-        "there are too many files; hand in only those of your labs among {}, without what the compiler has built",
-        rooms()
-    )]
+    #[error("{}", many_entries(Syllabus::DEFAULT))]
     ManyEntries,
     #[error("{0:?}: a name in an archive must not lead out of it")]
     Traversal(String),
@@ -89,7 +87,7 @@ pub enum Refusal {
     LargeTotal,
     #[error("there are more than {FILES_MAX} Rust files")]
     ManyFiles,
-    #[error("{} is missing; hand in the directories of your labs under these names: {}", Vec::from_iter(entries()).join(" or "), rooms())]
+    #[error("{}", no_entry(Syllabus::DEFAULT))]
     NoEntry,
     /// The code is forbidden, or cannot be read as Rust. The text names each place.
     #[error("{0}")]
@@ -99,14 +97,40 @@ pub enum Refusal {
 /// The files that show where the root of a tree is: the `lib.rs` of each graded lab that builds on no other.
 /// Without one of them there is nothing to grade.
 pub fn entries() -> impl Iterator<Item = &'static str> {
-    Package::all().filter(|it| it.is_graded() && it.builds_on().next().is_none()).map(Package::library)
+    Package::all().filter(stands_alone).map(Package::library)
 }
 
-fn rooms() -> String {
-    Vec::from_iter(parts::rooms()).join(", ")
+fn stands_alone(package: &Package) -> bool {
+    package.is_graded() && package.builds_on().next().is_none()
+}
+
+fn rooms(syllabus: Syllabus) -> String {
+    Vec::from_iter(Package::all().filter(|it| syllabus.has(*it)).map(Package::sources)).join(", ")
+}
+
+fn many_entries(syllabus: Syllabus) -> String {
+    let rooms = rooms(syllabus);
+    format!(
+        "there are too many files; hand in only those of your labs among {rooms}, without what the compiler has built"
+    )
+}
+
+fn no_entry(syllabus: Syllabus) -> String {
+    let entries = Package::all().filter(|it| stands_alone(it) && syllabus.has(*it)).map(Package::library);
+    let (entries, rooms) = (Vec::from_iter(entries).join(" or "), rooms(syllabus));
+    format!("{entries} is missing; hand in the directories of your labs under these names: {rooms}")
 }
 
 impl Refusal {
+    /// The message for a student of this course. That of `Display` names the labs of the default course.
+    pub fn text(&self, syllabus: Syllabus) -> String {
+        match self {
+            Refusal::ManyEntries => many_entries(syllabus),
+            Refusal::NoEntry => no_entry(syllabus),
+            other => other.to_string(),
+        }
+    }
+
     /// Whether the reason says nothing about the student's work, so that the result is not a zero.
     pub fn is_unread(&self) -> bool {
         matches!(self, Refusal::Unread(_) | Refusal::ManyEntries)
@@ -209,7 +233,7 @@ fn ignored_file(name: &str) -> String {
 }
 
 fn missing_crate(manifest: &str, added: &str) -> String {
-    let package = manifest.trim_end_matches("/Cargo.toml");
+    let package = manifest.rsplit('/').nth(1).unwrap_or_default();
     format!(
         "{manifest} adds the crate {added}, which the grader does not have: code that uses it does not compile \
          there, and gets no points. Do without it: cargo remove -p {package} {added}"
@@ -283,7 +307,7 @@ impl Handout<'_> {
             Handout::Files(trees) => trees.iter().find_map(|tree| tree.get(name).cloned()),
             // This program has the original if the file is the same in its release and in the tree's.
             Handout::Checksums(sums) => {
-                let embedded = embedded::tree().ok().and_then(|mut tree| tree.remove(name));
+                let embedded = embedded::package().ok().and_then(|mut tree| tree.remove(name));
                 embedded.filter(|ours| sums.get(name) == Some(&checksum(ours)))
             }
         };

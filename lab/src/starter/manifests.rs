@@ -88,9 +88,13 @@ pub(super) fn leave_out(tree: &mut Files, left_out: &[(&str, &str)]) -> Result<(
     }
     edit(tree, "Cargo.toml", |manifest, _| {
         let stays = |path: Option<&str>| !left_out.iter().any(|(directory, _)| Some(*directory) == path);
-        if let Some(members) = manifest["workspace"]["members"].as_array_mut() {
-            members.retain(|member| stays(member.as_str()));
-            members.fmt();
+        for key in ["members", "default-members"] {
+            if let Some(members) =
+                manifest["workspace"].as_table_mut().and_then(|it| it.get_mut(key)?.as_array_mut())
+            {
+                members.retain(|member| stays(member.as_str()));
+                members.fmt();
+            }
         }
         let dependencies = manifest["workspace"].get_mut("dependencies");
         retain(dependencies, |_, dependency| stays(dependency.get("path").and_then(Item::as_str)));

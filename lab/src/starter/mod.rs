@@ -7,54 +7,50 @@
 //! there. `make check_handout` checks this.
 
 mod allow_list;
-mod compat;
 mod files;
 pub(crate) mod list;
 mod lock;
 mod manifests;
+mod pages;
 pub mod parts;
 mod unit_tests;
 
+use std::collections::BTreeSet;
+
 use allow_list::COMMAND;
-pub use compat::{OF_LAB_3, OF_LAB_4};
 pub use files::{Files, StarterError};
 
+pub use crate::compat::of_starter::{Labs, OF_LAB_3, OF_LAB_4, starter};
 use crate::course::labs::Package;
-
-/// The labs that a tree contains.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
-pub enum Labs {
-    /// 2A to 2D: Raft
-    #[value(name = "2")]
-    Raft,
-    /// 2A to 3B: Raft and the key/value service
-    #[value(name = "3")]
-    Service,
-    /// 2A to 4B: Raft, the key/value service and the sharded store
-    #[value(name = "4")]
-    All,
-}
-
-impl Labs {
-    /// The number of the last lab.
-    fn last(self) -> u32 {
-        match self {
-            Labs::Raft => 2,
-            Labs::Service => 3,
-            Labs::All => u32::MAX,
-        }
-    }
-}
+use crate::course::syllabus::Syllabus;
 
 /// Packages that not every tree has, each with its directory and its name.
 const OF_COMMAND: (&str, &str) = ("lab", "raft-labs");
 const OF_GRADER: (&str, &str) = ("staff/labgrade", "labgrade");
 const OF_DOCS: (&str, &str) = ("staff/labdocs", "labdocs");
 
-/// Makes the students' tree from the `course`'s files.
-pub fn starter(course: &Files, labs: Labs) -> Result<Files, StarterError> {
-    let mut tree = package(course)?;
-    let (kept, later): (Vec<_>, Vec<_>) = Package::all().partition(|package| package.number() <= labs.last());
+/// Makes the students' tree from the `course`'s files. It has the labs of `syllabus`, up to the number `last` if
+/// there is one.
+pub fn tree(course: &Files, syllabus: Syllabus, last: Option<u32>) -> Result<Files, StarterError> {
+    cut(package(course)?, syllabus, last)
+}
+
+/// Each tree that students may have been given.
+pub fn all_trees(course: &Files) -> Result<Vec<Files>, StarterError> {
+    let package = package(course)?;
+    let choices = Syllabus::all().flat_map(|it| last_labs(it).into_iter().map(move |last| (it, last)));
+    choices.map(|(syllabus, last)| cut(package.clone(), syllabus, Some(last))).collect()
+}
+
+/// The numbers of the labs with which a tree of this course may end.
+pub fn last_labs(syllabus: Syllabus) -> BTreeSet<u32> {
+    syllabus.graded().filter_map(|lab| syllabus.number(lab.package())).collect()
+}
+
+/// Cuts the [`package`] down to a student's tree.
+fn cut(mut tree: Files, syllabus: Syllabus, last: Option<u32>) -> Result<Files, StarterError> {
+    let is_kept = |it: &Package| syllabus.number(*it).is_some_and(|number| number <= last.unwrap_or(number));
+    let (kept, later): (Vec<_>, Vec<_>) = Package::all().partition(is_kept);
     let is_needed = |directory: &&str| kept.iter().any(|package| package.needs().any(|it| it == *directory));
     let needs = later.iter().flat_map(|package| package.needs()).filter(|it| !is_needed(it));
     let directories: Vec<&str> = later.iter().map(|package| package.directory()).chain(needs).collect();
@@ -63,13 +59,17 @@ pub fn starter(course: &Files, labs: Labs) -> Result<Files, StarterError> {
         directories.iter().map(|it| manifests::name_of(&tree, it)).collect::<Result<_, _>>()?;
     left_out.extend(directories.into_iter().zip(names.iter().map(String::as_str)));
     manifests::leave_out(&mut tree, &left_out)?;
+    pages::fit(&mut tree, syllabus);
+    tree.extend(
+        syllabus.file().map(|it| (labindex::COURSE_FILE.to_owned(), it.to_string().into_bytes().into())),
+    );
     let courses = tree.iter().filter(|(name, _)| !parts::in_room(name));
     let list = list::write(courses.map(|(name, contents)| (name.as_str(), &contents[..])));
     tree.insert(list::LIST.to_owned(), list.into_bytes().into());
     Ok(tree)
 }
 
-/// The tree for all labs with the sources of `cargo lab` but without the solution, so that the command can be
+/// The tree for the labs of all courses with the sources of `cargo lab` but without the solution, so that the command can be
 /// installed from it.
 pub fn package(course: &Files) -> Result<Files, StarterError> {
     with_sources(course, &[COMMAND], &[OF_GRADER, OF_DOCS])

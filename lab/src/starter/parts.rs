@@ -3,7 +3,7 @@
 use super::allow_list::{self, is_in};
 use crate::course::labs::Package;
 
-pub use super::compat::ROOMS;
+pub use crate::compat::of_starter::ROOMS;
 
 /// The directories that belong to the student, such as `raft/src`.
 pub fn rooms() -> impl Iterator<Item = &'static str> + Clone {

@@ -7,12 +7,14 @@ use serde::Serialize;
 
 use crate::course::labs::Lab;
 use crate::course::steps::{LabSteps, Language, Step};
+use crate::course::syllabus::Syllabus;
 use crate::tracking::saved_results::{Progress, Sources, State};
 
 /// All labs that have steps.
 #[derive(Debug)]
 pub(crate) struct Course {
     pub(crate) root: PathBuf,
+    pub(crate) syllabus: Syllabus,
     pub(crate) labs: Vec<(Lab, LabSteps)>,
     /// The index of the lab to begin with, if the user chose one.
     first: Option<usize>,
@@ -27,8 +29,8 @@ pub(crate) struct At {
 
 impl Course {
     pub(crate) fn read(root: &Path, from: Option<Lab>) -> io::Result<Course> {
-        let mut labs = Vec::new();
-        for lab in Lab::all() {
+        let (syllabus, mut labs) = (Syllabus::of_tree(root)?, Vec::new());
+        for lab in syllabus.labs_then_others() {
             labs.extend(LabSteps::read(root, lab)?.map(|steps| (lab, steps)));
         }
         let first = from.and_then(|from| labs.iter().position(|(lab, _)| *lab == from));
@@ -39,7 +41,7 @@ impl Course {
             );
             return Err(io::Error::other(why));
         }
-        Ok(Course { root: root.to_owned(), labs, first })
+        Ok(Course { root: root.to_owned(), syllabus, labs, first })
     }
 
     /// All steps, in order.
@@ -57,7 +59,7 @@ impl Course {
     /// The name and title of the lab, such as `2A leader election`.
     pub(crate) fn lab_title(&self, at: At, language: Language) -> String {
         let (lab, steps) = &self.labs[at.lab];
-        format!("{lab} {}", steps.title(language))
+        format!("{} {}", self.syllabus.label(*lab), steps.title(language))
     }
 
     pub(crate) fn step(&self, at: At) -> &Step {
@@ -126,9 +128,8 @@ impl Done {
     /// The index of the first step to do, from all steps in order. Skips lab 0 once another lab was begun,
     /// because it is optional.
     pub fn first_to_do(steps: &[(Lab, Done)]) -> Option<usize> {
-        let counts = |lab: Lab| Lab::graded().any(|graded| graded == lab);
-        let is_begun = steps.iter().any(|(lab, done)| counts(*lab) && *done != Done::Open);
-        steps.iter().position(|(lab, done)| *done <= Done::Open && (counts(*lab) || !is_begun))
+        let is_begun = steps.iter().any(|(lab, done)| lab.is_graded() && *done != Done::Open);
+        steps.iter().position(|(lab, done)| *done <= Done::Open && (lab.is_graded() || !is_begun))
     }
 
     pub(crate) fn word(self) -> &'static str {

@@ -143,3 +143,34 @@ fn outside_a_tree_the_error_says_how_to_create_one() {
         assert_says(&said, &["make one: cargo lab new my-raft"]);
     }
 }
+
+#[test]
+fn a_tree_changes_its_course_and_loses_no_work() {
+    let place = tempfile::tempdir().unwrap();
+    assert!(lab(place.path(), &["new", "old"], &[]).1);
+    assert!(lab(place.path(), &["new", "new", "--course", "2026"], &[]).1);
+    let [tree, present] = ["old", "new"].map(|name| place.path().join(name));
+    let mine = ["raft/src/raft.rs", "kvraft/src/server.rs"];
+    mine.iter().for_each(|name| fs::write(tree.join(name), "my solution").unwrap());
+    let before = contents(&tree);
+
+    let (said, _) = lab(&tree, &["update", "--course", "2026", "--yes"], &[]);
+    assert_says(&said, &["The new course does not use kvraft/src. "]);
+    assert_eq!(mine.map(|name| fs::read_to_string(tree.join(name)).unwrap()), ["my solution"; 2]);
+    let mut others = [contents(&tree), contents(&present)];
+    others
+        .iter_mut()
+        .for_each(|it| it.retain(|(name, _)| name != mine[0] && !name.starts_with("kvraft/src/")));
+    assert!(others[0] == others[1] && !tree.join("shardkv").exists() && !present.join("kvraft").exists());
+    assert_says(&lab(&tree, &["update"], &[]).0, &["has release ", " already"]);
+
+    let (said, _) = lab(&tree, &["status"], &[]);
+    assert!(said.contains("\n2B (MIT's 3B) ") && !said.contains("\n3A"), "{said}");
+    for command in ["run", "stress", "watch", "status"] {
+        let (said, done) = lab(&tree, &[command, "3a"], &[]);
+        assert!(!done && said.contains("MIT's lab 3A is called 2A here"), "{command}: {said}");
+    }
+
+    let (said, done) = lab(&tree, &["update", "--course", "2023", "--yes"], &[]);
+    assert!(done && contents(&tree) == before, "{said}");
+}

@@ -132,6 +132,8 @@ fn the_tests_that_are_asked_for_run_or_their_absence_is_an_error() {
         assert_runs("2A -- --skip elects", Err("error: no test matches `2A`"));
         assert_runs("-- --ignored", Err("error: these options leave no test"));
         assert_runs("-- 2A nonsense", Err("error: no test matches `nonsense`"));
+        fs::write(root.join(labindex::COURSE_FILE), "course = 2026\n4A = 2A\n").unwrap();
+        assert_runs("4A", Err("error: MIT's lab 4A is called 2A here"));
 
         // Regression test: if a tree was moved together with its build directory, no tests were found, and the result
         // was still a success.

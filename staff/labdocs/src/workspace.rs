@@ -38,9 +38,7 @@ pub fn lab_tests() -> Vec<String> {
 
 /// The name of a lab's guide in `docs`.
 pub fn guide(lab: Lab) -> String {
-    let number = lab.package().number().to_string();
-    let name = if lab.name() == format!("L{number}") { number } else { lab.name().to_lowercase() };
-    format!("lab-{name}.md")
+    lab.guide()
 }
 
 /// The names of the workspace's packages.

@@ -4,6 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
 
+use lab::course::labs::Package;
+
 /// The crates that a command builds, each with its sets of features. Build scripts and macros may have other
 /// features.
 fn crates(selection: &[&str]) -> BTreeMap<String, BTreeSet<String>> {
@@ -26,8 +28,8 @@ fn crates(selection: &[&str]) -> BTreeMap<String, BTreeSet<String>> {
 fn every_command_builds_the_same_crates() {
     let whole = crates(&["--workspace", "--edges", "normal,build,dev"]);
     let (tests, programs) = ("normal,build,dev", "normal,build");
-    let selections = [("raft", tests), ("kvraft", tests), ("shardkv", tests), ("labgrade", programs)];
-    for (package, edges) in selections {
+    let labs = Package::all().map(|package| (package.name(), tests));
+    for (package, edges) in labs.chain([("labgrade", programs)]) {
         for (name, features) in crates(&["--package", package, "--edges", edges]) {
             let others = &whole[&name];
             assert!(
@@ -44,7 +46,7 @@ fn every_command_builds_the_same_crates() {
 fn all_labs_build_the_same_harness() {
     let of = |package| crates(&["--package", package, "--edges", "normal,build,dev"]);
     let raft = of("raft");
-    for package in ["ping", "kvraft", "shardctrler", "shardkv"] {
+    for package in Package::all().map(Package::name).filter(|name| *name != "raft") {
         for (name, features) in of(package) {
             let others = raft.get(&name).unwrap_or(&features);
             assert_eq!(&features, others, "the features of {name} for {package}, and for raft");

@@ -10,6 +10,7 @@ use std::path::Path;
 use std::process::{Command, ExitCode, Stdio};
 use std::thread;
 
+use crate::course::syllabus::Syllabus;
 use crate::engine::workspace::Workspace;
 use crate::grading::preview::Preview;
 use crate::system::exit;
@@ -93,6 +94,9 @@ pub fn run(more: &[&dyn Fn() -> Finding]) -> io::Result<ExitCode> {
     for check in checks.iter().chain(more) {
         missing |= show(&check());
     }
+    if let Some(finding) = tree.as_ref().ok().and_then(course) {
+        missing |= show(&finding);
+    }
     let preview = if tree.is_ok() { Preview::of(root) } else { Preview::default() };
     let loses_points = preview.refusal.is_some() || preview.adds_crates;
     if tree.is_ok() {
@@ -110,6 +114,19 @@ pub fn run(more: &[&dyn Fn() -> Finding]) -> io::Result<ExitCode> {
         }
     );
     Ok(ExitCode::from(if missing || loses_points { exit::FAILED } else { 0 }))
+}
+
+/// The tree's course and its labs, unless it is the default one.
+fn course(tree: &Workspace) -> Option<Finding> {
+    let (found, state) = match tree.syllabus() {
+        Ok(Syllabus::DEFAULT) => return None,
+        Ok(syllabus) => {
+            let labs: Vec<String> = syllabus.labs().map(|lab| syllabus.label(lab)).collect();
+            (folded(&format!("{syllabus}: {}", labs.join(", ")), 22), Good)
+        }
+        Err(error) => (error.to_string(), Missing("`cargo lab` cannot run the tests of this tree")),
+    };
+    Some(Finding { what: "course", found, state })
 }
 
 /// Whether the grader would take the tree as it is.

@@ -2,20 +2,22 @@
 //!
 //! It replaces, adds and removes the course's files. It never touches the students' own files, in `src` of
 //! the labs' crates. The list of checksums in each tree shows which of the course's files a student has
-//! changed.
+//! changed. When the tree changes its course, a lab that it loses keeps its `src` if the student has worked there.
 
 mod change;
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use std::collections::BTreeSet;
 use std::io::{self, BufRead as _, IsTerminal as _, Write as _};
 use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Arc;
 
 use crate::course::embedded;
+use crate::course::labs::Package;
+use crate::course::syllabus::Syllabus;
 use crate::engine::workspace::Workspace;
 use crate::grading::preview::{checksums, parse_checksums};
+use crate::sources;
 use crate::starter::list::{self, LIST};
 use crate::starter::parts::in_room;
 use change::Changes;
@@ -31,9 +33,10 @@ const NAMES: usize = 12;
 /// are. All other files that it replaces or removes are kept in .lab-before-update.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
-  cargo lab update           shows what it would change, and asks
-  cargo lab update --undo    back to what was before; once more, and the update is there again
-  lab update                 in a tree that is older than this command")]
+  cargo lab update                  shows what it would change, and asks
+  cargo lab update --course 2026    changes to MIT's present labs, and keeps your Raft
+  cargo lab update --undo           back to what was before; once more, and the update is there again
+  lab update                        in a tree that is older than this command")]
 pub struct Args {
     /// Do not ask
     #[arg(long)]
@@ -41,6 +44,19 @@ pub struct Args {
     /// Undo the last update
     #[arg(long)]
     undo: bool,
+    /// Change to the labs of another course [default: the tree's]
+    #[arg(long, value_enum, conflicts_with = "undo")]
+    course: Option<Syllabus>,
+}
+
+/// The effects of an update.
+#[derive(Default)]
+struct Plan {
+    changes: Changes,
+    /// The course's files among them that the student has changed.
+    yours: Vec<String>,
+    /// The student's directories that stay although the tree loses their labs.
+    retired: Vec<&'static str>,
 }
 
 pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
@@ -49,17 +65,21 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     if tree.join("staff").is_dir() || tree.join("handout").is_dir() {
         return Err(io::Error::other("this is the course's own repository: `git pull` updates it"));
     }
-    let (changes, yours) = if args.undo { (change::undoing(tree)?, Vec::new()) } else { plan(tree)? };
-    if changes.is_empty() {
+    let plan = match args.course {
+        _ if args.undo => Plan { changes: change::undoing(tree)?, ..Plan::default() },
+        Some(syllabus) => plan(tree, syllabus)?,
+        None => plan(tree, Syllabus::of_tree(tree)?)?,
+    };
+    if plan.changes.is_empty() {
         println!("This tree has release {} of the labs already.", env!("CARGO_PKG_VERSION"));
         return Ok(ExitCode::SUCCESS);
     }
-    show(tree, &changes, &yours, args.undo);
+    show(tree, &plan, args.undo);
     if !args.yes && !is_agreed()? {
         println!("Nothing was changed.");
         return Ok(ExitCode::SUCCESS);
     }
-    let kept = change::make(tree, &changes)?;
+    let kept = change::make(tree, &plan.changes)?;
     println!("\nDone. The previous files are in {kept}; `lab update --undo` restores them.");
     if !args.undo {
         println!("Next: cargo lab status");
@@ -67,10 +87,10 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// The necessary changes, and the names of the affected files that the student has changed.
-fn plan(tree: &Path) -> io::Result<(Changes, Vec<String>)> {
+/// Plans the update to this release of a course.
+fn plan(tree: &Path, syllabus: Syllabus) -> io::Result<Plan> {
     let old = checksums(tree)?.unwrap_or_else(|| parse_checksums(EARLIEST));
-    let new = embedded::tree()?;
+    let new = embedded::tree(syllabus)?;
     // A new lab comes with its starter files.
     let is_new_room = |name: &str| {
         let room = name.split_once("/src/").map(|(package, _)| tree.join(package).join("src"));
@@ -80,7 +100,7 @@ fn plan(tree: &Path) -> io::Result<(Changes, Vec<String>)> {
     let removed = old.keys().filter(|name| !names.contains(*name)).map(|name| (name.clone(), None));
     let given = new.into_iter().filter(|(name, _)| !in_room(name) || is_new_room(name));
     let written = given.map(|(name, contents)| (name, Some(contents)));
-    let (mut changes, mut yours) = (BTreeMap::new(), Vec::new());
+    let mut plan = Plan::default();
     for (name, after) in removed.chain(written) {
         let before = change::read(&tree.join(&name))?;
         let sum = |contents: &Option<Arc<[u8]>>| contents.as_ref().map(|contents| list::checksum(contents));
@@ -88,14 +108,36 @@ fn plan(tree: &Path) -> io::Result<(Changes, Vec<String>)> {
             continue;
         }
         if name != LIST && before.is_some() && sum(&before).as_ref() != old.get(&name) {
-            yours.push(name.clone());
+            plan.yours.push(name.clone());
         }
-        changes.insert(name, after);
+        plan.changes.insert(name, after);
     }
-    Ok((changes, yours))
+    for package in Package::all().filter(|package| package.is_in(tree) && !syllabus.has(*package)) {
+        match untouched_sources(tree, package)? {
+            Some(names) => plan.changes.extend(names.into_iter().map(|name| (name, None))),
+            None => plan.retired.push(package.sources()),
+        }
+    }
+    Ok(plan)
 }
 
-fn show(tree: &Path, changes: &Changes, yours: &[String], undo: bool) {
+/// The student's files of a package, if each of them is still the starter file of this release.
+fn untouched_sources(tree: &Path, package: Package) -> io::Result<Option<Vec<String>>> {
+    if !tree.join(package.sources()).exists() {
+        return Ok(Some(Vec::new()));
+    }
+    let (starter, names) = (embedded::package()?, sources::below(tree, package.sources())?);
+    for name in &names {
+        let theirs = change::read(&tree.join(name))?.map(|it| list::checksum(&it));
+        if theirs.is_none() || theirs != starter.get(name).map(|it| list::checksum(it)) {
+            return Ok(None);
+        }
+    }
+    Ok(Some(names))
+}
+
+fn show(tree: &Path, plan: &Plan, undo: bool) {
+    let Plan { changes, yours, retired } = plan;
     println!(
         "{} {}:",
         if undo { "Undoing the last change of" } else { "Bringing the labs' files to this release in" },
@@ -116,7 +158,10 @@ fn show(tree: &Path, changes: &Changes, yours: &[String], undo: bool) {
         }
     }
     if !undo {
-        println!("Your own files, in src of raft, kvraft and the other labs, stay as they are.");
+        println!("Your own work, in src of raft and the other labs, stays as it is.");
+    }
+    if !retired.is_empty() {
+        println!("The new course does not use {}. Change back to go on there.", retired.join(", "));
     }
     if !yours.is_empty() {
         println!("\nYou had changed some of the labs' files. Your versions are kept:");

@@ -18,7 +18,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 
 use request::Request;
-use sources::Sources;
+use sources::{CourseFile, Sources};
 
 /// The crate whose suite `cargo test` at the root has run before this program.
 const DONE: &str = "raft";
@@ -67,6 +67,11 @@ fn run(arguments: &[String], request: &Request<'_>) -> Result<(), Option<String>
     if let Some((filter, lab)) = request.filters.iter().find_map(|filter| sources::miswritten(filter, &names))
     {
         return Err(Some(format!("there is no lab `{filter}`; did you mean `{lab}`?")));
+    }
+    // A filter such as `2` is one of MIT's names too, but it selects tests.
+    let unknown = request.filters.iter().find(|filter| !names.iter().any(|name| name.contains(*filter)));
+    if let Some(translation) = unknown.and_then(|filter| CourseFile::read(&root).ok()??.translation(filter)) {
+        return Err(Some(translation));
     }
     let mut missing = request.filters.clone();
     // First look for functions marked `#[test]`. Then look for the name anywhere, since a macro may define the test.

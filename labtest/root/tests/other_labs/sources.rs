@@ -1,7 +1,7 @@
 //! Finds labs and tests by reading the sources. This takes a few milliseconds, while building a suite takes up to a minute.
 
 use std::path::Path;
-use std::{fs, io};
+use std::{fmt, fs, io};
 
 /// The directories of the members of the workspace at `root`.
 pub fn members(root: &Path) -> io::Result<Vec<String>> {
@@ -19,6 +19,48 @@ pub fn members(root: &Path) -> io::Result<Vec<String>> {
 /// Whether a member of the workspace at `root` is the crate of a lab.
 pub fn is_lab(root: &Path, member: &str) -> bool {
     root.join(member).join("tests/suite.rs").is_file()
+}
+
+/// The file in which a tree names its course. A tree of the default course has none.
+pub const COURSE_FILE: &str = ".course";
+
+/// The contents of [`COURSE_FILE`].
+#[derive(Debug)]
+pub struct CourseFile {
+    pub name: String,
+    /// MIT's name and ours, for each lab where they differ.
+    pub names: Vec<(String, String)>,
+}
+
+impl CourseFile {
+    /// Reads the file of the tree at `root`, if it has one.
+    pub fn read(root: &Path) -> io::Result<Option<CourseFile>> {
+        let text = match fs::read_to_string(root.join(COURSE_FILE)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+            text => text?,
+        };
+        let lines = text.trim_start_matches('\u{feff}').lines().filter(|line| !line.starts_with('#'));
+        let pairs = lines.filter_map(|line| line.split_once('='));
+        let mut names: Vec<_> = pairs.map(|(key, value)| (key.trim().into(), value.trim().into())).collect();
+        let course = names.iter().position(|(key, _)| key == "course");
+        let (_, name) = names.remove(course.ok_or_else(|| io::Error::other("it names no course"))?);
+        Ok(Some(CourseFile { name, names }))
+    }
+
+    /// If `typed` is MIT's name for a lab, in any letter case, a sentence that gives ours.
+    pub fn translation(&self, typed: &str) -> Option<String> {
+        let (mit, ours) =
+            self.names.iter().find(|(mit, _)| mit.eq_ignore_ascii_case(typed.trim_matches('_')))?;
+        Some(format!("MIT's lab {mit} is called {ours} here"))
+    }
+}
+
+impl fmt::Display for CourseFile {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(f, "# To change the course, run `cargo lab update --course`.\ncourse = {}", self.name)?;
+        writeln!(f, "# MIT's names for the labs, and ours.")?;
+        self.names.iter().try_for_each(|(mit, ours)| writeln!(f, "{mit} = {ours}"))
+    }
 }
 
 /// The lab at the end of a test's name: the `2B` of `basic_agree_2B`. Other functions have no capital letters.

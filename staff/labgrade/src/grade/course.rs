@@ -1,11 +1,12 @@
 //! The course's workspace, and a copy of it with a student's code in place of the solution.
 
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 use std::{fs, io};
 
 use lab::engine::workspace::has_lab;
 use lab::starter::parts::{self, in_room};
-use lab::starter::{Labs, package, starter};
+use lab::starter::{all_trees, package};
 
 use crate::labs::{Lab, Package};
 use crate::mutants::catalogue::Catalogue;
@@ -35,6 +36,7 @@ pub(crate) struct Course {
     files: Tree,
     /// The files that are built around a submission.
     workspace: Tree,
+    handed_out: OnceLock<Vec<Tree>>,
 }
 
 impl Course {
@@ -75,14 +77,15 @@ impl Course {
         let mut workspace = given.unwrap_or_else(|| files.clone());
         let is_needed = |name: &str| !in_room(name) && !NOT_NEEDED.iter().any(|it| name.starts_with(it));
         workspace.files.retain(|name, _| is_needed(name));
-        Course { root: root.to_owned(), files, workspace }
+        Course { root: root.to_owned(), files, workspace, handed_out: OnceLock::new() }
     }
 
     /// The course's files in each form in which students may have them: as they are here, and as handed out.
-    pub(crate) fn handed_out(&self) -> Vec<Tree> {
-        let starters = [Labs::All, Labs::Service, Labs::Raft].map(|labs| starter(&self.files.files, labs));
-        let starters = starters.into_iter().flatten().map(|files| Tree { files });
-        [self.files.clone()].into_iter().chain(starters).collect()
+    pub(crate) fn handed_out(&self) -> &[Tree] {
+        self.handed_out.get_or_init(|| {
+            let starters = all_trees(&self.files.files).into_iter().flatten().map(|files| Tree { files });
+            [self.files.clone()].into_iter().chain(starters).collect()
+        })
     }
 
     /// The solution, if the course's repository contains it.

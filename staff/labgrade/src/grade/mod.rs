@@ -124,10 +124,10 @@ pub(crate) struct Args {
 /// The rules for grading a submission or a class.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Rules {
-    /// Grade only these labs of the policy
+    /// Grade only these labs of the policy; without a policy, any labs
     #[arg(long, value_name = "LABS", value_delimiter = ',')]
     labs: Vec<Lab>,
-    /// The grading policy [default: all labs, with published seeds only]
+    /// The grading policy [default: all labs of the default course, with published seeds only]
     #[arg(long, value_name = "FILE")]
     policy: Option<PathBuf>,
     /// Limit of real time for each submission; tests that have not run by then are not judged. Choose less
@@ -219,6 +219,9 @@ impl Rules {
             Some(path) => Policy::read(path)?,
             None => Policy::without_secret(),
         };
+        if self.policy.is_none() && !self.labs.is_empty() {
+            policy.labs = Lab::all().collect();
+        }
         if let Some(lab) = self.labs.iter().find(|lab| !policy.labs.contains(lab)) {
             return Err(io::Error::other(format!("lab {lab} is not in the policy")));
         }
@@ -316,14 +319,14 @@ fn check(file: &Path, solutions: &[PathBuf], variants: bool, place: &Place) -> i
     let mut session = place.open(policy)?;
     let own = tempfile::tempdir()?;
     let mut correct: Vec<(PathBuf, Vec<Lab>)> =
-        solutions.iter().map(|solution| (solution.clone(), Lab::graded().collect())).collect();
+        solutions.iter().map(|solution| (solution.clone(), graded.clone())).collect();
     let course = &session.course;
     let mut ours = Vec::new();
     if solutions.is_empty() {
         if course.solution() == course.starter() {
             return Err(io::Error::other("this course is without its solution: give one by --solution"));
         }
-        ours.push(("the course's own solution".to_owned(), course.solution(), Lab::graded().collect()));
+        ours.push(("the course's own solution".to_owned(), course.solution(), graded.clone()));
     }
     if variants {
         ours.extend(course.variants()?);

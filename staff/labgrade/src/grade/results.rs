@@ -110,11 +110,22 @@ pub(crate) enum Status {
     NotJudged,
 }
 
+/// The labs of these tests, each where it first occurs.
+pub(crate) fn labs_of<'a>(tests: impl IntoIterator<Item = &'a TestResult>) -> Vec<Lab> {
+    let mut seen = BTreeSet::new();
+    tests.into_iter().map(|test| test.lab).filter(|lab| seen.insert(*lab)).collect()
+}
+
 impl Results {
     /// The result before any test has run: zero points.
     pub(crate) fn unfinished(assignment: &str, submission: &str) -> Results {
         let (assignment, submission) = (assignment.to_owned(), submission.to_owned());
         Results { version: 1, assignment, submission, ..Results::default() }
+    }
+
+    /// The labs, in the order in which they are graded.
+    pub(crate) fn labs(&self) -> Vec<Lab> {
+        labs_of(&self.tests)
     }
 
     pub(crate) fn points(&self) -> f64 {

@@ -25,7 +25,7 @@ use super::results::{Results, State, Status, TestResult};
 use super::score;
 use super::secrets;
 
-use super::submission::{self, Accepted};
+use super::submission::{self, Accepted, Given};
 use super::unpack::{self, SubmissionSource};
 use crate::files::{digest, write_whole};
 use crate::labs::{Lab, Package};
@@ -264,7 +264,8 @@ impl Session {
                 "this course has no test of lab {lab}: remove it from `labs`"
             )));
         }
-        tests.sort_by_key(|(_, lab, hidden)| (*lab, *hidden));
+        let order: Vec<Lab> = self.policy.syllabus().labs_then_others().collect();
+        tests.sort_by_key(|(_, lab, hidden)| (order.iter().position(|it| it == lab), *hidden));
         Ok(tests)
     }
 
@@ -404,13 +405,15 @@ impl Session {
     fn take(&self, from: &SubmissionSource) -> io::Result<(Result<Accepted, State>, bool)> {
         let found = unpack::read_apart(&from.parts)?;
         let has_code = found.as_ref().map_or(true, |found| submission::has_code(found));
-        let taken =
-            found.and_then(|found| submission::take(&found, &self.course.handed_out(), &self.starter()));
+        let given =
+            Given { trees: self.course.handed_out(), starter: &self.starter(), graded: &self.packages() };
+        let (taken, syllabus) =
+            (found.and_then(|found| submission::take(&found, given)), self.policy.syllabus());
         let taken = match taken {
             Ok(taken) => Ok(taken),
             Err(Refusal::Unreadable(why)) => return Err(io::Error::other(why)),
-            Err(refusal) if refusal.is_unread() => Err(State::Unread(refusal.to_string())),
-            Err(refusal) => Err(State::Refused(refusal.to_string())),
+            Err(refusal) if refusal.is_unread() => Err(State::Unread(refusal.text(syllabus))),
+            Err(refusal) => Err(State::Refused(refusal.text(syllabus))),
         };
         Ok((taken, has_code))
     }

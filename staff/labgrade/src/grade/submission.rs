@@ -10,6 +10,7 @@ use lab::grading::submission::{Content, Handout, Refusal, Submission, entries};
 use lab::starter::parts::rooms;
 
 use super::unpack::SubmittedFile;
+use crate::labs::Package;
 use crate::tree::Tree;
 
 /// The maximum number of notes on the names of files.
@@ -22,22 +23,39 @@ pub(super) struct Accepted {
     pub(super) notes: Vec<String>,
 }
 
-/// Takes the student's files from `found`. `handed_out` contains the course's files in each form in which
-/// students may have them, to find the changed ones. `starter` contains the starter files.
-pub(super) fn take(
-    found: &[SubmittedFile],
-    handed_out: &[Tree],
-    starter: &Tree,
-) -> Result<Accepted, Refusal> {
-    let Submission { files, notes, .. } = locate(found, handed_out, starter)?.check_code()?;
+/// The course's side of an assignment.
+#[derive(Clone, Copy)]
+pub(super) struct Given<'a> {
+    /// The course's files in each form in which students may have them, to find the changed ones.
+    pub(super) trees: &'a [Tree],
+    /// The starter files.
+    pub(super) starter: &'a Tree,
+    /// The packages of the graded labs.
+    pub(super) graded: &'a [Package],
+}
+
+impl Given<'_> {
+    /// Whether files outside of any lab's directory can be Raft's.
+    fn has_raft(self) -> bool {
+        self.graded.iter().flat_map(|it| it.builds_on().chain([*it])).any(|it| it.name() == "raft")
+    }
+}
+
+/// Takes the student's files from `found`.
+pub(super) fn take(found: &[SubmittedFile], given: Given<'_>) -> Result<Accepted, Refusal> {
+    let Submission { files, notes, .. } = locate(found, given)?.check_code()?;
     Ok(Accepted { files: Tree { files }, notes })
 }
 
-fn locate(found: &[SubmittedFile], handed_out: &[Tree], starter: &Tree) -> Result<Submission, Refusal> {
-    let (found, notes) = renamed(found)?;
+fn locate(found: &[SubmittedFile], given: Given<'_>) -> Result<Submission, Refusal> {
+    let (mut found, mut notes) = renamed(found)?;
+    if given.has_raft() {
+        notes.extend(rename_only_file(&mut found));
+    }
+    add_missing_folders(&mut found);
     let mut submission = match find_root(&found) {
-        Ok((root, entry)) => from_root(&found, root, entry, handed_out),
-        Err(Refusal::NoEntry) => loose(&found, starter),
+        Ok((root, entry)) => from_root(&found, root, entry, given.trees),
+        Err(Refusal::NoEntry) => loose(&found, given),
         Err(refusal) => Err(refusal),
     }?;
     submission.notes.splice(0..0, notes);
@@ -53,7 +71,7 @@ pub(super) fn has_code(found: &[SubmittedFile]) -> bool {
     })
 }
 
-/// The files with their original names, and notes for the student. If there is only one Rust file, it becomes `raft.rs`.
+/// The files with their original names, and notes for the student.
 fn renamed(found: &[SubmittedFile]) -> Result<(Vec<SubmittedFile>, Vec<String>), Refusal> {
     let mut files = found.to_vec();
     let mut notes = Vec::new();
@@ -73,17 +91,36 @@ fn renamed(found: &[SubmittedFile]) -> Result<(Vec<SubmittedFile>, Vec<String>),
         }
         file.name = name;
     }
-    let mut rust = files.iter_mut().filter(|file| file.name.ends_with(".rs"));
-    if let (Some(only), None) = (rust.next(), rust.next()) {
-        let (place, name) =
-            only.name.rsplit_once('/').map_or(("", only.name.as_str()), |(place, name)| (place, name));
-        if name != "raft.rs" && !rooms().any(|room| place.ends_with(room)) {
-            notes.push(format!("{name}, the only Rust file, was taken for raft.rs"));
-            only.name = if place.is_empty() { "raft.rs".to_owned() } else { format!("{place}/raft.rs") };
-        }
-    }
     notes.truncate(NOTES_MAX);
     Ok((files, notes))
+}
+
+/// If there is only one Rust file, it becomes `raft.rs`. Returns a note for the student.
+fn rename_only_file(files: &mut [SubmittedFile]) -> Option<String> {
+    let mut rust = files.iter_mut().filter(|file| file.name.ends_with(".rs"));
+    let (Some(only), None) = (rust.next(), rust.next()) else { return None };
+    let (place, name) = only.name.rsplit_once('/').unwrap_or(("", &only.name));
+    if name == "raft.rs" || rooms().any(|room| place.ends_with(room)) {
+        return None;
+    }
+    let note = format!("{name}, the only Rust file, was taken for raft.rs");
+    only.name = if place.is_empty() { "raft.rs".to_owned() } else { format!("{place}/raft.rs") };
+    Some(note)
+}
+
+/// Puts the sources of a crate back into the folder that it has in the tree, because students pack
+/// `mapreduce` without the `labs-2026` above it.
+fn add_missing_folders(files: &mut [SubmittedFile]) {
+    let in_folders = Package::all().filter_map(|it| Some((it.directory().rsplit_once('/')?.0, it.name())));
+    for (folder, package) in in_folders {
+        let sources = format!("/{package}/src/");
+        for file in files.iter_mut() {
+            let Some(at) = format!("/{}", file.name).find(&sources) else { continue };
+            if !rooms().any(|room| file.name.contains(room)) {
+                file.name.insert_str(at, &format!("{folder}/"));
+            }
+        }
+    }
 }
 
 /// The original name of a Rust file that a browser or course system has renamed. The second value is false if
@@ -222,28 +259,31 @@ fn leads_to_entry(name: &str) -> bool {
     above.any(|above| name == above || name.ends_with(&format!("/{above}")))
 }
 
-/// Finds files outside their usual directories: a directory with `raft.rs`, and perhaps one with `server.rs`.
-fn loose(found: &[SubmittedFile], starter: &Tree) -> Result<Submission, Refusal> {
-    let mut submission = Submission::default();
-    let [rafts, services] = ["raft.rs", "server.rs"].map(|mark| Place::of(mark, found));
-    let share = !rafts.is_empty() && rafts.first() == services.first();
-    // The files of two labs were uploaded one by one, and some of them had the same name.
-    let mut twice = found.iter().filter(|file| share && original_name(&file.name).is_some());
-    if let Some(other) = twice.next() {
-        return Err(Refusal::Unread(format!(
-            "{}: files of several labs have the same names; hand in an archive that holds the directory of each lab",
-            other.name
-        )));
-    }
-    for (room, mark, places) in [("raft/src", "raft.rs", rafts), ("kvraft/src", "server.rs", services)] {
-        let Some(first) = places.first() else { continue };
+/// The files of one lab outside of its directory.
+struct LooseLab<'a> {
+    room: &'a str,
+    /// The name of a file by which we recognise the directory that has them.
+    mark: &'a str,
+    /// Whether a file in that directory belongs to this lab.
+    has: &'a dyn Fn(&str) -> bool,
+}
+
+impl LooseLab<'_> {
+    /// Adds the files to the submission. Without a `lib.rs`, the starter's files complete them.
+    fn take(
+        &self,
+        found: &[SubmittedFile],
+        starter: &Tree,
+        submission: &mut Submission,
+    ) -> Result<(), Refusal> {
+        let LooseLab { room, mark, has } = self;
+        let places = Place::of(mark, found);
+        let Some(first) = places.first() else { return Ok(()) };
         if let Some(other) = first.rival(&places, |other| other == *first) {
             return Err(unclear(first.at, other.at, mark));
         }
         for file in found {
-            let Some(name) = first.name_of(file) else { continue };
-            let of_service = matches!(name, "server.rs" | "clerk.rs");
-            if !share || of_service == (mark == "server.rs") {
+            if let Some(name) = first.name_of(file).filter(|name| has(name)) {
                 submission.add(&format!("{room}/{name}"), &file.is)?;
             }
         }
@@ -257,6 +297,42 @@ fn loose(found: &[SubmittedFile], starter: &Tree) -> Result<Submission, Refusal>
             }
         }
         submission.notes.push(note);
+        Ok(())
+    }
+}
+
+/// Finds a directory with `raft.rs`, and perhaps one with the `server.rs` of the service.
+fn loose_raft(found: &[SubmittedFile], starter: &Tree, submission: &mut Submission) -> Result<(), Refusal> {
+    let [rafts, services] = ["raft.rs", "server.rs"].map(|mark| Place::of(mark, found));
+    let share = !rafts.is_empty() && rafts.first() == services.first();
+    // The files of two labs were uploaded one by one, and some of them had the same name.
+    let mut twice = found.iter().filter(|file| share && original_name(&file.name).is_some());
+    if let Some(other) = twice.next() {
+        return Err(Refusal::Unread(format!(
+            "{}: files of several labs have the same names; hand in an archive that holds the directory of each lab",
+            other.name
+        )));
+    }
+    for (room, mark) in [("raft/src", "raft.rs"), ("kvraft/src", "server.rs")] {
+        let has = |name: &str| !share || matches!(name, "server.rs" | "clerk.rs") == (mark == "server.rs");
+        LooseLab { room, mark, has: &has }.take(found, starter, submission)?;
+    }
+    Ok(())
+}
+
+/// Finds files outside their usual directories. In an assignment of one crate without Raft, the name of any of its
+/// starter files shows where they are.
+fn loose(found: &[SubmittedFile], given: Given<'_>) -> Result<Submission, Refusal> {
+    let mut submission = Submission::default();
+    if given.has_raft() {
+        loose_raft(found, given.starter, &mut submission)?;
+    } else if let [package] = given.graded {
+        let room = package.sources();
+        let names = given.starter.files.keys().filter_map(|name| name.strip_prefix(room)?.strip_prefix('/'));
+        let marks = names.filter_map(|name| Some((*Place::of(name, found).first()?, name)));
+        if let Some((_, mark)) = marks.min() {
+            LooseLab { room, mark, has: &|_| true }.take(found, given.starter, &mut submission)?;
+        }
     }
     if entries().any(|entry| submission.files.contains_key(entry)) {
         return Ok(submission);
@@ -305,6 +381,11 @@ mod tests {
     fn starter() -> Tree {
         let files = ["raft/src/lib.rs", "raft/src/messages.rs", "raft/src/raft.rs", "kvraft/src/lib.rs"];
         Tree { files: files.map(|name| (name.to_owned(), b"starter"[..].into())).into() }
+    }
+
+    /// Locates the files for an assignment of Raft.
+    fn locate(found: &[SubmittedFile], trees: &[Tree], starter: &Tree) -> Result<Submission, Refusal> {
+        super::locate(found, Given { trees, starter, graded: &[Package::named("raft").unwrap()] })
     }
 
     fn at(path: &Path) -> Result<Submission, Refusal> {

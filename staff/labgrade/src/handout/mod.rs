@@ -1,7 +1,7 @@
 //! `labgrade handout`: writes the tree that students get.
 //!
 //! It is the course's workspace with the starter files of `staff/handout/` in place of the solution
-//! ([`starter`]), and without the parts that only the course needs. The same commit gives the same bytes,
+//! ([`starter`](mod@starter)), and without the parts that only the course needs. The same commit gives the same bytes,
 //! modes and times, so that a student's tree can be compared with the original.
 
 #[cfg(test)]
@@ -16,9 +16,11 @@ use std::process::{Command, ExitCode};
 use std::time::{Duration, SystemTime};
 
 use crate::grade::course::without_git;
+use crate::labs::Lab;
 use crate::tree::Tree;
 use crate::workspace::Workspace;
-use lab::starter::{self, Labs};
+use lab::course::syllabus::Syllabus;
+use lab::starter;
 
 /// Writes the tree that students get, without the solution
 ///
@@ -30,26 +32,36 @@ use lab::starter::{self, Labs};
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   cargo lab handout --out ../my-raft
-  cargo lab handout --out ../my-raft --lab 2    without the key/value service
-  make check_handout                            see that it holds what it promises: some minutes")]
+  cargo lab handout --out ../my-raft --lab 2          without the key/value service
+  cargo lab handout --out ../my-labs --course 2026    MIT's present labs
+  make check_handout                                  see that it holds what it promises: some minutes")]
 pub(crate) struct Args {
     /// A directory that does not exist yet or is empty
     #[arg(long, value_name = "DIR")]
     out: PathBuf,
-    /// The last labs in the tree: 2 leaves out the key/value service and the sharded store, 3 only the
-    /// sharded store
-    #[arg(long, value_enum, default_value = "4")]
-    lab: Labs,
-    /// Add the sources of `cargo lab`, so that students can install it from this tree
-    #[arg(long, conflicts_with = "lab")]
+    /// The course whose labs the tree has, by the year in which MIT taught it
+    #[arg(long, value_enum, default_value_t = Syllabus::DEFAULT)]
+    course: Syllabus,
+    /// The number of the last lab in the tree. In the default course, 2 leaves out the key/value service and
+    /// the sharded store, and 3 only the sharded store [default: all labs]
+    #[arg(long, value_name = "NUMBER")]
+    lab: Option<u32>,
+    /// Add the sources of `cargo lab`, so that students can install it from this tree, and the labs of all
+    /// courses, which it carries
+    #[arg(long, conflicts_with_all = ["lab", "course"])]
     with_command: bool,
     /// Add the sources of `cargo lab` and of the grader, for the grader's container image
-    #[arg(long, conflicts_with_all = ["lab", "with_command"])]
+    #[arg(long, conflicts_with_all = ["lab", "course", "with_command"])]
     with_grader: bool,
 }
 
 /// Runs `labgrade handout`.
 pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
+    let numbers = starter::last_labs(args.course);
+    if let Some(last) = args.lab.filter(|last| !numbers.contains(last)) {
+        let numbers = Vec::from_iter(numbers.iter().map(u32::to_string)).join(", ");
+        return Err(io::Error::other(format!("--lab {last}: course {} has the labs {numbers}", args.course)));
+    }
     let workspace = Workspace::find()?;
     let root = workspace.root().canonicalize()?;
     let out = place(&args.out, &root)?;
@@ -57,13 +69,14 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let tree = match args.with_command {
         true => starter::package(&course.files),
         false if args.with_grader => starter::for_grader(&course.files),
-        false => starter::starter(&course.files, args.lab),
+        false => starter::tree(&course.files, args.course, args.lab),
     };
     let tree = tree.map_err(io::Error::other)?;
     let tree = Tree { files: tree };
     write(&tree, &root, &out, time(&root)?)?;
     let out = args.out.display();
-    println!("A tree to work in is in {out}; there, `cargo test 2A` is the first goal.");
+    let first = args.course.graded().next().map_or("", Lab::name);
+    println!("A tree to work in is in {out}; there, `cargo test {first}` is the first goal.");
     if args.with_command {
         println!(
             "`cargo install --locked --path {out}/lab` installs `cargo lab`, or `cargo install --locked --git ADDRESS raft-labs` from a repository of it."

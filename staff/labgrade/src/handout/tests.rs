@@ -7,11 +7,13 @@ use std::process::Command;
 
 use crate::grade::course::{Course, without_git};
 use crate::tree::{Scratch, Tree};
+use lab::course::labs::Package;
+use lab::course::syllabus::Syllabus;
 use lab::starter::parts::{carried, in_room};
-use lab::starter::{self, Labs, StarterError};
+use lab::starter::{self, StarterError};
 
-fn starter(course: &Tree, labs: Labs) -> Result<Tree, StarterError> {
-    starter::starter(&course.files, labs).map(|files| Tree { files })
+fn starter(course: &Tree, last: Option<u32>) -> Result<Tree, StarterError> {
+    starter::tree(&course.files, Syllabus::DEFAULT, last).map(|files| Tree { files })
 }
 
 fn course() -> Tree {
@@ -76,7 +78,7 @@ fn no_line_of_a_solution_leaves_the_staffs_hands() {
     let course = course();
     let embedded: BTreeSet<String> = carried(course.files.keys().cloned().collect()).into_iter().collect();
     for (what, tree) in [
-        ("the students' tree", starter(&course, Labs::All).unwrap()),
+        // The tree of each course is a part of it.
         ("the package of the command", Tree { files: starter::package(&course.files).unwrap() }),
         ("the installed command", only(&course, |name| embedded.contains(name))),
         ("the grader's image", Tree { files: starter::for_grader(&course.files).unwrap() }),
@@ -84,7 +86,13 @@ fn no_line_of_a_solution_leaves_the_staffs_hands() {
     ] {
         assert_eq!(leaked(&tree, &course), [""; 0], "{what}");
     }
-    assert_ne!(leaked(&only(&course, |name| name == "staff/steps/raft.rs"), &course), [""; 0]);
+    let solutions = leaked(&only(&course, |name| in_room(name) || name == "staff/steps/raft.rs"), &course);
+    for place in Package::all().map(Package::sources).chain(["staff/steps/raft.rs"]) {
+        assert!(
+            solutions.iter().any(|found| found.starts_with(place)),
+            "a copy of {place} would go unnoticed"
+        );
+    }
 }
 
 #[test]
@@ -109,10 +117,8 @@ fn the_image_has_only_the_package_and_the_graders_sources() {
 #[test]
 fn the_lock_file_fits_each_tree() {
     let course = course();
-    let starters = [Labs::All, Labs::Service, Labs::Raft].map(|labs| starter::starter(&course.files, labs));
-    for files in
-        starters.into_iter().chain([starter::package(&course.files), starter::for_grader(&course.files)])
-    {
+    let starters = starter::all_trees(&course.files).unwrap().into_iter().map(Ok);
+    for files in starters.chain([starter::package(&course.files), starter::for_grader(&course.files)]) {
         let place = tempfile::tempdir().unwrap();
         Scratch::open(place.path()).unwrap().hold(&Tree { files: files.unwrap() }).unwrap();
         let mut cargo = Command::new(env!("CARGO"));
@@ -125,7 +131,7 @@ fn the_lock_file_fits_each_tree() {
 #[test]
 fn reformatted_lines_of_the_solution_are_found() {
     let course = course();
-    let tree = starter(&course, Labs::All).unwrap();
+    let tree = starter(&course, None).unwrap();
     let solution = String::from_utf8_lossy(&course.files["raft/src/election.rs"]).into_owned();
     let long = solution.lines().find(|line| line.trim().len() > 80).unwrap();
     let body: Vec<_> = solution.lines().filter(|line| line.starts_with("        ")).take(2 * RUN).collect();
@@ -143,7 +149,7 @@ fn the_tree_has_all_files_for_students_and_none_for_staff() {
     for extra in extra.split(' ') {
         course.files.insert(extra.into(), b"secret"[..].into());
     }
-    let tree = starter(&course, Labs::All).unwrap();
+    let tree = starter(&course, None).unwrap();
     let needed = ".gitignore Cargo.lock Makefile README.md docs/lab-2a.md docs/rust-for-this-lab.md \
                   docs/troubleshooting.md docs/zh/lab-2a.md kvraft/tests/suite.rs labtest/src/lib.rs \
                   raft/src/raft.rs raft/tests/suite.rs";
@@ -166,8 +172,8 @@ fn the_tree_has_all_files_for_students_and_none_for_staff() {
 #[test]
 fn trees_for_earlier_labs_do_not_mention_later_ones() {
     let later = ["kvraft", "labserve", "linearizability", "shardctrler", "shardkv"];
-    for (labs, later) in [(Labs::Raft, &later[..]), (Labs::Service, &later[3..])] {
-        let tree = starter(&course(), labs).unwrap();
+    for (last, later) in [(2, &later[..]), (3, &later[3..])] {
+        let tree = starter(&course(), Some(last)).unwrap();
         assert!(!tree.files.keys().any(|name| later.iter().any(|package| name.starts_with(package))));
         for file in ["Cargo.toml", "Cargo.lock"] {
             let text = String::from_utf8_lossy(&tree.files[file]).into_owned();
@@ -178,8 +184,33 @@ fn trees_for_earlier_labs_do_not_mention_later_ones() {
 }
 
 #[test]
+fn the_tree_of_a_course_has_its_labs_and_no_others() {
+    let course = course();
+    for syllabus in Syllabus::all() {
+        let tree = starter::tree(&course.files, syllabus, None).unwrap();
+        let manifests =
+            ["Cargo.toml", "Cargo.lock"].map(|file| String::from_utf8_lossy(&tree[file])).concat();
+        for lab in syllabus.labs_then_others() {
+            let package = lab.package();
+            let signs = [
+                tree.keys().any(|name| name.starts_with(&format!("{}/", package.directory()))),
+                tree.contains_key(&format!("docs/zh/{}", lab.guide())),
+                manifests.contains(&format!("\"{}\"", package.name())),
+                manifests.contains(&format!("\"{}\"", package.directory())),
+            ];
+            assert_eq!(signs, [syllabus.has(package); 4], "{lab} in course {syllabus}");
+            let mut sources = tree.iter().filter(|(name, _)| name.starts_with(package.sources()));
+            assert!(
+                sources.all(|(name, text)| *text == course.files[&format!("staff/handout/{name}")]),
+                "{lab}"
+            );
+        }
+    }
+}
+
+#[test]
 fn missing_starter_files_are_an_error() {
     let mut course = course();
     course.files.retain(|name, _| !name.starts_with("staff/handout/kvraft"));
-    assert_eq!(starter(&course, Labs::All), Err(StarterError::Missing("kvraft/src/lib.rs")));
+    assert_eq!(starter(&course, None), Err(StarterError::Missing("kvraft/src/lib.rs")));
 }

@@ -126,6 +126,11 @@ fn labs_of(value: &str) -> Result<Vec<Lab>, String> {
     value.split(',').map(|lab| lab.trim().parse()).collect()
 }
 
+/// The labs of all courses, without exercises.
+fn all_graded() -> Vec<Lab> {
+    Lab::all().filter(|lab| lab.is_graded()).collect()
+}
+
 /// Parses a kind, such as `safety` or `equivalent: the reason`.
 fn kind_of(value: &str) -> Result<(SolutionKind, String), String> {
     let end = value.find(|c: char| !c.is_ascii_alphabetic()).unwrap_or(value.len());
@@ -298,7 +303,7 @@ impl Variant {
 
     /// The reference solution.
     pub(super) fn reference(name: &str, tree: Tree) -> Variant {
-        let labs = Lab::graded().collect();
+        let labs = all_graded();
         Variant { name: name.to_owned(), differs_in: String::new(), labs, mutants: false, tree }
     }
 
@@ -343,7 +348,7 @@ impl Variant {
         Ok(Variant {
             name: name.to_owned(),
             differs_in: header.take("Differs in", text_of)?,
-            labs: header.optional("Labs", labs_of)?.unwrap_or_else(|| Lab::graded().collect()),
+            labs: header.optional("Labs", labs_of)?.unwrap_or_else(all_graded),
             mutants: header.optional("Mutants", yes)?.unwrap_or(false),
             tree,
         })
@@ -460,7 +465,7 @@ Labs: 2B, 2C
         assert_eq!(*patched.tree.files["raft/src/a.rs"], *b"b\n");
         assert_eq!((patched.labs.len(), patched.mutants), (2, false));
         assert_eq!(whole.tree.files.keys().collect::<Vec<_>>(), ["raft/src/lib.rs", "raft/tests/t.rs"]);
-        assert_eq!((whole.labs.len(), whole.mutants), (Lab::graded().count(), true));
+        assert_eq!((whole.labs.len(), whole.mutants), (all_graded().len(), true));
         assert_eq!(whole.differs_in, "a, b");
 
         let mutant = |id: &str, labs: &str| {

@@ -201,8 +201,7 @@ impl RunTests for Runnable {
 pub(crate) fn pursue(on: &impl RunTests, labs: &[Lab], pursuit: Pursuit) -> io::Result<MutantTrial> {
     let mut trial = MutantTrial::default();
     let own = labs[0];
-    let above =
-        Lab::graded().filter(|lab| *lab > own && lab.package() == own.package() && !labs.contains(lab));
+    let above = Lab::all().filter(|lab| *lab > own && lab.package() == own.package() && !labs.contains(lab));
     let listed = labs[1..].iter().map(|lab| (*lab, Role::Listed, pursuit.listed));
     let above = above.map(|lab| (lab, Role::Above, pursuit.above));
     for (lab, role, seeds) in [(own, Role::Own, pursuit.seeds)].into_iter().chain(listed).chain(above) {

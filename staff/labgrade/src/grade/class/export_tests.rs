@@ -6,13 +6,14 @@ use std::path::Path;
 
 use super::super::policy::Policy;
 use super::super::results::{Results, State, Status, TestResult};
-use super::super::submission::{has_code, take};
+use super::super::submission::{Given, has_code, take};
 use super::super::table;
 use super::super::unpack::{self, SubmissionSource};
 use super::exports::{DEADLINE, System, TESTS, export};
 use super::late::Deadline;
 use super::submissions::submissions;
 use super::{Class, Member, roster};
+use crate::labs::Package;
 use crate::tree::Tree;
 
 /// The results that the labs' tests would give.
@@ -20,7 +21,10 @@ fn results(handed_in: &SubmissionSource) -> Results {
     let mut results = Results::unfinished("raft labs", &handed_in.name);
     let found = unpack::read(&handed_in.parts).unwrap();
     results.without_code = !has_code(&found);
-    let taken = take(&found, &[], &Tree::default());
+    let taken = take(
+        &found,
+        Given { trees: &[], starter: &Tree::default(), graded: &[Package::named("raft").unwrap()] },
+    );
     let text = |name: &str| {
         let text = taken.as_ref().ok()?.files.files.get(&format!("raft/src/{name}"))?;
         Some(String::from_utf8_lossy(text).into_owned())

@@ -1,10 +1,10 @@
 //! The staff's tables of a class: class.csv for programs, class.md for people. Both show hidden tests.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::io;
 
 use super::super::formats::markdown::plain;
-use super::super::results::{Status, number};
+use super::super::results::{Status, labs_of, number};
 use super::super::table;
 use super::super::text::printable;
 use super::late::Lateness;
@@ -30,8 +30,8 @@ impl Class {
         format!("{all} submissions: {}. Median: {} points.", counts.join(", "), number(median))
     }
 
-    fn labs(&self) -> BTreeSet<Lab> {
-        self.members.iter().flat_map(|it| &it.results).flat_map(|it| &it.tests).map(|test| test.lab).collect()
+    fn labs(&self) -> Vec<Lab> {
+        labs_of(self.members.iter().flat_map(|it| &it.results).flat_map(|it| &it.tests))
     }
 
     /// The tests by lab, in the order in which they are graded.
@@ -43,7 +43,8 @@ impl Class {
                 tests.push(test);
             }
         }
-        tests.sort_by_key(|(lab, _)| *lab);
+        let labs = self.labs();
+        tests.sort_by_key(|(lab, _)| labs.iter().position(|it| it == lab));
         tests
     }
 
@@ -97,7 +98,7 @@ impl Class {
 
     /// The overview in Markdown: the table, the common failures, and the submissions that fail alike.
     pub(in super::super) fn markdown(&self) -> String {
-        let labs: Vec<Lab> = self.labs().into_iter().collect();
+        let labs = self.labs();
         let mut text = format!("# The class\n\nFor the staff only.\n\n{}\n\n", self.summary());
         let names: Vec<_> = labs.iter().map(ToString::to_string).collect();
         let warnings: Vec<_> = self.warnings().iter().map(|warning| format!("- {warning}\n")).collect();

@@ -7,11 +7,10 @@
 use serde_json::{Map, Value, json};
 
 use super::super::results::{Results, State, Status};
-use crate::labs::Lab;
 
 pub(super) fn render(results: &Results) -> String {
     let counts = results.state != State::Unfinished;
-    let labs: Vec<Lab> = Lab::all().filter(|lab| results.tests.iter().any(|test| test.lab == *lab)).collect();
+    let labs = results.labs();
     let mut scores = Map::new();
     let mut feedback = Map::new();
     feedback.insert("_presentation".into(), json!("semantic"));

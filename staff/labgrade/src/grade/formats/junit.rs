@@ -6,7 +6,6 @@ use std::time::Duration;
 use quick_junit::{NonSuccessKind, Report, SerializeError, TestCase, TestCaseStatus, TestSuite};
 
 use super::super::results::{Results, State, Status, TestResult};
-use crate::labs::Lab;
 
 pub(super) fn render(results: &Results) -> Result<String, SerializeError> {
     let mut report = Report::new(results.assignment.as_str());
@@ -19,16 +18,14 @@ pub(super) fn render(results: &Results) -> Result<String, SerializeError> {
         suite.add_test_case(case("accepted", "submission", Some((kind, &results.summary(), "")), 0.0));
         report.add_test_suite(suite);
     }
-    for lab in Lab::all() {
+    for lab in results.labs() {
         let mut suite = TestSuite::new(lab.name());
         suite.add_test_cases(results.tests.iter().filter(|test| test.lab == lab).map(case_of));
-        if !suite.test_cases.is_empty() {
-            // The format has no place for text about the whole report.
-            if report.test_suites.is_empty() && !results.remarks().is_empty() {
-                suite.set_system_out(results.remarks().join("\n"));
-            }
-            report.add_test_suite(suite);
+        // The format has no place for text about the whole report.
+        if report.test_suites.is_empty() && !results.remarks().is_empty() {
+            suite.set_system_out(results.remarks().join("\n"));
         }
+        report.add_test_suite(suite);
     }
     report.to_string()
 }
