@@ -5,6 +5,7 @@
 //! The group that answered each write is compared with the configurations. Most of this is [`labkit`].
 
 mod clerk;
+mod compat;
 mod message_control;
 mod owners;
 mod shard_trace;
@@ -19,7 +20,7 @@ use labkit::shards::{self, Configurations, Contract};
 use labkit::{ClerkHistory, Endpoint, Groups, Setup, Testbed, Watchdog, kv, raft_decoder};
 pub(crate) use labkit::{NO_SNAPSHOTS, Net};
 use labnode::State;
-use labrpc::{Client, Faults};
+use labrpc::{Client, Fate, Faults, Notice};
 use labtest::{Node, Rule, Run, Seat, Task, TestName, rules};
 use linearizability::models::{KvInput, KvStore};
 use parking_lot::Mutex;
@@ -32,7 +33,7 @@ use shardkv::{MakeEnd, ShardKv, ShardService};
 pub(crate) use clerk::TestClerk;
 pub(crate) use message_control::{End, Letter};
 use owners::Owners;
-use shard_trace::ShardTrace;
+use shard_trace::{ShardTrace, with_findings};
 use waiting_report::WaitingReport;
 
 /// The ids of the groups.
@@ -174,7 +175,11 @@ impl Config {
         let trace = ShardTrace::watch(run, testbed.network());
         let traced = trace.clone();
         let history = ClerkHistory::new(&testbed, name, move |input: &KvInput| match input {
-            KvInput::Append { key, value } => traced.with(|seen| seen.why_twice(key, value)),
+            KvInput::Append { key, value } => {
+                let findings = traced.with(|seen| seen.of_repeated(key, value));
+                let (first, rest) = findings.split_first()?;
+                Some(with_findings(&first.to_string(), rest))
+            }
             _ => None,
         });
         let clerk = Clerk::new(controllers(&testbed.other_host("admin")));
@@ -267,7 +272,6 @@ impl Config {
     /// Shuts down all servers of a group.
     pub(crate) fn shut_down(&self, id: u64) {
         self.note(format!("group {id} is shut down"));
-        self.trace.crashed(id);
         members(id).for_each(|server| self.cluster().crash(server));
     }
 
@@ -280,15 +284,22 @@ impl Config {
     /// Crashes one server. Its disk stays.
     pub(crate) fn shut_down_server(&self, server: usize) {
         self.note(format!("server {server} crashes"));
-        if let End::Member(id, _) = End::of(Endpoint::Server(server)) {
-            self.trace.crashed(id);
-        }
         self.cluster().crash(server);
     }
 
-    /// Explains why a shard is not served, if messages and disks show where it is.
-    pub(crate) fn why_not_served(&self, shard: usize) -> Option<String> {
-        let owners = self.configurations.all().pop_last()?.1.shards;
+    /// Says which group owns a shard, and where messages and disks show the last write to it.
+    pub(crate) fn whereabouts(&self, shard: usize) -> String {
+        let latest = self.configurations.all().pop_last().unwrap_or_default().1;
+        let mut text = match latest.shards.get(shard) {
+            None | Some(0) => format!("shard {shard} belongs to no group"),
+            Some(owner) => format!("configuration {} gives shard {shard} to group {owner}", latest.number),
+        };
+        if !self.owners.was_served(shard) {
+            return text + ", and no write to it has been answered yet";
+        }
+        if self.owners.was_unassigned(shard) {
+            text += ". All groups have left since its last write";
+        }
         let read = |server| {
             let disk = self.cluster().disk(server);
             [disk.state(), disk.snapshot()].concat()
@@ -297,7 +308,12 @@ impl Config {
         let stores = |id, text: &str| {
             members(id).filter(|&server| shard_trace::contains(&disks[server], text)).count() > EACH / 2
         };
-        self.trace.with(|seen| seen.why_not_served(shard, &owners, self.elapsed(), stores))
+        match self.trace.with(|seen| seen.of_shard(shard, stores)) {
+            Some((key, findings)) => {
+                with_findings(&format!("{text}. The shard's last write was to {key:?}"), &findings)
+            }
+            None => text,
+        }
     }
 
     /// The server that leads a group. Fails if there is no leader within about 5 s.
@@ -307,6 +323,15 @@ impl Config {
             self.fail_under(&rules::NO_AGREEMENT, format!("group {id} elected no leader within about 5 s"))
         };
         leader
+    }
+
+    /// Loses all messages between the controller and its callers without notice, until the next
+    /// [`decide`](Config::decide).
+    pub(crate) fn silence_controller(&self) {
+        self.note("the controller is silent");
+        self.decide_for(Fate::Drop(Notice::ByTimeout), |letter| {
+            (letter.from == End::Controller) != (letter.to == End::Controller)
+        });
     }
 
     /// Cuts a server off from the others of its group, but not from clerks and other groups.

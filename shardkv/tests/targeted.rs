@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use labrpc::{Fate, Kind, Notice};
 use labtest::{Task, rules};
+use rand::seq::SliceRandom;
 
 use crate::appends;
 use crate::config::{
@@ -282,8 +283,7 @@ fn late_answer_4B() {
             });
             cfg.check_under(&rules::SHARDS_SERVED, read.is_done_within(Duration::from_secs(10)), || {
                 "no group serves a shard that moved to group 101 and back. Late answers to the first hand-over \
-                 arrived after its return: did group 100 take them for answers to a later one, and delete the \
-                 shard? An answer counts only for its own hand-over"
+                 arrived after its return"
             });
             clerk = read.join();
             move_and_append(100, &mut clerk, &mut count);
@@ -324,7 +324,7 @@ fn answered_later_4B() {
         cfg.decide(|_| Fate::Default);
         cfg.sleep_ms(3000);
         let why = "The new owner's answer was lost, and the old owner asked again when the new one was already in \
-                   the next configuration: it must still confirm that it has the shard.";
+                   the next configuration.";
         check_deleted(cfg, &mut clerk, VALUE, why);
     });
 }
@@ -396,8 +396,7 @@ fn leads_again_4B() {
         cfg.check_under(&rules::SHARDS_SERVED, append.is_done_within(Duration::from_secs(10)), || {
             format!(
                 "group 100 has not taken its shard for 10 s after server {old} was elected leader again. That \
-                 server was cut off during the last change: does it still wait for a command from then, which was \
-                 never committed?"
+                 server was cut off during the last change"
             )
         });
     });
@@ -458,10 +457,7 @@ fn lost_deletion_4B() {
         lead_again(cfg, old);
         cfg.decide(|_| Fate::Default);
         cfg.sleep_ms(3000);
-        let why = format!(
-            "Server {old}, the leader at that time, was cut off and now leads again: does it take the hand-over \
-             for finished because of its own memory, and not because of the log?"
-        );
+        let why = format!("Server {old}, the leader at that time, was cut off and now leads again.");
         check_deleted(cfg, &mut clerk, VALUE, &why);
     });
 }
@@ -523,13 +519,8 @@ fn late_read_and_write_4B() {
             let text = appends::text(0, round);
             let times = clerk.get(KEY).matches(&text).count();
             cfg.check_under(&rules::EXECUTED_ONCE, times <= 1, || {
-                let why = if round == 0 {
-                    "a repeated request must not be executed again (section 8)"
-                } else {
-                    "does a read replace the higher number of a write in the table of executed requests?"
-                };
-                format!("copies of a clerk's last requests arrived, and {text:?} is there {times} times, expected \
-                         once: {why}")
+                let requests = if round == 0 { "append" } else { "get and append" };
+                format!("copies of a clerk's last {requests} arrived, and {text:?} is there {times} times, expected once")
             });
         }
     });
@@ -563,8 +554,7 @@ fn restart_on_the_way_4B() {
             cfg.check_under(&rules::EXECUTED_ONCE, times <= 1, || {
                 format!(
                     "{text:?} was appended once, but is there {times} times: group {old} had executed it, and \
-                     restarted while the shard was on its way to group {new}. Its snapshot must contain the table \
-                     of executed requests for a shard that it is sending, too"
+                     restarted while the shard was on its way to group {new}"
                 )
             });
             clerk.check_appends(KEY, 0, round + 1);
@@ -619,8 +609,7 @@ fn nobodys_and_restart_4B() {
         let check = cfg.spawn("a clerk", move |_| keys.check(&mut clerk));
         cfg.check_under(&rules::SHARDS_SERVED, check.is_done_within(Duration::from_secs(10)), || {
             "group 102 did not get all shards within 10 s after it joined. Before, all groups had left, and the \
-             last owners had restarted. If all_leave_4B passes, the restart is the cause: does a snapshot contain \
-             the shards that belong to no group?"
+             last owners had restarted from their snapshots"
         });
     });
 }
@@ -689,8 +678,7 @@ fn deposed_leader_of_a_moved_shard_4B() {
         cfg.check_under(&rules::SHARDS_SERVED, put.is_done_within(Duration::from_secs(20)), || {
             format!(
                 "a put to group 101 has not returned within 20 s after the shard moved there. Server {old}, which \
-                 led group 100, is cut off from its group: does the clerk, or group 101, wait for it forever? Try \
-                 another server after a while"
+                 led group 100, is cut off from its group"
             )
         });
         cfg.phase(format!("a clerk reads from server {old}"));
@@ -699,6 +687,66 @@ fn deposed_leader_of_a_moved_shard_4B() {
         cfg.join_with_group(old);
         read.join();
     });
+}
+
+/// A follower of the new owner is cut off from its group before the shard moves there, and a clerk asks it first.
+#[test]
+fn follower_behind_4B() {
+    shard_test(Net::Near, NO_SNAPSHOTS, |cfg| one_is_behind(cfg, false));
+}
+
+/// Like `follower_behind_4B`, with the leader, which may not know that it is deposed.
+#[test]
+fn leader_behind_4B() {
+    shard_test(Net::Near, NO_SNAPSHOTS, |cfg| one_is_behind(cfg, true));
+}
+
+/// One server of group 101 is cut off from its group, but not from clerks, and never learns that a shard has come.
+fn one_is_behind(cfg: &Config, is_leader: bool) {
+    let shard = two_groups(cfg);
+    cfg.clerk().put(KEY, "earlier");
+    // Give group 101 the time to enter the configuration in which the shard is not its own.
+    cfg.sleep_ms(1000);
+    let leader = cfg.leader(101);
+    let mut servers = Vec::from_iter(members(101).filter(|&server| (server == leader) == is_leader));
+    let behind = servers.swap_remove(cfg.random_below(servers.len() as u64) as usize);
+    cfg.phase(format!("server {behind} is cut off from group 101, and the shard moves to that group"));
+    cfg.cut_off_from_group(behind);
+    cfg.move_shard(shard, 101);
+    // The clerk reaches the other servers only after it has tried this one.
+    let was_asked = AtomicBool::new(false);
+    cfg.decide(move |letter| match (letter.from, letter.to) {
+        (End::Clerk(_), End::Member(101, server)) if server == behind => {
+            was_asked.store(true, Ordering::SeqCst);
+            Fate::Default
+        }
+        (End::Clerk(_), End::Member(101, _)) if !was_asked.load(Ordering::SeqCst) => {
+            Fate::Drop(Notice::AtOnce)
+        }
+        _ => Fate::Default,
+    });
+    let mut clerk = cfg.clerk();
+    let put = cfg.spawn("a writer", move |_| {
+        clerk.put(KEY, "later");
+        clerk.check(KEY, "later");
+    });
+    if !put.is_done_within(Duration::from_secs(20)) {
+        let text = format!(
+            "a put and a get have not returned within 20 s, although only server {behind} of group 101 is cut off"
+        );
+        // A clerk may believe a leader that refuses a shard: the guide of earlier releases asked for no more.
+        if !cfg.cluster().state(behind).is_some_and(|state| state.is_leader) {
+            cfg.fail_under(
+                &rules::SHARDS_SERVED,
+                format!("{text}, which does not lead: {}", cfg.whereabouts(shard)),
+            );
+        }
+        cfg.warn(format!(
+            "{text}. It still takes itself for the leader: see docs/rules/shards-are-served.md"
+        ));
+    }
+    cfg.join_with_group(behind);
+    put.join();
 }
 
 /// A group is down while a shard moves from one group to another and on. It must go through all of these
@@ -747,11 +795,11 @@ fn forty_changes_missed_4B() {
         cfg.phase("group 100 is back, and gets the shard");
         cfg.move_shard(shard, 100);
         let check = cfg.spawn("a clerk", move |_| clerk.check(KEY, "value"));
-        cfg.check_under(&rules::SHARDS_SERVED, check.is_done_within(Duration::from_secs(25)), || {
-            "group 100 does not serve a shard that it got 25 s ago. It was down for forty changes, and must enter \
-             these configurations one after the other: does the controller still have them all?"
-                .to_owned()
-        });
+        cfg.check_under(
+            &rules::SHARDS_SERVED,
+            check.is_done_within(Duration::from_secs(25)),
+            || "group 100 does not serve a shard that it got 25 s ago. It was down for forty changes",
+        );
     });
 }
 
@@ -775,7 +823,7 @@ fn to_and_fro_4B() {
         cfg.check_under(
             &rules::SHARDS_SERVED,
             check.is_done_within(Duration::from_secs(10)),
-            || "two groups that send each other shards never finish: does each wait for the other?",
+            || "not all shards are served 10 s after two groups began to exchange two of them",
         );
     });
 }
@@ -870,8 +918,8 @@ fn taker_crashes_last_4B() {
             let mut clerk = cfg.clerk();
             let back = cfg.spawn("a clerk", move |_| clerk.check_appends(KEY, 0, round + 1));
             cfg.check_under(&rules::SHARDS_SERVED, back.is_done_within(Duration::from_secs(20)), || {
-                let why = cfg.why_not_served(shard).map_or_else(String::new, |why| format!(": {why}"));
-                format!("group {new} has not passed the shard on within 20 s after its leader crashed{why}")
+                let why = cfg.whereabouts(shard);
+                format!("group {new} has not passed the shard on within 20 s after its leader crashed: {why}")
             });
             cfg.start_server(taker);
             cfg.move_shard(shard, new);
@@ -998,8 +1046,7 @@ fn back_again_4B() {
         let check = cfg.spawn("a clerk", move |_| keys.check(&mut clerk));
         cfg.check_under(&rules::SHARDS_SERVED, check.is_done_within(Duration::from_secs(10)), || {
             "group 100 does not serve all shards, although it joined 10 s ago. All groups had left before. Group 100 \
-             still has the shards that were its own: does it wait for another group to send them?"
-                .to_owned()
+             was the last owner of half of the shards"
         });
     });
 }
@@ -1096,8 +1143,7 @@ fn waiting_for_a_shard_4B() {
         let back = cfg.spawn("a clerk", |cfg| cfg.clerk().check(KEY, "here"));
         cfg.check_under(&rules::SHARDS_SERVED, back.is_done_within(Duration::from_secs(5)), || {
             "group 100 does not serve a shard within 6 s after group 101 has left. Before, several reads had waited \
-             at the leader of group 101 at once: if one round of answers confirms several reads, does each of them go \
-             on? Or does one of its threads still wait for a command?"
+             at the leader of group 101 at once"
         });
         check_served(cfg, KEY, "here");
     });
@@ -1160,8 +1206,7 @@ fn giver_is_gone_4B() {
         });
         let get = cfg.spawn("a clerk", move |_| clerk.check(KEY, &value));
         cfg.check_under(&rules::SHARDS_SERVED, get.is_done_within(Duration::from_secs(5)), || {
-            "group 101 did not serve a shard within 5 s after it had arrived. It can no longer reach group 100: \
-             does it wait until the old owner has deleted the shard?"
+            "group 101 did not serve a shard within 5 s after it had arrived. It can no longer reach group 100"
         });
     });
 }
@@ -1224,6 +1269,59 @@ fn all_at_once_4B() {
             cfg.start_server(leader);
         }
         cfg.network().set_faults(labrpc::Faults::reliable());
+        appenders.stop(cfg);
+    });
+}
+
+/// A fault that lasts for one round of `random_faults_4B`.
+#[derive(Clone, Copy)]
+enum Fault {
+    Crash,
+    /// Clerks and other groups reach the server, but its own group does not.
+    CutOff,
+    LeaderCutOff,
+    SilentController,
+}
+
+/// Clerks append and shards move while each fault occurs, in a random order and at random servers.
+#[test]
+fn random_faults_4B() {
+    shard_test(Net::Reliable, Some(500), |cfg| {
+        cfg.join(&[100, 101]);
+        let appenders = Appenders::start(cfg, 200);
+        let mut faults = [Fault::Crash, Fault::CutOff, Fault::LeaderCutOff, Fault::SilentController];
+        faults.shuffle(&mut cfg.rng("faults"));
+        for (round, fault) in faults.into_iter().enumerate() {
+            let id = GROUPS[cfg.random_below(3) as usize];
+            let server = match fault {
+                Fault::LeaderCutOff => cfg.leader(id),
+                _ => members(id).start + cfg.random_below(3) as usize,
+            };
+            let change = || drop(if round % 2 == 0 { cfg.join(&[102]) } else { cfg.leave(&[102]) });
+            let last = || cfg.sleep_ms(800 + cfg.random_below(800));
+            match fault {
+                Fault::Crash => {
+                    cfg.shut_down_server(server);
+                    change();
+                    last();
+                    cfg.start_server(server);
+                }
+                Fault::CutOff | Fault::LeaderCutOff => {
+                    cfg.cut_off_from_group(server);
+                    change();
+                    last();
+                    cfg.join_with_group(server);
+                }
+                Fault::SilentController => {
+                    change();
+                    // Some groups have heard of the change by then, and others have not.
+                    cfg.sleep_ms(cfg.random_below(100));
+                    cfg.silence_controller();
+                    last();
+                    cfg.decide(|_| Fate::Default);
+                }
+            }
+        }
         appenders.stop(cfg);
     });
 }

@@ -49,8 +49,6 @@ struct Write {
     returned: Option<u64>,
     /// The groups that answered the clerk meanwhile.
     answered: BTreeSet<u64>,
-    /// Each answer to the clerk meanwhile: the group and the server.
-    answers: Vec<(u64, usize)>,
 }
 
 impl Observer for Owners {
@@ -58,7 +56,7 @@ impl Observer for Owners {
         if (event.envelope.kind, event.step) != (Kind::Reply, Step::Delivered) {
             return;
         }
-        let Letter { from: End::Member(id, server), to: End::Clerk(clerk), .. } = Letter::of(&event.envelope)
+        let Letter { from: End::Member(id, _), to: End::Clerk(clerk), .. } = Letter::of(&event.envelope)
         else {
             return;
         };
@@ -67,7 +65,6 @@ impl Observer for Owners {
             writes.last_group.insert(clerk, id);
             if let Some(&place) = writes.under_way.get(&clerk) {
                 writes.all[place].answered.insert(id);
-                writes.all[place].answers.push((id, server));
             }
         });
     }
@@ -86,8 +83,7 @@ impl Owners {
             writes.clock += 1;
             let (called, place) = (writes.clock, writes.all.len());
             let (key, text, answered) = (key.to_owned(), text.to_owned(), BTreeSet::new());
-            let answers = Vec::new();
-            writes.all.push(Write { clerk, key, text, by: None, called, returned: None, answered, answers });
+            writes.all.push(Write { clerk, key, text, by: None, called, returned: None, answered });
             writes.under_way.insert(clerk, place);
         });
     }
@@ -152,16 +148,6 @@ impl Owners {
         })
     }
 
-    /// The server that seems to have refused a write of `text` to `key` before it was done. It belongs to
-    /// another group, or is the server that executed the write in the end.
-    pub(super) fn refused_by(&self, key: &str, text: &str) -> Option<usize> {
-        observe(|| {
-            let writes = self.0.lock();
-            let write = writes.all.iter().rfind(|write| write.key == key && write.text == text)?;
-            refused_by(&write.answers)
-        })
-    }
-
     /// Tells whether the shard of `key` has moved between the latest write of `text` to it and the last read
     /// of `clerk`. Returns the groups that executed the write and the read.
     pub(super) fn moved(&self, clerk: usize, key: &str, text: &str) -> Option<(u64, u64)> {
@@ -185,13 +171,6 @@ fn was_unassigned(writes: &Writes, shard: usize) -> bool {
         .all
         .iter()
         .any(|write| shard_of(&write.key) == shard && write.called > *since && write.returned.is_some())
-}
-
-/// The last answer to a write says that it is done. A server of the same group that gave another answer
-/// before need not have refused the write: it may not have been the leader.
-fn refused_by(answers: &[(u64, usize)]) -> Option<usize> {
-    let ((group, server), before) = answers.split_last()?;
-    before.iter().find(|(its, other)| its != group || other == server).map(|(_, other)| *other)
 }
 
 fn moved(writes: &Writes, clerk: usize, key: &str, text: &str) -> Option<(u64, u64)> {
@@ -268,7 +247,6 @@ mod tests {
             called,
             returned: Some(returned),
             answered,
-            answers: Vec::new(),
         }
     }
 
@@ -311,18 +289,6 @@ mod tests {
         assert_eq!(of(&["ab", "cd"], "abcdcd"), Some(("cd".to_owned(), 2)));
         assert_eq!(of(&["ab", "cd"], "ab"), None, "missing");
         assert_eq!(of(&["ab", "ab"], "abab"), None, "written twice");
-    }
-
-    #[test]
-    fn a_group_that_answered_before_the_write_may_have_refused_it() {
-        assert_eq!(
-            (refused_by(&[]), refused_by(&[(7, 1)]), refused_by(&[(7, 0), (7, 1)])),
-            (None, None, None)
-        );
-        assert_eq!(
-            (refused_by(&[(7, 1), (7, 0), (7, 1)]), refused_by(&[(8, 3), (7, 1)])),
-            (Some(1), Some(3))
-        );
     }
 
     #[test]

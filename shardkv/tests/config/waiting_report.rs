@@ -68,7 +68,7 @@ impl WaitingReport {
         self.calls.forget(Caller::Clerk(clerk));
     }
 
-    /// Explains why a clerk waits for a shard, if it asks the wrong group.
+    /// Says so if all recent calls of a clerk went to a group that does not own the shard.
     pub(super) fn asks_wrong_group(&self, clerk: usize, shard: usize) -> Option<String> {
         let (_, latest) = self.configurations.all().pop_last()?;
         wrong_group(&self.calls.called(Caller::Clerk(clerk)), shard, &latest)
@@ -82,8 +82,7 @@ fn wrong_group(called: &[Endpoint], shard: usize, latest: &Configuration) -> Opt
     let owner = latest.shards[shard];
     (owner != asked && owner != 0 && called.iter().all(is_member)).then(|| {
         format!(
-            "the clerk still calls group {asked}, but configuration {} gives the shard to group {owner}. A clerk must \
-             ask the controller again whenever a group does not serve it, even if that group does not answer",
+            "the clerk still calls group {asked}, but configuration {} gives the shard to group {owner}",
             latest.number
         )
     })
