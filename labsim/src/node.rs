@@ -107,7 +107,7 @@ impl Node {
     /// thread loses up to `max` of time, even if no other thread can run, and whatever locks it holds. This
     /// happens at one in `one_in` of the following places: preemptions of the schedule, wakes and starts of
     /// another thread (for example by releasing a contended lock), [preemption
-    /// points](crate::preemption_point), and, on x86_64, some releases of a free mutex. So a program can lose
+    /// points](crate::preemption_point), and some releases of a free lock. So a program can lose
     /// its processor between any two steps, as on a busy machine, and what it has checked before may be out
     /// of date afterwards. With `one_in` 0, stalls end. In real time this does nothing, because such stalls
     /// happen by themselves.

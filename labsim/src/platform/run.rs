@@ -10,7 +10,7 @@ use std::time::Duration;
 use super::interpose::{pthreads, syscalls};
 use super::os::handover::Kind;
 use super::os::lock_layout::{self, Lock};
-use super::os::unlock_breakpoints::UnlockBreakpoints;
+use super::os::unlock_points::UnlockPoints;
 use super::os::{backtrace, heap};
 use super::runtime::diagnosis;
 use super::runtime::runtime_ops::Inside;
@@ -76,7 +76,7 @@ where
         panic!("labsim: no thread for the run: {error}");
     }
     let watch = watch(runtime, options);
-    UnlockBreakpoints::end();
+    UnlockPoints::end();
     let unfinished = matches!(*runtime.ending.borrow(), Some(Ending::Unfinished));
     let value = match watch {
         Watch::Over => returned.lock().unwrap_or_else(PoisonError::into_inner).take(),
@@ -284,7 +284,7 @@ fn limitations(runtime: &Runtime, failed: bool, waits: &Waits) -> Vec<Limitation
     } else {
         waits.unknown_layout.then_some(Limitation::UnknownLockLayout)
     };
-    runtime.breakpoints.limitation().into_iter().chain(of_locks).collect()
+    runtime.unlock_points.limitation().into_iter().chain(of_locks).collect()
 }
 
 /// Records panics of run threads. The previous hook still prints them, as an observer.

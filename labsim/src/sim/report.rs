@@ -237,8 +237,8 @@ impl fmt::Display for RunFailure {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Limitation {
-    /// A node [stalls](crate::node::Node::set_stalls), but its threads cannot stall where they unlock a free
-    /// mutex.
+    /// A node [stalls](crate::node::Node::set_stalls), but its threads cannot stall where they release a free
+    /// lock.
     UnlocksUnseen {
         /// The cause, as a clause of a sentence.
         reason: &'static str,

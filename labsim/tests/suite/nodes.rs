@@ -207,35 +207,107 @@ fn a_thread_that_stalls_loses_time_between_any_two_steps() {
     );
 }
 
-/// A thread reads a value under one lock and writes it under the next. It makes no call in between that the
-/// simulation sees. Other threads could not run there, and this bug was never found.
-#[test]
-fn a_thread_may_stall_between_two_holds_of_a_free_mutex() {
-    Test::new("nodes::a_thread_may_stall_between_two_holds_of_a_free_mutex").runs(8).run(|_: RunInfo| {
-        let node = Node::new("n");
-        node.set_stalls(1, ms(5));
-        let values = Arc::new((Mutex::new(0), std::sync::Mutex::new(0)));
-        let theirs = Arc::clone(&values);
-        let reads_and_writes = move || {
-            for _ in 0..1000 {
-                thread::sleep(ms(1));
-                let read = *theirs.0.lock();
-                *theirs.0.lock() = read + 1;
-                let read = *theirs.1.lock().unwrap();
-                *theirs.1.lock().unwrap() = read + 1;
-            }
-        };
-        let worker = node.spawn("worker".into(), reads_and_writes).unwrap();
-        for _ in 0..3000 {
+/// One number behind each kind of lock.
+#[derive(Default)]
+struct Counters(
+    Mutex<u32>,
+    std::sync::Mutex<u32>,
+    [parking_lot::RwLock<u32>; 2],
+    [std::sync::RwLock<u32>; 2],
+);
+
+impl Counters {
+    /// Reads each number under one hold of its lock, and writes it under the next.
+    fn increment(&self) {
+        let read = *self.0.lock();
+        *self.0.lock() = read + 1;
+        let read = *self.1.lock().unwrap();
+        *self.1.lock().unwrap() = read + 1;
+        let read = *self.2[0].read();
+        *self.2[0].write() = read + 1;
+        let read = *self.2[1].write();
+        *self.2[1].write() = read + 1;
+        let read = *self.3[0].read().unwrap();
+        *self.3[0].write().unwrap() = read + 1;
+        let read = *self.3[1].write().unwrap();
+        *self.3[1].write().unwrap() = read + 1;
+    }
+
+    fn values(&self) -> Vec<u32> {
+        let mutexes = [*self.0.lock(), *self.1.lock().unwrap()].into_iter();
+        let of_std = self.3.iter().map(|lock| *lock.read().unwrap());
+        mutexes.chain(self.2.iter().map(|lock| *lock.read())).chain(of_std).collect()
+    }
+}
+
+/// Two threads increment the counters. One of them stalls as `one_in` says. Returns which counters are wrong.
+fn lost_updates(one_in: u32) -> Vec<bool> {
+    let node = Node::new("n");
+    node.set_stalls(one_in, ms(5));
+    let counters = Arc::new(Counters::default());
+    let theirs = Arc::clone(&counters);
+    let increments = move || {
+        for _ in 0..1000 {
             thread::sleep(ms(1));
-            *values.0.lock() += 1;
-            *values.1.lock().unwrap() += 1;
+            theirs.increment();
         }
-        worker.join().unwrap();
-        let lost = [4000 - *values.0.lock(), 4000 - *values.1.lock().unwrap()];
-        assert_eq!(lost.map(|lost| lost > 0), [cfg!(target_arch = "x86_64"); 2], "{lost:?}");
+    };
+    let worker = node.spawn("worker".into(), increments).unwrap();
+    for _ in 0..3000 {
+        thread::sleep(ms(1));
+        // Shielded, so that this thread disarms no site.
+        labsim::no_preempt(|| counters.increment());
+    }
+    worker.join().unwrap();
+    counters.values().into_iter().map(|value| value != 4000).collect()
+}
+
+/// The thread makes no call between the two holds that the simulation sees. Other threads could not run
+/// there, and this bug was never found.
+#[test]
+fn a_thread_may_stall_between_two_holds_of_a_free_lock() {
+    Test::new("nodes::a_thread_may_stall_between_two_holds_of_a_free_lock").runs(8).run(|_: RunInfo| {
+        assert_eq!(lost_updates(0), [false; 6]);
+        assert_eq!(lost_updates(1), [true; 6]);
         String::new()
     });
+}
+
+/// Part of the test below.
+#[test]
+fn traced_stalls() {
+    if !is_inner() {
+        return;
+    }
+    let report = labsim::run(Options::new(1), || lost_updates(1));
+    assert_eq!((report.result, report.limitations), (Ok(vec![true; 6]), vec![]));
+    println!("\ntrace={}", report.trace);
+}
+
+/// Regression test: a debugger turned the stalls after an unlock off, so it showed another run.
+#[test]
+#[cfg(target_arch = "x86_64")]
+fn stalls_are_the_same_under_a_debugger() {
+    use std::os::unix::process::CommandExt;
+    use std::process::{Command, Stdio};
+
+    let plain = crate::common::inner("nodes::traced_stalls", &[]);
+    let mut command = Command::new(std::env::current_exe().unwrap());
+    command.args(["--exact", "nodes::traced_stalls", "--nocapture"]).env("LABSIM_INNER", "1");
+    let trace_me = || {
+        // SAFETY: passes no memory. Only the main thread is traced, which gets no signal after its start.
+        let refused = unsafe { libc::ptrace(libc::PTRACE_TRACEME, 0, 0, 0) } != 0;
+        if refused { Err(std::io::Error::last_os_error()) } else { Ok(()) }
+    };
+    // SAFETY: the closure makes only a system call.
+    let child = unsafe { command.pre_exec(trace_me) }.stdout(Stdio::piped()).spawn().unwrap();
+    // SAFETY: passes no memory. A traced program stops at its start.
+    unsafe {
+        libc::waitpid(child.id() as i32, std::ptr::null_mut(), 0);
+        libc::ptrace(libc::PTRACE_CONT, child.id(), 0, 0);
+    }
+    let traced = String::from_utf8(child.wait_with_output().unwrap().stdout).unwrap();
+    assert!(traced.contains(&format!("trace={}\n", plain.value("trace"))), "{traced}\n{}", plain.text);
 }
 
 /// All locks of `parking_lot` in a process share one table, which is rebuilt when there are many threads.

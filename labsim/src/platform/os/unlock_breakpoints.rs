@@ -1,50 +1,69 @@
-//! Switch points where a thread releases a mutex that no other thread waits for. Such a release makes no
-//! call, so the runtime does not see it.
+//! Sees releases of locks on x86_64: see [`unlock_points`](super::unlock_points).
 //!
-//! `parking_lot` and `std` compile into the caller: an atomic instruction releases the mutex, and a
-//! conditional jump leads to the slow path if a thread waits. This module replaces the first byte of these
-//! jumps by a breakpoint. The signal handler executes the jump in its place, and lets the schedule switch
-//! threads. A breakpoint is removed when it is reached, and set again later. So a release in a loop costs
-//! little.
+//! `parking_lot` and `std` compile into the caller: an atomic instruction releases the lock, and a conditional
+//! jump leads to the slow path if a thread waits. These jumps are the sites. The first byte of an armed one is
+//! replaced by a breakpoint, and the signal handler executes the jump in its place.
 //!
-//! Most releases are those of observers, or of threads that do not stall. A run is divided into periods of
-//! [`PERIOD`] switches, and their breakpoints are only set in periods 1, 2, 4, 8 and so on, in case a thread
-//! that stalls reaches them later.
-//!
-//! Invariant: a byte that this module changes is the first of a jump in [`FOUND`]. The handler executes the
-//! jump whether the breakpoint is still set or not, so other threads may change it at the same time.
+//! Invariant: a byte that this module changes is the first of a jump in [`INSTALLED`]. The handler executes
+//! the jump whether the breakpoint is still set or not, so other threads may change it at the same time.
 
-use std::cell::{Cell, RefCell};
 use std::ffi::{c_int, c_void};
+use std::fs::File;
 use std::mem::MaybeUninit;
+use std::os::unix::fs::FileExt;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::{ptr, slice};
 
 use super::raw::{self, PAGE};
-use crate::sim::report::Limitation;
 
-/// The number of switches in a period.
-const PERIOD: u64 = 64;
+/// An instruction of one byte that raises a signal.
+#[derive(Clone, Copy)]
+struct Trap {
+    byte: u8,
+    signal: c_int,
+    /// The distance from the instruction to the address at which the signal arrives.
+    advance: usize,
+}
 
-/// The number of periods after which the breakpoints that were reached are set again. Setting them takes a few
-/// microseconds, a small part of the time that these periods take.
-const REARM_PERIODS: u64 = 16;
+/// The instruction `int3`.
+const BREAKPOINT: Trap = Trap { byte: 0xcc, signal: libc::SIGTRAP, advance: 1 };
 
-/// The instruction `int3`. An invalid instruction would work too, but takes twice as long on a virtual
-/// machine, where it goes through the hypervisor.
-const BREAKPOINT: u8 = 0xcc;
+/// An invalid instruction, for a run under a debugger, which would take `int3` for its own. It takes twice as
+/// long on a virtual machine, where it goes through the hypervisor.
+const INVALID: Trap = Trap { byte: 0xd6, signal: libc::SIGILL, advance: 0 };
 
-/// A signal handler.
-pub(crate) type Handler = extern "C" fn(c_int, *mut libc::siginfo_t, *mut c_void);
+static INSTALLED: OnceLock<Installed> = OnceLock::new();
+
+struct Installed {
+    found: Found,
+    trap: Trap,
+    handler: fn(usize, bool),
+}
+
+impl Installed {
+    fn jump_at(&self, site: usize) -> Option<&Jump> {
+        let jumps = &self.found.jumps;
+        jumps.binary_search_by_key(&site, |jump| jump.at).ok().map(|found| &jumps[found])
+    }
+
+    fn set(&self, jump: &Jump, armed: bool) {
+        let (old, new) = if armed { (jump.first, self.trap.byte) } else { (self.trap.byte, jump.first) };
+        // SAFETY: `find` made the page writable. The processor sees either the old or the new byte, and both
+        // lead to the same jump.
+        let byte = unsafe { AtomicU8::from_ptr(jump.at as *mut u8) };
+        // Changing code is slow. And any third value is the breakpoint of a debugger, which must stay.
+        if byte.load(Ordering::Relaxed) == old {
+            byte.store(new, Ordering::Relaxed);
+        }
+    }
+}
 
 /// The result of the search in this program's code.
-static FOUND: OnceLock<Found> = OnceLock::new();
-
 struct Found {
     /// The jumps that follow a release, in the order of their addresses.
     jumps: Vec<Jump>,
-    /// Why the releases of a library, or all releases, have no breakpoints.
+    /// Why some or all releases have no breakpoints.
     problem: Option<&'static str>,
 }
 
@@ -54,47 +73,50 @@ impl Found {
     }
 }
 
-/// The jumps that may have a breakpoint.
-fn all_jumps() -> &'static [Jump] {
-    FOUND.get().map_or(&[], |found| &found.jumps)
-}
-
-/// The library whose instructions release a mutex.
+/// The kind of lock that some instructions release.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Library {
-    ParkingLot,
-    Std,
+enum Released {
+    ParkingLotMutex,
+    StdMutex,
+    ParkingLotRwLock,
+    StdRwLock,
 }
 
-/// A jump that depends on the zero flag: `je` or `jne`.
+/// A conditional jump.
 #[derive(Debug, PartialEq, Eq)]
 struct Jump {
     at: usize,
     first: u8,
-    if_zero: bool,
+    /// The processor's code for the condition. An odd one is the opposite of the one before it.
+    condition: u8,
     next: usize,
     target: usize,
+    /// Whether many places of the program share it.
+    shared: bool,
 }
 
 impl Jump {
     /// Decodes the jump at the start of `code`, which is at address `at`.
     fn decode(code: &[u8], at: usize) -> Option<Jump> {
-        let (length, condition, distance) = match *code {
-            [condition @ (0x74 | 0x75), near, ..] => (2, condition, isize::from(near as i8)),
-            [0x0f, condition @ (0x84 | 0x85), a, b, c, d, ..] => {
-                (6, condition, i32::from_le_bytes([a, b, c, d]) as isize)
+        let (length, opcode, distance) = match *code {
+            [opcode @ 0x70..=0x77, near, ..] => (2, opcode, isize::from(near as i8)),
+            [0x0f, opcode @ 0x80..=0x87, a, b, c, d, ..] => {
+                (6, opcode, i32::from_le_bytes([a, b, c, d]) as isize)
             }
             _ => return None,
         };
         let next = at + length;
         let target = next.wrapping_add_signed(distance);
-        Some(Jump { at, first: code[0], if_zero: condition & 1 == 0, next, target })
+        Some(Jump { at, first: code[0], condition: opcode & 7, next, target, shared: false })
     }
 
-    fn set(&self, byte: u8) {
-        // SAFETY: `find` made the page writable. The processor sees either the old or the new byte, and both
-        // lead to the same jump.
-        unsafe { AtomicU8::from_ptr(self.at as *mut u8) }.store(byte, Ordering::Relaxed);
+    /// The address at which a thread with these flags continues.
+    fn leads_to(&self, flags: i64) -> usize {
+        const CARRY: i64 = 1;
+        const ZERO: i64 = 1 << 6;
+        const OVERFLOW: i64 = 1 << 11;
+        let tested = [OVERFLOW, CARRY, ZERO, CARRY | ZERO][usize::from(self.condition >> 1)];
+        if (flags & tested != 0) == (self.condition & 1 == 0) { self.target } else { self.next }
     }
 }
 
@@ -116,61 +138,113 @@ fn operand(code: &[u8]) -> Option<usize> {
     }
 }
 
+/// The length of the instruction at the start of `code`, if it is a move or simple arithmetic.
+fn simple_instruction(code: &[u8]) -> Option<usize> {
+    let prefix = usize::from(code.first()? & 0xf0 == 0x40);
+    let rest = match *code.get(prefix..)? {
+        // pop
+        [0x58..=0x5f, ..] => 1,
+        // add, and, cmp with eax and a constant
+        [0x05 | 0x25 | 0x3d, ..] => 5,
+        // dec, neg
+        [0xff, 0xc8..=0xcf, ..] | [0xf7, 0xd8..=0xdf, ..] => 2,
+        // arithmetic with a register and a constant
+        [0x81, 0xc0..=0xff, ..] => 6,
+        [0x83, 0xc0..=0xff, ..] => 3,
+        // mov, lea
+        [0x89 | 0x8b | 0x8d, ..] => 1 + operand(&code[prefix + 1..]).unwrap_or(1),
+        _ => return None,
+    };
+    Some(prefix + rest)
+}
+
+/// The position of the jump after `lock xadd`, which ends at `start`, if they release a reader-writer lock.
+/// The constants in between show that.
+fn after_addition(code: &[u8], start: usize) -> Option<(usize, Released)> {
+    let mut end = start;
+    for _ in 0..8 {
+        end += simple_instruction(code.get(end..)?).unwrap_or(0);
+    }
+    let released = |bytes: &[u8]| match bytes {
+        // The mask after a read, and the negated value of a write.
+        [0xff, 0xff, 0xff, 0xbf] | [0x01, 0, 0, 0xc0] => Some(Released::StdRwLock),
+        // After a read: cmp <register>, 18
+        [0x48 | 0x49, 0x83, 0xf8..=0xff, 18] => Some(Released::ParkingLotRwLock),
+        _ => None,
+    };
+    Some((end, code.get(start..end)?.windows(4).find_map(released)?))
+}
+
 /// The position of the jump after the release at `code[at]`, if there is one.
 ///
 /// This search cannot distinguish instructions from their operands. But each pattern has at least 36 fixed
 /// bits, so that three megabytes of operands contain none by chance.
-fn release(code: &[u8], at: usize) -> Option<(usize, Library)> {
+fn release(code: &[u8], at: usize) -> Option<(usize, Released)> {
     let operand_at = |start: usize| Some(start + operand(code.get(start..)?)?);
+    let follows = |bytes: &[u8]| code[at.saturating_sub(24)..at].windows(bytes.len()).any(|it| it == bytes);
     match *code.get(at..at + 4)? {
-        // `parking_lot`: mov al, 1; ...; lock cmpxchg [mutex], <byte register>
-        [0xf0, 0x0f, 0xb0, _] | [0xf0, 0x40..=0x4f, 0x0f, 0xb0] => {
-            let is_locked = code[at.saturating_sub(24)..at].windows(2).any(|pair| pair == [0xb0, 1]);
-            let jump = operand_at(if code[at + 1] == 0x0f { at + 3 } else { at + 4 })?;
-            is_locked.then_some((jump, Library::ParkingLot))
+        // mov al, 1; ...; lock cmpxchg [mutex], <byte register>
+        [0xf0, 0x0f, 0xb0, _] | [0xf0, 0x40..=0x4f, 0x0f, 0xb0] if follows(&[0xb0, 1]) => {
+            Some((operand_at(if code[at + 1] == 0x0f { at + 3 } else { at + 4 })?, Released::ParkingLotMutex))
         }
-        // `std`: xchg [mutex], <register>; cmp <register>, 2
+        // xchg [mutex], <register>; cmp <register>, 2
         [0x87, register, ..] => {
             let compared = operand_at(at + 1)?;
             let compare = [0x83, 0xf8 | register >> 3 & 7, 2];
-            let wide = usize::from(code.get(compared) == Some(&0x41));
-            code.get(compared + wide..)?.starts_with(&compare).then_some((compared + wide + 3, Library::Std))
+            let start = compared + usize::from(code.get(compared) == Some(&0x41));
+            code.get(start..)?.starts_with(&compare).then_some((start + 3, Released::StdMutex))
         }
+        // `parking_lot`, after a write: mov eax, 8; ...; lock cmpxchg [lock], <register>
+        [0xf0, 0x48..=0x4f, 0x0f, 0xb1] if follows(&[0xb8, 8, 0, 0, 0]) => {
+            Some((operand_at(at + 4)?, Released::ParkingLotRwLock))
+        }
+        // lock xadd [lock], <register>
+        [0xf0, 0x0f, 0xc1, _] => after_addition(code, operand_at(at + 3)?),
+        [0xf0, 0x40..=0x4f, 0x0f, 0xc1] => after_addition(code, operand_at(at + 4)?),
         _ => None,
     }
 }
 
+/// Whether `code` begins with a compare-and-swap of a byte as it is compiled without optimisation: lock
+/// cmpxchg; mov <register>, al; sete. All locks then share it, and no jump follows.
+fn is_unoptimised(code: &[u8]) -> bool {
+    matches!(code, [0xf0, 0x0f, 0xb0, _, 0x88, 0xc0..=0xc7, 0x0f, 0x94, ..])
+}
+
 /// Searches `code`, which begins at address `start`.
 fn search(code: &[u8], start: usize) -> Found {
+    /// Unoptimised code has a compare-and-swap for each pair of orderings.
+    const ORDERINGS: usize = 15;
     let begins = |byte: &u8| matches!(byte, 0xf0 | 0x87);
-    let mut found = Vec::new();
+    // Without an early exit, the compiler compares many bytes at once.
+    let has_any = |block: &[u8]| block.iter().fold(false, |any, byte| any | begins(byte));
+    let blocks = code.chunks(32).zip((0..).step_by(32)).filter(|(block, _)| has_any(block));
+    let (mut jumps, mut unoptimised) = (Vec::new(), 0);
     let (mut of_parking_lot, mut of_std) = (false, false);
-    for (block, at) in code.chunks(32).zip((0..).step_by(32)) {
-        // Without an early exit, the compiler compares many bytes at once.
-        if block.iter().fold(false, |any, byte| any | begins(byte)) {
-            for (at, library) in (at..at + block.len()).filter_map(|at| release(code, at)) {
-                if Jump::decode(code.get(at..).unwrap_or_default(), start + at).is_some() {
-                    found.push(at as u64);
-                    of_parking_lot |= library == Library::ParkingLot;
-                    of_std |= library == Library::Std;
-                }
-            }
+    for at in blocks.flat_map(|(block, at)| at..at + block.len()).filter(|at| begins(&code[*at])) {
+        unoptimised += usize::from(is_unoptimised(&code[at..]));
+        let Some((at, released)) = release(code, at) else { continue };
+        if let Some(jump) = Jump::decode(code.get(at..).unwrap_or_default(), start + at) {
+            jumps.push(Jump { shared: released == Released::StdRwLock, ..jump });
+            of_parking_lot |= released == Released::ParkingLotMutex;
+            of_std |= released == Released::StdMutex;
         }
     }
-    found.sort_unstable();
-    found.dedup();
-    let jumps = found.into_iter().filter_map(|at| Jump::decode(&code[at as usize..], start + at as usize));
+    jumps.sort_unstable_by_key(|jump| jump.at);
+    jumps.dedup();
     let problem = match (of_parking_lot, of_std) {
+        _ if unoptimised >= ORDERINGS => Some("a part of the program is compiled with opt-level 0"),
         (true, true) => None,
         (false, true) => Some("no unlock of a parking_lot mutex was recognised in the machine code"),
         (true, false) => Some("no unlock of a std mutex was recognised in the machine code"),
         (false, false) => Some("no unlock was recognised in the machine code"),
     };
-    Found { jumps: jumps.collect(), problem }
+    Found { jumps, problem }
 }
 
-/// The executable's own machine code. Libraries in C, such as libc, are not part of it.
-fn text() -> Option<&'static [u8]> {
+/// The executable's own machine code, and its position in the file. Libraries in C, such as libc, are not part
+/// of it.
+fn text() -> Option<(&'static [u8], u64)> {
     // SAFETY: the kernel gives the address and the number of the program headers, which stay mapped, as do
     // the segments that they describe.
     unsafe {
@@ -182,15 +256,26 @@ fn text() -> Option<&'static [u8]> {
             |header: &&libc::Elf64_Phdr| header.p_type == libc::PT_LOAD && header.p_flags & libc::PF_X != 0;
         let code = all.iter().find(is_code)?;
         let start = base.wrapping_add(code.p_vaddr as usize) as *const u8;
-        Some(slice::from_raw_parts(start, code.p_filesz as usize))
+        Some((slice::from_raw_parts(start, code.p_filesz as usize), code.p_offset))
     }
 }
 
+/// Reads a part of the executable's file.
+fn from_file(offset: u64, length: usize) -> Option<Vec<u8>> {
+    let mut bytes = vec![0; length];
+    File::open("/proc/self/exe").ok()?.read_exact_at(&mut bytes, offset).ok()?;
+    Some(bytes)
+}
+
 /// Finds the jumps, and prepares the process for breakpoints.
-fn find(handler: Handler) -> Found {
-    let Some(code) = text() else { return Found::nothing("the program's machine code was not found") };
+fn find(trap: Trap, debugged: bool) -> Found {
+    let Some((code, offset)) = text() else {
+        return Found::nothing("the program's machine code was not found");
+    };
     let start = code.as_ptr() as usize;
-    let found = search(code, start);
+    // A debugger has put its own breakpoints into the code in memory.
+    let original = debugged.then(|| from_file(offset, code.len())).flatten();
+    let found = search(original.as_deref().unwrap_or(code), start);
     let page = start & !(PAGE - 1);
     let access = libc::PROT_READ | libc::PROT_WRITE | libc::PROT_EXEC;
     // SAFETY: the pages contain this program's code, which stays readable and executable. The handler has the
@@ -201,107 +286,46 @@ fn find(handler: Handler) -> Found {
             return Found::nothing("the system does not let a program change its own code");
         }
         let mut action: libc::sigaction = MaybeUninit::zeroed().assume_init();
-        action.sa_sigaction = handler as usize;
+        action.sa_sigaction = at_trap as extern "C" fn(c_int, *mut libc::siginfo_t, *mut c_void) as usize;
         action.sa_flags = libc::SA_SIGINFO | libc::SA_NODEFER | libc::SA_RESTART;
-        libc::sigaction(libc::SIGTRAP, &action, ptr::null_mut());
+        libc::sigaction(trap.signal, &action, ptr::null_mut());
     }
     found
 }
 
-/// Executes the jump in place of the breakpoint that has interrupted the thread. Returns the position of the
-/// breakpoint.
-pub(crate) fn execute_jump(context: &mut libc::ucontext_t) -> Option<usize> {
-    const ZERO_FLAG: i64 = 1 << 6;
-    let registers = &mut context.uc_mcontext.gregs;
-    let at = registers[libc::REG_RIP as usize] as usize - 1;
-    let jumps = all_jumps();
-    let Ok(found) = jumps.binary_search_by_key(&at, |jump| jump.at) else {
-        // The program has a breakpoint of its own. It ends the process, as without a handler.
+/// Executes the jump in place of the breakpoint that has interrupted the thread, and calls the handler.
+extern "C" fn at_trap(signal: c_int, _: *mut libc::siginfo_t, context: *mut c_void) {
+    // SAFETY: the kernel passes the context of this thread, which continues from it.
+    let registers = unsafe { &mut (*context.cast::<libc::ucontext_t>()).uc_mcontext.gregs };
+    let counter = registers[libc::REG_RIP as usize] as usize;
+    let found = INSTALLED.get().and_then(|it| Some((it.jump_at(counter - it.trap.advance)?, it.handler)));
+    let Some((jump, handler)) = found else {
+        // The program has such an instruction of its own. It ends the process, as without a handler.
         // SAFETY: restores the default.
-        unsafe { libc::signal(libc::SIGTRAP, libc::SIG_DFL) };
-        raw::signal_thread(raw::thread_id(), libc::SIGTRAP);
-        return None;
+        unsafe { libc::signal(signal, libc::SIG_DFL) };
+        return raw::signal_thread(raw::thread_id(), signal);
     };
-    let Jump { if_zero, next, target, .. } = jumps[found];
-    let zero = registers[libc::REG_EFL as usize] & ZERO_FLAG != 0;
-    registers[libc::REG_RIP as usize] = if zero == if_zero { target } else { next } as i64;
-    Some(found)
+    registers[libc::REG_RIP as usize] = jump.leads_to(registers[libc::REG_EFL as usize]) as i64;
+    handler(jump.at, jump.shared);
 }
 
-/// The breakpoints of one run.
-#[derive(Debug)]
-pub(crate) struct UnlockBreakpoints {
-    allowed: bool,
-    /// Whether a node has begun to stall.
-    wanted: Cell<bool>,
-    in_use: Cell<bool>,
-    /// Which of the jumps a thread has reached where it might have stalled.
-    known: RefCell<Vec<bool>>,
-    /// The number of periods that have begun.
-    periods: Cell<u64>,
-    /// The number of switches after which the next period begins.
-    due: Cell<u64>,
+/// From now on, breakpoints call `handler`. Returns the reason if some releases cannot have one.
+pub(super) fn install(handler: fn(usize, bool), debugged: bool) -> Option<&'static str> {
+    let trap = if debugged { INVALID } else { BREAKPOINT };
+    INSTALLED.get_or_init(|| Installed { found: find(trap, debugged), trap, handler }).found.problem
 }
 
-impl UnlockBreakpoints {
-    /// `debugged`: this run has no breakpoints, because a debugger would take them for its own.
-    pub(crate) fn new(debugged: bool) -> UnlockBreakpoints {
-        UnlockBreakpoints {
-            allowed: !debugged,
-            wanted: Cell::default(),
-            in_use: Cell::default(),
-            known: RefCell::default(),
-            periods: Cell::default(),
-            due: Cell::default(),
-        }
+/// Sets or removes the breakpoint of a site.
+pub(super) fn set(site: usize, armed: bool) {
+    if let Some((installed, jump)) = INSTALLED.get().and_then(|it| Some((it, it.jump_at(site)?))) {
+        installed.set(jump, armed);
     }
+}
 
-    /// From now on, breakpoints call `handler`.
-    pub(crate) fn watch(&self, handler: Handler) {
-        self.wanted.set(true);
-        if self.allowed && !self.in_use.replace(true) {
-            self.known.borrow_mut().resize(FOUND.get_or_init(|| find(handler)).jumps.len(), false);
-        }
-    }
-
-    /// Why this run lacks breakpoints that it has asked for.
-    pub(crate) fn limitation(&self) -> Option<Limitation> {
-        let reason = if self.allowed { FOUND.get()?.problem? } else { "a debugger is attached" };
-        self.wanted.get().then_some(Limitation::UnlocksUnseen { reason })
-    }
-
-    /// Removes the breakpoints at the end of a run.
-    pub(crate) fn end() {
-        all_jumps().iter().for_each(|jump| jump.set(jump.first));
-    }
-
-    /// Removes a breakpoint that was reached, until the next period.
-    pub(crate) fn reached(&self, jump: usize, may_stall: bool) {
-        if let Some(found) = all_jumps().get(jump) {
-            found.set(found.first);
-            self.known.borrow_mut()[jump] |= may_stall;
-        }
-    }
-
-    /// Called at each switch.
-    pub(crate) fn switched(&self, switches: u64) {
-        if !self.in_use.get() || switches < self.due.get() {
-            return;
-        }
-        self.due.set(switches + PERIOD);
-        let before = self.periods.replace(self.periods.get() + 1);
-        let searches = (before + 1).is_power_of_two();
-        let (searched, again) = (before.is_power_of_two(), (before + 1) % REARM_PERIODS == 0);
-        // Changing code is slow, so this changes only the bytes that need it.
-        if searches || searched || again {
-            for (jump, known) in all_jumps().iter().zip(&*self.known.borrow()) {
-                if searches || (again && *known) {
-                    jump.set(BREAKPOINT);
-                } else if searched && !known {
-                    jump.set(jump.first);
-                }
-            }
-        }
+/// Sets or removes the breakpoints of all sites.
+pub(super) fn set_all(armed: impl Fn(usize) -> bool) {
+    if let Some(installed) = INSTALLED.get() {
+        installed.found.jumps.iter().for_each(|jump| installed.set(jump, armed(jump.at)));
     }
 }
 
@@ -316,7 +340,7 @@ mod tests {
             search(&code, 0x1000)
                 .jumps
                 .iter()
-                .map(|jump| (jump.at, jump.if_zero, jump.next, jump.target))
+                .map(|jump| (jump.at, jump.condition == 4, jump.next, jump.target))
                 .collect::<Vec<_>>()
         };
         // xor ecx, ecx; mov al, 1; lock cmpxchg [rbx], cl; jne +16
@@ -348,23 +372,54 @@ mod tests {
     }
 
     #[test]
-    fn a_debugger_is_a_limitation_only_if_a_node_stalls() {
-        extern "C" fn never(_: c_int, _: *mut libc::siginfo_t, _: *mut c_void) {}
-        let breakpoints = UnlockBreakpoints::new(true);
-        assert_eq!(breakpoints.limitation(), None);
-        breakpoints.watch(never);
-        assert_eq!(
-            breakpoints.limitation(),
-            Some(Limitation::UnlocksUnseen { reason: "a debugger is attached" })
-        );
+    fn releases_of_reader_writer_locks_are_found() {
+        let is_found = |before: &[u8]| {
+            let jumps = search(&[before, &[0x74, 5, 0x90, 0x90]].concat(), 0).jumps;
+            jumps.iter().map(|jump| jump.at).eq([before.len()])
+        };
+        let (add, add_wide) = (&[0xf0, 0x0f, 0xc1, 0x37][..], &[0xf0, 0x48, 0x0f, 0xc1, 0x0b][..]);
+        // dec esi; mov eax, esi; and eax, 0xbfffffff; neg eax
+        assert!(is_found(
+            &[add, &[0xff, 0xce, 0x89, 0xf0, 0x25, 0xff, 0xff, 0xff, 0xbf, 0xf7, 0xd8]].concat()
+        ));
+        // add esi, 0xc0000001; add rsp, 24; cmp esi, 0x40000000
+        let write = [0x81, 0xc6, 1, 0, 0, 0xc0, 0x48, 0x83, 0xc4, 24, 0x81, 0xfe, 0, 0, 0, 0x40];
+        assert!(is_found(&[add, &write].concat()));
+        // and rcx, -14; cmp rcx, 18
+        assert!(is_found(&[add_wide, &[0x48, 0x83, 0xe1, 0xf2, 0x48, 0x83, 0xf9, 18]].concat()));
+        // mov eax, 8; lock cmpxchg [rbx], rcx
+        assert!(is_found(&[0xb8, 8, 0, 0, 0, 0xf0, 0x48, 0x0f, 0xb1, 0x0b]));
+        // The lock is taken: mov ecx, 8; xor eax, eax; lock cmpxchg [rbx], rcx
+        assert!(!is_found(&[0xb9, 8, 0, 0, 0, 0x31, 0xc0, 0xf0, 0x48, 0x0f, 0xb1, 0x0b]));
+        // A counter: cmp rcx, 1
+        assert!(!is_found(&[add_wide, &[0x48, 0x83, 0xf9, 1]].concat()));
+    }
+
+    #[test]
+    fn a_jump_follows_the_flags() {
+        let (carry, zero, overflow) = (1, 1 << 6, 1 << 11);
+        let taken = |opcode| {
+            let jump = Jump::decode(&[opcode, 5], 0).expect("a jump");
+            [0, carry, zero, overflow].map(|flags| u8::from(jump.leads_to(flags) == jump.target))
+        };
+        // jo, jae, je, jne, ja
+        let expected = [[0, 0, 0, 1], [1, 0, 1, 1], [0, 0, 1, 0], [1, 1, 0, 1], [1, 0, 0, 1]];
+        assert_eq!([0x70, 0x73, 0x74, 0x75, 0x77].map(taken), expected);
+    }
+
+    #[test]
+    fn unoptimised_code_is_named() {
+        let code = [0xf0, 0x0f, 0xb0, 0x11, 0x88, 0xc1, 0x0f, 0x94, 0xc0].repeat(15);
+        assert!(search(&code, 0).problem.is_some_and(|problem| problem.contains("opt-level 0")));
     }
 
     #[test]
     fn this_program_releases_mutexes() {
-        let code = text().expect("a program has code");
+        let (code, offset) = text().expect("a program has code");
+        let original = from_file(offset, code.len()).expect("a program has a file");
         let range = code.as_ptr_range();
         let inside = |address: usize| (range.start as usize..range.end as usize).contains(&address);
-        let Found { jumps: found, problem } = search(code, range.start as usize);
+        let Found { jumps: found, problem } = search(&original, range.start as usize);
         assert_eq!(problem, None);
         assert!(found.len() > 20, "{}", found.len());
         assert!(found.iter().all(|jump| inside(jump.next) && inside(jump.target)));

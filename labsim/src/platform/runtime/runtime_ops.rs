@@ -4,7 +4,6 @@
 
 use std::backtrace::Backtrace;
 use std::cell::RefMut;
-use std::ffi::{c_int, c_void};
 use std::sync::atomic::Ordering;
 
 use super::deadlock::Suspicion;
@@ -12,7 +11,7 @@ use super::state::{Ending, Runtime, Waits};
 use super::thread::Thread;
 use super::{diagnosis, watchdog};
 use crate::platform::os::handover::Kind;
-use crate::platform::os::{backtrace, raw, unlock_breakpoints};
+use crate::platform::os::{backtrace, raw};
 use crate::sim::ids::{Nanos, NodeId, ThreadId};
 use crate::sim::policy::Points;
 use crate::sim::scheduler::{Scheduler, Stop, Waiting};
@@ -145,19 +144,17 @@ impl Inside {
         }
     }
 
-    /// From now on, threads whose nodes stall may also stall where they release a mutex that no thread waits
-    /// for.
+    /// From now on, threads whose nodes stall may also stall where they release a lock that no thread waits for.
     pub(crate) fn watch_unlocks(&self) {
-        self.runtime().breakpoints.watch(at_unlock);
+        self.runtime().unlock_points.watch(at_unlock);
     }
 
-    /// Called when the thread has released a mutex and reached this breakpoint.
-    fn unlocked(&self, breakpoint: usize) {
-        // An observer must not remove a breakpoint.
+    /// Called when the thread has released a lock at this site.
+    fn unlocked(&self, site: usize, shared: bool) {
+        // An observer must not disarm a site.
         if self.preemptible() {
             let may_stall = self.scheduler().may_stall(self.thread.id);
-            self.runtime().breakpoints.reached(breakpoint, may_stall);
-            if may_stall {
+            if self.runtime().unlock_points.reached(site, shared, may_stall) && may_stall {
                 self.offer();
             }
         }
@@ -238,7 +235,7 @@ impl Inside {
             self.end_in_panic();
         }
         let next = self.scheduler().next();
-        runtime.breakpoints.switched(self.scheduler().switches);
+        runtime.unlock_points.switched(self.scheduler().switches);
         let suspects = self.scheduler().suspects(runtime.stuck_max);
         if !suspects.is_empty() {
             self.examine(suspects);
@@ -401,13 +398,11 @@ impl Inside {
     }
 }
 
-/// The signal handler of the breakpoints. It may switch threads, as any function may that the program calls
-/// at this place. No lock of the C library is held: the breakpoints are in the program's own code.
-extern "C" fn at_unlock(_: c_int, _: *mut libc::siginfo_t, context: *mut c_void) {
-    // SAFETY: the kernel passes the context of this thread, which continues from it.
-    let reached = unlock_breakpoints::execute_jump(unsafe { &mut *context.cast() });
-    if let (Some(breakpoint), Some(inside)) = (reached, Inside::enter()) {
-        inside.unlocked(breakpoint);
+/// Called after a release, on x86_64 in a signal handler. It may switch threads, as any function may that the
+/// program calls at this place. No lock of the C library is held: the sites are in the program's own code.
+fn at_unlock(site: usize, shared: bool) {
+    if let Some(inside) = Inside::enter() {
+        inside.unlocked(site, shared);
     }
 }
 

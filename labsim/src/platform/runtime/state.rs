@@ -17,7 +17,7 @@ use super::thread::Thread;
 use crate::platform::os::carrier::Idle;
 use crate::platform::os::handover::Kind;
 use crate::platform::os::lock_layout::Lock;
-use crate::platform::os::unlock_breakpoints::UnlockBreakpoints;
+use crate::platform::os::unlock_points::UnlockPoints;
 use crate::sim::ids::{Nanos, OUTSIDE, ThreadId};
 use crate::sim::options::Options;
 use crate::sim::report::{PanicNote, ThreadDump};
@@ -82,7 +82,7 @@ pub(crate) struct Runtime {
     pub(crate) lock_holders: LockHolders,
     /// Whether any mutexes are watched.
     pub(crate) watches: bool,
-    pub(crate) breakpoints: UnlockBreakpoints,
+    pub(crate) unlock_points: UnlockPoints,
     /// The search for deadlocks, if these end the run.
     pub(crate) deadlock_search: Option<DeadlockSearch>,
     pub(crate) panics: RefCell<Vec<PanicNote>>,
@@ -134,7 +134,7 @@ impl Runtime {
             waits: RefCell::default(),
             lock_holders: LockHolders::new(locks.unwrap_or_default()),
             watches: locks.is_some_and(|locks| !locks.is_empty()),
-            breakpoints: UnlockBreakpoints::new(debugged),
+            unlock_points: UnlockPoints::new(debugged),
             deadlock_search: locks.filter(|_| options.deadlocks).map(|_| DeadlockSearch::new()),
             panics: RefCell::default(),
             ending: RefCell::new(None),
