@@ -16,7 +16,7 @@ use std::io;
 use std::thread::{Builder, JoinHandle};
 use std::time::Duration;
 
-use crate::platform;
+use crate::{ThreadDump, platform};
 
 /// A handle to a node. Clones refer to the same node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -117,6 +117,14 @@ impl Node {
         self.with(|id| platform::set_node_stalls(id, one_in, max));
     }
 
+    /// From now on, the run's [report](crate::RunReport::blocking_holds) names the places at which a thread of
+    /// this node sleeps or waits while it holds a `Mutex` or an `RwLock`, if that keeps another one waiting for
+    /// a millisecond or more. Visitors count as its threads. The time in which the node stalls or is frozen
+    /// does not count. This does not affect the run.
+    pub fn watch_locks(&self) {
+        self.with(platform::watch_node_locks);
+    }
+
     /// Calls `f` on the calling thread as if it belonged to this node: threads it starts belong to the node,
     /// and it reads the node's clock. It is not stopped with the node.
     pub fn visit<T>(&self, f: impl FnOnce() -> T) -> T {
@@ -127,6 +135,12 @@ impl Node {
     /// a name is shown as `#` and its number. Empty in real time.
     pub fn alive(&self) -> Vec<String> {
         platform::alive_on(self.id)
+    }
+
+    /// The threads of [`alive`](Self::alive), with their stacks. The first stack of a process takes tens of
+    /// milliseconds of CPU time.
+    pub fn threads(&self) -> Vec<ThreadDump> {
+        platform::threads_on(self.id)
     }
 
     /// The thread of this node that has spent the most time on reading the clock and yielding instead of

@@ -66,6 +66,7 @@ where
         alive: Vec::new(),
         stuck: Vec::new(),
         waiting: Vec::new(),
+        blocking_holds: Vec::new(),
         panics: Vec::new(),
         limitations: Vec::new(),
         steps: Vec::new(),

@@ -5,7 +5,7 @@ use std::alloc::{GlobalAlloc, Layout, System};
 use std::time::Duration;
 
 use crate::sim::options::Options;
-use crate::sim::report::{NoAnswer, RunReport};
+use crate::sim::report::{NoAnswer, RunReport, ThreadDump};
 
 /// The system's allocator. Without a simulation, no other is needed.
 #[derive(Clone, Copy, Debug, Default)]
@@ -107,6 +107,12 @@ pub(crate) fn thaw_node(_node: u32) {}
 pub(crate) fn set_node_clock(_node: u32, _wall_offset: i64, _drift_ppm: i64) {}
 
 pub(crate) fn set_node_stalls(_node: u32, _one_in: u32, _max: Duration) {}
+
+pub(crate) fn watch_node_locks(_: u32) {}
+
+pub(crate) fn threads_on(_: u32) -> Vec<ThreadDump> {
+    Vec::new()
+}
 
 pub(crate) fn alive_on(_node: u32) -> Vec<String> {
     Vec::new()

@@ -32,7 +32,7 @@ pub(crate) fn unsupported() -> Option<&'static str> {
     (!syscalls::is_in_place()).then_some("the C library's functions are not those of this executable")
 }
 
-/// See [`crate::run`]. `locks` are the mutexes from the report of an earlier run, to find their holders. The
+/// See [`crate::run`]. `locks` are the locks from the report of an earlier run, to find their holders. The
 /// list is empty for the first run of a process, and `None` if the run cannot be repeated.
 pub(crate) fn run<R, F>(options: &Options, locks: Option<&[u64]>, f: F) -> RunReport<R>
 where
@@ -233,10 +233,11 @@ fn report<R>(
     };
     let limitations = limitations(runtime, result.is_err(), &waits);
     let Waits { at_lock, elsewhere, locks, .. } = waits;
-    // Each mutex once, because a second run reads all of them at every switch.
+    // Each lock once, because a second run reads all of them at every switch.
     let mut locks: Vec<u64> = locks.into_iter().map(Lock::number).collect();
     locks.sort_unstable();
     locks.dedup();
+    let blocking_holds = if unfinished { Vec::new() } else { runtime.blocking_holds.report(runtime) };
     let preempted = runtime.preempted.take();
     let dump = |(id, stack): &(ThreadId, Backtrace)| diagnosis::dump(runtime, *id, Some(stack));
     let mut preempted = preempted.iter().map(dump).collect::<Vec<_>>().into_iter();
@@ -266,6 +267,7 @@ fn report<R>(
         alive,
         stuck: at_lock,
         waiting: elsewhere,
+        blocking_holds,
         panics: runtime.panics.take(),
         limitations,
         steps: steps.iter().map(|s| RecordedStep { thread: s.thread, now: s.now, hash: s.hash }).collect(),

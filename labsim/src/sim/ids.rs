@@ -3,7 +3,7 @@
 /// Virtual nanoseconds since the run started.
 pub(crate) type Nanos = u64;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct ThreadId(pub(crate) u32);
 
 /// The first thread of a run. The run ends with it.

@@ -30,11 +30,11 @@ pub struct Options {
     pub livelock_switches: u64,
     /// The run fails if a thread waits this much virtual time for a lock while other threads continue.
     pub stuck_max: Duration,
-    /// The run fails if threads wait for each other's mutexes in a cycle, or if a thread waits for a mutex
+    /// The run fails if threads wait for each other's locks in a cycle, or if a thread waits for a lock
     /// that it holds itself. This takes effect after one virtual second, even if other threads continue.
     /// Needs a process for each run, as [`Test`](crate::Test) provides.
     ///
-    /// Use this only for programs in which the thread that locks a mutex also unlocks it. They must not send
+    /// Use this only for programs in which the thread that takes a lock also releases it. They must not send
     /// guards to other threads (the feature `send_guard` of `parking_lot`) or call `force_unlock`.
     pub deadlocks: bool,
     /// The run ends with the first panic of any thread. Otherwise, only a panic of the first thread ends it.

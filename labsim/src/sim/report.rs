@@ -36,6 +36,9 @@ pub struct RunReport<R> {
     /// If the run failed by a panic: threads that had waited that long for anything else, without a time
     /// limit.
     pub waiting: Vec<ThreadDump>,
+    /// The places at which threads of [watched](crate::node::Node::watch_locks) nodes have waited while they
+    /// held a lock that others needed. The longest delay comes first.
+    pub blocking_holds: Vec<BlockingHold>,
     /// All panics in order, including caught ones.
     pub panics: Vec<PanicNote>,
     /// The mechanisms that the run needed and could not use here. They do not change the result.
@@ -47,10 +50,10 @@ pub struct RunReport<R> {
     /// With `record`: all switches, and the names of the threads.
     pub(crate) steps: Vec<RecordedStep>,
     pub(crate) names: Vec<String>,
-    /// The mutexes that threads waited for when the run failed, encoded as numbers. A second run uses them to
+    /// The locks that threads waited for when the run failed, encoded as numbers. A second run uses them to
     /// find out which threads hold them.
     pub(crate) locks: Vec<u64>,
-    /// The run stopped only to request a second one in which these mutexes are watched.
+    /// The run stopped only to request a second one in which these locks are watched.
     pub(crate) unfinished: bool,
 }
 
@@ -83,6 +86,7 @@ impl<R> RunReport<R> {
             alive: self.alive,
             stuck: self.stuck,
             waiting: self.waiting,
+            blocking_holds: self.blocking_holds,
             panics: self.panics,
             limitations: self.limitations,
             steps: self.steps,
@@ -92,6 +96,32 @@ impl<R> RunReport<R> {
             evidence: self.evidence,
         }
     }
+}
+
+/// A thread has waited while it held a lock, and so has kept another thread waiting for that lock.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct BlockingHold {
+    /// The thread that held the lock, with its stack during its wait.
+    pub holder: ThreadDump,
+    /// The event that the holder waited for.
+    pub awaited: Awaited,
+    /// The thread that needed the lock, with its stack.
+    pub waiter: ThreadDump,
+    /// The time in which both threads waited.
+    pub delay: Duration,
+    /// The time on the run's clock at which the holder released the lock.
+    pub at: Duration,
+}
+
+/// The event that ends a wait.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Awaited {
+    /// The end of a sleep.
+    Time,
+    /// The end of another thread.
+    Thread,
+    /// A wake by another thread: through a channel, a condition variable or a future.
+    Signal,
 }
 
 /// A preemption: a thread lost its turn although it did not wait.
@@ -243,7 +273,7 @@ pub enum Limitation {
         /// The cause, as a clause of a sentence.
         reason: &'static str,
     },
-    /// The system refuses `process_vm_readv`, so no mutex can be examined.
+    /// The system refuses `process_vm_readv`, so few locks can be examined.
     MemoryUnreadable,
     /// A thread waits for a mutex of `parking_lot`, but its record in memory does not lead to this mutex.
     UnknownLockLayout,
@@ -251,7 +281,7 @@ pub enum Limitation {
 
 impl fmt::Display for Limitation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        const NO_HOLDERS: &str = "reports cannot name the holder of a mutex, and deadlocks are found later";
+        const NO_HOLDERS: &str = "reports cannot name the holder of a lock, and deadlocks are found later";
         match self {
             Limitation::UnlocksUnseen { reason } => {
                 write!(f, "threads do not stall after every unlock, so some races may be missed: {reason}")

@@ -100,6 +100,9 @@ pub(crate) struct NodeSlot {
     /// The test no longer needs the node's threads.
     pub(crate) abandoned: bool,
     pub(crate) stalls: Option<Stalls>,
+    /// The [idle](Scheduler::idle) time at which its last stall or freeze ended.
+    pub(crate) calm_since: Nanos,
+    watches_locks: bool,
 }
 
 impl NodeSlot {
@@ -111,7 +114,14 @@ impl NodeSlot {
             frozen: false,
             abandoned: false,
             stalls: None,
+            calm_since: 0,
+            watches_locks: false,
         }
+    }
+
+    /// Whether waits for locks are examined on this node, and nothing but its own code delays its threads.
+    pub(crate) fn has_locks_watched(&self) -> bool {
+        self.watches_locks && self.stalls.is_none() && !(self.frozen || self.crashed || self.abandoned)
     }
 }
 
@@ -133,6 +143,7 @@ pub(crate) struct Scheduler {
     futexes: FxHashMap<usize, VecDeque<ThreadId>>,
     spare_queues: Vec<VecDeque<ThreadId>>,
     now: Nanos,
+    idle: Nanos,
     /// The number of switches since a timer last fired. Preemptions do not count, because they end with the
     /// work they interrupt. The cost of polling does not count as progress either: threads that only yield to
     /// each other are in a livelock.
@@ -160,6 +171,7 @@ impl Scheduler {
             futexes: FxHashMap::default(),
             spare_queues: Vec::new(),
             now: 0,
+            idle: 0,
             still: 0,
             still_max,
             suspect_at: 0,
@@ -170,6 +182,12 @@ impl Scheduler {
 
     pub(crate) fn now(&self) -> Nanos {
         self.now
+    }
+
+    /// The part of the time that has passed while no thread could run. The rest is the cost of polling and
+    /// of starting threads.
+    pub(crate) fn idle(&self) -> Nanos {
+        self.idle
     }
 
     pub(crate) fn threads(&self) -> &[Slot] {
@@ -303,6 +321,7 @@ impl Scheduler {
     pub(crate) fn next(&mut self) -> Result<ThreadId, Stop> {
         while self.runnable.is_empty() {
             let Some(((when, _), _)) = self.timers.last() else { return Err(Stop::Deadlock) };
+            self.idle += when.saturating_sub(self.now);
             self.advance_to(*when);
         }
         self.still += 1;
@@ -388,6 +407,10 @@ impl Scheduler {
         slot.woken = if waiting.stalled { slot.woken } else { waiting.futex.is_some() && !timed_out };
         slot.timed_out = timed_out;
         slot.since = now;
+        if waiting.stalled {
+            let node = slot.node;
+            self.nodes[node.0 as usize].calm_since = self.idle;
+        }
         self.policy.woken(id);
         self.enqueue(id);
     }
@@ -471,6 +494,10 @@ impl Scheduler {
         self.nodes[id.0 as usize].stalls = stalls;
     }
 
+    pub(crate) fn watch_locks(&mut self, id: NodeId) {
+        self.nodes[id.0 as usize].watches_locks = true;
+    }
+
     /// Stops the node's threads for good. A thread that is not at a `clean` place continues until it reaches
     /// one.
     ///
@@ -525,6 +552,7 @@ impl Scheduler {
 
     pub(crate) fn thaw(&mut self, id: NodeId) {
         if mem::take(&mut self.nodes[id.0 as usize].frozen) {
+            self.nodes[id.0 as usize].calm_since = self.idle;
             for thread in self.threads_of(id) {
                 if self.thread(thread).state == State::Held {
                     self.enqueue(thread);

@@ -1,4 +1,4 @@
-//! Threads that wait for each other's mutexes while other threads continue: such a run must end soon, and no
+//! Threads that wait for each other's locks while other threads continue: such a run must end soon, and no
 //! other run may.
 
 use std::sync::Arc;
@@ -106,23 +106,74 @@ fn threads_that_wait_for_each_other_end_the_run() {
     }
 }
 
-/// The holders of a read lock are unknown, so only the duration of the wait ends this run.
+/// Deadlocks through a reader-writer lock. `SHARED` selects one.
+macro_rules! bad_shared {
+    ($name:ident, $lock:ty) => {
+        #[test]
+        fn $name() {
+            minute(concat!("deadlocks::", stringify!($name)), || {
+                let locks = Arc::new((<$lock>::new(0), Mutex::new(0)));
+                let start = |name: &str, after_ms: u64, body: fn(&$lock, &Mutex<u32>)| {
+                    let locks = Arc::clone(&locks);
+                    named(name, move || {
+                        thread::sleep(Duration::from_millis(after_ms));
+                        body(&locks.0, &locks.1);
+                    });
+                };
+                match std::env::var("SHARED").as_deref() {
+                    Ok("upgrade") => start("first", 1, |lock, _| drop((lock.read(), lock.write()))),
+                    Ok("downgrade") => start("first", 1, |lock, _| drop((lock.write(), lock.read()))),
+                    Ok("reads twice") => {
+                        start("first", 1, |lock, _| drop((lock.read(), pause(), lock.read())));
+                        start("second", 2, |lock, _| drop(lock.write()));
+                    }
+                    _ => {
+                        start("innocent", 1, |lock, _| drop((lock.read(), thread::sleep(seconds(100)))));
+                        start("first", 2, |lock, mutex| drop((lock.read(), pause(), mutex.lock())));
+                        start("second", 3, |lock, mutex| drop((mutex.lock(), lock.write())));
+                    }
+                }
+            });
+        }
+    };
+}
+
+bad_shared!(bad_shared, RwLock<u32>);
+bad_shared!(bad_shared_std, std::sync::RwLock<u32>);
+
+fn pause() {
+    thread::sleep(Duration::from_millis(10));
+}
+
 #[test]
-fn bad_shared() {
-    minute_with("deadlocks::bad_shared", seconds(30), || {
+fn a_deadlock_through_a_reader_writer_lock_ends_the_run() {
+    let first = "thread 'first': waits for a lock or a signal since 0.0";
+    let itself = ["FAILED", first, "; it holds that lock itself\n"];
+    let circle =
+        ["FAILED", first, "; thread 'second' holds that lock\n", "; thread 'first' holds that lock\n"];
+    for name in ["deadlocks::bad_shared", "deadlocks::bad_shared_std"] {
+        for (case, says) in
+            [("upgrade", &itself[..]), ("downgrade", &itself), ("reads twice", &itself), ("circle", &circle)]
+        {
+            fails_saying(name, &[("LAB_SEED", "1"), ("SHARED", case)], says);
+        }
+    }
+}
+
+#[test]
+fn bad_long_wait() {
+    minute_with("deadlocks::bad_long_wait", seconds(30), || {
         let lock = Arc::new(RwLock::new(0));
-        named("upgrades", move || {
-            let _read = lock.read();
-            *lock.write() += 1;
-        });
+        std::mem::forget(lock.read());
+        named("writes", move || *lock.write() += 1);
     });
 }
 
 #[test]
-fn a_circle_through_a_read_lock_is_found_by_the_limit_for_locks() {
-    let says = ["FAILED", "thread 'upgrades': waits for a lock or a signal since 0.0", "thread 'main': "];
-    let run = fails_saying("deadlocks::bad_shared", &[("LAB_SEED", "1")], &says);
-    assert!(!run.text.contains("holds that lock"), "{}", run.text);
+fn a_wait_without_a_circle_is_found_by_the_limit_for_locks() {
+    let says =
+        ["FAILED", "thread 'writes': waits for a lock or a signal since 0.0", "; thread 'main' holds that"];
+    fails_saying("deadlocks::bad_long_wait", &[("LAB_SEED", "1")], &says);
 }
 
 /// These waits look like deadlocks, but all of them end.
@@ -184,6 +235,21 @@ fn good_waits() {
             let _twice = again.lock();
             thread::sleep(seconds(3));
         });
+        // Readers and writers take turns, and receive the lock from each other.
+        let turns = Arc::new((RwLock::new(0), std::sync::RwLock::new(0)));
+        for number in 0..8 {
+            let turns = Arc::clone(&turns);
+            named("takes turns", move || {
+                for round in 0..4 {
+                    match (number % 2, (number / 2 + round) % 2) {
+                        (0, 0) => drop((turns.0.read(), thread::sleep(seconds(2)))),
+                        (0, _) => drop((turns.0.write(), thread::sleep(seconds(2)))),
+                        (_, 0) => drop((turns.1.read(), thread::sleep(seconds(2)))),
+                        (_, _) => drop((turns.1.write(), thread::sleep(seconds(2)))),
+                    }
+                }
+            });
+        }
         // Two threads read, and one of them lets the writer wait.
         let shared = Arc::new((RwLock::new(0), FairMutex::new(0)));
         for reads in [true, true, false] {

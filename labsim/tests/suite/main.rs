@@ -4,6 +4,7 @@
 #[global_allocator]
 static ALLOC: labsim::Alloc = labsim::Alloc;
 
+mod blocking_holds;
 #[path = "../common/mod.rs"]
 mod common;
 mod compat;

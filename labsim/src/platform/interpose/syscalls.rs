@@ -126,11 +126,7 @@ unsafe fn futex(inside: &Inside, args: [usize; 6]) -> c_long {
         cmd @ (libc::FUTEX_WAKE | libc::FUTEX_WAKE_BITSET) => {
             let count = (value as u32 as usize).min(i32::MAX as usize);
             let mask = mask(cmd == libc::FUTEX_WAKE_BITSET);
-            inside.runtime().lock_holders.update_at_wake(
-                &inside.runtime().scheduler,
-                inside.thread.id,
-                address,
-            );
+            inside.before_wake(address);
             let mut woken = inside.scheduler().wake_futex(address, mask, count);
             if woken < count {
                 // A thread outside the run may wait for the same lock, such as that of standard output.

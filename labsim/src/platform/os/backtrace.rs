@@ -3,7 +3,8 @@
 
 use std::backtrace::Backtrace;
 
-use super::lock_layout::LockKind;
+use super::lock_layout::SlowPath;
+use crate::sim::frames::Frame;
 use crate::sim::report::ProcessEnd;
 
 /// Prefixes of functions that start a thread, stop it, or record its stack. Used only if the executable has
@@ -80,13 +81,7 @@ pub(crate) fn why_aborted(stack: &Backtrace) -> ProcessEnd {
     below.iter().find_map(caller).map_or(ProcessEnd::Abort, |(_, end)| end)
 }
 
-#[derive(Debug)]
-struct Frame {
-    name: String,
-    /// `file:line:column` with an absolute path; empty if unknown.
-    place: String,
-}
-
+/// The place of these frames is an absolute path.
 impl Frame {
     fn is_ours(&self) -> bool {
         const SOURCES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/");
@@ -123,35 +118,29 @@ impl Frame {
 
 /// Parses a printed backtrace. `directory` replaces `./` in paths.
 fn parse(text: &str, directory: &str) -> Vec<Frame> {
-    let mut frames: Vec<Frame> = Vec::new();
-    for line in text.lines().map(str::trim_start) {
-        if let Some(place) = line.strip_prefix("at ") {
-            if let Some(frame) = frames.last_mut() {
-                frame.place = place
-                    .strip_prefix("./")
-                    .map_or_else(|| place.to_owned(), |rest| format!("{directory}/{rest}"));
-            }
-        } else if let Some((number, name)) = line.split_once(": ") {
-            if number.bytes().all(|b| b.is_ascii_digit()) {
-                frames.push(Frame { name: name.to_owned(), place: String::new() });
-            }
+    let mut frames = Frame::parse_all(text);
+    for frame in &mut frames {
+        if let Some(rest) = frame.place.strip_prefix("./") {
+            frame.place = format!("{directory}/{rest}");
         }
     }
     frames
 }
 
-/// The kind of lock that the thread waits for, or `None` if it waits for a signal or a message. Judged by the
-/// names of the slow paths of the locks in `std` and `parking_lot`.
-pub(crate) fn at_lock(stack: &Backtrace) -> Option<LockKind> {
-    const SLOW_PATHS: [(&str, LockKind); 6] = [
-        ("lock_slow", LockKind::ParkingLot),
-        ("lock_contended", LockKind::Std),
-        ("lock_exclusive_slow", LockKind::Shared),
-        ("lock_shared_slow", LockKind::Shared),
-        ("read_contended", LockKind::Shared),
-        ("write_contended", LockKind::Shared),
+/// The slow path on which the thread waits for a lock, or `None` if it waits for a signal or a message. Judged
+/// by the names of these functions in `std` and `parking_lot`.
+pub(crate) fn at_lock(stack: &Backtrace) -> Option<SlowPath> {
+    const SLOW_PATHS: [(&str, SlowPath); 8] = [
+        ("lock_slow", SlowPath::ParkingLotMutex),
+        ("lock_contended", SlowPath::StdMutex),
+        ("lock_exclusive_slow", SlowPath::ParkingLotRwLock),
+        ("lock_shared_slow", SlowPath::ParkingLotRwLock),
+        ("lock_upgradable_slow", SlowPath::ParkingLotRwLock),
+        ("upgrade_slow", SlowPath::ParkingLotRwLock),
+        ("read_contended", SlowPath::StdRead),
+        ("write_contended", SlowPath::StdWrite),
     ];
-    let frames = parse(&stack.to_string(), "");
+    let frames = Frame::parse_all(&stack.to_string());
     let named = |path: &str| frames.iter().any(|frame| frame.name.contains(path));
     SLOW_PATHS.into_iter().find(|(path, _)| named(path)).map(|(_, slow)| slow)
 }

@@ -1,17 +1,19 @@
-//! Finds threads that wait for each other's mutexes in a cycle, or for a mutex they hold themselves. They
+//! Finds threads that wait for each other's locks in a cycle, or for a lock they hold themselves. They
 //! wait for ever, even if other threads continue.
 //!
-//! This takes two runs of a seed, because the first run does not know which thread holds a mutex (see
-//! [`lock_holders`](super::lock_holders)). The first run stops when a thread has waited for a locked mutex
-//! for long, which does not prove a deadlock. The second run watches the mutexes that threads were waiting
+//! This takes two runs of a seed, because the first run does not know which thread holds a lock (see
+//! [`lock_holders`](super::lock_holders)). The first run stops when a thread has waited for a lock
+//! for long, which does not prove a deadlock. The second run watches the locks that threads were waiting
 //! for at that time. It fails if there is a cycle. If not, it continues as if the first run had never
-//! stopped. There is no third run: if such a run later deadlocks on other mutexes, only the usual limits end
+//! stopped. There is no third run: if such a run later deadlocks on other locks, only the usual limits end
 //! it.
 
 use std::cell::Cell;
 
+use rustc_hash::FxHashMap;
+
 use super::lock_holders::LockHolders;
-use crate::platform::os::lock_layout::Lock;
+use crate::platform::os::lock_layout::{Lock, LockWait, Memory};
 use crate::sim::ids::{Nanos, ThreadId};
 use crate::sim::scheduler::Scheduler;
 
@@ -22,7 +24,7 @@ const LONG_WAIT: Nanos = 1_000_000_000;
 /// The result of a search for deadlocks.
 #[derive(Debug)]
 pub(crate) enum Suspicion {
-    /// A thread has waited for long. Another run must find the holders of these mutexes.
+    /// A thread has waited for long. Another run must find the holders of these locks.
     LongWait(Vec<Lock>),
     Cycle(Vec<ThreadId>),
 }
@@ -51,32 +53,33 @@ impl DeadlockSearch {
         if holders.is_empty() {
             // Checks each wait only once, because this takes system calls. Most waits are for messages and
             // signals.
-            long.find(|(id, futex)| long_since(*id) > last && Lock::at_futex(*futex).is_some())?;
-            let locks = scheduler.endless_waits().filter_map(|(_, futex)| Lock::at_futex(futex));
+            let lock_at = |futex| LockWait::at_futex(&Memory::default(), futex).map(|wait| wait.lock);
+            long.find(|(id, futex)| long_since(*id) > last && lock_at(*futex).is_some())?;
+            let locks = scheduler.endless_waits().filter_map(|(_, futex)| lock_at(futex));
             return Some(Suspicion::LongWait(locks.collect()));
         }
-        // Sorted by thread, as the binary search needs.
-        let waits: Vec<(ThreadId, usize)> = long.collect();
-        let waits_for = |thread: ThreadId| {
-            holders.holder_at(waits[waits.binary_search_by_key(&thread, |(id, _)| *id).ok()?].1)
-        };
-        waits.iter().find_map(|(id, _)| cycle(*id, waits_for)).map(Suspicion::Cycle)
+        let blockers: FxHashMap<_, _> = long.map(|(id, futex)| (id, holders.blockers_at(futex))).collect();
+        let waits_for = |thread| blockers.get(&thread).map_or(&[][..], Vec::as_slice);
+        scheduler.endless_waits().find_map(|(id, _)| cycle(id, waits_for)).map(Suspicion::Cycle)
     }
 }
 
-/// Follows the waits from `first`. Returns the threads of the cycle if `first` is part of one.
-fn cycle(first: ThreadId, waits_for: impl Fn(ThreadId) -> Option<ThreadId>) -> Option<Vec<ThreadId>> {
-    let mut cycle = vec![first];
+/// Follows the waits from `first`. Returns the threads of a cycle if `first` is part of one.
+fn cycle<'a>(first: ThreadId, waits_for: impl Fn(ThreadId) -> &'a [ThreadId]) -> Option<Vec<ThreadId>> {
+    let (mut path, mut seen) = (vec![first], vec![first]);
     loop {
-        let next = waits_for(*cycle.last()?)?;
-        if next == first {
-            return Some(cycle);
+        let next = waits_for(*path.last()?);
+        if next.contains(&first) {
+            return Some(path);
         }
         // If `first` only leads to a cycle, the search from one of its own threads finds it.
-        if cycle.contains(&next) {
-            return None;
+        match next.iter().find(|thread| !seen.contains(thread)) {
+            Some(thread) => {
+                seen.push(*thread);
+                path.push(*thread);
+            }
+            None => drop(path.pop()),
         }
-        cycle.push(next);
     }
 }
 
@@ -87,9 +90,10 @@ mod tests {
     #[test]
     fn a_deadlock_contains_only_the_threads_of_the_cycle() {
         // 0 waits for itself; 1, 2 and 3 wait for each other; 4 waits for one of them; 5 waits for a thread
-        // that does not wait.
-        let holders = [0, 2, 3, 1, 2, 6].map(ThreadId);
-        let waits_for = |id: ThreadId| holders.get(id.0 as usize).copied();
+        // that does not wait. 2 waits for two readers, one of which is 5.
+        let holders = [&[0][..], &[2], &[5, 3], &[1], &[2], &[6], &[]];
+        let holders = holders.map(|ids| ids.iter().copied().map(ThreadId).collect::<Vec<_>>());
+        let waits_for = |id: ThreadId| &holders[id.0 as usize][..];
         let found = |first| {
             cycle(ThreadId(first), waits_for).map(|all| all.iter().map(|id| id.0).collect::<Vec<_>>())
         };

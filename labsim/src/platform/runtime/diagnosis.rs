@@ -6,14 +6,21 @@ use std::time::Duration;
 
 use super::state::{Runtime, Waits};
 use crate::platform::os::backtrace::{at_bucket_lock, at_lock, user_frames};
-use crate::platform::os::lock_layout::{Lock, LockKind, is_known_record};
+use crate::platform::os::lock_layout::{LockWait, Memory, SlowPath, is_known_record};
 use crate::sim::ids::{Nanos, ThreadId};
 use crate::sim::report::ThreadDump;
 use crate::sim::scheduler::{Scheduler, State, Waiting};
 
-/// The mutex that the thread with this stack waits for.
-fn waited_for(runtime: &Runtime, id: ThreadId, stack: &Backtrace) -> Option<Lock> {
-    Lock::waited_for(futex_of(runtime, id)?, at_lock(stack)?)
+/// The thread that holds the lock that the thread with this stack waits for. Of several readers, it is the
+/// thread itself if possible, or else one that waits for a lock too.
+fn holder(runtime: &Runtime, id: ThreadId, stack: &Backtrace) -> Option<ThreadId> {
+    let wait = LockWait::on_path(&Memory::default(), futex_of(runtime, id)?, at_lock(stack)?)?;
+    let holders = &runtime.lock_holders;
+    if holders.reads(id, wait.lock) {
+        return Some(id);
+    }
+    let is_blocked = |id| futex_of(runtime, id).is_some_and(|futex| !holders.blockers_at(futex).is_empty());
+    holders.blockers(wait).into_iter().min_by_key(|blocker| !is_blocked(*blocker))
 }
 
 /// The address of the futex at which the thread waits.
@@ -31,15 +38,15 @@ pub(crate) fn waits(runtime: &Runtime, stacks: &[(ThreadId, Backtrace)]) -> Wait
         // Resolving the names of a stack takes a while, but it is not a busy loop.
         runtime.progress.fetch_add(1, Ordering::Relaxed);
         let dump = dump(runtime, *id, Some(stack));
-        let Some(kind) = at_lock(stack) else {
+        let Some(path) = at_lock(stack) else {
             waits.elsewhere.push(dump);
             continue;
         };
         waits.at_lock.push(dump);
         let Some(futex) = futex_of(runtime, *id) else { continue };
-        waits.locks.extend(Lock::waited_for(futex, kind));
+        waits.locks.extend(LockWait::on_path(&Memory::default(), futex, path).map(|wait| wait.lock));
         waits.unknown_layout |=
-            kind == LockKind::ParkingLot && !is_known_record(futex) && !at_bucket_lock(stack);
+            path == SlowPath::ParkingLotMutex && !is_known_record(futex) && !at_bucket_lock(stack);
     }
     waits
 }
@@ -47,8 +54,7 @@ pub(crate) fn waits(runtime: &Runtime, stacks: &[(ThreadId, Backtrace)]) -> Wait
 /// Describes a thread of a run that is over or paused.
 pub(crate) fn dump(runtime: &Runtime, id: ThreadId, stack: Option<&Backtrace>) -> ThreadDump {
     let name = runtime.name_of(id);
-    let lock = stack.and_then(|stack| waited_for(runtime, id, stack));
-    let holder = lock.and_then(|lock| runtime.lock_holders.holder(lock));
+    let holder = stack.and_then(|stack| holder(runtime, id, stack));
     let scheduler = runtime.scheduler.borrow();
     let slot = scheduler.thread(id);
     ThreadDump {
@@ -88,7 +94,7 @@ fn describe(runtime: &Runtime, scheduler: &Scheduler, state: State, since: Nanos
     text
 }
 
-/// Describes the holder of the mutex that `id` waits for, if it is known.
+/// Describes the holder of the lock that `id` waits for, if it is known.
 fn held_by(runtime: &Runtime, scheduler: &Scheduler, id: ThreadId, holder: Option<ThreadId>) -> String {
     match holder {
         None => String::new(),

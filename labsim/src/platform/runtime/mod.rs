@@ -3,8 +3,9 @@
 //! Its [`state`] and the record of each [`thread`] refer to each other. A thread that enters the runtime
 //! waits, switches or ends the run through [`runtime_ops`], and [`scope`] offers this to the crate's public
 //! functions. The other files find out why a run is stuck: [`lock_holders`], [`deadlock`], [`watchdog`] and
-//! [`diagnosis`].
+//! [`diagnosis`]. [`blocking_holds`] finds threads that wait while they hold a lock.
 
+mod blocking_holds;
 mod deadlock;
 pub(super) mod diagnosis;
 mod lock_holders;

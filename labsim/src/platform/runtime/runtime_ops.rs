@@ -89,14 +89,27 @@ impl Inside {
         }
         // The standard library does not wait while it registers a stack, so this thread has finished.
         self.thread.registering.set(false);
+        let (holds, idle) = (&self.runtime().blocking_holds, self.scheduler().idle());
+        holds.begin_wait(&self.scheduler(), self.thread, &waiting);
         self.scheduler().block(self.thread.id, waiting, self.stoppable());
         self.switch();
         let scheduler = self.scheduler();
+        holds.end_wait(&scheduler, self.thread, &waiting, idle);
         // A thread whose waits repeatedly end at once may be polling the clock.
         let polls =
             if scheduler.now() > now + POLL_COST { 0 } else { self.thread.polls.get().min(FREE_READS) };
         self.thread.polls.set(polls);
         scheduler.timed_out(self.thread.id)
+    }
+
+    /// Called before the thread wakes others at `futex`, because it may have released a lock.
+    pub(crate) fn before_wake(&self, futex: usize) {
+        let runtime = self.runtime();
+        runtime.lock_holders.update_at_wake(&runtime.scheduler, self.thread.id, futex);
+        // In a copy of the run, the waiting threads cannot be resumed.
+        if runtime.end_of_copy.get().is_none() {
+            runtime.blocking_holds.wake(self.thread, futex, |waiter| self.stack_of(waiter));
+        }
     }
 
     /// `sched_yield`: lets other threads run, and takes a little time. A crash stops the thread here only
@@ -383,6 +396,15 @@ impl Inside {
             }
         }
         runtime.stack_collector.set(None);
+    }
+
+    /// The stack of a thread; `None` if it has not begun or cannot run again.
+    pub(crate) fn stack_of(&self, id: ThreadId) -> Option<Backtrace> {
+        if !self.scheduler().shows_stack(id) {
+            return None;
+        }
+        self.record_stacks(vec![id]);
+        self.runtime().stacks_shown.borrow_mut().pop().map(|(_, stack)| stack)
     }
 
     pub(crate) fn show_stack(&self) {

@@ -5,11 +5,13 @@ use std::cell::Cell;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use super::diagnosis;
 use super::runtime_ops::Inside;
 use super::state::HAS_BEGUN;
 use super::thread::Thread;
 use crate::platform::os::raw;
 use crate::sim::ids::{Nanos, NodeId, ThreadId};
+use crate::sim::report::ThreadDump;
 use crate::sim::scheduler::{Stalls, State};
 
 /// A scope of the calling thread. It ends when this is dropped.
@@ -186,6 +188,19 @@ pub(crate) fn set_node_stalls(node: u32, one_in: u32, max: Duration) {
         }
         inside.scheduler().set_stalls(NodeId(node), stalls);
     }
+}
+
+pub(crate) fn watch_node_locks(node: u32) {
+    if let Some(inside) = Inside::enter() {
+        inside.scheduler().watch_locks(NodeId(node));
+    }
+}
+
+/// The threads of [`alive_on`], with their stacks.
+pub(crate) fn threads_on(node: u32) -> Vec<ThreadDump> {
+    let Some(inside) = Inside::enter() else { return Vec::new() };
+    let dump = |(id, _)| diagnosis::dump(inside.runtime(), id, inside.stack_of(id).as_ref());
+    alive(&inside, node).into_iter().map(dump).collect()
 }
 
 /// The names of the node's threads that have neither ended nor been stopped.

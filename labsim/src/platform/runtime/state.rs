@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicBool, AtomicI32, AtomicU32, AtomicU64, Ordering};
 
 use rustc_hash::FxHashMap;
 
+use super::blocking_holds::BlockingHolds;
 use super::deadlock::DeadlockSearch;
 use super::lock_holders::LockHolders;
 use super::thread::Thread;
@@ -33,7 +34,7 @@ pub(crate) static HAS_BEGUN: AtomicBool = AtomicBool::new(false);
 pub(crate) struct Waits {
     pub(crate) at_lock: Vec<ThreadDump>,
     pub(crate) elsewhere: Vec<ThreadDump>,
-    /// The mutexes that threads wait for.
+    /// The locks that threads wait for.
     pub(crate) locks: Vec<Lock>,
     /// A thread waits for a mutex of `parking_lot` that could not be found.
     pub(crate) unknown_layout: bool,
@@ -48,7 +49,7 @@ pub(crate) enum Ending {
     Deadlock,
     Livelock,
     Stuck,
-    /// The run must be repeated to find the holders of contended mutexes.
+    /// The run must be repeated to find the holders of contended locks.
     Unfinished,
     Memory,
     /// A thread called `exit`, with this code.
@@ -80,7 +81,8 @@ pub(crate) struct Runtime {
     /// Recorded if a run fails with a panic or must be repeated.
     pub(crate) waits: RefCell<Option<Waits>>,
     pub(crate) lock_holders: LockHolders,
-    /// Whether any mutexes are watched.
+    pub(crate) blocking_holds: BlockingHolds,
+    /// Whether the holders of any locks are tracked.
     pub(crate) watches: bool,
     pub(crate) unlock_points: UnlockPoints,
     /// The search for deadlocks, if these end the run.
@@ -133,6 +135,7 @@ impl Runtime {
             shows_preemptions: std::env::var_os("RUST_BACKTRACE").is_none_or(|asked| asked != "0"),
             waits: RefCell::default(),
             lock_holders: LockHolders::new(locks.unwrap_or_default()),
+            blocking_holds: BlockingHolds::default(),
             watches: locks.is_some_and(|locks| !locks.is_empty()),
             unlock_points: UnlockPoints::new(debugged),
             deadlock_search: locks.filter(|_| options.deadlocks).map(|_| DeadlockSearch::new()),
