@@ -85,6 +85,8 @@ pub use compat::*;
 pub use labrecord::Fact;
 /// The allocator that a suite installs, so that in virtual time addresses are the same in every run of a seed.
 pub use labsim::Alloc;
+/// The number of bytes that the run has allocated and not freed; `None` in real time.
+pub use labsim::heap_bytes;
 /// Whether a run that passes should leave evidence: see [`run_reviewed`].
 pub use labsim::is_reviewed;
 /// Whether the calling thread runs in virtual time.

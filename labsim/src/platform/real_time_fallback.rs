@@ -76,6 +76,10 @@ pub(crate) fn trace_event(_value: u64) {}
 
 pub(crate) fn preemption_point() {}
 
+pub(crate) fn heap_bytes() -> Option<usize> {
+    None
+}
+
 pub(crate) fn populate(_start: usize, _bytes: usize) {}
 
 pub(crate) fn what_if(_f: impl FnOnce() -> Vec<u8>) -> Option<Result<Vec<u8>, NoAnswer>> {

@@ -37,7 +37,7 @@ pub(crate) struct Arena {
     backed: usize,
     end: usize,
     free: [*mut Free; CLASSES],
-    in_use: usize,
+    pub(crate) in_use: usize,
     pub(crate) peak: usize,
     pub(crate) limit: usize,
 }
