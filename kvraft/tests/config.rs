@@ -14,11 +14,12 @@ use std::path::Path;
 use std::sync::Arc;
 
 use kvraft::{KvClient, KvServer, KvService};
+use labkit::scenarios::ReplicatedStore;
 use labkit::{Clerks, Setup, Testbed, kv, raft_decoder};
 pub(crate) use labkit::{ELECTION, End, MessageControl, NO_SNAPSHOTS, Net};
 use labnode::{Persister, State};
 use labrpc::Client;
-use labtest::{Node, Run, Seat, Task, TestName, rules};
+use labtest::{Node, Run, Seat, Task, TestName};
 use linearizability::models::KvStore;
 use raft::{Raft, RaftClient, RaftService};
 
@@ -31,6 +32,9 @@ const SEEDS: u32 = 5;
 
 /// Number of seeds for tests of one schedule, which hardly depend on chance.
 const TARGETED_SEEDS: u32 = 8;
+
+/// Everything that a snapshot must contain, for the report of one that is too large.
+pub(crate) const SNAPSHOT_CONTENT: &str = "the current values and the latest request of each clerk";
 
 /// Runs a test with this number of servers, all connected. They make a snapshot when their Raft state has
 /// `max_raft_state` bytes.
@@ -179,14 +183,27 @@ impl Config {
     /// Fails if a snapshot has more than `max` bytes.
     #[track_caller]
     pub(crate) fn check_snapshot_sizes(&self, max: usize) {
-        for server in self.all() {
-            let size = self.snapshot_size(server);
-            self.check_under(&rules::LOG_TRIMMED, size <= max, || {
-                format!(
-                    "the snapshot of server {server} has {size} bytes, more than {max}: it must contain only the \
-                     current values and the latest request of each clerk, not a history"
-                )
-            });
-        }
+        self.check_snapshots_within(max, SNAPSHOT_CONTENT);
+    }
+}
+
+impl ReplicatedStore for Config {
+    type Server = Server;
+    type Clerk = TestClerk;
+
+    fn clerk_at(&self, servers: &[usize]) -> TestClerk {
+        Config::clerk_at(self, servers)
+    }
+
+    fn max_raft_state(&self) -> Option<usize> {
+        self.setting.max_raft_state
+    }
+
+    fn why_unanswered(&self) -> String {
+        Config::why_unanswered(self)
+    }
+
+    fn server_switches(&self) -> u64 {
+        self.clerk_turns()
     }
 }

@@ -1,11 +1,9 @@
 //! Lab 3A: a key/value service that clerks see as one server (section 8), without snapshots.
 
-use std::time::Duration;
-
-use labtest::rules;
+pub(crate) use labkit::scenarios::one_partition;
 
 use crate::appends;
-use crate::config::{Config, ELECTION, NO_SNAPSHOTS, Net, kv_test};
+use crate::config::{Config, NO_SNAPSHOTS, Net, kv_test};
 use crate::load::{self, Load};
 
 /// One client reads its own writes.
@@ -77,58 +75,6 @@ pub(crate) fn one_key(cfg: &Config) {
 fn one_partition_3A() {
     kv_test(5, Net::Reliable, NO_SNAPSHOTS, |cfg| {
         one_partition(cfg);
-    });
-}
-
-pub(crate) fn one_partition(cfg: &Config) {
-    cfg.clerk().put("1", "13");
-
-    cfg.phase("a majority without the leader executes operations");
-    let (majority, minority) = cfg.majority_without_leader();
-    cfg.partition(&[&majority, &minority]);
-    let mut clerk = cfg.clerk_at(&majority);
-    clerk.put("1", "14");
-    clerk.check("1", "14");
-
-    cfg.phase("the minority cannot execute operations");
-    let (mut putter, mut getter) = (cfg.clerk_at(&minority), cfg.clerk_at(&minority));
-    let put = cfg.spawn("put in the minority", move |_| putter.put("1", "15"));
-    let get = cfg.spawn("get in the minority", move |_| getter.get("1"));
-    cfg.sleep(Duration::from_secs(1));
-    for (task, done) in
-        [("put", put.is_done_within(Duration::ZERO)), ("get", get.is_done_within(Duration::ZERO))]
-    {
-        cfg.check_under(&rules::LINEARIZABLE, !done, || {
-            format!(
-                "a {task} has returned to a clerk that can reach only {}, a minority of {}: a server must answer \
-                 only after a majority has confirmed the operation (section 8)",
-                labtest::servers(&minority),
-                labtest::count(cfg.servers(), "server")
-            )
-        });
-    }
-    clerk.check("1", "14");
-    clerk.put("1", "16");
-    clerk.check("1", "16");
-
-    cfg.phase("all servers are connected again, and the requests to the minority complete");
-    cfg.connect_all();
-    cfg.sleep(ELECTION);
-    check_completes(cfg, "put", put.is_done_within(Duration::from_secs(3)));
-    check_completes(cfg, "get", get.is_done_within(Duration::from_secs(3)));
-    clerk = cfg.clerk();
-    let rule = "The put in the minority returned, but another command was executed instead: answer only when this \
-                very command is applied, not another one at its index";
-    clerk.check_by(rule, "1", "15");
-}
-
-#[track_caller]
-fn check_completes(cfg: &Config, what: &str, done: bool) {
-    cfg.check_under(&rules::CLERKS_ANSWERED, done, || {
-        format!(
-            "the {what} in the minority has not returned within 4 s after all servers were connected again{}",
-            cfg.why_unanswered()
-        )
     });
 }
 

@@ -1,8 +1,8 @@
 //! Lab 3B: the service makes snapshots, so that the log does not grow for ever (section 7).
 
-use std::time::Duration;
+use labkit::scenarios;
 
-use crate::config::{Net, kv_test};
+use crate::config::{Net, SNAPSHOT_CONTENT, kv_test};
 use crate::load::{self, Load};
 
 /// Size of the Raft state, in bytes, at which the service makes a snapshot.
@@ -13,54 +13,14 @@ const MAX_RAFT_STATE: Option<usize> = Some(1000);
 #[test]
 fn snapshot_rpc_3B() {
     kv_test(3, Net::Reliable, MAX_RAFT_STATE, |cfg| {
-        let mut clerk = cfg.clerk();
-        clerk.put("a", "A");
-        clerk.check("a", "A");
-
-        cfg.phase("server 2 misses more entries than the log keeps");
-        cfg.partition(&[&[0, 1], &[2]]);
-        let mut clerk = cfg.clerk_at(&[0, 1]);
-        for i in 0..50 {
-            clerk.put(&i.to_string(), &i.to_string());
-        }
-        cfg.sleep(Duration::from_secs(1));
-        clerk.put("b", "B");
-        cfg.check_log_sizes();
-
-        cfg.phase("server 2 is back, and is needed for a majority");
-        cfg.partition(&[&[0, 2], &[1]]);
-        let mut clerk = cfg.clerk_at(&[0, 2]);
-        clerk.put("c", "C");
-        clerk.put("d", "D");
-        for (key, value) in [("a", "A"), ("b", "B"), ("1", "1"), ("49", "49")] {
-            clerk.check(key, value);
-        }
-
-        cfg.phase("all servers are connected");
-        cfg.connect_all();
-        let mut clerk = cfg.clerk();
-        clerk.put("e", "E");
-        for (key, value) in [("c", "C"), ("e", "E"), ("1", "1")] {
-            clerk.check(key, value);
-        }
+        scenarios::snapshot_rpc(cfg);
     });
 }
 
 /// A snapshot holds the current state, not the history.
 #[test]
 fn snapshot_size_3B() {
-    const MAX_SNAPSHOT_BYTES: usize = 500;
-    kv_test(3, Net::Near, MAX_RAFT_STATE, |cfg| {
-        let mut clerk = cfg.clerk();
-        for _ in 0..200 {
-            for value in ["0", "1"] {
-                clerk.put("x", value);
-                clerk.check("x", value);
-                cfg.check_snapshot_sizes(MAX_SNAPSHOT_BYTES);
-            }
-        }
-        cfg.check_log_sizes();
-    });
+    kv_test(3, Net::Near, MAX_RAFT_STATE, |cfg| scenarios::snapshot_size(cfg, SNAPSHOT_CONTENT));
 }
 
 /// Snapshots do not slow the service down.

@@ -1,9 +1,9 @@
 //! The load of most tests: clerks that keep working whatever the network and the servers do, in three
 //! iterations of five seconds.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use labkit::{Round, Stop};
+use labkit::{Round, Stop, scenarios};
 use rand::RngExt;
 
 use crate::config::Config;
@@ -106,43 +106,9 @@ impl Load {
     }
 }
 
-/// One clerk makes operations one after the other. On average, each must take less than a third of the time
-/// between heartbeats, of which there are ten a second.
+/// Runs the test of speed with appends, and checks the value that they leave.
 pub(crate) fn speed(cfg: &Config) {
-    const OPERATIONS: usize = 1000;
-    let limit = Duration::from_millis(100) / 3 * OPERATIONS as u32;
-    let mut clerk = cfg.clerk();
-    cfg.phase("the first operation waits for a leader");
-    clerk.get("x");
-
-    cfg.phase("operations as fast as possible");
-    let (begun, turns) = (Instant::now(), cfg.clerk_turns());
-    let (mut expected, mut operations) = (String::new(), 0);
-    // A slow service would use up the time of the whole test, and the report would not say why.
-    while operations < OPERATIONS && begun.elapsed() <= limit {
-        let text = appends::text(0, operations);
-        clerk.append("x", &text);
-        expected.push_str(&text);
-        operations += 1;
-    }
-    let (took, turns) = (begun.elapsed(), cfg.clerk_turns() - turns);
-    clerk.check("x", &expected);
-    cfg.check(took <= limit, || {
-        format!(
-            "{operations} operations, one after the other, took {took:.1?}, {:.1?} each, but may take at most {:.1?} each: a \
-             leader must send a new entry at once, not with the next heartbeat, and a server must answer as soon as it has applied \
-             the command",
-            took / operations as u32,
-            limit / OPERATIONS as u32
-        )
-    });
-    // Without failures, a clerk has no reason to ask another server than the leader. In real time it may
-    // repeat some requests. It may send the leader as many messages as it likes, for example to confirm an
-    // answer.
-    cfg.check(turns <= OPERATIONS as u64 / 2, || {
-        format!(
-            "the clerk changed servers {turns} times in {OPERATIONS} operations, although nothing failed: it \
-             should remember the leader and ask it first"
-        )
-    });
+    let text = |number| appends::text(0, number);
+    let mut clerk = scenarios::speed(cfg, |clerk, number| clerk.append("x", &text(number)));
+    clerk.check("x", &String::from_iter((0..scenarios::SPEED_WRITES).map(text)));
 }

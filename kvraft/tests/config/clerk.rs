@@ -2,6 +2,7 @@
 
 use kvraft::{Clerk, KvClient};
 use labkit::kv::{self, WrongRead};
+use labkit::scenarios::StoreClerk;
 use linearizability::models::{KvInput, KvStore};
 
 use super::Config;
@@ -35,8 +36,7 @@ pub(crate) fn students(servers: Vec<KvClient>) -> Store {
     Box::new(move |op: Op<'_>| op.with(&mut clerk))
 }
 
-/// A clerk of the store. When it is dropped, its connections close.
-pub(crate) type TestClerk = kv::TestClerk<Supervised>;
+labkit::kv_test_clerk!(Supervised);
 
 /// A [`Store`] whose operations the harness records and supervises.
 pub(crate) struct Supervised {
@@ -80,5 +80,23 @@ impl kv::Store for Supervised {
 
     fn fail(&self, read: WrongRead<'_>) -> ! {
         self.cfg.fail_under(read.rule, read.text)
+    }
+}
+
+/// This store has no versions.
+impl StoreClerk for TestClerk {
+    fn write(&mut self, key: &str, value: &str, _version: u64) {
+        self.put(key, value);
+    }
+
+    fn read(&mut self, key: &str) {
+        self.get(key);
+    }
+
+    fn expect(&mut self, key: &str, value: &str, _version: u64, advice: Option<&str>) {
+        match advice {
+            Some(advice) => self.check_by(advice, key, value),
+            None => self.check(key, value),
+        }
     }
 }

@@ -10,7 +10,7 @@ use labtest::{Node, count, rules, servers};
 
 use crate::setup::ELECTION;
 use crate::testbed::Testbed;
-use crate::{kv, versioned};
+use crate::versioned;
 
 /// A suite's cluster of servers.
 pub trait ReplicatedStore: Deref<Target = Testbed<Self::Server>> {
@@ -45,23 +45,6 @@ pub trait StoreClerk: Send + 'static {
     /// Fails unless a key has this value and version. `advice` names the likely cause of a failure.
     #[track_caller]
     fn expect(&mut self, key: &str, value: &str, version: u64, advice: Option<&str>);
-}
-
-impl<S: kv::Store + Send + 'static> StoreClerk for kv::TestClerk<S> {
-    fn write(&mut self, key: &str, value: &str, _version: u64) {
-        self.put(key, value);
-    }
-
-    fn read(&mut self, key: &str) {
-        self.get(key);
-    }
-
-    fn expect(&mut self, key: &str, value: &str, _version: u64, advice: Option<&str>) {
-        match advice {
-            Some(advice) => self.check_by(advice, key, value),
-            None => self.check(key, value),
-        }
-    }
 }
 
 impl StoreClerk for versioned::TestClerk {
