@@ -3,6 +3,7 @@
 mod attempts;
 mod clerk;
 mod load;
+pub mod scenarios;
 
 use std::borrow::Cow;
 

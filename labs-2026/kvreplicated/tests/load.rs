@@ -1,0 +1,61 @@
+//! The load of most tests: clerks that compete for keys whatever the network and the servers do, in three rounds.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use labkit::scenarios::{self, ReplicatedStore};
+use labkit::versioned::{Tally, keep_writing};
+use labkit::{Round, Stop};
+
+use crate::config::Config;
+
+const ROUNDS: usize = 3;
+
+/// The clerks, their keys, and the faults that happen meanwhile.
+#[derive(Clone, Copy)]
+pub(crate) struct Load {
+    round: Round,
+    keys: usize,
+}
+
+impl Load {
+    /// This many clerks on one key, for 1 s in each round, without faults.
+    pub(crate) fn of(clerks: usize) -> Load {
+        let length = Duration::from_secs(1);
+        Load { round: Round { workers: clerks, length, partitions: false, restarts: false }, keys: 1 }
+    }
+
+    pub(crate) fn on_keys(self, keys: usize) -> Load {
+        Load { keys, ..self }
+    }
+
+    /// Each round is then long enough for one partition to follow another.
+    pub(crate) fn with_partitions(self) -> Load {
+        Load { round: Round { partitions: true, length: Duration::from_secs(2), ..self.round }, ..self }
+    }
+
+    pub(crate) fn with_restarts(self) -> Load {
+        Load { round: Round { restarts: true, ..self.round }, ..self }
+    }
+
+    /// Runs the rounds. After each, the versions must fit the results of all puts so far.
+    pub(crate) fn run(self, cfg: &Config) {
+        let keys: Arc<[String]> = (0..self.keys).map(|key| format!("k{key}")).collect();
+        let mut tally = Tally::default();
+        for round in 1..=ROUNDS {
+            let (clone, keys) = (cfg.clone(), keys.clone());
+            let work = move |_, stop: &Stop| keep_writing(&mut clone.clerk(), &keys, stop);
+            tally += self.round.run(cfg, &format!("round {round} of {ROUNDS}"), work).into_iter().sum();
+            tally.check(&mut cfg.clerk());
+            cfg.check_logs_trimmed(cfg.all(), cfg.max_raft_state());
+        }
+    }
+}
+
+/// Runs the test of speed with puts to one key, and checks the value that they leave.
+pub(crate) fn speed(cfg: &Config) {
+    let mut clerk =
+        scenarios::speed(cfg, |clerk, number| clerk.write("x", &number.to_string(), number as u64));
+    let writes = scenarios::SPEED_WRITES;
+    clerk.check("x", &(writes - 1).to_string(), writes as u64);
+}

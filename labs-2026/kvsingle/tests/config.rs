@@ -1,0 +1,72 @@
+//! The harness of the suite: one server, and clerks that ask it. Most of it is [`labkit`].
+//!
+//! All answers to clerks are recorded, and judged when the run is over.
+
+mod locks;
+
+use std::ops::Deref;
+
+use kvsingle::{Clerk, KvClient, KvServer, KvService};
+pub(crate) use labkit::Net;
+use labkit::versioned::{TestClerk, TestClerks};
+use labkit::{MessageControl, Setup, Testbed, versioned_store};
+use labtest::{Node, Run, TestName};
+
+pub(crate) use locks::{Answers, Locks};
+
+/// Number of seeds for each test, unless the environment sets another.
+const SEEDS: u32 = 10;
+
+/// Runs a test with an empty server on this network.
+pub(crate) fn server_test<F: Fn(&Config) + Send + Sync + 'static>(net: Net, body: F) {
+    let name = TestName::of::<F>();
+    labtest::run_seeds(name, SEEDS, move |run| body(&Config::new(run, name, net)));
+}
+
+/// A server under test. Clones refer to the same server.
+#[derive(Clone)]
+pub(crate) struct Config {
+    testbed: Testbed<Server>,
+    clerks: TestClerks,
+}
+
+/// Tests use the test bed's run directly for phases, checks and time.
+impl Deref for Config {
+    type Target = Testbed<Server>;
+
+    fn deref(&self) -> &Testbed<Server> {
+        &self.testbed
+    }
+}
+
+#[derive(Clone)]
+pub(crate) struct Server(KvServer);
+
+impl Node for Server {
+    fn services(&self) -> Vec<labrpc::Service> {
+        vec![self.0.clone().into_service()]
+    }
+
+    /// This server has no threads to stop.
+    fn kill(&self) {}
+}
+
+impl Config {
+    fn new(run: &Run, name: TestName, net: Net) -> Config {
+        let testbed = Testbed::new(run, Setup::new(1, net), |_| Server(KvServer::new()));
+        let clerks = TestClerks::new(&testbed, name);
+        testbed.start_all();
+        Config { testbed, clerks }
+    }
+
+    pub(crate) fn clerk(&self) -> TestClerk {
+        self.clerks.clerk(self.clerk_host(&[0]), |mut servers| {
+            versioned_store!(kvsingle, Clerk::new(KvClient::new(servers.remove(0))))
+        })
+    }
+
+    /// Takes control of the network. Messages without a rule are delivered.
+    pub(crate) fn control_messages(&self) -> MessageControl {
+        MessageControl::new(&self.clerks)
+    }
+}

@@ -1,0 +1,136 @@
+//! [`Locks`]: the student's locks, with a check that no two handles hold one at the same time.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use kvsingle::{Lock, LockError, PutError, Store};
+use labkit::versioned::{self, TestClerk};
+use labkit::{Pending, Watchdog};
+use labtest::{no_preempt, rules};
+use parking_lot::Mutex;
+use rand::RngExt;
+use rand::rngs::StdRng;
+
+use super::Config;
+
+/// Advice for a call that does not return.
+const ADVICE: &str = "does the key hold this handle's own id, after a put that returned `Maybe`? Or has a \
+                      `release` left the lock taken?";
+
+/// The locks of a run. Clones refer to the same ones.
+#[derive(Clone)]
+pub(crate) struct Locks {
+    cfg: Config,
+    watchdog: Watchdog,
+    /// The clerk whose handle holds a lock, by the lock's name.
+    holders: Arc<Mutex<BTreeMap<String, usize>>>,
+}
+
+/// The results that a lock receives for its puts.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Answers {
+    /// Those of the student's clerk.
+    Unchanged,
+    /// Half of all `Ok` and `Version` become `Maybe`, as if the clerk had repeated its request.
+    OftenMaybe,
+}
+
+/// A clerk as the store of locks. Only one thread uses it.
+pub(crate) struct LockClerk {
+    number: usize,
+    answers: Answers,
+    state: Mutex<(TestClerk, StdRng)>,
+}
+
+/// A handle to a lock.
+pub(crate) struct TestLock {
+    lock: Lock,
+    name: String,
+    clerk: usize,
+    locks: Locks,
+}
+
+impl Locks {
+    pub(crate) fn new(cfg: &Config) -> Locks {
+        Locks { cfg: cfg.clone(), watchdog: Watchdog::start(cfg), holders: Arc::default() }
+    }
+
+    pub(crate) fn clerk(&self, answers: Answers) -> Arc<LockClerk> {
+        let clerk = self.cfg.clerk();
+        let number = clerk.number();
+        let random = self.cfg.rng(&format!("answers to clerk {number}"));
+        Arc::new(LockClerk { number, answers, state: Mutex::new((clerk, random)) })
+    }
+
+    pub(crate) fn handle(&self, clerk: &Arc<LockClerk>, name: &str) -> TestLock {
+        let lock = Lock::new(clerk.clone(), name);
+        TestLock { lock, name: name.to_owned(), clerk: clerk.number, locks: self.clone() }
+    }
+}
+
+impl Store for LockClerk {
+    fn get(&self, key: &str) -> Option<(String, u64)> {
+        self.state.lock().0.get(key)
+    }
+
+    fn put(&self, key: &str, value: &str, version: u64) -> Result<(), PutError> {
+        let (clerk, random) = &mut *self.state.lock();
+        let doubts = self.answers == Answers::OftenMaybe && random.random_bool(0.5);
+        match clerk.put(key, value, version) {
+            Ok(()) | Err(versioned::PutError::Version) if doubts => Err(PutError::Maybe),
+            Ok(()) => Ok(()),
+            Err(versioned::PutError::NoKey) => Err(PutError::NoKey),
+            Err(versioned::PutError::Version) => Err(PutError::Version),
+            Err(versioned::PutError::Maybe) => Err(PutError::Maybe),
+            Err(versioned::PutError::TooLarge) => Err(PutError::TooLarge),
+        }
+    }
+}
+
+impl TestLock {
+    /// Acquires the lock. Fails if another handle holds it then.
+    #[track_caller]
+    pub(crate) fn acquire(&mut self) {
+        self.check_acquire(Ok(()));
+        let TestLock { name, clerk, locks, .. } = self;
+        if let Some(other) = no_preempt(|| locks.holders.lock().insert(name.clone(), *clerk)) {
+            locks.cfg.fail(format!(
+                "clerk {clerk} has acquired the lock {name:?} while clerk {other} holds it: each handle needs an id \
+                 of its own, and after `Maybe` only a get can tell who has won"
+            ));
+        }
+    }
+
+    #[track_caller]
+    pub(crate) fn release(&mut self) {
+        no_preempt(|| self.locks.holders.lock().remove(&self.name));
+        self.check_release(Ok(()));
+    }
+
+    #[track_caller]
+    pub(crate) fn check_acquire(&mut self, expected: Result<(), LockError>) {
+        self.check("acquire", Lock::acquire, expected);
+    }
+
+    #[track_caller]
+    pub(crate) fn check_release(&mut self, expected: Result<(), LockError>) {
+        self.check("release", Lock::release, expected);
+    }
+
+    #[track_caller]
+    fn check(
+        &mut self,
+        what: &str,
+        call: fn(&mut Lock) -> Result<(), LockError>,
+        expected: Result<(), LockError>,
+    ) {
+        let what =
+            format!("clerk {}'s `{what}` of the lock {}", self.clerk, labtest::show(self.name.as_bytes()));
+        let late = what.clone();
+        let overdue = move |pending: Pending| pending.overdue(&late, ADVICE);
+        let result = self.locks.watchdog.call(&rules::CLERKS_ANSWERED, overdue, || call(&mut self.lock));
+        self.locks
+            .cfg
+            .check(result == expected, || format!("{what} returned {result:?}, expected {expected:?}"));
+    }
+}

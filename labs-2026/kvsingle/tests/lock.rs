@@ -1,0 +1,110 @@
+//! Lab KV2: the lock.
+
+use std::time::Duration;
+
+use kvsingle::{LockError, MAX_KEY_BYTES};
+use labkit::Workers;
+
+use crate::config::{Answers, Config, Locks, Net, server_test};
+
+/// A lock can be acquired again after its release, and `acquire` waits for that.
+#[test]
+fn lock_basic_KV2() {
+    server_test(Net::Reliable, |cfg| {
+        let locks = Locks::new(cfg);
+        let [mut first, mut second] = [(); 2].map(|()| locks.handle(&locks.clerk(Answers::Unchanged), "l"));
+        first.acquire();
+        first.release();
+        first.acquire();
+
+        cfg.phase("a second handle waits for the lock");
+        let waiter = cfg.spawn("second handle", move || second.acquire());
+        cfg.sleep(Duration::from_secs(1));
+        first.release();
+        waiter.join();
+    });
+}
+
+/// Locks with different names are independent, even if they use the same clerk.
+#[test]
+fn lock_nested_KV2() {
+    server_test(Net::Reliable, |cfg| {
+        let locks = Locks::new(cfg);
+        let clerk = locks.clerk(Answers::Unchanged);
+        let mut handles = ["a", "b"].map(|name| locks.handle(&clerk, name));
+        for acquired in [[0, 1], [1, 0]] {
+            for released in [[0, 1], [1, 0]] {
+                acquired.into_iter().for_each(|lock| handles[lock].acquire());
+                released.into_iter().for_each(|lock| handles[lock].release());
+            }
+        }
+    });
+}
+
+/// A wrong use returns an error, and leaves the lock as it is.
+#[test]
+fn lock_misuse_KV2() {
+    server_test(Net::Reliable, |cfg| {
+        let locks = Locks::new(cfg);
+        let [mut holder, mut other] = [(); 2].map(|()| locks.handle(&locks.clerk(Answers::Unchanged), "l"));
+        holder.acquire();
+        holder.check_acquire(Err(LockError::AlreadyHeld));
+
+        cfg.phase("a handle releases a lock that another holds");
+        other.check_release(Err(LockError::NotHeld));
+        let waiter = cfg.spawn("other handle", move || other.acquire());
+        cfg.sleep(Duration::from_secs(1));
+        holder.release();
+        waiter.join();
+        holder.check_release(Err(LockError::NotHeld));
+
+        cfg.phase("a name is too long for a key");
+        let name = "l".repeat(MAX_KEY_BYTES + 1);
+        locks.handle(&locks.clerk(Answers::Unchanged), &name).check_acquire(Err(LockError::NameTooLarge));
+    });
+}
+
+/// One client takes the lock again and again.
+#[test]
+fn lock_one_client_reliable_KV2() {
+    server_test(Net::Reliable, |cfg| contend(cfg, 1, Answers::Unchanged));
+}
+
+/// At most one of many clients holds the lock.
+#[test]
+fn lock_many_clients_reliable_KV2() {
+    server_test(Net::Reliable, |cfg| contend(cfg, 10, Answers::Unchanged));
+}
+
+/// A client must not wait for a lock that it has taken itself with an uncertain put.
+#[test]
+fn lock_one_client_unreliable_KV2() {
+    server_test(Net::Unreliable, |cfg| contend(cfg, 1, Answers::Unchanged));
+}
+
+/// At most one of many clients holds the lock, while messages are lost.
+#[test]
+fn lock_many_clients_unreliable_KV2() {
+    server_test(Net::Unreliable, |cfg| contend(cfg, 10, Answers::Unchanged));
+}
+
+/// `Maybe` is neither a success nor a failure. Here half of all puts return it.
+#[test]
+fn lock_often_maybe_KV2() {
+    server_test(Net::Reliable, |cfg| contend(cfg, 5, Answers::OftenMaybe));
+}
+
+/// For 2 s, each client acquires the lock, holds it for 10 ms and releases it.
+fn contend(cfg: &Config, clients: usize, answers: Answers) {
+    let (locks, clone) = (Locks::new(cfg), cfg.clone());
+    let workers = Workers::start(cfg, "client", clients, move |_, stop| {
+        let mut lock = locks.handle(&locks.clerk(answers), "l");
+        while !stop.is_requested() {
+            lock.acquire();
+            clone.sleep(Duration::from_millis(10));
+            lock.release();
+        }
+    });
+    cfg.sleep(Duration::from_secs(2));
+    workers.finish();
+}

@@ -1,0 +1,144 @@
+//! The harness of the suite: three servers that replicate a counter with the student's library.
+
+mod counter;
+mod submit;
+
+use std::ops::Deref;
+use std::sync::Arc;
+
+pub(crate) use labkit::{ELECTION, NO_SNAPSHOTS};
+use labkit::{Net, Setup, Testbed, raft_decoder};
+use labnode::State;
+use labtest::{Node, Run, Seat, TestName, rules, servers};
+use raft::{Raft, RaftClient, RaftService};
+use rsm::Rsm;
+
+use counter::{Counter, Ledger};
+pub(crate) use submit::Submit;
+
+/// Number of seeds for each test, unless the environment sets another.
+const SEEDS: u32 = 10;
+
+/// The numbers of the servers.
+pub(crate) const ALL: [usize; 3] = [0, 1, 2];
+
+/// How often the harness tries something that an election may prevent.
+const TRIES: usize = 5;
+
+/// Runs a test with three connected servers. They make a snapshot when their Raft state has `max_raft_state` bytes.
+pub(crate) fn rsm_test<F: Fn(&Config) + Send + Sync + 'static>(max_raft_state: Option<usize>, body: F) {
+    labtest::run_seeds(TestName::of::<F>(), SEEDS, move |run| body(&Config::new(run, max_raft_state)));
+}
+
+/// A cluster under test.
+pub(crate) struct Config {
+    testbed: Testbed<Server>,
+    ledger: Arc<Ledger>,
+}
+
+/// Tests use the test bed directly for servers and links, and its run for phases, checks and time.
+impl Deref for Config {
+    type Target = Testbed<Server>;
+
+    fn deref(&self) -> &Testbed<Server> {
+        &self.testbed
+    }
+}
+
+/// A living server, and its Raft peer.
+#[derive(Clone)]
+pub(crate) struct Server {
+    rsm: Rsm<Counter>,
+    raft: Raft,
+}
+
+impl Node for Server {
+    fn services(&self) -> Vec<labrpc::Service> {
+        vec![self.raft.clone().into_service()]
+    }
+
+    fn state(&self) -> State {
+        self.raft.state()
+    }
+
+    fn kill(&self) {
+        self.rsm.kill();
+    }
+}
+
+impl Config {
+    fn new(run: &Run, max_raft_state: Option<usize>) -> Config {
+        let ledger = Arc::new(Ledger::default());
+        let shared = ledger.clone();
+        let make = move |seat: Seat| {
+            let peers = seat.peers.into_iter().map(RaftClient::new).collect();
+            let rsm =
+                Rsm::new(peers, seat.me, seat.disk, max_raft_state, Counter::new(seat.incarnation, &shared));
+            Server { raft: rsm.raft(), rsm }
+        };
+        let setup = Setup { decoder: raft_decoder!(raft), ..Setup::new(ALL.len(), Net::Near) };
+        let testbed = Testbed::new(run, setup, make);
+        testbed.start_all();
+        Config { testbed, ledger }
+    }
+
+    /// Cuts a server off from the other two, and returns them.
+    pub(crate) fn cut_off(&self, server: usize) -> [usize; 2] {
+        let others = [(server + 1) % 3, (server + 2) % 3];
+        self.partition(&[&[server], &others]);
+        others
+    }
+
+    /// Crashes all servers that still run, and starts all from their disks.
+    pub(crate) fn restart_all(&self) {
+        self.phase("all servers restart");
+        self.all().for_each(|server| self.shut_down(server));
+        self.all().for_each(|server| self.start(server));
+        self.connect_all();
+    }
+
+    /// The leader of these servers, which must be a connected majority. Fails if they have none within 5 s.
+    #[track_caller]
+    pub(crate) fn leader_among(&self, majority: &[usize]) -> usize {
+        for _ in 0..50 {
+            match self.leader_now() {
+                Some(leader) if majority.contains(&leader) => return leader,
+                _ => self.sleep(ELECTION / 10),
+            }
+        }
+        self.fail_under(&rules::NO_AGREEMENT, format!("{} elected no leader within 5 s", servers(majority)))
+    }
+
+    /// Increments the counter `times` times through the leader of these servers, and checks each reply.
+    #[track_caller]
+    pub(crate) fn increment(&self, majority: &[usize], times: usize) {
+        let (mut done, mut failed) = (0, 0);
+        while done < times {
+            match self.submit(self.leader_among(majority)).succeeds() {
+                true => (done, failed) = (done + 1, 0),
+                false => failed += 1,
+            }
+            self.check_under(&rules::NO_AGREEMENT, failed < TRIES, || {
+                format!("{TRIES} leaders in a row lost the lead before they had committed an operation")
+            });
+        }
+    }
+
+    /// Fails unless every server soon has the newest count. All must be connected.
+    #[track_caller]
+    pub(crate) fn check_copies(&self) {
+        for _ in 0..TRIES {
+            if self.wait_until(ELECTION, || self.ledger.straggler().is_none().then_some(())).is_some() {
+                return;
+            }
+            // A new leader commits nothing before it has an entry of its own term.
+            self.increment(&ALL, 1);
+        }
+        self.sleep(ELECTION);
+        if let Some(straggler) = self.ledger.straggler() {
+            let advice =
+                "every server must apply each command and each snapshot, whether or not a `submit` waits";
+            self.fail_under(&rules::NO_AGREEMENT, format!("{straggler}: {advice}"));
+        }
+    }
+}

@@ -1,0 +1,139 @@
+//! [`Counter`]: the state machine of the tests. It checks that all servers apply the same operations.
+
+use std::sync::Arc;
+
+use labtest::{Incarnation, Objection, Rule, no_preempt, rules};
+use parking_lot::Mutex;
+use rsm::StateMachine;
+use serde::{Deserialize, Serialize};
+
+use super::ALL;
+
+/// The only operation.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Increment {
+    /// The number of the `submit` that the operation belongs to, from 1.
+    pub(super) number: u64,
+    pub(super) padding: String,
+}
+
+/// The reply to an [`Increment`].
+#[derive(Clone, Copy)]
+pub(super) struct Counted {
+    pub(super) number: u64,
+}
+
+/// Counts the operations that it has applied.
+pub(super) struct Counter {
+    count: usize,
+    server: Arc<Incarnation>,
+    ledger: Arc<Ledger>,
+}
+
+/// The record of all counters of a run. A crash never stops a thread while it holds this lock.
+#[derive(Default)]
+pub(super) struct Ledger(Mutex<Entries>);
+
+#[derive(Default)]
+struct Entries {
+    submitted: u64,
+    /// The numbers of the operations, in the order in which they were first applied.
+    applied: Vec<u64>,
+    /// The count of each server.
+    counts: [usize; ALL.len()],
+}
+
+impl Ledger {
+    fn with<T>(&self, f: impl FnOnce(&mut Entries) -> T) -> T {
+        no_preempt(|| f(&mut self.0.lock()))
+    }
+
+    /// The number for the next operation.
+    pub(super) fn next_number(&self) -> u64 {
+        self.with(|entries| {
+            entries.submitted += 1;
+            entries.submitted
+        })
+    }
+
+    /// Describes a server that does not have the newest count, if there is one.
+    pub(super) fn straggler(&self) -> Option<String> {
+        self.with(|Entries { applied, counts, .. }| {
+            let server = counts.iter().position(|&count| count != applied.len())?;
+            Some(format!(
+                "server {server} has counted to {}, and another to {}",
+                counts[server],
+                applied.len()
+            ))
+        })
+    }
+}
+
+impl Counter {
+    pub(super) fn new(server: Arc<Incarnation>, ledger: &Arc<Ledger>) -> Counter {
+        let mut counter = Counter { count: 0, server, ledger: ledger.clone() };
+        counter.set(0);
+        counter
+    }
+
+    fn set(&mut self, count: usize) {
+        self.count = count;
+        self.ledger.with(|entries| {
+            if self.server.is_alive() {
+                entries.counts[self.server.server()] = count;
+            }
+            self.server.run().notify();
+        });
+    }
+
+    fn object(&self, rule: &'static Rule, text: String) {
+        let server = self.server.server();
+        let objection: Objection = rule.broken(format!("server {server} {text}"));
+        self.server.run().object(objection.server(server));
+    }
+}
+
+impl StateMachine for Counter {
+    type Op = Increment;
+    type Reply = Counted;
+
+    fn apply(&mut self, Increment { number, .. }: Increment) -> Counted {
+        let count = self.count + 1;
+        let (expected, first) = self.ledger.with(|Entries { applied, .. }| {
+            if applied.len() < count {
+                applied.push(number);
+            }
+            (applied[count - 1], applied.iter().position(|&other| other == number))
+        });
+        if expected != number {
+            let text = format!(
+                "counted to {count} with operation {number}, but operation {expected} did so before. Has it skipped \
+                 or repeated a command, ignored a snapshot, or made a snapshot with the wrong index?"
+            );
+            self.object(&rules::STATE_MACHINE, text);
+        } else if first != Some(count - 1) {
+            let text = format!("applied operation {number} twice: `submit` must call `start` only once");
+            self.object(&rules::EXECUTED_ONCE, text);
+        }
+        self.set(count);
+        Counted { number }
+    }
+
+    fn snapshot(&self) -> Vec<u8> {
+        self.count.to_le_bytes().to_vec()
+    }
+
+    fn restore(&mut self, snapshot: &[u8]) {
+        let known = self.ledger.with(|entries| entries.applied.len());
+        match snapshot.try_into().map(usize::from_le_bytes) {
+            Ok(count) if count <= known => self.set(count),
+            _ => {
+                let text = format!(
+                    "called `restore` with {} bytes that `snapshot` has not returned. An empty disk has no snapshot",
+                    snapshot.len()
+                );
+                self.object(&rules::STATE_MACHINE, text);
+            }
+        }
+    }
+}

@@ -1,0 +1,112 @@
+//! [`Submit`]: a call of `submit`, on a thread of its server.
+
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use labtest::{no_preempt, rules};
+use rsm::SubmitError;
+
+use super::Config;
+use super::counter::{Counted, Increment};
+
+/// Time limit for a call that has nothing to wait for but a connected majority.
+const PATIENCE: Duration = Duration::from_secs(10);
+
+/// A call that may still be running. Operations are numbered in the order of their calls.
+#[must_use]
+pub(crate) struct Submit<'a> {
+    cfg: &'a Config,
+    server: usize,
+    number: u64,
+    /// The term in which the server led at the call, if it did.
+    term: Option<u64>,
+    result: Arc<OnceLock<Result<Counted, SubmitError>>>,
+}
+
+impl Config {
+    /// Begins to submit an increment to a living server.
+    pub(crate) fn submit(&self, server: usize) -> Submit<'_> {
+        self.submit_padded(server, 0)
+    }
+
+    /// Like [`submit`](Config::submit), with an operation that is longer by `bytes`.
+    pub(crate) fn submit_padded(&self, server: usize, bytes: usize) -> Submit<'_> {
+        let (node, incarnation) = self.cluster().node(server).expect("the server runs");
+        let (number, term) = (self.ledger.next_number(), self.led_term(server));
+        let result = Arc::new(OnceLock::new());
+        let (slot, run) = (result.clone(), incarnation.run().clone());
+        log::info!("operation {number} is submitted to server {server}");
+        incarnation.spawn(format!("submit {number}"), move || {
+            let result = node.rsm.submit(Increment { number, padding: "x".repeat(bytes) });
+            no_preempt(|| {
+                slot.get_or_init(|| result);
+                run.notify();
+            });
+        });
+        Submit { cfg: self, server, number, term, result }
+    }
+
+    /// Kills a server, and then calls its `submit`.
+    pub(crate) fn kill_and_submit(&self, server: usize) -> Submit<'_> {
+        let (node, _) = self.cluster().node(server).expect("the server runs");
+        self.kill(server);
+        let (number, result) = (self.ledger.next_number(), Arc::new(OnceLock::new()));
+        let slot = result.clone();
+        drop(self.spawn(format!("submit {number}"), move || {
+            let result = node.rsm.submit(Increment { number, padding: String::new() });
+            slot.get_or_init(|| result);
+        }));
+        Submit { cfg: self, server, number, term: None, result }
+    }
+
+    fn led_term(&self, server: usize) -> Option<u64> {
+        self.cluster().state(server).filter(|state| state.is_leader).map(|state| state.term)
+    }
+}
+
+impl Submit<'_> {
+    /// Waits for the result, and fails if it is the reply to another operation. If there is none when the run's clock
+    /// reaches `deadline`, fails with the reason `why` the call should have returned.
+    #[track_caller]
+    pub(crate) fn result_by(&self, deadline: Duration, why: &str) -> Result<(), SubmitError> {
+        let Submit { cfg, server, number, .. } = *self;
+        let limit = deadline.saturating_sub(cfg.elapsed());
+        let Some(result) = cfg.wait_until(limit, || self.result.get().copied()) else {
+            let text =
+                format!("`submit` of operation {number} on server {server} has not returned, although {why}");
+            cfg.fail_under(&rules::CLERKS_ANSWERED, text)
+        };
+        let other = result?.number;
+        cfg.check_under(&rules::LINEARIZABLE, other == number, || {
+            format!(
+                "`submit` of operation {number} on server {server} returned the reply to operation {other}. Another \
+                 leader may put its command at the same index, and a restarted server applies the commands of its \
+                 earlier life"
+            )
+        });
+        Ok(())
+    }
+
+    /// Whether a call to the leader of a connected majority succeeds. It may fail only if the server loses the lead.
+    #[track_caller]
+    pub(crate) fn succeeds(&self) -> bool {
+        let Submit { cfg, server, number, term, .. } = *self;
+        let why = "the server has reached a majority for 10 s. Was the command applied before the call began to wait?";
+        let Err(error) = self.result_by(cfg.elapsed() + PATIENCE, why) else { return true };
+        let is_deposed = term.is_none() || cfg.led_term(server) != term;
+        cfg.check(error == SubmitError::WrongLeader && is_deposed, || {
+            format!("`submit` of operation {number} returned {error:?}, although server {server} leads and can commit it")
+        });
+        false
+    }
+
+    /// Fails unless the call returns this error by `deadline`, for the reason `why`.
+    #[track_caller]
+    pub(crate) fn check_fails(&self, expected: SubmitError, deadline: Duration, why: &str) {
+        let Submit { cfg, server, number, .. } = *self;
+        let result = self.result_by(deadline, why);
+        cfg.check(result == Err(expected), || {
+            format!("`submit` of operation {number} on server {server} returned {result:?}, expected {expected:?}: {why}")
+        });
+    }
+}

@@ -1,0 +1,235 @@
+//! Lab RSM4: a library that replicates any state machine.
+//!
+//! The counter checks in every test that all servers apply the same operations in the same order, each once, also
+//! after a restart. The harness checks that each reply belongs to its own operation.
+
+use std::time::Duration;
+
+use labtest::rules;
+use rsm::{MAX_OP_BYTES, SubmitError};
+
+use crate::config::{ALL, Config, ELECTION, NO_SNAPSHOTS, Submit, rsm_test};
+
+/// Size of the Raft state, in bytes, at which the library makes a snapshot.
+const MAX_RAFT_STATE: usize = 1000;
+
+const SECOND: Duration = Duration::from_secs(1);
+
+/// Operations return their replies, and all servers apply them.
+#[test]
+fn basic_RSM4() {
+    rsm_test(NO_SNAPSHOTS, |cfg| {
+        for _ in 0..10 {
+            cfg.increment(&ALL, 1);
+            cfg.check_copies();
+        }
+        cfg.check_logs_trimmed(ALL, NO_SNAPSHOTS);
+    });
+}
+
+/// A follower refuses operations, and every server refuses one that is too large.
+#[test]
+fn refusals_RSM4() {
+    rsm_test(NO_SNAPSHOTS, |cfg| {
+        cfg.increment(&ALL, 1);
+        let leader = cfg.leader();
+        cfg.phase("an operation is too large, and another is only large");
+        let why = "the command is longer than `MAX_OP_BYTES`";
+        cfg.submit_padded(leader, MAX_OP_BYTES + 1).check_fails(
+            SubmitError::TooLarge,
+            cfg.elapsed() + SECOND,
+            why,
+        );
+        cfg.submit_padded(leader, MAX_OP_BYTES / 10).succeeds();
+
+        cfg.phase("a follower is asked");
+        let follower = (cfg.leader() + 1) % 3;
+        cfg.cut_off(follower);
+        cfg.submit(follower).check_fails(
+            SubmitError::WrongLeader,
+            cfg.elapsed() + SECOND,
+            "it does not lead",
+        );
+    });
+}
+
+/// Each of many simultaneous calls gets its own reply.
+#[test]
+fn concurrent_RSM4() {
+    rsm_test(NO_SNAPSHOTS, |cfg| {
+        cfg.increment(&ALL, 1);
+        submit_together(cfg, 50);
+        cfg.check_copies();
+    });
+}
+
+/// Threads lose the processor between any two steps, so a command may be applied before `start` has returned.
+#[test]
+fn stalled_threads_RSM4() {
+    rsm_test(NO_SNAPSHOTS, |cfg| {
+        cfg.increment(&ALL, 1);
+        if !labtest::is_simulated() {
+            return cfg.skipped("skipped in real time: the operating system decides when threads stall");
+        }
+        cfg.phase("the leader's threads stall for up to 20 ms");
+        cfg.set_stalls(cfg.leader(), 4, Duration::from_millis(20));
+        for _ in 0..cfg.rounds(40) {
+            submit_together(cfg, 5);
+        }
+    });
+}
+
+fn submit_together(cfg: &Config, calls: usize) {
+    let leader = cfg.leader();
+    let submits: Vec<Submit<'_>> = (0..calls).map(|_| cfg.submit(leader)).collect();
+    submits.iter().for_each(|submit| _ = submit.succeeds());
+}
+
+/// The other servers continue without the leader, which catches up when it returns.
+#[test]
+fn leader_failure_RSM4() {
+    rsm_test(NO_SNAPSHOTS, |cfg| {
+        cfg.increment(&ALL, 1);
+        cfg.check_copies();
+        cfg.phase("the leader is cut off");
+        let others = cfg.cut_off(cfg.leader());
+        cfg.increment(&others, 2);
+        cfg.phase("it returns");
+        cfg.connect_all();
+        cfg.check_copies();
+    });
+}
+
+/// Other commands take the indexes of an old leader's operations. Its calls fail, and get no reply to those commands.
+#[test]
+fn leader_partition_RSM4() {
+    rsm_test(NO_SNAPSHOTS, |cfg| {
+        let (submits, others) = submit_to_a_cut_off_leader(cfg, 100);
+        cfg.increment(&others, 10);
+        check_all_fail_after_healing(cfg, &submits);
+    });
+}
+
+/// The new leader commits nothing, so no command arrives that could end the waiting.
+#[test]
+fn idle_successor_RSM4() {
+    rsm_test(NO_SNAPSHOTS, |cfg| {
+        let (submits, others) = submit_to_a_cut_off_leader(cfg, 3);
+        cfg.leader_among(&others);
+        cfg.phase("the old leader returns, and nobody submits anything");
+        cfg.connect_all();
+        let deadline = cfg.elapsed() + SECOND;
+        // The old leader may win another election, and commit its commands after all.
+        submits.iter().for_each(|submit| _ = submit.result_by(deadline, DEPOSED));
+    });
+}
+
+const DEPOSED: &str = "the server was replaced as leader, and has been connected again for 1 s";
+
+/// Returns the calls, and the other two servers.
+fn submit_to_a_cut_off_leader(cfg: &Config, calls: usize) -> (Vec<Submit<'_>>, [usize; 2]) {
+    cfg.increment(&ALL, 1);
+    cfg.phase(format!("the leader is cut off, and gets {calls} operations"));
+    let leader = cfg.leader();
+    let others = cfg.cut_off(leader);
+    ((0..calls).map(|_| cfg.submit(leader)).collect(), others)
+}
+
+fn check_all_fail_after_healing(cfg: &Config, submits: &[Submit<'_>]) {
+    cfg.phase("the old leader returns");
+    cfg.connect_all();
+    let deadline = cfg.elapsed() + SECOND;
+    submits.iter().for_each(|submit| submit.check_fails(SubmitError::WrongLeader, deadline, DEPOSED));
+    cfg.check_copies();
+}
+
+/// After a restart, the log brings every counter back to where it was.
+#[test]
+fn restart_replay_RSM4() {
+    rsm_test(NO_SNAPSHOTS, |cfg| {
+        cfg.increment(&ALL, 100);
+        cfg.restart_all();
+        cfg.increment(&ALL, 1);
+        cfg.check_copies();
+    });
+}
+
+/// A server leads in two of its lives. It must not take an old command for the one that it has just submitted.
+#[test]
+fn restart_often_RSM4() {
+    rsm_test(NO_SNAPSHOTS, |cfg| {
+        // Four leaders, but only three servers.
+        for _ in 0..3 {
+            cfg.increment(&ALL, 2);
+            cfg.restart_all();
+        }
+        cfg.increment(&ALL, 2);
+    });
+}
+
+/// `kill` ends all waiting calls and all threads.
+#[test]
+fn shutdown_RSM4() {
+    rsm_test(NO_SNAPSHOTS, |cfg| kill_while_calls_wait(cfg));
+}
+
+/// The servers continue after a restart, and after they were killed with calls waiting.
+#[test]
+fn restart_submit_RSM4() {
+    rsm_test(NO_SNAPSHOTS, |cfg| {
+        cfg.increment(&ALL, 100);
+        cfg.restart_all();
+        kill_while_calls_wait(cfg);
+        cfg.restart_all();
+        cfg.increment(&ALL, 1);
+        cfg.check_copies();
+    });
+}
+
+fn kill_while_calls_wait(cfg: &Config) {
+    let (mut submits, _) = submit_to_a_cut_off_leader(cfg, 100);
+    cfg.sleep(Duration::from_millis(20));
+    cfg.phase("all servers are killed");
+    submits.extend(ALL.map(|server| cfg.kill_and_submit(server)));
+    let deadline = cfg.elapsed() + 10 * SECOND;
+    for submit in submits {
+        submit.check_fails(SubmitError::WrongLeader, deadline, "the server was killed 10 s ago");
+    }
+    cfg.sleep(deadline.saturating_sub(cfg.elapsed()));
+    cfg.check_killed_threads_ended();
+}
+
+/// Snapshots keep the log short, and the servers continue from them after a restart.
+#[test]
+fn snapshot_RSM4() {
+    rsm_test(Some(MAX_RAFT_STATE), |cfg| {
+        cfg.increment(&ALL, 100);
+        cfg.check_copies();
+        // A Raft may save a while after it was given a snapshot.
+        cfg.sleep(ELECTION);
+        for server in ALL {
+            let size = cfg.cluster().disk(server).state_size();
+            cfg.check_under(&rules::LOG_TRIMMED, size <= 2 * MAX_RAFT_STATE, || {
+                format!(
+                    "the Raft state of server {server} has {size} bytes, more than twice `max_raft_state` \
+                     ({MAX_RAFT_STATE}): every server must check `Persister::state_size` after each command"
+                )
+            });
+        }
+        cfg.restart_all();
+        cfg.increment(&ALL, 1);
+        cfg.check_copies();
+    });
+}
+
+/// An old leader receives a snapshot instead of the commands that have replaced its own.
+#[test]
+fn snapshot_from_the_leader_RSM4() {
+    rsm_test(Some(MAX_RAFT_STATE), |cfg| {
+        let (submits, others) = submit_to_a_cut_off_leader(cfg, 3);
+        cfg.increment(&others, 200);
+        check_all_fail_after_healing(cfg, &submits);
+        cfg.increment(&ALL, 1);
+        cfg.check_copies();
+    });
+}

@@ -1,0 +1,67 @@
+//! The tests of one clerk that a store with versions must pass, on one server or on several.
+//!
+//! They need an empty store and a reliable network. Each begins with a get, so that the clerk has found the leader.
+
+use labrpc::{Fate, Kind, Notice};
+
+use super::{PutError, TestClerk};
+use crate::message_control::{End, MessageControl};
+
+/// A put takes effect at the key's version, and only there.
+pub fn versions(clerk: &mut TestClerk) {
+    clerk.check_missing("k");
+    clerk.check_put("k", "first", 0, Ok(()), "version 0 creates a key");
+    clerk.check("k", "first", 1);
+    clerk.check_put("k", "old", 0, Err(PutError::Version), "the key exists, and has version 1");
+    clerk.check_put("k", "early", 2, Err(PutError::Version), "the key has only version 1");
+    clerk.check("k", "first", 1);
+    clerk.check_put("k", "", 1, Ok(()), "the key has version 1");
+    clerk.check_get("k", Some(("", 2)), "an empty value is a value like any other");
+    clerk.check_put("other", "x", 1, Err(PutError::NoKey), "only version 0 creates a key");
+    clerk.check_missing("other");
+}
+
+/// Keys and values up to these lengths in bytes are stored, and longer ones are refused.
+pub fn limits(clerk: &mut TestClerk, max_key: usize, max_value: usize) {
+    let (key, value) = ("k".repeat(max_key), "v".repeat(max_value));
+    clerk.check_missing(&key);
+    clerk.check_put(&key, &value, 0, Ok(()), "key and value are just within their limits");
+    let (refused, why) = (Err(PutError::TooLarge), "a clerk must call `check_size` before it sends a put");
+    clerk.check_put(&format!("{key}k"), "", 0, refused, why);
+    clerk.check_put(&key, &format!("{value}v"), 1, refused, why);
+    clerk.check(&key, &value, 1);
+    clerk.check_missing(&format!("{key}k"));
+}
+
+/// The first request of each operation is lost. The clerk cannot know that it had no effect.
+pub fn lost_requests(clerk: &mut TestClerk, control: &MessageControl) {
+    let from = clerk.end();
+    let lose = |notice| control.next(Kind::Request, from, End::AnyServer, Fate::Drop(notice));
+    clerk.check_missing("k");
+    for (version, notice) in [(0, Notice::AtOnce), (1, Notice::ByTimeout)] {
+        lose(notice);
+        clerk.check_put("k", "new", version, Ok(()), "the repeated request succeeded, which leaves no doubt");
+        lose(notice);
+        let why = "the clerk cannot know that its first request was lost before it arrived";
+        clerk.check_put("k", "old", version, Err(PutError::Maybe), why);
+        clerk.check_put("k", "old", version, Err(PutError::Version), "no request of this put was lost");
+        lose(notice);
+        clerk.check_put("other", "x", 1, Err(PutError::NoKey), "no request can have written a missing key");
+        lose(notice);
+        clerk.check("k", "new", version + 1);
+    }
+}
+
+/// The first reply to each operation is lost. A put takes effect once, and the clerk cannot know it.
+pub fn lost_replies(clerk: &mut TestClerk, control: &MessageControl) {
+    let to = clerk.end();
+    let lose = |notice| control.next(Kind::Reply, End::AnyServer, to, Fate::Drop(notice));
+    clerk.check_missing("k");
+    for (version, notice) in [(0, Notice::AtOnce), (1, Notice::ByTimeout)] {
+        lose(notice);
+        let why = "the first request raised the version, so the repeated one was refused";
+        clerk.check_put("k", "v", version, Err(PutError::Maybe), why);
+        lose(notice);
+        clerk.check("k", "v", version + 1);
+    }
+}
