@@ -97,6 +97,8 @@ CHECKED {
         "`start`, `state` and `snapshot` return at once";
     progress NO_DEADLOCK "no-deadlock", "the contract of the labs":
         "a thread that waits for a lock eventually gets it";
+    progress NO_WAIT_WITH_LOCK "no-wait-with-lock", "the contract of the labs":
+        "a thread holds no lock while it sleeps, or waits for a reply, a channel or another thread";
     progress ELECTION_TIMEOUT "election-timeout", "section 5.2":
         "a follower starts an election when it has neither heard from the current leader nor granted a vote for a whole election timeout, and never earlier";
     progress HEARTBEATS "heartbeats", "section 5.2; figure 2, rules for leaders 1":

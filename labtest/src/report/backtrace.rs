@@ -3,8 +3,9 @@
 use std::env;
 use std::path::Path;
 
-use labsim::{RunFailure, ThreadDump};
+use labsim::{Frame, RunFailure, ThreadDump};
 
+use crate::run::threads;
 use crate::sort;
 
 /// Source folders of the harness. In a backtrace, everything below the harness function that calls the code under test
@@ -27,29 +28,38 @@ fn lies_in(place: &str, sources: &[&str]) -> bool {
 /// Whether the frame is from the workspace or another local folder, but not from the harness. Such a frame has an
 /// absolute path, while the paths of libraries have been shortened.
 fn is_students(frame: &str) -> bool {
-    !is_harness(frame) && frame.split_once(" at ").is_some_and(|(_, place)| Path::new(place).is_absolute())
+    !is_harness(frame) && is_local(frame)
+}
+
+fn is_local(frame: &str) -> bool {
+    frame.split_once(" at ").is_some_and(|(_, place)| Path::new(place).is_absolute())
+}
+
+/// Whether the frame is from the sources of a lab, and not from its suite.
+pub(super) fn is_of_solution(frame: &str) -> bool {
+    threads::lab_of(frame).is_some()
+}
+
+/// The innermost frame that is not from a library.
+pub(super) fn caller_of_libraries(thread: &ThreadDump) -> Option<&String> {
+    thread.stack.iter().find(|frame| is_local(frame))
 }
 
 /// Shortens a backtrace in the standard library's format. It keeps the frames between the library's marks for the start
 /// of the panic and the start of the thread, and drops functions of libraries.
 pub(super) fn trimmed(backtrace: &str) -> String {
     let mut shown: Vec<String> = Vec::new();
-    let mut lines = backtrace.lines().peekable();
-    while let Some(line) = lines.next() {
-        // An example is "  12: core::panicking::panic_fmt". The line of an inlined function may lack the number.
-        let name = line.split_once(": ").filter(|(n, _)| n.trim().parse::<u32>().is_ok());
-        let name = name.map_or(line.trim(), |(_, name)| name);
-        let place = lines.next_if(|line| line.trim_start().starts_with("at ")).map(str::trim);
+    for Frame { name, place } in Frame::parse_all(backtrace) {
         if name.contains("__rust_end_short_backtrace") {
             shown.clear();
         } else if name.contains("__rust_begin_short_backtrace") {
             break;
-        } else if place.is_some_and(is_harness) {
+        } else if is_harness(&place) {
             if !shown.is_empty() {
                 break;
             }
-        } else if !place.is_some_and(|place| lies_in(place, &LIBRARIES)) {
-            let place = place.map_or(String::new(), |place| format!("           {place}\n"));
+        } else if !lies_in(&place, &LIBRARIES) {
+            let place = if place.is_empty() { place } else { format!("           at {place}\n") };
             shown.push(format!("{name}\n{place}"));
         }
     }
@@ -110,14 +120,18 @@ pub(super) fn of_failure(failure: &RunFailure) -> RunFailure {
 
 /// Whether a frame from [`of_thread`] belongs to a package, such as `lock at lock_api-0.4.14/src/mutex.rs:213:18`.
 pub(super) fn is_of_package(frame: &str) -> bool {
-    let package = frame.split_once(" at ").and_then(|(_, place)| place.split('/').next());
-    let version = package.and_then(|package| package.rsplit_once('-'));
-    version.is_some_and(|(_, version)| version.starts_with(|c: char| c.is_ascii_digit()))
+    frame.split_once(" at ").is_some_and(|(_, place)| begins_with_package(place))
+}
+
+/// Whether the first folder of a path ends in a version. A year, as in `labs-2026`, is none.
+fn begins_with_package(path: &str) -> bool {
+    let version = path.split('/').next().and_then(|folder| folder.rsplit_once('-'));
+    version.is_some_and(|(_, it)| it.starts_with(|c: char| c.is_ascii_digit()) && it.contains('.'))
 }
 
 /// Removes type arguments from a frame, and shortens its path to one within the workspace or a package: `start at
 /// raft/src/raft.rs:128:45`.
-fn tidy(frame: &str) -> String {
+pub(super) fn tidy(frame: &str) -> String {
     let (name, place) = frame.split_once(" at ").unwrap_or((frame, ""));
     // A name that begins with a bracket is a trait method, in which the types are informative.
     let name = name.split_once('<').map_or(name, |(head, _)| if head.is_empty() { name } else { head });
@@ -128,12 +142,12 @@ fn tidy(frame: &str) -> String {
     // tree was moved and then partly compiled again.
     let packages = [Some(env!("CARGO_MANIFEST_DIR").into()), env::var_os("CARGO_MANIFEST_DIR")];
     let inside = packages.into_iter().flatten().find_map(|package| {
-        Path::new(place).strip_prefix(Path::new(&package).parent()?).ok()?.to_str().map(str::to_string)
+        let mut above = Path::new(&package).ancestors().skip(1);
+        let root = above.clone().find(|folder| folder.join("Cargo.lock").exists()).or(above.next())?;
+        Path::new(place).strip_prefix(root).ok()?.to_str().map(str::to_string)
     });
     let of_package = |place: &str| {
-        let (_, rest) = place.split_once('/')?;
-        let version = rest.split('/').next()?.rsplit_once('-')?.1;
-        version.starts_with(|c: char| c.is_ascii_digit()).then(|| rest.to_string())
+        place.split_once('/').filter(|(_, rest)| begins_with_package(rest)).map(|(_, rest)| rest.to_string())
     };
     let place = inside.or_else(|| of_package(place)).unwrap_or(place.to_string());
     format!("{name} at {place}")
@@ -235,6 +249,12 @@ mod tests {
         assert_eq!(shown, thread(&expected));
         // If only the harness waits, its function is all there is to show.
         assert_eq!(of_thread(&thread(&["wait at /x/labtest/src/run.rs:1:2"])).stack.len(), 1);
+    }
+
+    #[test]
+    fn a_package_has_a_version_and_not_a_year() {
+        assert!(is_of_package("lock at lock_api-0.4.14/src/mutex.rs:213:18"));
+        assert!(!is_of_package("submit at labs-2026/rsm/src/lib.rs:1:2"));
     }
 
     /// Regression test: backslashes in Windows paths kept the frames of the harness and of packages from being removed.

@@ -1,5 +1,7 @@
 //! Finds threads that hang, and shows where they wait.
 
+pub(crate) mod blocking_holds;
+
 use labsim::ThreadDump;
 
 use super::backtrace;
@@ -25,7 +27,8 @@ pub(crate) fn stuck(report: &labsim::RunReport<String>, overdue: &[(String, Stri
     let waits_for_ever = |thread: &ThreadDump| report.waiting.iter().any(|waits| is_same(waits, thread));
     let others = report.alive.iter().filter(|thread| !waits_for_ever(thread));
     let overdue = report.waiting.iter().chain(others).filter(|thread| is_overdue(thread));
-    Stuck { overdue: overdue.map(backtrace::of_thread).collect(), ..hanging }
+    let delays = blocking_holds::objection(&report.blocking_holds).map(|objection| objection.text);
+    Stuck { overdue: overdue.map(backtrace::of_thread).collect(), delays, ..hanging }
 }
 
 /// Selects the threads that hang from those that have waited long for a lock (`at_lock`) or for something else
@@ -51,6 +54,7 @@ fn hanging(at_lock: &[ThreadDump], waiting: &[ThreadDump]) -> Stuck {
         holders: holders.iter().copied().map(backtrace::of_thread).collect(),
         in_calls: in_calls.map(backtrace::of_thread).collect(),
         overdue: Vec::new(),
+        delays: None,
     }
 }
 
@@ -64,6 +68,8 @@ pub(crate) struct Stuck {
     pub(super) in_calls: Vec<ThreadDump>,
     /// Threads of servers killed long ago, which should have ended. Threads from the other lists are not repeated here.
     pub(super) overdue: Vec<ThreadDump>,
+    /// Describes a thread that has delayed a call earlier in the run, by waiting while it held a lock.
+    delays: Option<String>,
 }
 
 impl Stuck {
@@ -81,7 +87,7 @@ impl Stuck {
 
     /// Names the thread that blocks others for ever, and where. This is a thread that waits for a lock it holds itself,
     /// or else one that holds a lock and waits for something else. If threads wait for each other, all of them are
-    /// named with their places.
+    /// named with their places. Without any of these, it names a thread that has blocked others for a while.
     pub(super) fn blocker(&self) -> Option<String> {
         let place =
             |thread: &ThreadDump| thread.stack.iter().find(|frame| !backtrace::is_of_package(frame)).cloned();
@@ -91,6 +97,7 @@ impl Stuck {
         };
         let circle = self.circle();
         let (thread, does) = match circle[..] {
+            [] if self.holders.is_empty() => return self.delays.clone(),
             [] => (self.holders.first()?, "holds a lock that other threads need, and waits"),
             [thread] => (thread, "waits for a lock that it already holds"),
             [first, ..] => {

@@ -17,6 +17,7 @@ use parking_lot::Mutex;
 use crate::name::TestName;
 use crate::oracles;
 use crate::oracles::evidence::{self, Review};
+use crate::report::stuck::blocking_holds;
 use crate::report::style::{self, Style};
 use crate::report::{Report, logger};
 use crate::run::{Limits, Run, TimelineSetting, install_hook, timeline_setting};
@@ -183,6 +184,7 @@ fn prepare(
         test.env(style::VARIABLE, style.encode()).after(move |report: &mut labsim::RunReport<String>| {
             if let Some(run) = the_run.get() {
                 let made = labsim::observe(|| made.lock().take());
+                blocking_holds::judge(run, report);
                 post_run::tell(run, made, style, report);
             }
         });

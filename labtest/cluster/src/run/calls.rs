@@ -97,7 +97,9 @@ impl Run {
             let died = text::seconds(it.died()?.saturating_duration_since(self.shared.started));
             let count = text::count(threads.len(), "thread");
             (!threads.is_empty()).then(|| {
-                format!("{}, killed at {died}, still has {count}: {}", it.node().name(), threads.join(", "))
+                // The text depends on the paths of the sources, which must not change the run.
+                let threads = labsim::observe(|| threads::by_lab(&it.node().threads()));
+                format!("{}, killed at {died}, still has {count}: {threads}", it.node().name())
             })
         };
         due.into_iter().filter_map(line).collect()

@@ -59,9 +59,11 @@ impl Failure {
 
     /// Adds an objection, and its causes, that a check found after the run.
     pub fn add(&mut self, found: &Failure) {
-        let Objection { rule, core, .. } = &found.objection;
+        let Objection { rule, core, place, servers, .. } = &found.objection;
         let known = &mut self.objection;
-        if !known.text.is_empty() {
+        if known.text.is_empty() {
+            (known.place, known.servers) = (place.clone(), servers.clone());
+        } else {
             known.text.push_str("\n\n");
         }
         known.text.push_str(found.text().trim_end());

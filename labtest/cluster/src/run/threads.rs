@@ -13,10 +13,12 @@ use std::sync::Arc;
 use std::thread;
 
 use labrpc::Spawn;
+use labsim::ThreadDump;
 use labsim::node::{self, Node};
 
 use super::{Incarnation, Run};
 use crate::events::Endpoint;
+use crate::text;
 
 thread_local! {
     static OWNER: RefCell<Option<Owner>> = const { RefCell::new(None) };
@@ -105,11 +107,12 @@ pub fn shielded<T>(f: impl FnOnce() -> T) -> T {
     labsim::no_preempt(f)
 }
 
-/// Runs `birth`, which makes an incarnation. In real time it also records the numbers of the threads made during
-/// `birth`. They are attributed to the incarnation from the start, because one of them may panic before `birth`
-/// returns.
+/// Runs `birth`, which makes an incarnation. In virtual time, its locks are watched from now on. In real time this
+/// records the numbers of the threads made during `birth`. They are attributed to the incarnation from the start,
+/// because one of them may panic before `birth` returns.
 pub fn born_during<T>(run: &Run, incarnation: &Arc<Incarnation>, birth: impl FnOnce() -> T) -> T {
     if labsim::is_simulated() {
+        incarnation.node().watch_locks();
         return birth();
     }
     let set_range = |range: Range<u64>| {
@@ -168,6 +171,43 @@ pub fn current_number() -> Option<u64> {
     number(&thread::current())
 }
 
+/// The lab whose solution contains a frame of a [`ThreadDump`], by the name of its folder: `raft` for `start at
+/// /labs/raft/src/raft.rs:1:2`. `None` for frames of libraries, of suites and of the harness.
+pub fn lab_of(frame: &str) -> Option<&str> {
+    const HARNESS: [&str; 6] =
+        ["/labcodec", "/labnode", "/labrpc", "/labtest", "/labtest/cluster", "/labtest/kit"];
+    // The paths of libraries have been shortened.
+    let (_, place) = frame.split_once(" at ").filter(|(_, place)| place.starts_with('/'))?;
+    let (folder, file) = place.rsplit_once("/src/")?;
+    let is_solution = !file.contains("/tests/") && !HARNESS.iter().any(|harness| folder.ends_with(harness));
+    folder.rsplit('/').next().filter(|_| is_solution)
+}
+
+/// Names the threads, grouped by the lab in whose code each has begun: `2 of raft (election, applier) and 1 of kvraft
+/// (#7)`. This tells a service's own threads from those of its Raft.
+pub(super) fn by_lab(threads: &[ThreadDump]) -> String {
+    /// A leader may have many threads with one name, or without any.
+    const NAMES_MAX: usize = 4;
+    let mut groups: Vec<(Option<&str>, Vec<&str>)> = Vec::new();
+    for thread in threads {
+        let lab = thread.stack.iter().rev().find_map(|frame| lab_of(frame));
+        match groups.iter_mut().find(|(other, _)| *other == lab) {
+            Some((_, names)) => names.push(&thread.name),
+            None => groups.push((lab, vec![&thread.name])),
+        }
+    }
+    let show = |(lab, names): &(Option<&str>, Vec<&str>)| {
+        let more = if names.len() > NAMES_MAX { ", ..." } else { "" };
+        let shown = names[..names.len().min(NAMES_MAX)].join(", ") + more;
+        match lab {
+            Some(lab) if groups.len() == 1 => format!("all in the code of `{lab}` ({shown})"),
+            Some(lab) => format!("{} in the code of `{lab}` ({shown})", names.len()),
+            None => shown,
+        }
+    };
+    text::list(&groups.iter().map(show).collect::<Vec<_>>())
+}
+
 /// Takes the next thread number and returns it. The only way to learn the number is to start a thread.
 fn next_number() -> Option<u64> {
     let thread = thread::Builder::new().spawn(|| ()).expect("the system refused a thread");
@@ -182,6 +222,24 @@ fn number(thread: &thread::Thread) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_thread_belongs_to_the_lab_in_whose_code_it_has_begun() {
+        let thread = |name: &str, places: &[&str]| ThreadDump {
+            name: name.to_string(),
+            stack: places.iter().map(|place| format!("run at {place}.rs:1:2")).collect(),
+            ..ThreadDump::default()
+        };
+        let election = thread("election", &["std/src/thread/mod", "/src/me/raft/src/raft"]);
+        let handler = ["/src/me/raft/src/raft", "/src/me/kvraft/src/server", "/src/me/labrpc/src/pool"];
+        let of_suite =
+            thread("service", &["/src/me/raft/tests/config", "/src/me/labtest/cluster/src/run/task"]);
+        assert_eq!(by_lab(std::slice::from_ref(&election)), "all in the code of `raft` (election)");
+        assert_eq!(
+            by_lab(&[election, thread("rpc-0", &handler), of_suite]),
+            "1 in the code of `raft` (election), 1 in the code of `kvraft` (rpc-0) and service"
+        );
+    }
 
     #[test]
     fn threads_are_numbered_in_the_order_of_their_making() {

@@ -1,0 +1,153 @@
+//! Judges the threads that have waited while they held a lock that others needed.
+//!
+//! A lock may be held during a wait on purpose, for example to keep the sends on the apply channel in order.
+//! So this is a warning, unless it also delays a call that must return at once.
+
+use std::time::Duration;
+
+use labsim::{Awaited, BlockingHold, RunFailure, RunReport};
+
+use super::is_within_a_call;
+use crate::events::Endpoint;
+use crate::oracles::rules;
+use crate::report::backtrace;
+use crate::rule::Objection;
+use crate::run::Run;
+
+/// A run fails if a call of the harness is delayed for this long: half of the usual time between two
+/// heartbeats.
+const CALL_DELAY_MAX: Duration = Duration::from_millis(50);
+
+/// Warns of each place at which a thread has kept others waiting, or lets a run that passed fail. Must be called
+/// before the run's checks are made.
+pub(crate) fn judge(run: &Run, report: &RunReport<String>) {
+    // A run that was ended from outside may have left the harness's locks held.
+    if !matches!(report.result, Ok(_) | Err(RunFailure::Reported(_))) {
+        return;
+    }
+    match objection(&report.blocking_holds) {
+        Some(objection) if report.result.is_ok() => run.judge_afterwards(|| Err(objection)),
+        // The report of the failure names it as a cause.
+        Some(_) => {}
+        None => warnings(&report.blocking_holds).into_iter().for_each(|warning| run.warn(warning)),
+    }
+}
+
+/// The objection to the longest delay of a call that must return at once, if it is too long.
+pub(super) fn objection(holds: &[BlockingHold]) -> Option<Objection> {
+    let is_too_long = |hold: &&BlockingHold| hold.delay >= CALL_DELAY_MAX && is_within_a_call(&hold.waiter);
+    let (hold, (holder, waiter)) = holds.iter().filter(is_too_long).find_map(|it| Some((it, places(it)?)))?;
+    let text = format!(
+        "thread `{}` of {} {} while it holds a lock: {holder}. A call that must return at once has waited {} ms \
+         for that lock: {waiter}",
+        hold.holder.name,
+        hold.holder.node,
+        activity(hold),
+        hold.delay.as_millis(),
+    );
+    let place = holder.split_once(" at ").map(|(_, place)| place.to_string());
+    let objection = rules::NO_WAIT_WITH_LOCK.broken(text).servers(Endpoint::of(&hold.holder.node).server());
+    Some(Objection { place, ..objection })
+}
+
+/// One warning for each place. It has only the order of magnitude of the longest delay, so that the runs of a test
+/// share their warnings.
+fn warnings(holds: &[BlockingHold]) -> Vec<String> {
+    let mut shown: Vec<String> = Vec::new();
+    let warning = |hold: &BlockingHold| {
+        let (holder, _) = places(hold).filter(|(holder, _)| !shown.contains(holder))?;
+        let text = format!(
+            "a thread {} while it holds a lock: {holder}. Another thread has waited at least {} ms for that lock \
+             (docs/rules/{}.md)",
+            activity(hold),
+            10_u64.pow(hold.delay.as_millis().max(1).ilog10()),
+            rules::NO_WAIT_WITH_LOCK.id,
+        );
+        shown.push(holder);
+        Some(text)
+    };
+    holds.iter().filter_map(warning).collect()
+}
+
+/// The places in the solution at which the holder has waited and the waiter has asked for the lock. `None` if the
+/// lock is one of the harness.
+fn places(hold: &BlockingHold) -> Option<(String, String)> {
+    let locks =
+        backtrace::caller_of_libraries(&hold.waiter).filter(|frame| backtrace::is_of_solution(frame))?;
+    let waits = hold.holder.stack.iter().find(|frame| backtrace::is_of_solution(frame))?;
+    Some((backtrace::tidy(waits), backtrace::tidy(locks)))
+}
+
+/// Says what the holder has waited for.
+fn activity(hold: &BlockingHold) -> &'static str {
+    const SOURCES: [(&str, &str); 5] = [
+        ("/labrpc/src/", "waits for the answer to an RPC"),
+        ("crossbeam-channel", "waits on a channel"),
+        ("/mpsc", "waits on a channel"),
+        ("condvar", "waits on a condition variable"),
+        ("Condvar", "waits on a condition variable"),
+    ];
+    let called = || hold.holder.stack.iter().take_while(|frame| !backtrace::is_of_solution(frame));
+    let source = SOURCES.into_iter().find(|(source, _)| called().any(|frame| frame.contains(source)));
+    match hold.awaited {
+        Awaited::Time => "sleeps",
+        Awaited::Thread => "waits for the end of a thread",
+        Awaited::Signal => source.map_or("waits for another thread", |(_, activity)| activity),
+    }
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use std::path::Path;
+
+    use labsim::ThreadDump;
+
+    use super::*;
+
+    const LOCKS: &str = "state at raft/src/raft.rs:1:2";
+    const CALLS: &str = "acting_for<()> at labtest/cluster/src/run/threads.rs:5:6";
+
+    /// A thread that waits for an RPC, and keeps a thread with these frames waiting for `ms` milliseconds.
+    fn hold(ms: u64, waiter: &[&str]) -> BlockingHold {
+        let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().display();
+        let thread = |frames: &[&str]| ThreadDump {
+            name: "sender".to_string(),
+            node: "server 1".to_string(),
+            stack: frames.iter().map(|frame| frame.replace(" at ", &format!(" at {root}/"))).collect(),
+            ..ThreadDump::default()
+        };
+        BlockingHold {
+            holder: thread(&["wait at labrpc/src/client.rs:9:1", "send at raft/src/raft.rs:3:4"]),
+            awaited: Awaited::Signal,
+            waiter: thread(waiter),
+            delay: Duration::from_millis(ms),
+            at: Duration::ZERO,
+        }
+    }
+
+    #[test]
+    fn a_long_delay_of_a_call_breaks_the_rule() {
+        let found = objection(&[hold(900, &[LOCKS]), hold(70, &[LOCKS, CALLS])]).expect("an objection");
+        let said = "thread `sender` of server 1 waits for the answer to an RPC while it holds a lock: send at \
+                    raft/src/raft.rs:3:4. A call that must return at once has waited 70 ms for that lock: state at \
+                    raft/src/raft.rs:1:2";
+        assert_eq!((&*found.text, found.place.as_deref()), (said, Some("raft/src/raft.rs:3:4")));
+        assert_eq!(found.servers, [1]);
+    }
+
+    #[test]
+    fn other_delays_get_one_warning_for_each_place() {
+        let holds = [hold(900, &[LOCKS]), hold(49, &[LOCKS, CALLS])];
+        assert!(objection(&holds).is_none());
+        let [warning] = &warnings(&holds)[..] else { panic!("{:?}", warnings(&holds)) };
+        assert!(warning.contains("raft.rs:3:4. Another thread has waited at least 100 ms"), "{warning}");
+    }
+
+    #[test]
+    fn locks_of_the_harness_and_of_the_suites_do_not_count() {
+        for owner in ["labrpc/src/pool.rs", "labtest/kit/src/hosts.rs", "raft/tests/config.rs"] {
+            let holds = [hold(900, &[&format!("take at {owner}:7:8"), LOCKS, CALLS])];
+            assert!(objection(&holds).is_none() && warnings(&holds).is_empty(), "{owner}");
+        }
+    }
+}
