@@ -1,0 +1,334 @@
+//! The harness of the suite. Server 0 is your server of lab KV2, which stores the configurations. Servers 1
+//! to 3 are group 1, servers 4 to 6 are group 2, and so on. A group's servers start when a test first needs
+//! them.
+//!
+//! All answers to clerks are recorded, and judged when the run is over: can a single store have given them?
+//! Most of this is [`labkit`].
+
+mod controller;
+mod message_control;
+mod published;
+
+use std::ops::{Deref, Range};
+use std::sync::Arc;
+use std::time::Duration;
+
+use kvsharded::{Clerk, Config as Configuration, Controller, Gid, Group, GroupService, MakeEnd};
+use kvsingle::{KvClient, KvServer, KvService};
+use labkit::versioned::{TestClerk, TestClerks};
+use labkit::{Endpoint, Groups, Setup, Testbed, raft_decoder, versioned_store};
+pub(crate) use labkit::{NO_SNAPSHOTS, Net};
+use labnode::State;
+use labrpc::Client;
+use labtest::{Node, Run, Seat, Task, TestName, rules};
+use raft::{Raft, RaftClient, RaftService};
+
+pub(crate) use controller::Background;
+use controller::Controllers;
+use message_control::Traffic;
+pub(crate) use message_control::{Counted, Resume};
+
+/// The server that stores the configurations.
+const STORE: usize = 0;
+
+/// Number of servers in a group.
+const EACH: usize = 3;
+
+/// The store, as a group with the id 0, and the most groups that a test can have.
+static LAYOUT: [(Gid, usize); 10] = [
+    (0, 1),
+    (1, EACH),
+    (2, EACH),
+    (3, EACH),
+    (4, EACH),
+    (5, EACH),
+    (6, EACH),
+    (7, EACH),
+    (8, EACH),
+    (9, EACH),
+];
+
+/// Number of seeds for each test, unless the environment sets another.
+const SEEDS: u32 = 5;
+
+/// `max_raft_state` for most tests. It is reached after some dozen operations.
+pub(crate) const SNAPSHOTS: Option<usize> = Some(1000);
+
+/// `max_raft_state` for tests that need a snapshot after each operation.
+pub(crate) const CONSTANT_SNAPSHOTS: Option<usize> = Some(1);
+
+/// Runs a test that begins with configuration 1, and may use the groups 1 to `groups`.
+pub(crate) fn sharded_test<F>(net: Net, groups: usize, limit: Option<usize>, body: F)
+where
+    F: Fn(&Config) + Send + Sync + 'static,
+{
+    labtest::run_seeds(TestName::of::<F>(), SEEDS, move |run| {
+        let cfg = Config::new(run, TestName::of::<F>(), net, groups, limit);
+        cfg.start_group(1);
+        cfg.init();
+        body(&cfg);
+    });
+}
+
+/// Runs a test on a fast network, in which the groups 1 and 2 share the shards. The configuration names the
+/// leader of each group first, so that most callers find it at once.
+pub(crate) fn targeted_test<F>(limit: Option<usize>, body: F)
+where
+    F: Fn(&Config) + Send + Sync + 'static,
+{
+    labtest::run_seeds(TestName::of::<F>(), SEEDS, move |run| {
+        let cfg = Config::new(run, TestName::of::<F>(), Net::Near, 2, limit);
+        cfg.start_group(1);
+        cfg.start_group(2);
+        cfg.leader(1);
+        cfg.leader(2);
+        cfg.init();
+        cfg.join(2);
+        body(&cfg);
+    });
+}
+
+/// Runs a test that begins with an empty store, and may use the groups 1 and 2.
+pub(crate) fn empty_test<F>(body: F)
+where
+    F: Fn(&Config) + Send + Sync + 'static,
+{
+    let name = TestName::of::<F>();
+    labtest::run_seeds(name, SEEDS, move |run| body(&Config::new(run, name, Net::Near, 2, NO_SNAPSHOTS)));
+}
+
+/// The servers, clerks and controllers under test. Clones refer to the same ones.
+#[derive(Clone)]
+pub(crate) struct Config {
+    testbed: Testbed<Server>,
+    clerks: TestClerks,
+    controllers: Arc<Controllers>,
+    traffic: Arc<Traffic>,
+}
+
+/// Tests use the test bed directly for servers and links, and its run for phases, checks and time.
+impl Deref for Config {
+    type Target = Testbed<Server>;
+
+    fn deref(&self) -> &Testbed<Server> {
+        &self.testbed
+    }
+}
+
+/// A living server.
+#[derive(Clone)]
+pub(crate) enum Server {
+    Store(KvServer),
+    Member(Group, Raft),
+}
+
+impl Server {
+    fn new(seat: Seat, limit: Option<usize>) -> Server {
+        if seat.me == STORE {
+            return Server::Store(KvServer::new());
+        }
+        let gid = group_of(seat.me);
+        let peers = seat.peers[members(gid)].iter().cloned().map(RaftClient::new).collect();
+        let group = Group::new(peers, gid, seat.me - members(gid).start, seat.disk, limit);
+        let raft = group.raft();
+        Server::Member(group, raft)
+    }
+}
+
+impl Node for Server {
+    fn services(&self) -> Vec<labrpc::Service> {
+        match self.clone() {
+            Server::Store(store) => vec![store.into_service()],
+            Server::Member(group, raft) => vec![raft.into_service(), group.into_service()],
+        }
+    }
+
+    fn state(&self) -> State {
+        match self {
+            Server::Store(_) => State { term: 0, is_leader: false },
+            Server::Member(_, raft) => raft.state(),
+        }
+    }
+
+    fn kill(&self) {
+        if let Server::Member(group, _) = self {
+            group.kill();
+        }
+    }
+}
+
+impl Config {
+    fn new(run: &Run, name: TestName, net: Net, groups: usize, limit: Option<usize>) -> Config {
+        let setup =
+            Setup { decoder: raft_decoder!(raft), ..Setup::in_groups(Groups::new(&LAYOUT[..=groups]), net) };
+        let testbed = Testbed::new(run, setup, move |seat| Server::new(seat, limit));
+        testbed.start_server(STORE);
+        let clerks = TestClerks::new(&testbed, name);
+        Config { clerks, controllers: Controllers::new(&testbed), traffic: Traffic::watch(&testbed), testbed }
+    }
+
+    pub(crate) fn sleep_ms(&self, ms: u64) {
+        self.sleep(Duration::from_millis(ms));
+    }
+
+    /// Runs `f` at the same time as the rest of the test.
+    pub(crate) fn spawn<T: Send + 'static>(
+        &self,
+        name: impl Into<String>,
+        f: impl FnOnce(&Config) -> T + Send + 'static,
+    ) -> Task<T> {
+        let cfg = self.clone();
+        self.testbed.spawn(name, move || f(&cfg))
+    }
+
+    // Clerks.
+
+    /// Makes a clerk of the sharded store.
+    pub(crate) fn clerk(&self) -> TestClerk {
+        self.clerk_with_routes(|server| server)
+    }
+
+    /// Makes a clerk whose requests go to the group `gid`, whichever group it means to ask.
+    pub(crate) fn clerk_bound_to(&self, gid: Gid) -> TestClerk {
+        self.clerk_with_routes(move |server| members(gid).start + (server - 1) % EACH)
+    }
+
+    fn clerk_with_routes(&self, route: impl Fn(usize) -> usize + Send + Sync + 'static) -> TestClerk {
+        let host = self.clerk_host(&Vec::from_iter(self.all()));
+        let (store, make_end) = connections(host.clients(), route);
+        let clerk = Clerk::new(Controller::new(store, make_end.clone()), make_end);
+        self.clerks.clerk(host, |_| versioned_store!(kvsingle, clerk))
+    }
+
+    // The configuration.
+
+    /// Publishes configuration 1.
+    #[track_caller]
+    pub(crate) fn init(&self) {
+        let mut controller = self.controller();
+        let result = controller.init_config(&Configuration::first(self.names(1)));
+        controller.check_result(result, Ok(()), "this is the first configuration");
+        controller.query();
+    }
+
+    /// Adds a group, and starts it unless it runs.
+    #[track_caller]
+    pub(crate) fn join(&self, gid: Gid) {
+        if members(gid).all(|server| self.cluster().node(server).is_none()) {
+            self.start_group(gid);
+        }
+        self.change(&self.toggled(&self.latest(), gid));
+    }
+
+    /// Removes a group, and shuts it down.
+    #[track_caller]
+    pub(crate) fn leave(&self, gid: Gid) {
+        self.change(&self.toggled(&self.latest(), gid));
+        self.shut_down_group(gid);
+    }
+
+    /// Lets a new controller make a change for which no other competes.
+    #[track_caller]
+    pub(crate) fn change(&self, new: &Configuration) {
+        let mut controller = self.controller();
+        let result = controller.change_config_to(new);
+        controller.check_result(result, Ok(()), "no other controller has competed for this number");
+        controller.query();
+    }
+
+    /// The configuration after `config`, in which the group has joined, or has left if it was a member.
+    pub(crate) fn toggled(&self, config: &Configuration, gid: Gid) -> Configuration {
+        let next = if config.groups.contains_key(&gid) {
+            config.leave(gid)
+        } else {
+            config.join(gid, self.names(gid))
+        };
+        next.expect("the given `Config` accepts this change")
+    }
+
+    /// The next configuration, in which these shards have gone from group 1 to group 2, or back.
+    pub(crate) fn swapped(&self, shards: &[usize]) -> Configuration {
+        let mut next = self.latest();
+        next.num += 1;
+        shards.iter().for_each(|&shard| next.shards[shard] = 3 - next.shards[shard]);
+        next
+    }
+
+    /// The names of a group's servers, beginning with the leader if there is one.
+    fn names(&self, gid: Gid) -> Vec<String> {
+        let (mut servers, leader) = (Vec::from_iter(members(gid)), self.cluster().leader(gid));
+        servers.sort_by_key(|&server| Some(server) != leader);
+        servers.into_iter().map(|server| Endpoint::Server(server).to_string()).collect()
+    }
+
+    // Groups.
+
+    /// Starts all servers of a group from their disks.
+    pub(crate) fn start_group(&self, gid: Gid) {
+        self.note(format!("group {gid} starts"));
+        members(gid).for_each(|server| self.start_server(server));
+    }
+
+    /// Crashes all servers of a group. Their disks stay.
+    pub(crate) fn shut_down_group(&self, gid: Gid) {
+        self.note(format!("group {gid} is shut down"));
+        members(gid).for_each(|server| self.cluster().crash(server));
+    }
+
+    /// The server that leads a group. Fails if there is no leader within about 5 s.
+    #[track_caller]
+    pub(crate) fn leader(&self, gid: Gid) -> usize {
+        let Some(leader) = self.wait_for_leader(gid) else {
+            self.fail_under(&rules::NO_AGREEMENT, format!("group {gid} elected no leader within about 5 s"))
+        };
+        leader
+    }
+
+    /// The leader of a group, and its two followers.
+    #[track_caller]
+    pub(crate) fn roles(&self, gid: Gid) -> (usize, [usize; 2]) {
+        let (leader, first) = (self.leader(gid), members(gid).start);
+        (leader, [1, 2].map(|step| first + (leader - first + step) % EACH))
+    }
+
+    /// Cuts a server off from the others of its group. Clerks and controllers still reach it.
+    pub(crate) fn cut_off(&self, server: usize) {
+        self.note(format!("server {server} is cut off from its group"));
+        self.set_group_links(server, false);
+    }
+
+    /// Connects a server with its group again.
+    pub(crate) fn reconnect(&self, server: usize) {
+        self.note(format!("server {server} is back in its group"));
+        self.set_group_links(server, true);
+    }
+}
+
+/// A machine's client for the store, and its function that finds the others by their names. A call that is
+/// meant for a server goes to `route(server)`.
+fn connections(
+    clients: &[Client],
+    route: impl Fn(usize) -> usize + Send + Sync + 'static,
+) -> (KvClient, MakeEnd) {
+    let (store, clients) = (KvClient::new(clients[STORE].clone()), clients.to_vec());
+    let make_end = move |name: &str| match member(name).and_then(|server| clients.get(route(server))) {
+        Some(client) => client.clone(),
+        None => panic!("no group has a server {name:?}: configurations have the names"),
+    };
+    (store, Arc::new(make_end))
+}
+
+/// The servers of a group.
+pub(crate) fn members(gid: Gid) -> Range<usize> {
+    Groups::new(&LAYOUT).members(gid)
+}
+
+/// The group of a server.
+pub(crate) fn group_of(server: usize) -> Gid {
+    Groups::new(&LAYOUT).id_of(server)
+}
+
+/// The number of the machine with this name, if it is a server of a group.
+pub(crate) fn member(name: &str) -> Option<usize> {
+    Endpoint::of(name).server().filter(|&server| server != STORE)
+}

@@ -1,0 +1,225 @@
+//! Controllers for tests: the student's controller on a machine of its own, with every call supervised.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+
+use kvsharded::{Config as Configuration, ConfigError, Controller};
+use labkit::{Endpoint, Pending, RecentCalls, Testbed, Watchdog};
+use labrpc::Client;
+use labtest::{Task, no_preempt, rules, seconds};
+use parking_lot::Mutex;
+
+use super::published::{Published, describe};
+use super::{Config, Server, connections};
+
+/// The beginning of each controller's name on the network.
+pub(super) const CONTROLLER: &str = "controller ";
+
+/// Time for a controller to return when nothing is in its way any more. A call that got lost fails within 7
+/// s.
+const RETURN_LIMIT: Duration = Duration::from_secs(15);
+
+type Outcome = Result<(), ConfigError>;
+
+/// The state that all controllers of a run share.
+pub(super) struct Controllers {
+    made: AtomicUsize,
+    published: Mutex<Published>,
+    watchdog: Watchdog,
+    calls: Arc<RecentCalls<()>>,
+}
+
+impl Controllers {
+    pub(super) fn new(testbed: &Testbed<Server>) -> Arc<Controllers> {
+        Arc::new(Controllers {
+            made: AtomicUsize::new(0),
+            published: Mutex::default(),
+            watchdog: Watchdog::start(testbed),
+            calls: RecentCalls::watch(testbed, testbed.network(), |from, _| {
+                (from == Endpoint::Other).then_some(())
+            }),
+        })
+    }
+
+    fn published<T>(&self, f: impl FnOnce(&mut Published) -> T) -> T {
+        no_preempt(|| f(&mut self.published.lock()))
+    }
+
+    fn last_calls(&self) -> String {
+        format!("The last calls of controllers:\n{}", self.calls.report(()))
+    }
+}
+
+impl Config {
+    /// Makes a controller. Each of its functions must return within 30 s.
+    pub(crate) fn controller(&self) -> TestController {
+        let name = format!("{CONTROLLER}{}", self.controllers.made.fetch_add(1, Ordering::SeqCst));
+        let clients = self.other_host(&name);
+        let (store, make_end) = connections(&clients, |server| server);
+        let controller = Controller::new(store, make_end);
+        TestController { cfg: self.clone(), name, clients, controller, has_time_limit: true }
+    }
+
+    /// The newest configuration that a call has shown to be published.
+    pub(crate) fn latest(&self) -> Configuration {
+        self.controllers.published(|published| published.latest())
+    }
+
+    /// Lets a new controller begin a change, and returns at once.
+    pub(crate) fn begin_change(&self, new: &Configuration) -> Background {
+        let new = new.clone();
+        self.controller().in_background(move |controller| controller.change_config_to(&new))
+    }
+}
+
+/// The student's controller. Its functions fail the run if their results contradict those of other
+/// controllers.
+pub(crate) struct TestController {
+    cfg: Config,
+    pub(super) name: String,
+    clients: Vec<Client>,
+    controller: Controller,
+    has_time_limit: bool,
+}
+
+impl TestController {
+    #[track_caller]
+    pub(crate) fn query(&mut self) -> Configuration {
+        let before = self.cfg.latest().num;
+        let config = self.supervise("query", |controller| controller.query());
+        self.record("query returned", &config, before);
+        config
+    }
+
+    #[track_caller]
+    pub(crate) fn init_config(&mut self, first: &Configuration) -> Outcome {
+        self.propose("init_config", first, Controller::init_config)
+    }
+
+    #[track_caller]
+    pub(crate) fn change_config_to(&mut self, new: &Configuration) -> Outcome {
+        self.propose("change_config_to", new, Controller::change_config_to)
+    }
+
+    #[track_caller]
+    pub(crate) fn init_controller(&mut self) {
+        self.cfg.note(format!("{} calls init_controller", self.name));
+        self.supervise("init_controller", Controller::init_controller);
+    }
+
+    /// Fails unless a `result` of this controller is the `expected` one. `why` gives the reason for that.
+    #[track_caller]
+    pub(crate) fn check_result(&self, result: Outcome, expected: Outcome, why: &str) {
+        let rule = if expected.is_ok() { &rules::CHANGES_FINISH } else { &rules::ONE_CONFIGURATION };
+        self.cfg.check_under(rule, result == expected, || {
+            format!("{} returned {result:?}, expected {expected:?}: {why}", self.name)
+        });
+    }
+
+    /// Runs `work` on a thread of its own, without a time limit.
+    pub(super) fn in_background(
+        mut self,
+        work: impl FnOnce(&mut TestController) -> Outcome + Send + 'static,
+    ) -> Background {
+        self.has_time_limit = false;
+        let (cfg, name, clients) = (self.cfg.clone(), self.name.clone(), self.clients.clone());
+        let task = cfg
+            .spawn(name.clone(), move |_| (work(&mut self), TestController { has_time_limit: true, ..self }));
+        Background { cfg, name, clients, task }
+    }
+
+    #[track_caller]
+    fn propose(
+        &mut self,
+        function: &'static str,
+        config: &Configuration,
+        call: fn(&mut Controller, &Configuration) -> Outcome,
+    ) -> Outcome {
+        self.cfg.note(format!("{} calls {function} with {}", self.name, describe(config)));
+        self.cfg.controllers.published(|published| published.propose(config));
+        let result = self.supervise(function, |controller| call(controller, config));
+        self.cfg.note(format!("{} returns {result:?}", self.name));
+        if result.is_ok() {
+            // A controller may report its success long after others have gone on, so any number is possible.
+            self.record(&format!("{function} returned `Ok` for"), config, 0);
+        }
+        result
+    }
+
+    #[track_caller]
+    fn supervise<T>(&mut self, function: &'static str, call: impl FnOnce(&mut Controller) -> T) -> T {
+        if !self.has_time_limit {
+            return call(&mut self.controller);
+        }
+        let (all, operation) = (self.cfg.controllers.clone(), format!("{}'s {function}", self.name));
+        let message = move |pending: Pending| {
+            pending
+                .overdue(&operation, &format!("every group that it needs is running.\n{}", all.last_calls()))
+        };
+        self.cfg.controllers.watchdog.call(&rules::CHANGES_FINISH, message, || call(&mut self.controller))
+    }
+
+    #[track_caller]
+    fn record(&self, event: &str, config: &Configuration, before: u64) {
+        if let Err(objection) = self.cfg.controllers.published(|published| published.add(config, before)) {
+            let text = format!("{}'s {event} {}, {objection}", self.name, describe(config));
+            self.cfg.fail_under(&rules::ONE_CONFIGURATION, text);
+        }
+    }
+}
+
+/// A controller that works while the test goes on. If it is dropped, the controller need never return.
+pub(crate) struct Background {
+    pub(super) cfg: Config,
+    pub(super) name: String,
+    clients: Vec<Client>,
+    task: Task<(Outcome, TestController)>,
+}
+
+impl Background {
+    /// Cuts the controller off from the store and from all groups. Its calls that are under way fail.
+    pub(crate) fn cut_off(&self) {
+        self.cfg.note(format!("{} is cut off", self.name));
+        self.clients.iter().for_each(|client| self.cfg.network().enable(client, false));
+    }
+
+    /// Connects the controller again.
+    pub(crate) fn reconnect(&self) {
+        self.cfg.note(format!("{} is connected again", self.name));
+        self.clients.iter().for_each(|client| self.cfg.network().enable(client, true));
+    }
+
+    pub(crate) fn has_returned(&self) -> bool {
+        self.task.is_done_within(Duration::ZERO)
+    }
+
+    /// Fails unless the controller returns within `limit`. `why` says why it can.
+    #[track_caller]
+    pub(crate) fn check_returns_within(&self, limit: Duration, why: &str) {
+        self.cfg.check_under(&rules::CHANGES_FINISH, self.task.is_done_within(limit), || {
+            let calls = self.cfg.controllers.last_calls();
+            format!("{} has not returned within {}, although {why}.\n{calls}", self.name, seconds(limit))
+        });
+    }
+
+    /// Waits for a controller that had no rival. Fails unless it has published its configuration.
+    #[track_caller]
+    pub(crate) fn check_succeeds(self) {
+        self.check_returns_within(RETURN_LIMIT, "every group that it needs is running");
+        let (result, mut controller) = self.task.join();
+        controller.check_result(result, Ok(()), "no other controller has competed for this number");
+        controller.query();
+    }
+
+    /// Waits for a controller that had a rival. Fails unless it returns `Ok` or `Superseded`.
+    #[track_caller]
+    pub(crate) fn check_returns(self) {
+        self.check_returns_within(RETURN_LIMIT, "it reaches the store and every group that is still in use");
+        let (result, mut controller) = self.task.join();
+        if !matches!(result, Err(ConfigError::Superseded(_))) {
+            controller.check_result(result, Ok(()), "a controller that loses a race returns `Superseded`");
+        }
+        controller.query();
+    }
+}

@@ -1,0 +1,185 @@
+//! Holds, loses and repeats the messages of controllers. The tests never read or make one: the messages are
+//! the student's own.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+
+use kvsharded::{ConfigError, Gid};
+use labkit::{HeldMessages, PATIENCE, Testbed};
+use labrpc::{Client, Envelope, Event, Fate, Kind, Method, Observer, Step};
+use labtest::{Run, no_preempt, rules};
+use parking_lot::Mutex;
+
+use super::controller::{Background, CONTROLLER, TestController};
+use super::{Config, Server, group_of, member};
+
+/// Time for a leader to answer a repeated call.
+const ANSWER_LIMIT: Duration = Duration::from_secs(2);
+
+/// Records the calls that controllers make on groups.
+pub(super) struct Traffic {
+    run: Run,
+    held: HeldMessages,
+    /// Oldest first. A call that a controller sends several times is here once.
+    calls: Mutex<Vec<GroupCall>>,
+    /// The clients that deliver repeated calls, one for each server.
+    echo: Vec<Client>,
+}
+
+/// A call that a controller has made on a group.
+#[derive(Clone)]
+pub(crate) struct GroupCall {
+    from: String,
+    gid: Gid,
+    method: &'static Method,
+    args: Vec<u8>,
+}
+
+impl Traffic {
+    pub(super) fn watch(testbed: &Testbed<Server>) -> Arc<Traffic> {
+        let (run, held, echo) =
+            (Run::clone(testbed), HeldMessages::watch(testbed), testbed.other_host("echo"));
+        let traffic = Arc::new(Traffic { run, held, calls: Mutex::default(), echo });
+        testbed.network().observe(traffic.clone());
+        traffic
+    }
+}
+
+impl Observer for Traffic {
+    fn observe(&self, event: &Event<'_>) {
+        let Envelope { from, to, method, args, .. } = event.envelope;
+        if event.step != Step::Sent || !from.starts_with(CONTROLLER) {
+            return;
+        }
+        let Some(gid) = member(to).map(group_of) else { return };
+        no_preempt(|| {
+            let mut calls = self.calls.lock();
+            let is_same = |call: &GroupCall| {
+                (call.gid, call.method.method) == (gid, method.method)
+                    && call.from == from
+                    && call.args == args
+            };
+            if !calls.iter().any(is_same) {
+                calls.push(GroupCall { from: from.to_owned(), gid, method, args: args.to_vec() });
+            }
+        });
+    }
+}
+
+/// The requests and replies of a controller that count as its steps.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Counted {
+    All,
+    WithGroups,
+}
+
+/// The fate of the messages that were held while a controller was paused.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Resume {
+    /// They arrive. A reply may be out of date by then.
+    Late,
+    /// The controller's calls fail, so it must repeat them. Their requests arrive all the same.
+    Failed,
+}
+
+impl Config {
+    /// Lets `decide` set the fate of each message from now on. It replaces any earlier `decide`.
+    pub(crate) fn decide(&self, decide: impl Fn(&Envelope<'_>) -> Fate + Send + Sync + 'static) {
+        self.network().intercept(decide);
+    }
+
+    /// Leaves all messages to the network again.
+    pub(crate) fn calm(&self) {
+        self.decide(|_| Fate::Default);
+    }
+
+    /// Lets a new controller do `work`, and holds its messages from the one with the number `step` on,
+    /// counted from 0. Returns when the first is held, or with `None` if the controller has succeeded with
+    /// fewer.
+    #[track_caller]
+    pub(crate) fn pause_at(
+        &self,
+        step: usize,
+        counted: Counted,
+        work: impl FnOnce(&mut TestController) -> Result<(), ConfigError> + Send + 'static,
+    ) -> Option<Background> {
+        let controller = self.controller();
+        let (name, run) = (controller.name.clone(), self.traffic.run.clone());
+        let seen = Arc::new(AtomicUsize::new(0));
+        let counter = seen.clone();
+        self.decide(move |&Envelope { from, to, kind, .. }| {
+            let (caller, server) = if kind == Kind::Request { (from, to) } else { (to, from) };
+            if caller != name {
+                return Fate::Default;
+            }
+            let counts = usize::from(counted == Counted::All || member(server).is_some());
+            if counter.fetch_add(counts, Ordering::SeqCst) + counts <= step {
+                return Fate::Default;
+            }
+            run.notify();
+            Fate::Hold
+        });
+        let background = controller.in_background(work);
+        let is_paused = || seen.load(Ordering::SeqCst) > step;
+        self.wait_until(PATIENCE, || (is_paused() || background.has_returned()).then_some(()));
+        if !is_paused() {
+            self.calm();
+            background.check_succeeds();
+            return None;
+        }
+        // Requests that the controller sent before the pause may still be on their way.
+        self.sleep_ms(5);
+        Some(background)
+    }
+
+    /// The calls that controllers have made on groups so far, oldest first.
+    pub(crate) fn group_calls(&self) -> Vec<GroupCall> {
+        no_preempt(|| self.traffic.calls.lock().clone())
+    }
+
+    /// Delivers a copy of a call to the present leader of its group, as a network that kept it for long
+    /// would.
+    #[track_caller]
+    pub(crate) fn repeat(&self, call: &GroupCall) {
+        let GroupCall { from, gid, method, args } = call;
+        self.phase(format!("group {gid} gets a late copy of the `{}` of {from}", method.method));
+        let copy = self.traffic.echo[self.leader(*gid)].call_raw(method, args.clone());
+        // The controller has long stopped waiting, so the answer does not matter.
+        let _ = copy.timeout(ANSWER_LIMIT).wait();
+    }
+}
+
+impl Background {
+    /// Ends the pause of [`Config::pause_at`].
+    pub(crate) fn resume(&self, how: Resume) {
+        self.cfg.calm();
+        if let Resume::Failed = how {
+            self.cut_off();
+            self.reconnect();
+        }
+        self.cfg.traffic.held.release();
+    }
+
+    /// Waits until the controller has begun to move shards, and 500 ms more. Fails if it has returned by
+    /// then, although it needs the group `down`.
+    #[track_caller]
+    pub(crate) fn check_waits_for(&self, down: Gid) {
+        let Background { cfg, name, .. } = self;
+        let deadline = cfg.elapsed() + PATIENCE;
+        let has_begun = || no_preempt(|| cfg.traffic.calls.lock().iter().any(|call| call.from == *name));
+        while !has_begun() && !self.has_returned() {
+            cfg.check_under(&rules::CHANGES_FINISH, cfg.elapsed() < deadline, || {
+                format!(
+                    "{name} has called no group within {} s, although shards must move",
+                    PATIENCE.as_secs()
+                )
+            });
+            cfg.sleep_ms(50);
+        }
+        cfg.sleep_ms(500);
+        cfg.check_under(&rules::CHANGES_FINISH, !self.has_returned(), || {
+            format!("{name} has returned, but must wait for group {down}, which is down")
+        });
+    }
+}

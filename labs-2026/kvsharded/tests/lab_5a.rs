@@ -1,0 +1,248 @@
+//! Lab 5A: one controller at a time moves shards between groups, and never fails.
+
+use std::time::Duration;
+
+use kvsharded::{Config as Configuration, Gid, SHARDS};
+use labkit::Workers;
+use labkit::versioned::TestClerk;
+use labtest::{rules, thousands};
+
+use crate::config::{Config, NO_SNAPSHOTS, Net, SNAPSHOTS, empty_test, members, sharded_test};
+use crate::load::{Keys, Writers};
+
+/// The pause between two changes, in milliseconds.
+const BETWEEN_CHANGES_MS: u64 = 200;
+
+/// The store is empty at first. Then any controller reads the first configuration.
+#[test]
+fn init_query_5A() {
+    empty_test(|cfg| {
+        cfg.controller().query();
+        cfg.init();
+        cfg.controller().query();
+    });
+}
+
+/// One group has all shards, and its leader crashes.
+#[test]
+fn static_one_group_5A() {
+    sharded_test(Net::Reliable, 1, NO_SNAPSHOTS, |cfg| {
+        let mut clerk = cfg.clerk();
+        let keys = Keys::sixty(&mut clerk, 0);
+        clerk.check_missing("no such key");
+        keys.check(&mut clerk);
+        cfg.phase("the leader crashes");
+        cfg.shut_down(cfg.leader(1));
+        keys.check(&mut clerk);
+        cfg.check_logs_trimmed(members(1), NO_SNAPSHOTS);
+    });
+}
+
+/// A second group joins. Each group then serves its own shards and no others.
+#[test]
+fn join_basic_5A() {
+    sharded_test(Net::Reliable, 2, NO_SNAPSHOTS, |cfg| {
+        let keys = Keys::sixty(&mut cfg.clerk(), 0);
+        cfg.join(2);
+        keys.check_outage(cfg, 1);
+        keys.check_outage(cfg, 2);
+    });
+}
+
+/// A group deletes the shards that it has given away.
+#[test]
+fn delete_basic_5A() {
+    const LIMIT: usize = 10_000;
+    /// Writes to a group until each of its servers has made a new snapshot. Returns the size of the largest.
+    #[track_caller]
+    fn fresh_snapshot(cfg: &Config, clerk: &mut TestClerk, gid: Gid) -> usize {
+        // Followers have applied everything after this pause, so that their next snapshots include it.
+        cfg.sleep_ms(500);
+        let shard =
+            cfg.latest().shards.iter().position(|&owner| owner == gid).expect("the group has a shard");
+        let snapshot = |server| cfg.cluster().disk(server).snapshot();
+        let old: Vec<_> = members(gid).map(|server| (server, snapshot(server))).collect();
+        for _ in (0..100).take_while(|_| old.iter().any(|(server, old)| snapshot(*server) == *old)) {
+            clerk.set(&Keys::first_of(shard), &"+".repeat(1000));
+        }
+        cfg.check_logs_trimmed(members(gid), Some(LIMIT));
+        members(gid).map(|server| cfg.snapshot_size(server)).max().unwrap_or(0)
+    }
+    sharded_test(Net::Near, 2, Some(LIMIT), |cfg| {
+        let mut clerk = cfg.clerk();
+        Keys::sixty(&mut clerk, 1000);
+        let before = fresh_snapshot(cfg, &mut clerk, 1);
+        cfg.join(2);
+        let (old, new) = (fresh_snapshot(cfg, &mut clerk, 1), fresh_snapshot(cfg, &mut clerk, 2));
+        cfg.check_under(&rules::GIVEN_AWAY_DELETED, old + new <= before + LIMIT, || {
+            let [before, old, new] = [before, old, new].map(|bytes| thousands(bytes as u64));
+            format!(
+                "group 1 had a snapshot of {before} bytes, and gave half of its shards to group 2. Now their \
+                 snapshots have {old} and {new} bytes: a group must drop the keys of a deleted shard"
+            )
+        });
+    });
+}
+
+/// The first group leaves and is shut down. Later it starts from its disks and joins again.
+#[test]
+fn join_leave_basic_5A() {
+    sharded_test(Net::Reliable, 2, NO_SNAPSHOTS, |cfg| {
+        let mut clerk = cfg.clerk();
+        let mut keys = Keys::sixty(&mut clerk, 0);
+        cfg.join(2);
+        keys.check_outage(cfg, 1);
+        cfg.phase("group 1 leaves");
+        cfg.leave(1);
+        keys.check_and_write(&mut clerk);
+        cfg.phase("group 1 joins again");
+        cfg.join(1);
+        keys.check_outage(cfg, 2);
+    });
+}
+
+#[track_caller]
+fn eight_join(cfg: &Config) {
+    cfg.phase("eight groups join");
+    for gid in 2..=9 {
+        cfg.join(gid);
+        cfg.sleep_ms(BETWEEN_CHANGES_MS);
+    }
+}
+
+#[track_caller]
+fn eight_leave(cfg: &Config) {
+    cfg.phase("the eight groups leave, and are shut down");
+    for gid in 2..=9 {
+        cfg.leave(gid);
+        cfg.sleep_ms(BETWEEN_CHANGES_MS);
+    }
+}
+
+/// The group `down` has an outage while all nine are members.
+fn many_join_leave(cfg: &Config, down: Gid) {
+    let mut clerk = cfg.clerk();
+    let keys = Keys::sixty(&mut clerk, 0);
+    eight_join(cfg);
+    keys.check_outage(cfg, down);
+    eight_leave(cfg);
+    keys.check(&mut clerk);
+}
+
+/// Eight groups join one after the other, and leave again.
+#[test]
+fn many_join_leave_reliable_5A() {
+    sharded_test(Net::Reliable, 9, SNAPSHOTS, |cfg| many_join_leave(cfg, 1));
+}
+
+/// Eight groups join and leave while messages are lost.
+#[test]
+fn many_join_leave_unreliable_5A() {
+    sharded_test(Net::Unreliable, 9, SNAPSHOTS, |cfg| many_join_leave(cfg, 2));
+}
+
+/// All groups crash after shards have moved, and start from their snapshots.
+#[test]
+fn shutdown_5A() {
+    sharded_test(Net::Reliable, 3, SNAPSHOTS, |cfg| {
+        let mut clerk = cfg.clerk();
+        let mut keys = Keys::sixty(&mut clerk, 0);
+        cfg.join(2);
+        cfg.join(3);
+        keys.check_and_write(&mut clerk);
+        cfg.check_logs_trimmed((1..=3).flat_map(members), SNAPSHOTS);
+        cfg.phase("all groups crash and are back");
+        (1..=3).for_each(|gid| cfg.shut_down_group(gid));
+        (1..=3).for_each(|gid| cfg.start_group(gid));
+        keys.check(&mut clerk);
+    });
+}
+
+/// Groups that are down do not delay the others.
+#[test]
+fn progress_shutdown_5A() {
+    sharded_test(Net::Near, 5, SNAPSHOTS, |cfg| {
+        let mut clerk = cfg.clerk();
+        let keys = Keys::sixty(&mut clerk, 0);
+        (2..=5).for_each(|gid| cfg.join(gid));
+        cfg.phase("groups 2 and 3 are down, and the keys of groups 4 and 5 are read");
+        (2..=3).for_each(|gid| cfg.shut_down_group(gid));
+        let owners = cfg.latest().shards;
+        let keys = keys.select(|shard| owners[shard] >= 4);
+        let count = keys.len();
+        let reader = cfg.spawn("reader", move |_| keys.check(&mut clerk));
+        cfg.check_under(&rules::SHARDS_SERVED, reader.is_done_within(Duration::from_secs(2)), || {
+            format!("one clerk has not read {count} keys within 2 s, although their groups are running")
+        });
+    });
+}
+
+/// Shards that stay are served at full speed while others move.
+#[test]
+fn progress_join_5A() {
+    const GETS: usize = 100;
+    sharded_test(Net::Near, 3, SNAPSHOTS, |cfg| {
+        let mut clerk = cfg.clerk();
+        let keys = Keys::in_shards(&mut clerk, 0..SHARDS);
+        cfg.join(2);
+        let without = cfg.latest();
+        cfg.join(3);
+        let with = cfg.latest();
+        let staying = keys.select(|shard| with.shards[shard] == without.shards[shard]);
+        cfg.phase("group 3 keeps leaving and joining, and a clerk reads the shards that stay");
+        let clone = cfg.clone();
+        let changes = Workers::start(cfg, "changes", 1, move |_, stop| {
+            for config in [&without, &with].into_iter().cycle().take_while(|_| !stop.is_requested()) {
+                clone.change(&Configuration { num: clone.latest().num + 1, ..config.clone() });
+                clone.sleep_ms(BETWEEN_CHANGES_MS);
+            }
+        });
+        let (start, mut gets) = (cfg.elapsed(), 0);
+        while cfg.elapsed() < start + Duration::from_secs(4) {
+            staying.check(&mut clerk);
+            gets += staying.len();
+            // A fast solution would only burn processor time from here on.
+            if gets >= GETS {
+                cfg.sleep_ms(100);
+            }
+        }
+        cfg.check_under(&rules::SHARDS_SERVED, gets >= GETS, || {
+            format!(
+                "only {gets} gets of shards that did not move were answered in 4 s, expected {GETS} or more"
+            )
+        });
+        changes.finish();
+        keys.check(&mut clerk);
+    });
+}
+
+fn clerks_during_changes(cfg: &Config, clerks: usize) {
+    let writers = Writers::start(cfg, clerks);
+    eight_join(cfg);
+    eight_leave(cfg);
+    writers.stop(cfg);
+}
+
+/// One clerk reads and writes all shards while eight groups join and leave.
+#[test]
+fn one_clerk_reliable_5A() {
+    sharded_test(Net::Reliable, 9, SNAPSHOTS, |cfg| clerks_during_changes(cfg, 1));
+}
+
+/// Ten clerks compete for the keys while eight groups join and leave.
+#[test]
+fn many_clerks_reliable_5A() {
+    sharded_test(Net::Reliable, 9, SNAPSHOTS, |cfg| clerks_during_changes(cfg, 10));
+}
+
+/// One clerk, while messages are lost.
+#[test]
+fn one_clerk_unreliable_5A() {
+    sharded_test(Net::Unreliable, 9, SNAPSHOTS, |cfg| clerks_during_changes(cfg, 1));
+}
+
+/// Ten clerks, while messages are lost.
+#[test]
+fn many_clerks_unreliable_5A() {
+    sharded_test(Net::Unreliable, 9, SNAPSHOTS, |cfg| clerks_during_changes(cfg, 10));
+}

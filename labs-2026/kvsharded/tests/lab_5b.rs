@@ -1,0 +1,81 @@
+//! Lab 5B: a change waits for groups that are down, and a new controller finishes what a dead one has begun.
+
+use std::time::Duration;
+
+use kvsharded::{Config as Configuration, SHARDS};
+use labtest::rules;
+
+use crate::config::{Background, Config, Net, SNAPSHOTS, sharded_test};
+use crate::load::Keys;
+
+/// A join waits for the group that has the shards, and a leave for the group that gets them.
+#[test]
+fn join_leave_5B() {
+    sharded_test(Net::Near, 2, SNAPSHOTS, |cfg| {
+        let mut clerk = cfg.clerk();
+        let keys = Keys::sixty(&mut clerk, 0);
+        cfg.start_group(2);
+        for change in ["joins", "leaves"] {
+            cfg.phase(format!("group 2 {change} while group 1 is down"));
+            cfg.shut_down_group(1);
+            let controller = cfg.begin_change(&cfg.toggled(&cfg.latest(), 2));
+            cfg.sleep_ms(1500);
+            controller.check_waits_for(1);
+            cfg.phase("group 1 is back");
+            cfg.start_group(1);
+            cfg.leader(1);
+            cfg.leader(2);
+            controller
+                .check_returns_within(Duration::from_secs(2), "both groups have had a leader for that long");
+            controller.check_succeeds();
+            keys.check(&mut clerk);
+        }
+    });
+}
+
+/// Lets a controller begin to add or remove group 2 while that is down, and cuts the controller off. Then the
+/// group starts, and a second controller must finish the change. Returns the first controller.
+#[track_caller]
+pub(crate) fn replace_stuck_controller(cfg: &Config) -> Background {
+    let new = cfg.toggled(&cfg.latest(), 2);
+    let change = if new.groups.contains_key(&2) { "join" } else { "leave" };
+    cfg.phase(format!("group 2 is down and should {change}; the controller waits for it, and is cut off"));
+    cfg.shut_down_group(2);
+    let stuck = cfg.begin_change(&new);
+    stuck.check_waits_for(2);
+    stuck.cut_off();
+    cfg.phase("group 2 is back, and a new controller takes over");
+    cfg.start_group(2);
+    check_recovered(cfg, &new);
+    stuck
+}
+
+/// Fails unless a new controller finishes the change to `new`, for which another one has called a group.
+#[track_caller]
+pub(crate) fn check_recovered(cfg: &Config, new: &Configuration) {
+    let mut successor = cfg.controller();
+    successor.init_controller();
+    let found = successor.query().num;
+    cfg.check_under(&rules::CHANGES_FINISH, found == new.num, || {
+        format!(
+            "configuration {found} is current after `init_controller`, although another controller had \
+             begun to move the shards for configuration {}",
+            new.num
+        )
+    });
+}
+
+/// Five times, a controller dies in the middle of a change.
+#[test]
+fn recover_controller_5B() {
+    sharded_test(Net::Reliable, 2, SNAPSHOTS, |cfg| {
+        let mut clerk = cfg.clerk();
+        let mut keys = Keys::in_shards(&mut clerk, 0..SHARDS);
+        cfg.phase("a new controller finds nothing to do");
+        cfg.controller().init_controller();
+        for _ in 0..5 {
+            replace_stuck_controller(cfg);
+            keys.check_and_write(&mut clerk);
+        }
+    });
+}

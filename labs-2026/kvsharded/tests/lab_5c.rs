@@ -1,0 +1,150 @@
+//! Lab 5C: several controllers run at once, and a controller that was replaced comes back.
+
+use kvsharded::{ConfigError, Gid, SHARDS};
+use labkit::Workers;
+use labtest::rules;
+
+use crate::config::{Config, Net, SNAPSHOTS, sharded_test};
+use crate::lab_5b::replace_stuck_controller;
+use crate::load::{Keys, Writers};
+
+/// Starts four controllers. Each keeps adding and removing one of the groups 2 to 5, and returns the highest
+/// number that it has competed for.
+fn start_rivals(cfg: &Config) -> Workers<u64> {
+    (2..=5).for_each(|gid| cfg.start_group(gid));
+    cfg.phase("four controllers compete: each adds and removes a group of its own");
+    let clone = cfg.clone();
+    Workers::start(cfg, "rival", 4, move |rival, stop| {
+        let (mut controller, mut highest) = (clone.controller(), 0);
+        while !stop.is_requested() {
+            let new = clone.toggled(&controller.query(), 2 + rival as Gid);
+            highest = new.num;
+            match controller.change_config_to(&new) {
+                Err(ConfigError::Superseded(_)) => clone.sleep_ms(clone.random_below(100)),
+                result => {
+                    controller.check_result(result, Ok(()), "a controller that loses returns `Superseded`")
+                }
+            }
+        }
+        highest
+    })
+}
+
+/// Stops the controllers. Fails unless one of them has finished the last change that they competed for.
+#[track_caller]
+fn stop_rivals(cfg: &Config, rivals: Workers<u64>) {
+    cfg.phase("the controllers end");
+    let highest = rivals.finish().into_iter().max().unwrap_or(0);
+    check_one_has_won(cfg, highest);
+}
+
+/// Fails unless the configuration with this number is current. All controllers that wanted it have returned.
+#[track_caller]
+pub(crate) fn check_one_has_won(cfg: &Config, num: u64) {
+    let found = cfg.controller().query().num;
+    cfg.check_under(&rules::CHANGES_FINISH, found == num, || {
+        format!(
+            "all controllers that competed for number {num} have returned, but configuration {found} is \
+             current: one of them must win, and finish its change"
+        )
+    });
+}
+
+fn compete(cfg: &Config, for_ms: u64) {
+    let mut clerk = cfg.clerk();
+    let keys = Keys::sixty(&mut clerk, 0);
+    let rivals = start_rivals(cfg);
+    cfg.sleep_ms(for_ms);
+    stop_rivals(cfg, rivals);
+    keys.check(&mut clerk);
+}
+
+/// Four controllers want different configurations with the same number.
+#[test]
+fn concurrent_reliable_5C() {
+    sharded_test(Net::Reliable, 5, SNAPSHOTS, |cfg| compete(cfg, 4000));
+}
+
+/// Four controllers compete while messages are lost, so that puts to the store return `Maybe`.
+#[test]
+fn concurrent_unreliable_5C() {
+    sharded_test(Net::Unreliable, 5, SNAPSHOTS, |cfg| compete(cfg, 4000));
+}
+
+/// In each round a second controller finishes a change, clerks write, and the first controller comes back.
+fn partition_recovery(cfg: &Config, rounds: usize, clerks: usize) {
+    let mut clerk = cfg.clerk();
+    let mut keys = Keys::in_shards(&mut clerk, 0..SHARDS);
+    let writers = Writers::start(cfg, clerks);
+    for _ in 0..rounds {
+        let old = replace_stuck_controller(cfg);
+        keys.check_and_write(&mut clerk);
+        cfg.phase("the old controller is back");
+        old.reconnect();
+        old.check_returns();
+    }
+    writers.stop(cfg);
+    keys.check(&mut clerk);
+}
+
+/// A controller comes back after another one has finished its join.
+#[test]
+fn partition_controller_join_5C() {
+    sharded_test(Net::Reliable, 2, SNAPSHOTS, |cfg| partition_recovery(cfg, 1, 0));
+}
+
+/// Five controllers are replaced and come back, during joins and leaves.
+#[test]
+fn partition_recovery_reliable_5C() {
+    sharded_test(Net::Reliable, 2, SNAPSHOTS, |cfg| partition_recovery(cfg, 5, 0));
+}
+
+/// Three controllers are replaced and come back while messages are lost.
+#[test]
+fn partition_recovery_unreliable_5C() {
+    sharded_test(Net::Unreliable, 2, SNAPSHOTS, |cfg| partition_recovery(cfg, 3, 0));
+}
+
+/// Five times, while five clerks read and write all shards.
+#[test]
+fn partition_recovery_reliable_clerks_5C() {
+    sharded_test(Net::Reliable, 2, SNAPSHOTS, |cfg| partition_recovery(cfg, 5, 5));
+}
+
+/// Three times, with five clerks, while messages are lost.
+#[test]
+fn partition_recovery_unreliable_clerks_5C() {
+    sharded_test(Net::Unreliable, 2, SNAPSHOTS, |cfg| partition_recovery(cfg, 3, 5));
+}
+
+/// The group that an old controller waits for has joined, left and been shut down when the controller is
+/// back.
+#[test]
+fn group_is_gone_5C() {
+    sharded_test(Net::Near, 2, SNAPSHOTS, |cfg| {
+        let mut clerk = cfg.clerk();
+        let keys = Keys::in_shards(&mut clerk, 0..SHARDS);
+        let old = replace_stuck_controller(cfg);
+        cfg.leave(2);
+        cfg.phase("group 2 has left for good, and the old controller is back");
+        old.reconnect();
+        old.check_returns();
+        keys.check(&mut clerk);
+    });
+}
+
+/// Controllers compete, clerks write, messages are lost, and leaders crash.
+#[test]
+fn all_at_once_5C() {
+    sharded_test(Net::Unreliable, 5, SNAPSHOTS, |cfg| {
+        let (writers, rivals) = (Writers::start(cfg, 5), start_rivals(cfg));
+        for _ in 0..cfg.rounds(8) {
+            let leader = cfg.wait_for_leader(1 + cfg.random_below(5));
+            leader.inspect(|&server| cfg.shut_down(server));
+            cfg.sleep_ms(500 + cfg.random_below(500));
+            leader.inspect(|&server| cfg.start_server(server));
+        }
+        stop_rivals(cfg, rivals);
+        writers.stop(cfg);
+    });
+}

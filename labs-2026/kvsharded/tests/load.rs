@@ -1,0 +1,132 @@
+//! The work of clerks in most tests.
+
+use std::time::Duration;
+
+use kvsharded::{Gid, SHARDS, shard_of};
+use labkit::Workers;
+use labkit::versioned::{Tally, TestClerk, keep_writing};
+use labtest::rules;
+
+use crate::config::Config;
+
+/// Keys of this shard that begin with `prefix`.
+fn keys_in(shard: usize, prefix: &str) -> impl Iterator<Item = String> {
+    (0..).map(move |number| format!("{prefix}{number}")).filter(move |key| shard_of(key) == shard)
+}
+
+/// Keys that the test writes one after the other, so that it knows their values and versions.
+#[derive(Clone)]
+pub(crate) struct Keys {
+    keys: Vec<String>,
+    /// The version of each key.
+    version: u64,
+    /// The least length of a value, in bytes.
+    length: usize,
+}
+
+impl Keys {
+    /// Creates sixty keys, five in each shard.
+    #[track_caller]
+    pub(crate) fn sixty(clerk: &mut TestClerk, length: usize) -> Keys {
+        let keys = (0..SHARDS).flat_map(|shard| keys_in(shard, "k").take(5)).collect();
+        let mut keys = Keys { keys, version: 0, length };
+        keys.write(clerk);
+        keys
+    }
+
+    /// Creates one key in each of these shards.
+    #[track_caller]
+    pub(crate) fn in_shards(clerk: &mut TestClerk, shards: impl IntoIterator<Item = usize>) -> Keys {
+        let mut keys = Keys { keys: shards.into_iter().map(Keys::first_of).collect(), version: 0, length: 0 };
+        keys.write(clerk);
+        keys
+    }
+
+    /// The first key that these functions create in a shard.
+    pub(crate) fn first_of(shard: usize) -> String {
+        keys_in(shard, "k").next().expect("the keys never end")
+    }
+
+    /// Those of the keys whose shards `selects` accepts.
+    pub(crate) fn select(&self, selects: impl Fn(usize) -> bool) -> Keys {
+        Keys { keys: self.keys.iter().filter(|key| selects(shard_of(key))).cloned().collect(), ..*self }
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.keys.len()
+    }
+
+    fn value(&self, key: &str, version: u64) -> String {
+        format!("{:.<1$}", format!("{key} v{version}"), self.length)
+    }
+
+    /// Gives each key its next value.
+    #[track_caller]
+    pub(crate) fn write(&mut self, clerk: &mut TestClerk) {
+        for key in &self.keys {
+            clerk.write(key, &self.value(key, self.version + 1), self.version);
+        }
+        self.version += 1;
+    }
+
+    /// Fails unless each key has the right value and version.
+    #[track_caller]
+    pub(crate) fn check(&self, clerk: &mut TestClerk) {
+        for key in &self.keys {
+            let why = format!("that is the last write to this key, which is in shard {}", shard_of(key));
+            clerk.check_get(key, Some((&self.value(key, self.version), self.version)), &why);
+        }
+    }
+
+    /// Checks the keys, and writes them again.
+    #[track_caller]
+    pub(crate) fn check_and_write(&mut self, clerk: &mut TestClerk) {
+        self.check(clerk);
+        self.write(clerk);
+    }
+
+    /// Shuts a group down. Fails unless its shards are then unavailable and the others are not, and unless
+    /// all keys are right once it is back.
+    #[track_caller]
+    pub(crate) fn check_outage(&self, cfg: &Config, down: Gid) {
+        cfg.phase(format!("group {down} is down: its shards must wait, and the others are served"));
+        let owners = cfg.latest().shards;
+        cfg.shut_down_group(down);
+        let read = |shard: usize| {
+            let keys = self.select(|other| other == shard);
+            (shard, cfg.spawn(format!("reader of shard {shard}"), move |cfg| keys.check(&mut cfg.clerk())))
+        };
+        let (waiting, served): (Vec<_>, Vec<_>) =
+            (0..SHARDS).map(read).partition(|(shard, _)| owners[*shard] == down);
+        cfg.sleep_ms(2000);
+        served.into_iter().for_each(|(_, reader)| reader.join());
+        for (shard, reader) in &waiting {
+            cfg.check_under(&rules::ONE_OWNER, !reader.is_done_within(Duration::ZERO), || {
+                format!("shard {shard} was read while its group {down} was down: which group answered?")
+            });
+        }
+        cfg.phase(format!("group {down} is back"));
+        cfg.start_group(down);
+        waiting.into_iter().for_each(|(_, reader)| reader.join());
+    }
+}
+
+/// Clerks that compete for one key in each shard.
+pub(crate) struct Writers(Workers<Tally>);
+
+impl Writers {
+    pub(crate) fn start(cfg: &Config, clerks: usize) -> Writers {
+        let keys: Vec<String> = (0..SHARDS).flat_map(|shard| keys_in(shard, "w").take(1)).collect();
+        let clone = cfg.clone();
+        Writers(Workers::start(cfg, "writer", clerks, move |_, stop| {
+            keep_writing(&mut clone.clerk(), &keys, stop)
+        }))
+    }
+
+    /// Stops the clerks. Fails unless the version of each key fits the results of its puts.
+    #[track_caller]
+    pub(crate) fn stop(self, cfg: &Config) {
+        cfg.phase("the clerks end, and each key's version counts its puts");
+        self.0.finish().into_iter().sum::<Tally>().check(&mut cfg.clerk());
+    }
+}

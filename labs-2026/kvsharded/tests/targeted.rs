@@ -1,0 +1,291 @@
+//! Moments at which a clerk or a group can go wrong, and which rarely occur by chance.
+//!
+//! Most tests begin with two groups. Group 1 then has the shards 0 to 5, and group 2 the others.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use kvsharded::{Config as Configuration, ConfigError, Gid, SHARDS};
+use kvsingle::{MAX_KEY_BYTES, MAX_VALUE_BYTES};
+use labkit::Endpoint;
+use labkit::versioned::PutError;
+use labrpc::{Fate, Kind, Notice};
+use labtest::{no_preempt, rules};
+use parking_lot::Mutex;
+
+use crate::config::{CONSTANT_SNAPSHOTS, Config, NO_SNAPSHOTS, empty_test, group_of, member, targeted_test};
+use crate::load::Keys;
+
+/// The shard that moves in these tests.
+const MOVING: usize = 0;
+/// A shard that group 1 keeps.
+const OF_FIRST: usize = 1;
+/// A shard that group 2 keeps.
+const OF_SECOND: usize = SHARDS - 1;
+
+/// Impossible configurations and oversized puts get errors, and leave no trace.
+#[test]
+fn wrong_use_5A() {
+    empty_test(|cfg| {
+        let mut controller = cfg.controller();
+        let first = Configuration::first(vec![Endpoint::Server(1).to_string()]);
+        let mut init = |config: &Configuration, error, why| {
+            let result = controller.init_config(config);
+            controller.check_result(result, Err(error), why);
+        };
+        init(&Configuration { num: 2, ..first.clone() }, ConfigError::NotFirst, "the first number is 1");
+        cfg.start_group(1);
+        cfg.start_group(2);
+        cfg.init();
+        init(&first, ConfigError::Superseded(1), "the store has another first configuration");
+
+        let mut clerk = cfg.clerk();
+        let mut keys = Keys::in_shards(&mut clerk, 0..SHARDS);
+        let next = cfg.toggled(&cfg.latest(), 2);
+        for (wrong, error) in [
+            (Configuration { num: 3, ..next.clone() }, ConfigError::WrongNumber { expected: 2, found: 3 }),
+            (Configuration { num: 1, ..next.clone() }, ConfigError::Superseded(1)),
+            (Configuration { shards: [7; SHARDS], ..next.clone() }, ConfigError::NoSuchGroup(7)),
+        ] {
+            let result = controller.change_config_to(&wrong);
+            controller.check_result(result, Err(error), "`Config::check_follows` refuses this configuration");
+        }
+        let (long_key, long_value) = ("k".repeat(MAX_KEY_BYTES + 1), "v".repeat(MAX_VALUE_BYTES + 1));
+        clerk.check_put(&long_key, "v", 0, Err(PutError::TooLarge), "the key is too long");
+        clerk.check_put("k", &long_value, 0, Err(PutError::TooLarge), "the value is too long");
+        clerk.check_put("k", "v", 1, Err(PutError::NoKey), "only version 0 creates a key");
+
+        cfg.phase("nothing was frozen or stored, so the right change still works");
+        keys.check_and_write(&mut clerk);
+        cfg.change(&next);
+        keys.check(&mut clerk);
+    });
+}
+
+/// Sends a get and a put to a group that lacks their shard. Fails if one of them returns within 1 s.
+#[track_caller]
+fn check_refused(cfg: &Config, gid: Gid, shard: usize, why: &str) {
+    cfg.phase(format!("a get and a put for shard {shard} are sent to group {gid}, which {why}"));
+    let (key, same_key) = (Keys::first_of(shard), Keys::first_of(shard));
+    let get = cfg.spawn("stray get", move |cfg| format!("{:?}", cfg.clerk_bound_to(gid).get(&key)));
+    let put = cfg
+        .spawn("stray put", move |cfg| format!("{:?}", cfg.clerk_bound_to(gid).put(&same_key, "stray", 0)));
+    cfg.sleep_ms(1000);
+    for (name, operation) in [("get", get), ("put", put)] {
+        if operation.is_done_within(Duration::ZERO) {
+            let text = format!(
+                "a {name} for shard {shard} returned {}, although it reached only group {gid}, which {why}. \
+                 The group must answer `WrongGroup`, and the clerk must keep trying",
+                operation.join()
+            );
+            cfg.fail_under(&rules::ONE_OWNER, text);
+        }
+    }
+}
+
+/// A group refuses the shards that it never had, and those that it has given away.
+#[test]
+fn absent_shards_5A() {
+    targeted_test(NO_SNAPSHOTS, |cfg| {
+        Keys::in_shards(&mut cfg.clerk(), [OF_FIRST, OF_SECOND]);
+        check_refused(cfg, 2, OF_FIRST, "never had that shard");
+        check_refused(cfg, 1, OF_SECOND, "has given that shard away");
+    });
+}
+
+/// A move is stuck after its freeze. A put to the shard must not get lost, and the other shards are served.
+#[test]
+fn frozen_shard_5A() {
+    targeted_test(NO_SNAPSHOTS, |cfg| {
+        let mut clerk = cfg.clerk();
+        let mut moving = Keys::in_shards(&mut clerk, [MOVING]);
+        let mut staying = Keys::in_shards(&mut clerk, [OF_FIRST]);
+        cfg.phase("a shard should move to group 2, which is down; clerks write to it and to one that stays");
+        cfg.shut_down_group(2);
+        let controller = cfg.begin_change(&cfg.swapped(&[MOVING]));
+        controller.check_waits_for(2);
+        let writer = cfg.spawn("writer", move |cfg| {
+            moving.write(&mut cfg.clerk());
+            moving
+        });
+        staying.check_and_write(&mut clerk);
+        cfg.sleep_ms(1000);
+        cfg.phase("group 2 is back");
+        cfg.start_group(2);
+        controller.check_succeeds();
+        writer.join().check(&mut clerk);
+    });
+}
+
+/// A shard moves back and forth. After each move, every call that a controller has ever made arrives again.
+#[test]
+fn late_calls_5A() {
+    targeted_test(NO_SNAPSHOTS, |cfg| {
+        let (mut clerk, mut behind) = (cfg.clerk(), cfg.clerk());
+        let mut keys = Keys::in_shards(&mut clerk, [MOVING]);
+        let of_join = cfg.group_calls().len();
+        for _ in 0..4 {
+            // This clerk asks the shard's old group first, if it remembers the configuration.
+            keys.check(&mut behind);
+            cfg.change(&cfg.swapped(&[MOVING]));
+            keys.check_and_write(&mut clerk);
+            // The oldest come last, so that no later call repairs their damage.
+            for call in cfg.group_calls()[of_join..].iter().rev() {
+                cfg.repeat(call);
+                keys.check_and_write(&mut clerk);
+            }
+        }
+        keys.check(&mut behind);
+    });
+}
+
+/// A server misses two moves, learns of them from a snapshot, and becomes the leader.
+#[test]
+fn lagging_server_5A() {
+    targeted_test(CONSTANT_SNAPSHOTS, |cfg| {
+        let mut clerk = cfg.clerk();
+        let mut keys = Keys::in_shards(&mut clerk, [MOVING, OF_FIRST, OF_SECOND]);
+        cfg.sleep_ms(300);
+        let (_, [lagging, _]) = cfg.roles(1);
+        cfg.phase(format!("server {lagging} is cut off while its group loses one shard and gets another"));
+        cfg.cut_off(lagging);
+        cfg.change(&cfg.swapped(&[MOVING, OF_SECOND]));
+        keys.check_and_write(&mut clerk);
+        cfg.reconnect(lagging);
+        cfg.sleep_ms(1000);
+
+        cfg.phase(format!("server {lagging} has caught up, and is the only server that can be elected"));
+        let (leader, followers) = cfg.roles(1);
+        if let Some(&other) = followers.iter().find(|&&other| other != lagging && leader != lagging) {
+            cfg.cut_off(other);
+            keys.check_and_write(&mut clerk);
+            cfg.shut_down(leader);
+            cfg.reconnect(other);
+        }
+        keys.check_and_write(&mut clerk);
+        check_refused(cfg, 1, MOVING, "has given that shard away");
+    });
+}
+
+/// Clerks and controllers still reach a leader that its group does not.
+#[test]
+fn cut_off_leader_5A() {
+    targeted_test(NO_SNAPSHOTS, |cfg| {
+        let mut clerks = [cfg.clerk(), cfg.clerk(), cfg.clerk()];
+        let mut keys = Keys::in_shards(&mut clerks[0], [MOVING]);
+        clerks.iter_mut().for_each(|clerk| keys.check(clerk));
+        cfg.phase("both leaders are cut off from their groups: one clerk writes, and another reads");
+        cfg.cut_off(cfg.leader(1));
+        cfg.cut_off(cfg.leader(2));
+        keys.write(&mut clerks[0]);
+        keys.check(&mut clerks[1]);
+        cfg.phase("the shard moves, and a third clerk still knows only the old leader of the old group");
+        cfg.change(&cfg.swapped(&[MOVING]));
+        keys.write(&mut clerks[0]);
+        keys.check(&mut clerks[2]);
+    });
+}
+
+/// The old group executes a put, its answers are lost, and the shard moves. The new group then says
+/// `Version`.
+#[test]
+fn lost_answer_and_move_5A() {
+    targeted_test(NO_SNAPSHOTS, |cfg| {
+        let (mut clerk, mut watcher, key) = (cfg.clerk(), cfg.clerk(), Keys::first_of(MOVING));
+        for version in 0..4 {
+            let (old, name) = (cfg.latest().shards[MOVING], Endpoint::Clerk(clerk.number()).to_string());
+            cfg.phase(format!("group {old} executes a put, but none of its answers reaches the clerk"));
+            cfg.decide(move |message| match member(message.from).map(group_of) {
+                Some(gid) if gid == old && message.to == name => Fate::Drop(Notice::AtOnce),
+                _ => Fate::Default,
+            });
+            let written = key.clone();
+            let put = cfg.spawn("writer", move |_| {
+                let why =
+                    "the old group has executed this put, so the clerk cannot know who raised the version";
+                clerk.check_put(&written, "v", version, Err(PutError::Maybe), why);
+                clerk
+            });
+            // If the put is never executed, its clerk's time limit ends this loop.
+            while watcher.version(&key) == version {
+                cfg.sleep_ms(50);
+            }
+            cfg.phase(format!("the shard moves, and group {old} stays silent"));
+            cfg.change(&cfg.swapped(&[MOVING]));
+            clerk = put.join();
+        }
+    });
+}
+
+/// A leader appends a put, loses its lead, and answers `WrongLeader`. The next leader commits the put.
+#[test]
+fn wrong_leader_is_uncertain_5A() {
+    targeted_test(NO_SNAPSHOTS, |cfg| {
+        let mut clerk = cfg.clerk();
+        let mut keys = Keys::in_shards(&mut clerk, [OF_FIRST]);
+        for _ in 0..2 {
+            let (leader, [loyal, rival]) = cfg.roles(1);
+            cfg.phase(format!("server {rival} is cut off, and its term grows"));
+            cfg.cut_off(rival);
+            cfg.sleep_ms(1500);
+            keys.check(&mut clerk);
+            cfg.phase(format!("server {leader} cannot commit a put, and learns of the higher term"));
+            cfg.decide(move |message| match (message.kind, member(message.from), member(message.to)) {
+                (Kind::Reply, Some(from), Some(to)) if (from, to) == (loyal, leader) => {
+                    Fate::Drop(Notice::AtOnce)
+                }
+                _ => Fate::Default,
+            });
+            let put = cfg.spawn("writer", move |_| {
+                keys.write(&mut clerk);
+                (keys, clerk)
+            });
+            cfg.sleep_ms(30);
+            cfg.reconnect(rival);
+            cfg.sleep_ms(200);
+            cfg.calm();
+            (keys, clerk) = put.join();
+            keys.check(&mut clerk);
+        }
+    });
+}
+
+/// A put with an old version gets `WrongGroup` from one leader and `Version` from another. Nothing is in
+/// doubt.
+#[test]
+fn wrong_group_is_certain_5A() {
+    targeted_test(NO_SNAPSHOTS, |cfg| {
+        let (mut clerk, mut judged) = (cfg.clerk(), false);
+        let keys = Keys::in_shards(&mut clerk, [MOVING, OF_FIRST, OF_SECOND]);
+        let (asked, name) = (Arc::new(Mutex::new(Vec::new())), Endpoint::Clerk(clerk.number()).to_string());
+        let list = asked.clone();
+        cfg.decide(move |message| {
+            if message.from == name {
+                no_preempt(|| list.lock().extend(member(message.to)));
+            }
+            Fate::Default
+        });
+        for _ in 0..6 {
+            keys.check(&mut clerk);
+            cfg.change(&cfg.swapped(&[MOVING]));
+            let leaders = [cfg.leader(1), cfg.leader(2)];
+            no_preempt(|| asked.lock().clear());
+            let result = clerk.put(&Keys::first_of(MOVING), "too late", 0);
+            let asked = no_preempt(|| asked.lock().clone());
+            let only_leaders = asked.len() <= 2 && asked.iter().all(|server| leaders.contains(server));
+            if only_leaders && leaders == [cfg.leader(1), cfg.leader(2)] {
+                judged = true;
+                cfg.check(result == Err(PutError::Version), || {
+                    format!(
+                        "a put with an old version returned {result:?}, expected `Version`: the clerk asked \
+                         only leaders ({}), and each answered. `WrongGroup` means that the put had no effect",
+                        labtest::servers(&asked)
+                    )
+                });
+            }
+        }
+        if !judged {
+            cfg.not_exercised("the clerk always asked a follower too, after which `Maybe` is right");
+        }
+    });
+}
