@@ -36,6 +36,7 @@ pub(crate) use {
     os::arena::populate,
     os::heap::heap_bytes,
     run::{debugged, run, unsupported},
+    runtime::debugger::mark,
     runtime::scope::*,
     what_if::what_if,
 };

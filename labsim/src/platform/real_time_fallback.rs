@@ -58,6 +58,10 @@ pub(crate) fn debugged() -> bool {
     false
 }
 
+pub(crate) fn mark() -> Option<(u64, u32)> {
+    None
+}
+
 pub(crate) fn is_simulated() -> bool {
     false
 }

@@ -14,6 +14,7 @@ use std::time::{Duration, Instant};
 
 use super::build_id::executable;
 use super::child_messages::{Finished, Task};
+use super::debugger::leave_script;
 use super::result_file::is_judged;
 use crate::platform::{self, give_up};
 
@@ -94,6 +95,9 @@ impl Assignment {
             libc::dup2(self.output, libc::STDERR_FILENO);
             libc::close(self.output);
         }
+        if let Err(error) = leave_script((VARIABLE, assignment(&self.task, [3, 4])), &arguments(&self.task)) {
+            eprintln!("note: the script that starts this run for a debugger was not written: {error}");
+        }
         if statics_are_randomised() {
             eprintln!(
                 "note: address randomisation cannot be switched off here, and this test binary is not linked with \
@@ -150,23 +154,14 @@ fn run_watched(task: &Task, wall_max: Duration, variables: &[(&'static str, Stri
 fn run_once(task: &Task, wall_max: Duration, variables: &[(&'static str, String)]) -> io::Result<Ended> {
     let (output, output_of_child) = pipe()?;
     let (result, result_of_child) = socket_pair()?;
-    let assignment = format!(
-        "{} {} {} {} {} {}",
-        output_of_child.as_raw_fd(),
-        result_of_child.as_raw_fd(),
-        task.seed,
-        u8::from(task.record),
-        task.locks.iter().map(u64::to_string).collect::<Vec<_>>().join(","),
-        task.test
-    );
     let inherited = [output_of_child.as_raw_fd(), result_of_child.as_raw_fd()];
     let randomize = std::env::var_os(KEEP_RANDOMIZATION).is_some();
     // SAFETY: no arguments.
     let parent = unsafe { libc::getpid() };
     let mut command = Command::new(executable()?);
     command
-        .args(["--exact", &task.test, "--nocapture", "--test-threads=1", "--include-ignored"])
-        .env(VARIABLE, assignment)
+        .args(arguments(task))
+        .env(VARIABLE, assignment(task, inherited))
         .envs(variables.iter().map(|(name, value)| (name, value)))
         // Otherwise the test runner reads the description of a terminal that this process does not use.
         .env_remove("TERM")
@@ -192,6 +187,17 @@ fn run_once(task: &Task, wall_max: Duration, variables: &[(&'static str, String)
         _ => Finished::failed(why(status, late.is_some(), &output, wall_max)),
     };
     Ok(Ended { finished, exit, output })
+}
+
+/// The command line of a child.
+fn arguments(task: &Task) -> [&str; 5] {
+    ["--exact", &task.test, "--nocapture", "--test-threads=1", "--include-ignored"]
+}
+
+/// The value of [`VARIABLE`] for a child that writes to these descriptors.
+fn assignment(task: &Task, [output, result]: [RawFd; 2]) -> String {
+    let locks = task.locks.iter().map(u64::to_string).collect::<Vec<_>>().join(",");
+    format!("{output} {result} {} {} {locks} {}", task.seed, u8::from(task.record), task.test)
 }
 
 /// Whether the executable is loaded at a different address in each process.

@@ -13,6 +13,7 @@ mod child_messages;
 mod child_portable;
 #[cfg(target_os = "linux")]
 mod cpu_slots;
+pub mod debugger;
 pub(crate) mod env_vars;
 #[cfg(target_os = "linux")]
 pub(crate) mod protocol;

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::panic::resume_unwind;
 use std::sync::{Mutex, Once, PoisonError};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use labsim_protocol::{Notes, WarningKind};
 
@@ -158,6 +158,10 @@ impl Test {
         self.options.handover = vars.handover;
         self.options.schedule = Schedule::of_environment().unwrap_or(self.options.schedule);
         self.options.wall_max = vars.timeout.unwrap_or(self.options.wall_max);
+        if platform::debugged() {
+            // Real time passes while the user thinks.
+            self.options.wall_max = Duration::MAX;
+        }
         self.options.memory_max = vars.memory_max.unwrap_or(self.options.memory_max);
         #[cfg(target_os = "linux")]
         {

@@ -190,6 +190,11 @@ impl Scheduler {
         self.idle
     }
 
+    /// The clock itself, whose address a debugger needs.
+    pub(crate) fn clock(&self) -> &Nanos {
+        &self.now
+    }
+
     pub(crate) fn threads(&self) -> &[Slot] {
         &self.threads
     }

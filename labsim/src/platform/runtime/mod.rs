@@ -7,6 +7,7 @@
 
 mod blocking_holds;
 mod deadlock;
+pub(super) mod debugger;
 pub(super) mod diagnosis;
 mod lock_holders;
 pub(super) mod runtime_ops;
