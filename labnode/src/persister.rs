@@ -1,6 +1,7 @@
 //! The simulated disk of one server.
 
 use std::fmt;
+use std::panic::Location;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
@@ -33,6 +34,7 @@ pub struct Persister {
     disk: Arc<Mutex<Disk>>,
     /// Every operation runs inside this function.
     shield: fn(&mut dyn FnMut()),
+    tracer: Option<Tracer>,
 }
 
 #[derive(Default)]
@@ -48,6 +50,8 @@ struct Contents {
     snapshot: Vec<u8>,
 }
 
+type Tracer = Arc<dyn Fn(&'static Location<'static>, usize) + Send + Sync>;
+
 type Observer = Box<dyn FnMut(&Persister) + Send>;
 
 impl Persister {
@@ -60,7 +64,7 @@ impl Persister {
     /// Such a stop must not happen during an operation. So each operation is passed to `shield`, which must
     /// run it once on the calling thread.
     pub fn shielded(shield: fn(&mut dyn FnMut())) -> Persister {
-        Persister { disk: Arc::default(), shield }
+        Persister { disk: Arc::default(), shield, tracer: None }
     }
 
     /// Creates a disk with this state and snapshot that reports each write to `storage`. Its forks do not.
@@ -86,7 +90,7 @@ impl Persister {
 
     fn holding(&self, contents: Contents) -> Persister {
         let disk = Disk { contents, observer: None, storage: None };
-        Persister { disk: Arc::new(Mutex::new(disk)), shield: self.shield }
+        Persister { disk: Arc::new(Mutex::new(disk)), shield: self.shield, tracer: None }
     }
 
     /// Calls `observer` after each write, before the write returns, with a [`fork`](Persister::fork) of the
@@ -96,9 +100,24 @@ impl Persister {
         self.with(|disk| disk.observer = Some(Box::new(observer)));
     }
 
+    /// Makes this handle and its clones call `tracer` at each write, with the place in the writer's code and the
+    /// new size of the Raft state in bytes. The tracer must not use the disk. Forks have no tracer.
+    #[must_use]
+    pub fn traced(
+        self,
+        tracer: impl Fn(&'static Location<'static>, usize) + Send + Sync + 'static,
+    ) -> Persister {
+        Persister { tracer: Some(Arc::new(tracer)), ..self }
+    }
+
+    #[track_caller]
     fn write(&self, what: Change<'_>, change: impl FnOnce(&mut Contents)) {
+        let place = Location::caller();
         self.with(|disk| {
             change(&mut disk.contents);
+            if let Some(tracer) = &self.tracer {
+                tracer(place, disk.contents.state.len());
+            }
             if let Some(storage) = &mut disk.storage {
                 storage.written(what, &disk.contents.state, &disk.contents.snapshot);
             }
@@ -110,6 +129,7 @@ impl Persister {
 
     /// Replaces the Raft state and, if one is given, the snapshot, in one atomic step. `None` keeps the
     /// existing snapshot.
+    #[track_caller]
     pub fn save(&self, state: Vec<u8>, snapshot: Option<Vec<u8>>) {
         let what = if snapshot.is_some() { Change::StateAndSnapshot } else { Change::State };
         self.write(what, |disk| {
@@ -121,6 +141,7 @@ impl Persister {
     }
 
     /// Appends `record` to the Raft state, atomically.
+    #[track_caller]
     pub fn append(&self, record: &[u8]) {
         self.write(Change::Appended(record), |disk| disk.state.extend_from_slice(record));
     }
@@ -201,6 +222,18 @@ mod tests {
         let expected: [(&[u8], &[u8]); 3] =
             [(b"before, after", b"old"), (b"anew", b"old"), (b"anew", b"new")];
         assert_eq!(*seen.lock(), expected.map(|(state, snapshot)| (state.to_vec(), snapshot.to_vec())));
+    }
+
+    #[test]
+    fn a_tracer_gets_the_line_of_each_write() {
+        let seen = Arc::new(Mutex::new(Vec::new()));
+        let record = seen.clone();
+        let disk = Persister::new().traced(move |place, bytes| record.lock().push((place.line(), bytes)));
+        let first = line!() + 1;
+        disk.save(b"ab".to_vec(), None);
+        disk.clone().append(b"c");
+        disk.fork().append(b"elsewhere");
+        assert_eq!(*seen.lock(), [(first, 2), (first + 1, 3)]);
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! [`Client`] makes calls; [`RpcFuture`] is the result of a call.
 
 use std::fmt;
+use std::panic::Location;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
@@ -8,6 +9,7 @@ use std::time::Duration;
 
 use labcodec::Limits;
 
+use crate::debugger::hand_over;
 use crate::error::{Outcome, Result, RpcError};
 use crate::mailbox::Mailbox;
 use crate::message::{Message, Method};
@@ -45,6 +47,7 @@ impl Client {
     /// the reply.
     ///
     /// The stubs from [`service!`](crate::service!) call this, with types that fit the method.
+    #[track_caller]
     pub fn call<A: Message, R: Message>(&self, method: &'static Method, args: &A) -> RpcFuture<R> {
         let args = self.port.core.limits.encode(args).map_err(RpcError::from);
         self.send(method, args, |bytes, limits| Ok(limits.decode(&bytes)?))
@@ -52,13 +55,16 @@ impl Client {
 
     /// Calls `method` with arbitrary bytes as its arguments, and returns the encoded reply. Tests use this to
     /// check how a server handles garbage.
+    #[track_caller]
     pub fn call_raw(&self, method: &'static Method, args: Vec<u8>) -> RpcFuture<Vec<u8>> {
         self.send(method, Ok(args), |bytes, _| Ok(bytes))
     }
 
+    #[track_caller]
     fn send<T>(&self, method: &'static Method, args: Result<Vec<u8>>, decode: Decode<T>) -> RpcFuture<T> {
         let Port { core, route, pool } = &*self.port;
-        let (call, mailbox) = pool.shield(|| core.send(route, method, args));
+        let place = Location::caller();
+        let (call, mailbox) = pool.shield(|| core.send(route, method, args, place));
         RpcFuture { port: Arc::clone(&self.port), call, method, mailbox, decode }
     }
 }
@@ -92,6 +98,7 @@ impl<T> RpcFuture<T> {
     pub fn wait(self) -> Result<T> {
         let Port { core, pool, .. } = &*self.port;
         let outcome = pool.shield(|| self.mailbox.wait(core.options.linger));
+        hand_over(self.call.0);
         (self.decode)(outcome?, core.limits)
     }
 
@@ -109,8 +116,12 @@ impl<T: 'static> RpcFuture<T> {
     /// has already resolved, `f` runs at once. It also runs if the client is closed.
     pub fn on_reply(self, f: impl FnOnce(Result<T>) + Send + 'static) {
         let Port { core, pool, .. } = &*self.port;
-        let (decode, limits) = (self.decode, core.limits);
-        let callback = Box::new(move |outcome: Outcome| f(outcome.and_then(|bytes| decode(bytes, limits))));
+        let (decode, limits, call) = (self.decode, core.limits, self.call);
+        let callback = Box::new(move |outcome: Outcome| {
+            let result = outcome.and_then(|bytes| decode(bytes, limits));
+            hand_over(call.0);
+            f(result);
+        });
         pool.shield(|| self.mailbox.on_reply(pool, callback));
     }
 }
@@ -123,7 +134,10 @@ impl<T> Future for RpcFuture<T> {
     /// Panics if polled again after it was ready.
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Result<T>> {
         let outcome = self.port.pool.shield(|| self.mailbox.poll(context));
-        outcome.map(|outcome| (self.decode)(outcome?, self.port.core.limits))
+        outcome.map(|outcome| {
+            hand_over(self.call.0);
+            (self.decode)(outcome?, self.port.core.limits)
+        })
     }
 }
 

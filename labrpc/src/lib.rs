@@ -100,6 +100,7 @@
 #![warn(missing_docs)]
 
 mod client;
+mod debugger;
 mod draws;
 mod error;
 mod faults;

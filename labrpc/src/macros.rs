@@ -95,6 +95,7 @@ macro_rules! __service {
                 $(#[$doc])*
                 ///
                 /// Sends the request at once; the future only waits for the reply.
+                #[track_caller]
                 $vis fn $name(&self, args: &$args) -> $crate::RpcFuture<$reply> {
                     static METHOD: $crate::Method =
                         $crate::Method::new::<$args, $reply>($label, stringify!($name));

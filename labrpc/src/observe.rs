@@ -3,6 +3,7 @@
 
 use std::fmt;
 use std::ops::{AddAssign, Sub};
+use std::panic::Location;
 use std::time::Duration;
 
 use crate::faults::Notice;
@@ -152,6 +153,12 @@ pub trait Observer: Send + Sync {
     /// The network may hold locks during the call. So this function must be quick, must not wait for other
     /// threads, and must not call the network.
     fn observe(&self, event: &Event<'_>);
+
+    /// Called for the [`Sent`](Step::Sent) of a request, with the place in the caller's code that made the call.
+    /// By default, it passes the event to [`observe`](Self::observe).
+    fn observe_call(&self, event: &Event<'_>, _place: &'static Location<'static>) {
+        self.observe(event);
+    }
 }
 
 /// The fate of a message: the answer of [`Network::intercept`](crate::Network::intercept).

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use labcodec::Limits;
 use litemap::LiteMap;
 
+use crate::debugger::{REQUEST, hand_over};
 use crate::error::{Outcome, Result};
 use crate::message::{Message, Method};
 use crate::pool::{Pool, Spawn};
@@ -45,7 +46,9 @@ impl Service {
         handler: impl Fn(A) -> Result<R> + Send + Sync + 'static,
     ) -> Self {
         let handler = Handler::Plain(Box::new(move |args, limits| {
-            let reply = handler(limits.decode(args)?)?;
+            let args = limits.decode(args)?;
+            hand_over(REQUEST);
+            let reply = handler(args)?;
             Ok(limits.encode(&reply)?)
         }));
         self.handlers.insert(method, handler);
@@ -61,7 +64,10 @@ impl Service {
     ) -> Self {
         let handler = Handler::Async(Box::new(move |args, limits| {
             let reply = handler(limits.decode(args)?);
-            Ok(Box::pin(async move { Ok(limits.encode(&reply.await?)?) }))
+            Ok(Box::pin(async move {
+                hand_over(REQUEST);
+                Ok(limits.encode(&reply.await?)?)
+            }))
         }));
         self.handlers.insert(method, handler);
         self

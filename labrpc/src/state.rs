@@ -1,6 +1,7 @@
 //! [`State`]: the state of the network, under one lock: the server behind each name, the enabled links, and
 //! the calls without a result. It does not move messages; [`transit`](crate::transit) does.
 
+use std::panic::Location;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
@@ -114,6 +115,13 @@ impl State {
     pub(crate) fn observe(&self, packet: &Packet, step: Step) {
         for observer in &self.observers {
             observer.observe(&Event { envelope: packet.envelope(), step });
+        }
+    }
+
+    /// Shows the observers that the code at `place` sends a request.
+    pub(crate) fn observe_call(&self, request: &Packet, place: &'static Location<'static>) {
+        for observer in &self.observers {
+            observer.observe_call(&Event { envelope: request.envelope(), step: Step::Sent }, place);
         }
     }
 

@@ -16,7 +16,7 @@
 //! without the lock.
 
 use std::future::poll_fn;
-use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::panic::{AssertUnwindSafe, Location, catch_unwind};
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 use std::time::{Duration, Instant};
@@ -102,6 +102,7 @@ impl Core {
         route: &Arc<Route>,
         method: &'static Method,
         args: Result<Vec<u8>>,
+        place: &'static Location<'static>,
     ) -> (CallId, Arc<Mailbox>) {
         let now = self.options.clock.now();
         let mailbox = Mailbox::new();
@@ -132,7 +133,7 @@ impl Core {
         let request = Packet { id: state.new_message(), call: Arc::new(call), copy: 0, reply: None };
         // Observed before the call is pending, because a pending call may end at any time.
         if !retired {
-            state.observe(&request, Step::Sent);
+            state.observe_call(&request, place);
             if let Err(reason) = reached {
                 state.observe(&request, Step::Dropped(reason));
             }

@@ -1,12 +1,13 @@
-//! Finds the messages that led to the failure of a shortened run: the last ones that told the servers concerned
-//! something new, the answers to them, and the servers' last restart.
+//! Finds the messages that led to a failure. In a shortened run, these are the last ones that told the servers concerned
+//! something new, the answers to them, and the servers' last restart. In any run, it is the message by which a server
+//! lost an entry.
 
 use std::collections::BTreeSet;
 
 use labrpc::Step;
 use litemap::LiteMap;
 
-use crate::events::{AppendEntries, Content, Event, Number, Party, What};
+use crate::events::{AppendEntries, Content, Event, Events, Number, Party, What};
 use crate::sort;
 
 /// The subject of a failure, and the events that are already `known` to show it.
@@ -99,10 +100,75 @@ pub(super) fn carriers<'a>(
     found
 }
 
+/// The answer to the message that cost a server the entry which the failure shows it to lack. Such a message ends before
+/// the entry, and the server accepted it after it last acknowledged the entry. If there are several, the saved state
+/// must have shrunk during one of them. Otherwise the events do not show which it was, and this returns `None`.
+pub(super) fn damage(events: &Events) -> Option<Number> {
+    let (server, index) = events.disproved()?;
+    let (mut acknowledged, mut shorter) = (false, Vec::new());
+    for event in events.kept() {
+        if matches!(event.what, What::Start { life, .. } if life.server == server) {
+            // The restart itself may have lost the entry.
+            (acknowledged, shorter) = (false, Vec::new());
+        }
+        let Some(answer) = event.seen().answer.filter(|answer| answer.from.server == server) else {
+            continue;
+        };
+        match (answer.request, answer.reply) {
+            (Content::AppendEntries(asked), Content::AppendEntriesReply(reply)) if reply.success => {
+                if asked.last_index() >= index {
+                    (acknowledged, shorter) = (true, Vec::new());
+                } else {
+                    shorter.push(answer.begun..event.number);
+                }
+            }
+            (Content::InstallSnapshot(asked), Content::InstallSnapshotReply { term, .. })
+                if *term == asked.term && asked.last_included_index < index =>
+            {
+                shorter.push(answer.begun..event.number);
+            }
+            _ => {}
+        }
+    }
+    let saves: Vec<_> = events.origins().saves().filter(|save| save.server == server).collect();
+    let shrunk: Vec<Number> = saves
+        .windows(2)
+        .filter(|pair| pair[1].state_bytes < pair[0].state_bytes)
+        .map(|pair| pair[1].before)
+        .collect();
+    let handler = match &shorter[..] {
+        [only] => only,
+        several => {
+            several.iter().find(|handler| shrunk.iter().any(|before| handler.contains(&(before - 1))))?
+        }
+    };
+    acknowledged.then_some(handler.end)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::script::{self, value};
+
+    #[test]
+    fn the_message_that_cost_an_entry_is_found_if_there_is_only_one() {
+        let old = "0>1 append 1 after 0/0 1:a yes\n";
+        for (between, is_found) in
+            [(old.to_owned(), true), (old.repeat(2), false), (format!("{old}restart 1\n"), false)]
+        {
+            let mut script = script::Script::of("servers 3");
+            let mut watcher =
+                Some(crate::oracles::watcher(&crate::events::Groups::single(3), Default::default()));
+            let history = format!("0>1 append 1 after 0/0 1:a 1:b yes\n{between}0>1 append 1 after 2/1 no");
+            script.recorder.judge(3, watcher.take());
+            history.lines().for_each(|line| script.line(line));
+            let events = &script.recorder;
+            assert_eq!((events.disproved(), events.picture().servers[1].log.last()), (Some((1, 2)), 1));
+            let found = damage(events).map(|number| events.get(number).unwrap().what.to_string());
+            assert_eq!(found.is_some(), is_found, "{history}");
+            assert!(found.is_none_or(|it| it.contains("success") && it.contains("1 entry to index 1")));
+        }
+    }
 
     /// The question has the form `? server 1 [index 3] [term 2] [known 5] most 8`.
     #[test]

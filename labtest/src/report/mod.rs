@@ -31,7 +31,7 @@ use crate::rule::{Objection, Rule};
 use crate::run::{Call, Failure, Phase, Run};
 use crate::sort;
 use crate::text::seconds;
-use causal_messages::{Subject, carriers};
+use causal_messages::{Subject, carriers, damage};
 use failure_scope::About;
 use hints::{Case, cause};
 use history::History;
@@ -160,6 +160,12 @@ pub(crate) fn explain(run: &Run) {
             cause(&Case { slow: &slow, busy, stalls, saved: saved.as_deref(), ..Case::of(failure, history) })
         });
         found.into_iter().for_each(|cause| failure.explain(cause));
+        let evidence = &mut failure.objection.evidence;
+        if let Some((Err(at), number)) =
+            damage(&events).map(|number| (evidence.binary_search(&number), number))
+        {
+            evidence.insert(at, number);
+        }
         if run.trim().is_some() {
             // A shortened run is small enough to be followed message by message.
             let about = match &failure.objection.servers[..] {

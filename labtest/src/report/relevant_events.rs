@@ -11,7 +11,7 @@ use super::failure_scope::About;
 use super::history::{Call, History};
 use crate::events::cluster_state::{Changes, ClusterState, Role, Standing};
 use crate::events::seen_log::Cell;
-use crate::events::{Content, Event, Events, Number, Party, Passage, What};
+use crate::events::{Content, Event, Events, Number, Party, Passage, Place, Save, What};
 use crate::run::Failure;
 use crate::sort;
 use crate::text::{count, seconds, servers};
@@ -27,7 +27,9 @@ const TOLD_OF_CLIENTS: usize = 9;
 /// How many of the shown events may be evidence.
 pub(super) const EVIDENCE: usize = 8;
 /// How many answers to clients are shown. If more answers contradict each other, the last ones are shown.
-const ANSWERS: usize = 4;
+pub(super) const ANSWERS: usize = 4;
+/// How many saves are shown with a reply.
+const SAVES: usize = 2;
 /// The period in which messages are counted if a run failed because too little happened.
 const RECENT: Duration = Duration::from_secs(2);
 /// How many pairs of servers are listed with their messages.
@@ -87,7 +89,7 @@ pub(super) fn events_of(failure: &Failure, about: &About, events: &Events) -> Ve
     }
     for &number in evidence {
         let (at, text) = match events.get(number) {
-            Some(event) => (event.at, event.what.to_string()),
+            Some(event) => (event.at, format!("{}{}", event.what, origin(event, events))),
             None => (Duration::ZERO, format!("(event {number}, whose details are no longer kept)")),
         };
         beats.push(Beat { number, at, text, servers: Vec::new(), kind: Kind::Proof });
@@ -124,6 +126,29 @@ pub(super) fn events_of(failure: &Failure, about: &About, events: &Events) -> Ve
         format!("{mark}{:>9}  {}", seconds(beat.at), beat.text)
     };
     beats.iter().map(line).collect()
+}
+
+/// File and line, as editors take them.
+pub(super) fn line_of(place: Place) -> String {
+    format!("{}:{}", place.file(), place.line())
+}
+
+/// The line that made the call, if the event is a message. For a reply, also the lines at which its server saved while
+/// the handler ran. A reply itself has no line, because the handler returns it.
+fn origin(event: &Event, events: &Events) -> String {
+    let What::Message(passage) = &event.what else { return String::new() };
+    let Some(called) = events.origins().of_call(passage.call) else { return String::new() };
+    let mut text = format!(" (called at {}", line_of(called));
+    if let Some(answer) = event.seen().answer {
+        let during = |save: &&Save| {
+            save.server == answer.from.server && answer.begun < save.before && save.before <= event.number
+        };
+        let mut lines: Vec<String> =
+            events.origins().saves().filter(during).map(|it| line_of(it.place)).collect();
+        lines.dedup();
+        lines.iter().take(SAVES).for_each(|line| text += &format!(", saved at {line}"));
+    }
+    text + ")"
 }
 
 /// Shortens the list. If several connections change at the same time, only the result is shown. Crashes at the same
@@ -181,7 +206,7 @@ struct Beats {
     beats: Vec<Beat>,
     /// Leaders that answered a client or lead at the end. Their elections are always shown.
     reigns: Vec<Reign>,
-    /// The servers that consider themselves leaders at the end, if there are several.
+    /// The servers that consider themselves leaders at the end, if a group has several.
     rivals: Vec<usize>,
 }
 
@@ -245,7 +270,10 @@ fn beats(about: &About, events: &Events) -> Beats {
     }
     let leading = picture.servers.iter().enumerate().filter(|(_, peer)| peer.is.role == Role::Leader);
     let leading: Vec<Reign> = leading.map(|(server, peer)| (server, peer.is.term)).collect();
-    let rivals = leading.iter().map(|(server, _)| *server).filter(|_| leading.len() > 1).collect();
+    let group = |server| events.groups().map(|groups| groups.id_of(server));
+    let has_rival =
+        |one: &usize| leading.iter().any(|(other, _)| other != one && group(*other) == group(*one));
+    let rivals = leading.iter().map(|(server, _)| *server).filter(has_rival).collect();
     reigns.extend(leading);
     Beats { beats, reigns, rivals }
 }
@@ -278,7 +306,7 @@ fn decisive(passage: &Passage, index: u64, had: &[Option<Cell>], picture: &Clust
 /// Says that a server in this state answered a client's request.
 fn answered(server: usize, is: Standing, asked: &Event) -> String {
     let who = match is.role {
-        // In lab 4 the messages within a group are not decoded.
+        // A service without Raft has no terms.
         _ if is.term == 0 => format!("server {server}"),
         Role::Leader => format!("server {server}, leader of term {},", is.term),
         role => format!("server {server}, {} in term {},", role.name(), is.term),

@@ -57,10 +57,11 @@ fn tell_users(
         made = report::deadlock(run, &stuck.deadlock(), report.elapsed, style);
     }
     let written = match eventlog::write(run, report, &stuck.all()) {
-        Some(Ok(eventlog::Written { page, log })) => format!(
-            "what happened, as a page for a browser: {}\n{files}event by event: {}\n",
+        Some(Ok(eventlog::Written { page, log, debug })) => format!(
+            "what happened, as a page for a browser: {}\n{files}event by event: {}\n{}",
             page.display(),
-            log.display()
+            log.display(),
+            debug.map(|debug| format!("your variables: {debug} --print\n")).unwrap_or_default()
         ),
         Some(Err(error)) => format!("{files}the log of events was not written: {error}\n"),
         None => files,

@@ -426,7 +426,7 @@ impl<N: Node> Cluster<N> {
         let seat = Seat {
             me: server,
             peers: peers.clone(),
-            disk,
+            disk: incarnation.recording_saves(disk),
             incarnation: incarnation.clone(),
             applied: applied.clone(),
         };

@@ -18,6 +18,8 @@ const LOG_WIDTH: usize = 24;
 /// Marks the part of a log that is not shown.
 const CUT: &str = ".. ";
 
+const INFERRED: &str = "(vote, commit and log are inferred from messages)";
+
 /// Formats the table, with one line per server. A server's own answer takes precedence over the picture drawn from
 /// messages.
 pub fn table(picture: &ClusterState, answers: &[Answer]) -> String {
@@ -30,7 +32,7 @@ pub fn table(picture: &ClusterState, answers: &[Answer]) -> String {
     let has_terms = picture.reads || answers.iter().any(says_term);
     let header = if has_terms { format!("              term{header}") } else { String::new() };
     let mut out = format!("server  state{header}\n");
-    let mut remarks = Vec::new();
+    let mut remarks = Vec::from_iter(picture.reads.then(|| INFERRED.to_owned()));
     for (server, peer) in picture.servers.iter().enumerate() {
         let answer = answers.get(server).copied().unwrap_or(Answer::NotAsked);
         let Peer { is, log, .. } = peer;
@@ -58,6 +60,10 @@ pub fn table(picture: &ClusterState, answers: &[Answer]) -> String {
             Answer::Panics => remarks.push(format!("state() of server {server} panics")),
             _ => {}
         }
+        let lacks = |index| {
+            format!("server {server} shows that it lacks entry {index}: its log is unknown from there on")
+        };
+        remarks.extend(peer.disproved.map(lacks));
         let vote = is.voted_for.filter(|_| term == is.term).map_or("-".to_string(), |it| it.to_string());
         let known =
             format!("  {vote:>4}  {:>6}  {}{}", is.commit, applied(&is.applied.to_string()), tail(log));
@@ -160,6 +166,7 @@ server  state              term  vote  commit  applied  log: index(term)
 2       crashed               0     -       0        0
 3       follower, cut off     0     -       0        0  ..40(2)
 4       leader, frozen        0     -       0        0  ..7(?)
+(vote, commit and log are inferred from messages)
 state() of server 1 does not answer
 ";
         assert_eq!(table, expected);

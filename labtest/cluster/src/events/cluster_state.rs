@@ -40,7 +40,7 @@ pub struct ClusterState {
     /// Whether any applied entry was recorded. In lab 3 the student's own service consumes the applied entries, so the
     /// test does not see them.
     pub applies: bool,
-    /// Whether any Raft message was decoded. In lab 4B, which has several Raft groups, messages are not decoded.
+    /// Whether any Raft message was decoded.
     pub reads: bool,
 }
 
@@ -52,6 +52,8 @@ pub struct Peer {
     pub frozen: bool,
     pub is: Standing,
     pub log: SeenLog,
+    /// The entry that the failure has shown to be missing. The log is then unknown from there on.
+    pub disproved: Option<u64>,
     /// For a leader: its progress with each follower.
     pub progress: Vec<FollowerProgress>,
 }
@@ -147,6 +149,14 @@ impl ClusterState {
                 }
             }
             What::Phase { .. } | What::Call { .. } | What::Return { .. } => {}
+        }
+    }
+
+    /// Notes that a server lacks the entry at `index`, although its answers have acknowledged it.
+    pub fn disprove(&mut self, server: usize, index: u64) {
+        if let Some(peer) = self.servers.get_mut(server) {
+            peer.log.forget_from(index);
+            peer.disproved = Some(index);
         }
     }
 

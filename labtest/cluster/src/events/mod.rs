@@ -7,6 +7,7 @@
 //! | [`Content`] | the content of a message, whatever type the code under test gives it |
 //! | [`Endpoint`], [`Groups`] | the machine behind a name on the network, and the servers that form each Raft group |
 //! | [`Events`] | the recorder: numbers the events, keeps the latest ones, and shows each to the oracles |
+//! | [`Origins`] | the lines of the code under test that made calls and saves |
 //! | `ClusterState` | the state of the servers, as far as the events show it; for readers, not for oracles |
 //!
 //! Recording only observes: it changes neither the schedule nor the clock of a run.
@@ -18,6 +19,7 @@ mod decoder;
 mod endpoint;
 mod groups;
 mod in_flight;
+mod origins;
 mod recent_events;
 mod recorder;
 #[cfg(test)]
@@ -45,6 +47,7 @@ pub use content::{
 pub use decoder::is_of_the_paper;
 pub use endpoint::Endpoint;
 pub use groups::Groups;
+pub use origins::{Origins, Place, Save};
 pub use recorder::{Consequences, Hook, Watcher};
 pub use recorder::{Events, Promise, Promised};
 
@@ -266,7 +269,8 @@ pub struct Answer<'a> {
     pub(crate) sender_lives: bool,
     pub request: &'a Content,
     pub reply: &'a Content,
-    pub(crate) begun: Number,
+    /// The event at which the handler started.
+    pub begun: Number,
 }
 
 /// An event as oracles look at it. For a message, it says what this step means. It is computed once for all oracles.

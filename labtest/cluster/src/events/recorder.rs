@@ -10,7 +10,10 @@ use super::cluster_state::{Changes, ClusterState};
 use super::decode_cache::DecodeCache;
 use super::in_flight::{InFlight, Known};
 use super::recent_events::RecentEvents;
-use super::{Content, Death, Endpoint, Event, Groups, Life, Number, Party, Passage, What};
+use super::{
+    Content, Death, Endpoint, Event, Groups, Life, Number, Origins, Party, Passage, Place, Save, What,
+};
+use crate::oracles::rules;
 use crate::rule::{Judged, Objection};
 
 /// How many events are kept, at about 180 bytes each.
@@ -45,6 +48,9 @@ pub struct Events {
     hook: Option<Hook>,
     /// The state of the servers before the first event that is kept.
     before: ClusterState,
+    origins: Origins,
+    /// A server, and the entry of its inferred log that the failure contradicts.
+    disproved: Option<(usize, u64)>,
 }
 
 /// Judges each event as it is recorded.
@@ -145,7 +151,32 @@ impl Events {
         let mut picture = self.before.clone();
         let mut changes = Changes::default();
         self.kept.iter().for_each(|event| picture.see(event, &mut changes));
+        self.disproved.iter().for_each(|&(server, index)| picture.disprove(server, index));
         picture
+    }
+
+    /// A server, and the entry of its inferred log that the failure contradicts.
+    pub fn disproved(&self) -> Option<(usize, u64)> {
+        self.disproved
+    }
+
+    /// The lines of the code under test that made calls and saves.
+    pub fn origins(&self) -> &Origins {
+        &self.origins
+    }
+
+    /// Records the place that makes a call.
+    pub(crate) fn called(&mut self, call: CallId, place: Place) {
+        if !self.closed {
+            self.origins.call(call, place);
+        }
+    }
+
+    /// Records that a server writes to its disk.
+    pub(crate) fn saved(&mut self, at: Duration, server: usize, place: Place, state_bytes: usize) {
+        if !self.closed {
+            self.origins.save(Save { before: self.next, at, server, place, state_bytes });
+        }
     }
 
     /// How many servers have ever been started.
@@ -163,8 +194,9 @@ impl Events {
     }
 
     /// Ends recording.
-    pub(crate) fn close(&mut self) {
+    pub fn close(&mut self) {
         self.closed = true;
+        self.origins.mark(self.next);
     }
 
     /// Records an event that is not an action of a server.
@@ -304,22 +336,31 @@ impl Events {
             return Consequences::default();
         }
         let event = self.kept.push(Event { number: self.next, at, what });
+        self.origins.mark(self.next);
         self.next += 1;
         self.kept_entries += entries_in(event);
         let promise = self.hook.as_ref().and_then(|hook| Some((promise_of(event)?, hook.clone())));
         let judged = self.watcher.as_mut().map_or(Ok(()), |watcher| watcher(event));
-        while !self.keeps_all && (self.kept.len() > KEPT_EVENTS || self.kept_entries > KEPT_ENTRIES) {
+        let keeps_all = self.keeps_all || self.origins.marks().is_some();
+        while !keeps_all && (self.kept.len() > KEPT_EVENTS || self.kept_entries > KEPT_ENTRIES) {
             let Some(oldest) = self.kept.pop() else { break };
             self.kept_entries -= entries_in(&oldest);
             self.before.see(&oldest, &mut Changes::default());
         }
         let objection = judged.err().map(|mut objection| {
             self.closed = true;
+            self.disproved = disproved_by(&objection);
             objection.evidence.push(self.next - 1);
             objection
         });
         Consequences { objection, promise }
     }
+}
+
+/// The server and the entry, if the objection is that the server lacks an entry that it has acknowledged.
+fn disproved_by(objection: &Objection) -> Option<(usize, u64)> {
+    objection.rule.filter(|rule| [&rules::ACKNOWLEDGED, &rules::CONSISTENCY_CHECK].contains(rule))?;
+    Some((*objection.servers.first()?, objection.index?))
 }
 
 /// How many log entries the event adds to memory. All steps of a message share its entries.

@@ -105,6 +105,11 @@ impl SeenLog {
         min(self.has_term(index, term), cut)
     }
 
+    /// Removes the entry at `index` and all that follow it.
+    pub(crate) fn forget_from(&mut self, index: u64) {
+        self.cells.truncate(usize::try_from(index.saturating_sub(self.first())).unwrap_or(usize::MAX));
+    }
+
     /// Notes the command that was applied at `index`.
     pub(crate) fn shows(&mut self, index: u64, command: Command) -> Changed {
         let term = self.at(index).map_or(0, |cell| cell.term);

@@ -6,6 +6,7 @@ use std::sync::{Arc, OnceLock, Weak};
 use std::thread::ThreadId;
 use std::time::{Duration, Instant};
 
+use labnode::Persister;
 use labsim::node::{self, Node};
 
 use super::Run;
@@ -56,6 +57,20 @@ impl Incarnation {
             return;
         }
         self.run.note(|events, at| events.of_living(at, self.server, |life| What::Snapshot { life, index }));
+    }
+
+    /// A handle to `disk` whose writes are recorded as this server's, until this life is over.
+    pub(crate) fn recording_saves(self: &Arc<Self>, disk: Persister) -> Persister {
+        let life = self.clone();
+        let record = move |place, state_bytes| {
+            let Incarnation { run, server, .. } = &*life;
+            if life.is_alive() {
+                labsim::observe(|| {
+                    run.shared.events.lock().saved(run.elapsed(), *server, place, state_bytes)
+                });
+            }
+        };
+        labsim::observe(|| disk.traced(record))
     }
 
     pub fn die(&self) {

@@ -3,7 +3,7 @@
 use labrpc::{AnyMessage, Event, Method, Observer, Step};
 
 use super::Run;
-use crate::events::Content;
+use crate::events::{Content, Place};
 
 /// Observes a network for a run.
 pub(crate) struct Tap {
@@ -20,10 +20,23 @@ impl Tap {
 
 impl Observer for Tap {
     fn observe(&self, event: &Event<'_>) {
+        self.record(event, None);
+    }
+
+    fn observe_call(&self, event: &Event<'_>, place: Place) {
+        self.record(event, Some(place));
+    }
+}
+
+impl Tap {
+    fn record(&self, event: &Event<'_>, place: Option<Place>) {
         if event.step == Step::Sent {
             self.run.count_message();
         }
-        let promise = self.run.note(|events, at| events.message(at, event, self.neutral));
+        let promise = self.run.note(|events, at| {
+            place.into_iter().for_each(|place| events.called(event.envelope.call, place));
+            events.message(at, event, self.neutral)
+        });
         if let Some((promise, hook)) = promise {
             hook(&promise, event.envelope.args);
         }

@@ -72,6 +72,11 @@ pub(super) fn array<T>(out: &mut String, items: impl IntoIterator<Item = T>, ite
     out.push(']');
 }
 
+/// Writes a number.
+pub(super) fn number(out: &mut String, number: impl Display) {
+    let _ = write!(out, "{number}");
+}
+
 /// Writes a string.
 pub(super) fn quote(out: &mut String, text: &str) {
     out.push('"');

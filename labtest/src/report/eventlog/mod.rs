@@ -16,13 +16,15 @@
 //! | [`TimelineSetting`] | `LAB_TIMELINE`: when the log is written, and where |
 //! | [`Lines`] | the last log lines |
 //! | `writer` | turns both into text |
+//! | `stops` | describes the events for `cargo lab debug` |
 
 mod json;
+mod stops;
 mod writer;
 
-use std::io;
 use std::path::PathBuf;
 use std::time::SystemTime;
+use std::{fs, io};
 
 use labsim::ThreadDump;
 
@@ -38,6 +40,8 @@ pub(crate) struct Written {
     pub(crate) log: PathBuf,
     /// The page that shows it.
     pub(crate) page: PathBuf,
+    /// The command that debugs the run, if it can be repeated.
+    pub(crate) debug: Option<String>,
 }
 
 /// Writes the event log of a finished run and its page, if they are wanted, and returns their paths. Returns `None` if
@@ -50,13 +54,17 @@ pub(crate) fn write(
 ) -> Option<io::Result<Written>> {
     // A thread of the run may have been stopped while it held one of these locks. It will never release the lock.
     let progress = run.shared.progress.try_lock()?;
-    let events = run.shared.events.try_lock()?;
+    let mut events = run.shared.events.try_lock()?;
+    // Recording is still open if the run was ended from outside.
+    events.close();
     let lines = run.shared.lines.try_lock()?;
     let directory = run.shared.files.directory(report.result.is_err())?;
     // A run that was ended from outside has not recorded a failure.
     let ended = report.result.as_ref().err().map(|why| report::of_end(why, report.elapsed));
     let failure = progress.failure.as_ref().or(ended.as_ref());
     let (name, seed, simulated) = (run.shared.name.full(), run.seed(), report.simulated);
+    let trim = labsim::trim().map(|trim| format!("~{trim}")).unwrap_or_default();
+    let command = format!("cargo lab debug {} {seed}{trim}@{}", run.shared.name.short(), labsim::build_id());
     let header = Header {
         test: name.to_string(),
         seed,
@@ -64,12 +72,16 @@ pub(crate) fn write(
         simulated,
         servers: events.servers(),
         replay: labsim::replay_command(name, seed, !simulated),
+        debug: simulated.then_some(command),
         written: SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).map_or(0, |time| time.as_secs()),
     };
     let text = writer::render(&header, &events, &lines, failure, stuck);
     Some(directory.and_then(|directory| {
+        if let Some((directory, stops)) = labsim::debugger::directory().zip(stops::render(&events, failure)) {
+            fs::write(directory.join("stops.ndjson"), stops)?;
+        }
         let log = run.keep(&directory, ".ndjson", &text)?;
         let page = timeline_page(&format!("{name}, seed {seed}"), &text);
-        Ok(Written { log, page: run.keep(&directory, ".timeline.html", &page)? })
+        Ok(Written { log, page: run.keep(&directory, ".timeline.html", &page)?, debug: header.debug })
     }))
 }

@@ -6,11 +6,12 @@ use std::time::Duration;
 use labrpc::{MessageId, Step};
 use labsim::ThreadDump;
 
-use super::json::{Object, array, quote};
+use super::json::{Object, array, number, quote};
 use crate::events::cluster_state::{Changes, ClusterState, FollowerProgress, Peer, Standing};
 use crate::events::seen_log::Cell;
-use crate::events::{Content, Entry, Event, Events, Number, Party, Passage, What};
+use crate::events::{Content, Entry, Event, Events, Number, Origins, Party, Passage, Save, What};
 use crate::report::failure_scope::About;
+use crate::report::relevant_events::line_of;
 use crate::rule::Objection;
 use crate::run::Failure;
 use crate::run::log_buffer::{Line, LogBuffer};
@@ -32,6 +33,8 @@ pub(crate) struct Header {
     pub(crate) servers: usize,
     /// The command that repeats the run.
     pub(crate) replay: String,
+    /// The command that debugs it. There is none for a run in real time.
+    pub(crate) debug: Option<String>,
     /// When the log was written, in seconds since 1970.
     pub(crate) written: u64,
 }
@@ -51,6 +54,7 @@ pub(crate) fn render(
         shown: Vec::new(),
         said: Vec::new(),
         evidence: failure.map_or(&[], |failure| &failure.objection.evidence),
+        origins: events.origins(),
         at: Duration::ZERO,
         n: 0,
     };
@@ -61,21 +65,34 @@ pub(crate) fn render(
         writer.everything();
     }
     let mut lines_left = lines.kept.iter().peekable();
-    for event in events.kept() {
-        while let Some(line) = lines_left.next_if(|line| line.before <= event.number) {
+    let mut saves_left = events.origins().saves().filter(|save| save.before >= left_out).peekable();
+    // Writes the log lines and saves that came before an event, in the order of their times.
+    let mut catch_up = |writer: &mut Writer<'_>, number: Number| loop {
+        let line = lines_left.peek().filter(|line| line.before <= number).map(|line| (line.before, line.at));
+        let is_next =
+            |save: &&Save| save.before <= number && line.is_none_or(|it| (save.before, save.at) < it);
+        if let Some(save) = saves_left.next_if(is_next) {
+            (writer.at, writer.n) = (save.at, save.before);
+            writer.save(save);
+        } else if let Some(line) = lines_left.next_if(|_| line.is_some()) {
             // A log line may belong before events that were forgotten. It gets the number of the first event that is
             // left.
             (writer.at, writer.n) = (line.at, line.before.max(left_out));
             writer.line(line);
+        } else {
+            break;
         }
+    };
+    for event in events.kept() {
+        catch_up(&mut writer, event.number);
         (writer.at, writer.n) = (event.at, event.number);
         writer.event(event);
     }
-    writer.n = events.next();
-    for line in lines_left {
-        writer.at = line.at;
-        writer.line(line);
+    if let Some((server, index)) = events.disproved() {
+        writer.disproved(server, index);
     }
+    catch_up(&mut writer, Number::MAX);
+    writer.n = events.next();
     if let Some(failure) = failure {
         writer.at = failure.at.max(writer.at);
         writer.failure(failure, events, stuck);
@@ -95,6 +112,7 @@ struct Writer<'a> {
     /// The term and role that each server last reported about itself.
     said: Vec<Option<(u64, bool)>>,
     evidence: &'a [Number],
+    origins: &'a Origins,
     /// The time of the next line.
     at: Duration,
     n: Number,
@@ -102,7 +120,7 @@ struct Writer<'a> {
 
 impl Writer<'_> {
     fn head(&mut self, header: &Header, left_out: u64) {
-        let Header { test, seed, build, simulated, servers, replay, written } = header;
+        let Header { test, seed, build, simulated, servers, replay, debug, written } = header;
         Object::new(&mut self.out)
             .text("schema", SCHEMA)
             .plain("version", VERSION)
@@ -112,6 +130,7 @@ impl Writer<'_> {
             .text("time", if *simulated { "sim" } else { "real" })
             .plain("servers", servers)
             .text("replay", replay)
+            .maybe("debug", debug.as_deref())
             .plain("written", written)
             .plain("left_out", left_out)
             .end();
@@ -263,6 +282,7 @@ impl Writer<'_> {
     fn sent(&mut self, passage: &Passage) {
         let Passage { id, call, method, from, to, bytes, content, stranger, is_reply, .. } = passage;
         let stranger = stranger.as_deref().unwrap_or("client");
+        let place = self.origins.of_call(*call).filter(|_| !is_reply);
         let object = self.object("send").plain("id", id.0).plain("call", call.0);
         let object = party(party(object, "from", from, stranger), "to", to, stranger);
         let object = match content.name() {
@@ -271,7 +291,24 @@ impl Writer<'_> {
             None => object.text("type", method),
         };
         let object = object.plain("bytes", bytes);
+        let object = place.iter().fold(object, |object, place| object.text("place", &line_of(place)));
         fields(object, content).end();
+    }
+
+    fn save(&mut self, save: &Save) {
+        self.object("save")
+            .plain("server", save.server)
+            .plain("state_bytes", save.state_bytes)
+            .text("place", &line_of(save.place))
+            .end();
+    }
+
+    /// Corrects the log of a server that lacks the entry at `index`.
+    fn disproved(&mut self, server: usize, index: u64) {
+        self.picture.disprove(server, index);
+        self.cells(server, index);
+        self.state(server);
+        self.object("lacks").plain("server", server).plain("index", index).end();
     }
 
     fn links(&mut self) {
@@ -413,10 +450,6 @@ fn party<'a>(object: Object<'a>, name: &str, party: &Party, stranger: &str) -> O
         Party::Server(life) => object.plain(name, life.server),
         Party::Client => object.text(name, stranger),
     }
-}
-
-fn number(out: &mut String, number: impl std::fmt::Display) {
-    let _ = write!(out, "{number}");
 }
 
 fn entry(out: &mut String, index: u64, term: u64, command: Option<&crate::events::Command>) {

@@ -1,0 +1,86 @@
+//! [`Origins`]: the lines of the code under test that made calls and saves, and the marks for a debugger.
+
+use std::collections::VecDeque;
+use std::panic::Location;
+use std::time::Duration;
+
+use labrpc::CallId;
+use labsim::debugger::{self, Mark};
+
+use super::Number;
+
+/// How many calls are kept, and how many saves. There are fewer of each than events.
+const KEPT: usize = 60_000;
+
+/// A place in the sources.
+pub type Place = &'static Location<'static>;
+
+/// A write of a living server to its disk. It is no event, because no rule is about it.
+#[derive(Clone, Copy, Debug)]
+pub struct Save {
+    /// The number of the next event.
+    pub before: Number,
+    /// Time since the run began.
+    pub at: Duration,
+    /// The server.
+    pub server: usize,
+    /// The call of `save` or `append`.
+    pub place: Place,
+    /// The size of the Raft state afterwards.
+    pub state_bytes: usize,
+}
+
+/// The origins of a run's latest calls and saves.
+pub struct Origins {
+    /// In the order of their ids.
+    calls: VecDeque<(CallId, Place)>,
+    saves: VecDeque<Save>,
+    /// `None` unless the run is for a debugger.
+    marks: Option<Vec<Mark>>,
+}
+
+impl Default for Origins {
+    fn default() -> Origins {
+        let marks = labsim::observe(debugger::is_wanted).then(Vec::new);
+        Origins { calls: VecDeque::new(), saves: VecDeque::new(), marks }
+    }
+}
+
+impl Origins {
+    /// The place that made a call.
+    pub fn of_call(&self, call: CallId) -> Option<Place> {
+        self.calls.binary_search_by_key(&call, |(id, _)| *id).ok().map(|at| self.calls[at].1)
+    }
+
+    /// The saves, oldest first.
+    pub fn saves(&self) -> impl DoubleEndedIterator<Item = &Save> {
+        self.saves.iter()
+    }
+
+    /// The mark of each event, and one more for the end of recording. `None` unless the run is for a debugger.
+    pub fn marks(&self) -> Option<&[Mark]> {
+        self.marks.as_deref()
+    }
+
+    pub(super) fn call(&mut self, call: CallId, place: Place) {
+        keep(&mut self.calls, (call, place));
+    }
+
+    pub(super) fn save(&mut self, save: Save) {
+        keep(&mut self.saves, save);
+    }
+
+    /// Lets a debugger stop at the event with this number, unless it has its mark already.
+    pub(super) fn mark(&mut self, number: Number) {
+        if let Some(marks) = self.marks.as_mut().filter(|marks| marks.len() as Number == number) {
+            marks.extend(debugger::mark());
+        }
+    }
+}
+
+fn keep<T>(latest: &mut VecDeque<T>, item: T) {
+    if latest.len() == KEPT {
+        latest.pop_front();
+    }
+    latest.push_back(item);
+}
