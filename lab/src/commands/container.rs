@@ -1,5 +1,5 @@
-//! Runs `cargo lab run`, `stress`, `replay`, `simplify` and `watch` in a Linux container on systems without
-//! virtual time.
+//! Runs `cargo lab run`, `stress`, `replay`, `debug`, `simplify` and `watch` in a Linux container on systems
+//! without virtual time.
 //!
 //! Docker and Podman take the same options. The tree is mounted at its own path, so that an editor can open
 //! the paths in reports. Build output goes to a volume, which is faster and keeps it apart from the builds
@@ -25,12 +25,14 @@ const VARIABLE: &str = "LAB_CONTAINER";
 const ENGINES: [&str; 2] = ["docker", "podman"];
 /// An image for x86_64 and aarch64, with Rust, git and a C compiler.
 const IMAGE: &str = "docker.io/library/rust:1-bookworm";
+/// The same with gdb. The engine builds it on this machine.
+const IMAGE_WITH_GDB: &str = "localhost/raft-labs-gdb:1-bookworm";
 /// The image's directory for downloaded crates.
 const CRATES: &str = "/usr/local/cargo/registry";
 /// The path of this program's sources in the container.
 const SOURCES: &str = "/cargo-lab";
 /// The commands that run tests.
-const COMMANDS: [&str; 5] = ["run", "stress", "replay", "simplify", "watch"];
+const COMMANDS: [&str; 6] = ["run", "stress", "replay", "debug", "simplify", "watch"];
 
 /// The first engine that responds and runs Linux containers.
 pub(crate) fn engine() -> Option<&'static str> {
@@ -104,11 +106,47 @@ fn start(engine: &str, arguments: &[OsString]) -> io::Result<ExitCode> {
     if io::stdin().is_terminal() && io::stdout().is_terminal() {
         command.arg("--tty");
     }
-    command.args([IMAGE, "cargo", "run", "--quiet", "--package", "raft-labs", "--bin", "cargo-lab"]);
+    command.args([
+        image(engine, &arguments[0])?,
+        "cargo",
+        "run",
+        "--quiet",
+        "--package",
+        "raft-labs",
+        "--bin",
+        "cargo-lab",
+    ]);
     command.arg("--manifest-path").arg(format!("{SOURCES}/Cargo.toml"));
     command.arg("--target-dir").arg(format!("{}/target/cargo-lab", inside.display()));
     command.arg("--").args(arguments);
     become_program(&mut command)
+}
+
+/// The image for a command. `debug` needs gdb, and `watch` can do without it until the user presses `d`.
+fn image(engine: &str, command: &OsStr) -> io::Result<&'static str> {
+    if command != "debug" && command != "watch" {
+        return Ok(IMAGE);
+    }
+    let mut inspect = Command::new(engine);
+    inspect.args(["image", "inspect", IMAGE_WITH_GDB]).stdin(Stdio::null());
+    if inspect.output()?.status.success() {
+        return Ok(IMAGE_WITH_GDB);
+    }
+    eprintln!("Adding gdb to the container's image: this happens once, and needs the network.");
+    let context = tempfile::tempdir()?;
+    let install = "apt-get update && apt-get install --yes --no-install-recommends gdb";
+    fs::write(context.path().join("Dockerfile"), format!("FROM {IMAGE}\nRUN {install}\n"))?;
+    let mut build = Command::new(engine);
+    build
+        .args(["build", "--tag", IMAGE_WITH_GDB])
+        .arg(context.path())
+        .stdin(Stdio::null())
+        .stdout(io::stderr());
+    match build.status()?.success() {
+        true => Ok(IMAGE_WITH_GDB),
+        false if command == "watch" => Ok(IMAGE),
+        false => Err(io::Error::other(format!("{engine} could not add gdb to the image; see above"))),
+    }
 }
 
 /// Writes the sources of this program below the tree's `target`, if they are not there yet. The directory's

@@ -3,6 +3,7 @@
 
 pub(crate) mod completions;
 pub mod container;
+pub(crate) mod debug;
 pub mod doctor;
 mod env_vars;
 pub(crate) mod legacy_tree;

@@ -52,10 +52,20 @@ pub fn build_suite<E: From<BuildError>>(
 /// Builds the suite of a package of the workspace at `root`, in the usual build directory. Cargo's output appears
 /// on standard error as it comes.
 pub fn build_shown(root: &Path, package: Package) -> Result<PathBuf, BuildError> {
+    build_shown_with(root, package, &[])
+}
+
+/// Like [`build_shown`], with further options for cargo.
+pub(crate) fn build_shown_with(
+    root: &Path,
+    package: Package,
+    options: &[String],
+) -> Result<PathBuf, BuildError> {
     build_suite(package, Diagnostics::Rendered, |arguments| {
         let mut command = Command::new(cargo());
         let built = command
             .args(arguments)
+            .args(options)
             .current_dir(root)
             .stdin(Stdio::null())
             .stderr(Stdio::inherit())

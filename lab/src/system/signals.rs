@@ -5,7 +5,8 @@
 #[cfg(unix)]
 use std::fs;
 use std::io;
-use std::process;
+use std::process::{self, Command, ExitStatus};
+use std::sync::atomic::{AtomicBool, Ordering};
 #[cfg(unix)]
 use std::thread;
 
@@ -14,6 +15,21 @@ use crossbeam_channel::{Receiver, TryRecvError, bounded};
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 
 use crate::system::exit;
+
+/// Whether Ctrl-C is meant for a program that this one waits for.
+static IS_FOR_CHILD: AtomicBool = AtomicBool::new(false);
+
+/// Runs a program that uses the terminal and handles Ctrl-C itself, such as a debugger. This process ignores Ctrl-C
+/// until the program has ended. Afterwards it only reacts if it has called [`interrupts`].
+pub(crate) fn run_in_foreground(program: &mut Command) -> io::Result<ExitStatus> {
+    // With a handler, the signal does not end this process. Unlike an ignored signal, the program does not inherit it.
+    #[cfg(unix)]
+    signal_hook::flag::register(SIGINT, Default::default())?;
+    IS_FOR_CHILD.store(true, Ordering::Relaxed);
+    let status = program.status();
+    IS_FOR_CHILD.store(false, Ordering::Relaxed);
+    status
+}
 
 /// Returns a channel that closes with the first signal. Call this only once in a process.
 pub fn interrupts() -> io::Result<Receiver<()>> {
@@ -46,7 +62,10 @@ pub fn end_at_once(last: impl Fn() + Send + 'static) -> io::Result<()> {
 fn at_signals(mut f: impl FnMut() + Send + 'static) -> io::Result<()> {
     let hangup = (!hangups_are_ignored()).then_some(SIGHUP);
     let mut signals = signal_hook::iterator::Signals::new([SIGINT, SIGTERM].into_iter().chain(hangup))?;
-    thread::Builder::new().name("signals".into()).spawn(move || signals.forever().for_each(|_| f()))?;
+    let is_ours = |signal: &i32| *signal != SIGINT || !IS_FOR_CHILD.load(Ordering::Relaxed);
+    thread::Builder::new()
+        .name("signals".into())
+        .spawn(move || signals.forever().filter(is_ours).for_each(|_| f()))?;
     Ok(())
 }
 

@@ -8,6 +8,7 @@ use rustix::process::{Resource, getrlimit};
 
 use super::State::{Costs, Good};
 use super::{Finding, said_by};
+use crate::commands::debug::gdb;
 
 const GIB: u64 = 1 << 30;
 const LITTLE_MEMORY: &str =
@@ -55,6 +56,13 @@ pub(super) fn addresses() -> Finding {
         what: "addresses",
         found: found.into(),
         state: if fixed { Good } else { Costs(RANDOM_ADDRESSES) },
+    }
+}
+
+pub(super) fn debugger() -> Finding {
+    match gdb::check() {
+        Ok(found) => Finding { what: "debugger", found, state: Good },
+        Err(lack) => Finding { what: "debugger", found: lack.found, state: Costs(lack.remedy) },
     }
 }
 

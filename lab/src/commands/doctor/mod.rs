@@ -89,6 +89,8 @@ pub fn run(more: &[&dyn Fn() -> Finding]) -> io::Result<ExitCode> {
         &linux::addresses,
         #[cfg(target_os = "linux")]
         &linux::limits,
+        #[cfg(target_os = "linux")]
+        &linux::debugger,
         &git,
     ];
     for check in checks.iter().chain(more) {

@@ -68,6 +68,8 @@ pub(crate) enum Action {
     /// Show the log of a run, which ends with its report.
     Read(PathBuf),
     ReadErrors,
+    /// Debug the run of this test and seed.
+    Debug(String, u64),
 }
 
 impl App {
@@ -392,6 +394,12 @@ impl App {
             KeyCode::Char('o') => {
                 self.file(at, "page", |report| report.recorded.as_ref()?.page.clone()).map(Action::Browse)
             }
+            KeyCode::Char('d') => {
+                let failed = self.report(at).map(|it| Action::Debug(it.test.clone(), it.first.failure.seed));
+                self.remark =
+                    failed.is_none().then(|| "there is nothing to debug: this step has no failure".into());
+                failed
+            }
             KeyCode::Char('l') if !self.errors.is_empty() => Some(Action::ReadErrors),
             KeyCode::Char('l') => self.file(at, "log", log).map(Action::Read),
             _ => None,
@@ -513,6 +521,16 @@ mod tests {
         );
         app.hear((0, News::Done)).unwrap();
         assert!(!screen(&app).contains("You can go on"));
+    }
+
+    #[test]
+    fn the_failure_on_the_screen_is_debugged() {
+        let (_place, mut app) = app();
+        let key = KeyEvent::new(KeyCode::Char('d'), KeyModifiers::NONE);
+        assert_eq!(app.key(key), None);
+        assert!(screen(&app).contains("there is nothing to debug"));
+        tried(&mut app, "a_2A", failure());
+        assert!(matches!(app.key(key), Some(Action::Debug(test, _)) if test == "a_2A"));
     }
 
     #[test]

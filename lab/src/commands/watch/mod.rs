@@ -51,8 +51,8 @@ const TICK: Duration = Duration::from_millis(50);
 /// compiler's first error, or a short form of the first failure. Without a terminal, it prints lines.
 ///
 /// Keys: `h` a hint, up to three for each step; `r` run again; `a` run everything up to this step with all
-/// seeds; `o` open the page of the failure in a browser; `l` its log and report, or all compiler errors; `n`
-/// and `p` look at other steps; `q` quit.
+/// seeds; `o` open the page of the failure in a browser; `l` its log and report, or all compiler errors; `d`
+/// debug the failure in gdb; `n` and `p` look at other steps; `q` quit.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   cargo lab watch         begins with the first step that is not done
@@ -104,6 +104,7 @@ fn on_screen(mut app: App) -> io::Result<ExitCode> {
                 });
             }
             Some(Action::Read(log)) => read(&mut screen, &mut app, &log, true),
+            Some(Action::Debug(test, seed)) => screen.debug(&test, seed)?,
             Some(Action::ReadErrors) => {
                 let file = app.root().join("target/lab-reports/errors.txt");
                 write_whole(&file, app.errors.join("\n\n") + "\n")?;

@@ -20,6 +20,7 @@ use crossterm::terminal::{
 use crossterm::{execute, queue};
 
 use super::view::{Line, Style};
+use crate::system::signals::run_in_foreground;
 
 pub(crate) struct Screen {
     /// The lines on the screen. Empty if they are not known.
@@ -123,6 +124,20 @@ impl Screen {
         take()?;
         self.drawn.clear();
         done.map(drop)
+    }
+
+    /// Gives the terminal to `cargo lab debug` until it ends.
+    pub(crate) fn debug(&mut self, test: &str, seed: u64) -> io::Result<()> {
+        // The path of this program is no longer valid if it was installed again in the meantime.
+        let own = if cfg!(target_os = "linux") { "/proc/self/exe".into() } else { env::current_exe()? };
+        leave();
+        if !run_in_foreground(Command::new(own).args(["debug", test, &seed.to_string()]))?.success() {
+            // The screen would hide the error.
+            println!("Press Enter to go on.");
+            io::stdin().read_line(&mut String::new())?;
+        }
+        self.drawn.clear();
+        take()
     }
 }
 

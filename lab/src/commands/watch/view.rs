@@ -27,9 +27,9 @@ pub(crate) struct Line {
     pub(crate) text: String,
 }
 
-const KEYS: &str = "h hint  r run again  a all seeds  o page  l log  n/p steps  q quit";
+const KEYS: &str = "h hint  r run again  a all seeds  o page  l log  d debug  n/p steps  q quit";
 /// For narrow screens.
-const KEYS_SHORT: &str = "h r a o l n p q";
+const KEYS_SHORT: &str = "h r a o l d n p q";
 
 /// The lines of the whole screen: exactly `height` lines, each at most `width` columns wide.
 pub(crate) fn lines(app: &App, width: usize, height: usize) -> Vec<Line> {

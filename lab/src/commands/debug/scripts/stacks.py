@@ -1,0 +1,125 @@
+"""Finds the student's frames on the stacks of threads, with their lines and variables."""
+
+from __future__ import annotations
+
+import linecache
+import os
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+import gdb
+
+from rust_values import Formatter, peel, short_name
+
+# How many frames of a stack are searched, and how many of the student's are shown.
+SEARCHED, SHOWN = 400, 6
+
+
+@dataclass(frozen=True)
+class Line:
+    file: str
+    number: int
+
+    def __str__(self) -> str:
+        return f"{self.file}:{self.number}"
+
+
+@dataclass
+class Stack:
+    """A thread, with the student's frames on its stack, innermost first."""
+
+    thread: gdb.InferiorThread
+    name: str
+    frames: list[gdb.Frame]
+    # The functions of libraries and the harness that those frames have called, and that have called them.
+    inner: list[str]
+    outer: list[str]
+
+
+@dataclass
+class Sources:
+    """The student's files: the directories `rooms` of the tree at `root`."""
+
+    root: str
+    rooms: tuple[str, ...]
+
+    def crates(self) -> tuple[str, ...]:
+        return tuple(room.split("/")[-2].replace("-", "_") + "::" for room in self.rooms)
+
+    def text(self, line: Line) -> str:
+        return linecache.getline(os.path.join(self.root, line.file), line.number).strip()
+
+    def line(self, place: gdb.Symtab_and_line) -> Line | None:
+        """The line, if the student wrote it. Code from `service!` and `derive` does not count."""
+        if place.symtab is None:
+            return None
+        line = Line(place.symtab.filename.removeprefix(self.root + "/"), place.line)
+        if not line.file.startswith(tuple(room + "/" for room in self.rooms)):
+            return None
+        return None if self.text(line).startswith(("labrpc::service!", "service!", "#[derive")) else line
+
+    def stack(self, thread: gdb.InferiorThread, name: str) -> Stack:
+        """Reads a stack, and leaves its thread selected."""
+        thread.switch()
+        stack = Stack(thread, name, [], [], [])
+        frame: gdb.Frame | None = gdb.newest_frame()
+        for _ in range(SEARCHED):
+            if frame is None:
+                break
+            if self.line(frame.find_sal()) is not None:
+                stack.frames.append(frame)
+                stack.outer.clear()
+            else:
+                (stack.outer if stack.frames else stack.inner).append(frame.name() or "")
+            frame = frame.older()
+        return stack
+
+    def describe(self, stack: Stack, formatter: Formatter, only_new: bool = False) -> Iterator[str]:
+        """The lines that show a stack. With `only_new`, these are its innermost line and state not yet shown."""
+        stack.thread.switch()
+        for place, frame in enumerate(stack.frames[:SHOWN]):
+            line = self.line(frame.find_sal())
+            named, formatter.function = variables(frame), function_name(frame)
+            if only_new:
+                named = {name: value for name, value in named.items() if name == "self" and is_new(value, formatter)}
+            if line is not None and (named or place == 0 or not only_new):
+                yield f"{line} in {function_name(frame)}"
+                yield f"  | {self.text(line)}"
+            for name, value in named.items():
+                yield from f"    {name} = {formatter.format(value, name)}".replace("\n", "\n    ").split("\n")
+        if len(stack.frames) > SHOWN:
+            yield f"({len(stack.frames) - SHOWN} more frames)"
+
+
+def is_new(value: gdb.Value, formatter: Formatter) -> bool:
+    """Whether a value has more to show than handles and state that was shown already."""
+    try:
+        if formatter.has_shown(peel(value)):
+            return False
+    except gdb.error:
+        return False
+    return "\n" in Formatter(formatter.crates, formatter.epoch, dict(formatter.shown)).format(value, "")
+
+
+def function_name(frame: gdb.Frame) -> str:
+    """`raft::raft::{impl#2}::send::{closure#0}` becomes `a closure in send`."""
+    parts = (frame.name() or "?").split("<")[0].split("::")
+    name = short_name(next((part for part in reversed(parts) if not part.startswith("{")), "?"))
+    return f"a closure in {name}" if parts[-1].startswith("{closure") else name
+
+
+def variables(frame: gdb.Frame) -> dict[str, gdb.Value]:
+    """The variables in scope, in the order of their declarations."""
+    blocks = []
+    block: gdb.Block | None = frame.block()
+    while block is not None:
+        blocks.append(block)
+        block = None if block.function is not None else block.superblock
+    found = {}
+    for symbol in (symbol for block in reversed(blocks) for symbol in block):
+        if (symbol.is_variable or symbol.is_argument) and symbol.addr_class != gdb.SYMBOL_LOC_STATIC:
+            try:
+                found[symbol.name] = symbol.value(frame)
+            except gdb.error:
+                continue
+    return found

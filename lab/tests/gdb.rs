@@ -1,0 +1,228 @@
+//! Runs `cargo lab debug` with a real gdb and the real harness, on the example of `docs/debugging.md`.
+#![forbid(unsafe_code)]
+#![cfg(target_os = "linux")]
+
+use std::io::Write as _;
+use std::os::unix::fs::{PermissionsExt as _, symlink};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
+use std::{env, fs};
+
+const TEST: &str = "earlier_reign_2B";
+const STALLS: &str = "stalled_threads_2A";
+/// The line of the plain solution that resets a follower, and the example's mistake.
+const RIGHT: &str = "*follower = Follower { next_index: self.log.last_index() + 1, ..Follower::default() };";
+const WRONG: &str = "follower.next_index = self.log.last_index() + 1;";
+
+fn repository() -> &'static Path {
+    Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap()
+}
+
+/// The tree with the mistake. Tests take turns, because they write the same reports.
+fn tree() -> MutexGuard<'static, PathBuf> {
+    static TREE: LazyLock<Mutex<PathBuf>> = LazyLock::new(|| Mutex::new(make_tree()));
+    TREE.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Makes a tree of links to the repository, so that cargo finds the harness built. Its `raft` has another version,
+/// and so does not replace the builds of the solution.
+fn make_tree() -> PathBuf {
+    let tree = Path::new(env!("CARGO_TARGET_TMPDIR")).join("tree for gdb");
+    if tree.exists() {
+        fs::remove_dir_all(&tree).unwrap();
+    }
+    fs::create_dir_all(tree.join("raft/src")).unwrap();
+    let names = |directory: &Path| fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().file_name());
+    for (directory, own) in
+        [("", &["raft", "target", "Cargo.lock", ".git"][..]), ("raft", &["src", "Cargo.toml"])]
+    {
+        for name in names(&repository().join(directory)).filter(|name| !own.iter().any(|it| name == it)) {
+            symlink(repository().join(directory).join(&name), tree.join(directory).join(name)).unwrap();
+        }
+    }
+    let copy = |from: &Path, to: &Path, old: &str, new: &str| {
+        fs::write(tree.join(to), fs::read_to_string(repository().join(from)).unwrap().replace(old, new))
+            .unwrap();
+    };
+    fs::copy(repository().join("Cargo.lock"), tree.join("Cargo.lock")).unwrap();
+    let manifest = Path::new("raft/Cargo.toml");
+    copy(manifest, manifest, "\nversion.workspace = true", "\nversion = \"0.0.0\"");
+    let plain = Path::new("staff/mutants/correct/plain/raft/src");
+    for name in names(&repository().join(plain)) {
+        copy(&plain.join(&name), &Path::new("raft/src").join(name), RIGHT, WRONG);
+    }
+    assert!(fs::read_to_string(tree.join("raft/src/raft.rs")).unwrap().contains(WRONG));
+    tree
+}
+
+/// Runs a program in the tree with this input. Returns all its output, and its exit code.
+fn run(tree: &Path, program: &mut Command, input: &str) -> (String, Option<i32>) {
+    for (name, _) in env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("LAB_")) {
+        program.env_remove(name);
+    }
+    let output = tempfile::NamedTempFile::new().unwrap();
+    let file = || output.as_file().try_clone().unwrap();
+    program
+        .current_dir(tree)
+        .env("CARGO_TARGET_DIR", Path::new(env!("CARGO_TARGET_TMPDIR")).parent().unwrap());
+    let mut child = program.stdin(Stdio::piped()).stdout(file()).stderr(file()).spawn().unwrap();
+    child.stdin.take().unwrap().write_all(input.as_bytes()).unwrap();
+    let code = child.wait().unwrap().code();
+    (fs::read_to_string(output.path()).unwrap(), code)
+}
+
+fn lab(arguments: &[&str]) -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_cargo-lab"));
+    command.args(arguments);
+    command
+}
+
+/// Checks that the text has these parts, in this order. `#` stands for any number.
+#[track_caller]
+fn assert_says(text: &str, parts: &[&str]) {
+    let masked = |text: &str| {
+        let mut chars: Vec<char> = text.chars().map(|c| if c.is_ascii_digit() { '#' } else { c }).collect();
+        chars.dedup_by(|next, last| (*next, *last) == ('#', '#'));
+        String::from_iter(chars)
+    };
+    let all = masked(text);
+    let mut rest = &all[..];
+    for part in parts {
+        let Some((_, after)) = rest.split_once(&masked(part)) else {
+            panic!("{part:?} is missing in:\n{text}")
+        };
+        rest = after;
+    }
+}
+
+/// The numbers that follow each occurrence of `words`.
+fn numbers_after(text: &str, words: &str) -> Vec<u64> {
+    let number = |rest: &str| rest.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok();
+    text.split(words).skip(1).filter_map(number).collect()
+}
+
+#[test]
+fn the_example_of_the_guide_leads_to_its_mistake() {
+    let tree = tree();
+    let (report, code) =
+        run(&tree, &mut lab(&["run", TEST, "--first-seed", "1", "--seeds", "1", "--no-simplify"]), "");
+    assert_eq!(code, Some(1), "{report}");
+    // Without a seed, the command takes that failure.
+    let arguments = ["debug", TEST, "--print", "--writes", "state.followers[to].match_index"];
+    let (shown, code) = run(&tree, &mut lab(&arguments), "");
+    assert!(code == Some(0) && !shown.contains("note:"), "{shown}");
+    let guide = fs::read_to_string(repository().join("docs/debugging.md")).unwrap();
+    let blocks = guide.split("```text\n").skip(1).take(3).map(|rest| rest.split_once("```").unwrap().0);
+    let lines: Vec<&str> =
+        blocks.flat_map(str::lines).map(|line| line.trim().trim_end_matches("..")).collect();
+    assert_says(&shown, &lines);
+    assert_eq!(numbers_after(&shown, "success, term "), [1, 1], "{shown}");
+
+    let mut cargo = Command::new(env!("CARGO"));
+    let (built, _) = run(&tree, cargo.args(["test", "--no-run", "-p", "raft", "--test", "suite"]), "");
+    assert!(built.contains("Finished") && !built.contains("Compiling"), "{built}");
+}
+
+#[test]
+fn a_session_goes_back_and_forth_in_a_simplified_run() {
+    let tree = tree();
+    let (recorded, _) = run(&tree, &mut lab(&["replay", TEST, "1~p"]), "");
+    let log =
+        fs::read_to_string(recorded.split("  log     ").nth(1).unwrap().lines().next().unwrap()).unwrap();
+    let event_of =
+        |part: &str| numbers_after(log.lines().find(|line| line.contains(part)).unwrap(), "\"n\":")[0];
+    let (asked, granted) = (event_of("\"type\":\"RequestVote\""), event_of("\"vote_granted\":true"));
+    assert_says(
+        &log,
+        &[
+            "\"kind\":\"save\"",
+            "\"place\":\"raft/src/raft.rs:#\"",
+            "\"place\":\"raft/src/raft.rs:#\",\"term\"",
+        ],
+    );
+    let script = format!(
+        "event {granted}\nvars vote_granted\nwrites voted_for\nprevious-event\nvars voted_for\nnext\nnext\n\
+         event {asked}\nnext\nnext-event\nnext-event\ncluster\nvars nonsense\nwrites state\nevent 99999\n\
+         set can-use-hw-watchpoints 0\nwrites current_term\ncontinue\n"
+    );
+    let (shown, code) = run(&tree, &mut lab(&["debug", TEST, "1~p"]), &script);
+    assert_eq!(code, Some(0), "{shown}");
+    assert_says(
+        &shown,
+        &[
+            "Events that show the failure: ",
+            "vote granted, term #, to RequestVote",
+            "Ok(RequestVoteReply { term: state.current_term, vote_granted })",
+            "vote_granted = true",
+            "None -> Some(#)",
+            "in request_vote\n      | state.voted_for = Some(args.candidate_id);",
+            "RequestVote term #, last entry # of term #: delivered",
+            "self.shared.state.voted_for = None",
+            "self.is_dead()",
+            "peer.request_vote(&args).on_reply(",
+            "candidate",
+            "inferred from messages",
+            "No variable or field here is called `nonsense`",
+            "is too large for the processor to watch",
+            "This run has the events # to #.",
+            "This machine has no hardware watchpoints",
+            "the failure: ",
+        ],
+    );
+}
+
+#[test]
+fn a_run_with_stalls_is_the_same_under_gdb() {
+    let (shown, code) = run(&tree(), &mut lab(&["debug", STALLS, "1", "--exact"]), "event 900\ncontinue\n");
+    // The trace is checked at both stops.
+    assert!(code == Some(0) && !shown.contains("has left the recorded one"), "{shown}");
+    assert_says(&shown, &["event 900, ", "Continuing.", "\nevent #, "]);
+}
+
+#[test]
+fn an_editor_starts_the_same_run_and_another_run_is_refused() {
+    let tree = tree();
+    let (said, code) = run(&tree, &mut lab(&["debug", TEST, "1", "--prepare"]), "");
+    assert_eq!(code, Some(0), "{said}");
+    // These are the commands that VS Code sends for `.vscode/launch.json`.
+    let launch = fs::read_to_string(repository().join(".vscode/launch.json")).unwrap();
+    let launch: serde_json::Value = serde_json::from_str(&launch).unwrap();
+    let text = |pointer: &str| {
+        let text = launch.pointer(&format!("/configurations/0/{pointer}")).unwrap().as_str().unwrap();
+        text.replace("${workspaceFolder}", tree.to_str().unwrap())
+    };
+    let (source, program) = (text("setupCommands/1/text"), text("program"));
+    let commands = format!("{source}\n-file-exec-and-symbols {program:?}\n-exec-run\nvars to\n");
+    let gdb = || run(&tree, Command::new("gdb").args(["-nx", "--interpreter=mi"]), &commands).0;
+    assert_says(&gdb(), &["the failure: range start index", "to = #"]);
+
+    let stops = Path::new(&program).with_file_name("stops.ndjson");
+    let recorded = fs::read_to_string(&stops).unwrap();
+    fs::write(&stops, recorded.replace("\"trace\":", "\"trace\":1")).unwrap();
+    assert_says(&gdb(), &["The run under gdb has left the recorded one"]);
+}
+
+#[test]
+fn the_command_and_the_doctor_say_what_gdb_lacks() {
+    let (tree, bin) = (tree(), tempfile::tempdir().unwrap());
+    for (gdb, found, remedy) in [
+        (None, "gdb cannot be run", "apt install gdb"),
+        (Some("echo 'Python scripting is not supported' >&2"), "this gdb has no Python", "apt install gdb"),
+        (Some("echo version 9.2"), "gdb 9.2 is too old", "apt install gdb"),
+        (
+            Some("echo version 13.1; echo 'ptrace: Operation not permitted' >&2"),
+            "not permitted",
+            "SYS_PTRACE",
+        ),
+    ] {
+        if let Some(script) = gdb {
+            fs::write(bin.path().join("gdb"), format!("#!/bin/sh\n{script}\n")).unwrap();
+            fs::set_permissions(bin.path().join("gdb"), fs::Permissions::from_mode(0o755)).unwrap();
+        }
+        let (said, code) = run(&tree, lab(&["debug", TEST, "1"]).env("PATH", bin.path()), "");
+        assert_eq!(code, Some(2), "{said}");
+        assert_says(&said, &[found, remedy]);
+        assert_says(&run(bin.path(), lab(&["doctor"]).env("PATH", bin.path()), "").0, &[found, remedy]);
+    }
+}
