@@ -100,11 +100,10 @@ pub(super) fn carriers<'a>(
     found
 }
 
-/// The answer to the message that cost a server the entry which the failure shows it to lack. Such a message ends before
+/// The answer to the message that cost a server the entry at `index`, which it lacks. Such a message ends before
 /// the entry, and the server accepted it after it last acknowledged the entry. If there are several, the saved state
 /// must have shrunk during one of them. Otherwise the events do not show which it was, and this returns `None`.
-pub(super) fn damage(events: &Events) -> Option<Number> {
-    let (server, index) = events.disproved()?;
+pub(super) fn damage(server: usize, index: u64, events: &Events) -> Option<Number> {
     let (mut acknowledged, mut shorter) = (false, Vec::new());
     for event in events.kept() {
         if matches!(event.what, What::Start { life, .. } if life.server == server) {
@@ -156,15 +155,10 @@ mod tests {
         for (between, is_found) in
             [(old.to_owned(), true), (old.repeat(2), false), (format!("{old}restart 1\n"), false)]
         {
-            let mut script = script::Script::of("servers 3");
-            let mut watcher =
-                Some(crate::oracles::watcher(&crate::events::Groups::single(3), Default::default()));
-            let history = format!("0>1 append 1 after 0/0 1:a 1:b yes\n{between}0>1 append 1 after 2/1 no");
-            script.recorder.judge(3, watcher.take());
-            history.lines().for_each(|line| script.line(line));
-            let events = &script.recorder;
-            assert_eq!((events.disproved(), events.picture().servers[1].log.last()), (Some((1, 2)), 1));
-            let found = damage(events).map(|number| events.get(number).unwrap().what.to_string());
+            let history =
+                format!("servers 3\n0>1 append 1 after 0/0 1:a 1:b yes\n{between}0>1 append 1 after 2/1 no");
+            let events = &script::Script::of(&history).recorder;
+            let found = damage(1, 2, events).map(|number| events.get(number).unwrap().what.to_string());
             assert_eq!(found.is_some(), is_found, "{history}");
             assert!(found.is_none_or(|it| it.contains("success") && it.contains("1 entry to index 1")));
         }

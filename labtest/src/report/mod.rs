@@ -161,11 +161,9 @@ pub(crate) fn explain(run: &Run) {
         });
         found.into_iter().for_each(|cause| failure.explain(cause));
         let evidence = &mut failure.objection.evidence;
-        if let Some((Err(at), number)) =
-            damage(&events).map(|number| (evidence.binary_search(&number), number))
-        {
-            evidence.insert(at, number);
-        }
+        evidence.extend(events.disproved().and_then(|(server, index)| damage(server, index, &events)));
+        sort::sort_by_key(evidence, |it| *it);
+        evidence.dedup();
         if run.trim().is_some() {
             // A shortened run is small enough to be followed message by message.
             let about = match &failure.objection.servers[..] {

@@ -453,6 +453,19 @@ mod tests {
         assert_eq!(script.recorder.next() - 1, objection.evidence[1], "what comes after is not recorded");
     }
 
+    /// Regression test: the follower was drawn with the entry that the failure was about.
+    #[test]
+    fn an_entry_that_the_failure_disproves_is_not_in_the_picture() {
+        let mut script = Script::of("servers 3");
+        script.recorder.judge(3, crate::oracles::watcher(&Groups::single(3), Default::default()));
+        script.line("0>1 append 1 after 0/0 1:a 1:b yes");
+        assert_eq!(script.recorder.picture().servers[1].log.last(), 2);
+        script.line("0>1 append 1 after 2/1 no");
+        let picture = script.recorder.picture();
+        assert_eq!((picture.servers[0].log.last(), picture.servers[1].log.last()), (2, 1));
+        assert!(crate::cluster::table::table(&picture, &[]).contains("server 1 shows that it lacks entry 2"));
+    }
+
     #[test]
     fn the_oldest_events_are_forgotten() {
         let mut events = Script::of("servers 3").recorder;
