@@ -42,13 +42,14 @@ fn stalled_threads_2A() {
     });
 }
 
-/// Like `stalled_threads_2A`, while every server is given commands.
+/// Like `stalled_threads_2A`, while every server is given commands. Then no wake-up may be lost.
 #[test]
 fn stalled_threads_2B() {
     test(5, |cfg| {
         cfg.one_retry("first", 5);
         stall_threads(cfg, Trouble::Elections, give_command);
         cfg.one_retry("last", 5);
+        stall_before_silence(cfg);
     });
 }
 
@@ -80,6 +81,33 @@ fn stalled_threads_2D() {
 
 fn give_command(cfg: &Config, server: usize, number: u32) {
     let _ = cfg.start(server, format!("{number} to {server}"));
+}
+
+/// Gives the leader a command while its threads stall. A second one overtakes the threads that have just dealt
+/// with the first, and no further one comes until all servers have applied it.
+///
+/// A thread loses a wake-up if it finds no work, releases the lock, and later waits without a new look. The next
+/// command would wake it, and so hide the mistake.
+fn stall_before_silence(cfg: &Config) {
+    if !labtest::is_simulated() {
+        return;
+    }
+    cfg.phase("the leader's threads stall, and each command must be applied without a further one");
+    let is_applied = |leader: usize, command: String, servers: usize| {
+        // Another leader need not commit the command.
+        cfg.start(leader, command)
+            .is_ok_and(|start| cfg.wait_in_term(start.index, servers, start.term).is_ok())
+    };
+    let (mut leader, begun) = (cfg.check_one_leader(), Instant::now());
+    for round in cfg.rounds(40).take_while(|_| begun.elapsed() < Duration::from_secs(10)) {
+        cfg.set_stalls(leader, 2, Duration::from_millis(20));
+        let leads = is_applied(leader, format!("first of round {round}"), 1);
+        cfg.sleep(Duration::from_millis(cfg.random_below(20)));
+        cfg.set_stalls(leader, 0, Duration::ZERO);
+        if !(leads && is_applied(leader, format!("second of round {round}"), cfg.servers())) {
+            leader = cfg.check_one_leader();
+        }
+    }
 }
 
 /// The trouble that accompanies the stalls.
