@@ -146,30 +146,35 @@ fn simple_instruction(code: &[u8]) -> Option<usize> {
         [0x58..=0x5f, ..] => 1,
         // add, and, cmp with eax and a constant
         [0x05 | 0x25 | 0x3d, ..] => 5,
-        // dec, neg
-        [0xff, 0xc8..=0xcf, ..] | [0xf7, 0xd8..=0xdf, ..] => 2,
+        // cmp, test with al and a constant; dec; neg
+        [0x3c | 0xa8, ..] | [0xff, 0xc8..=0xcf, ..] | [0xf7, 0xd8..=0xdf, ..] => 2,
         // arithmetic with a register and a constant
         [0x81, 0xc0..=0xff, ..] => 6,
-        [0x83, 0xc0..=0xff, ..] => 3,
-        // mov, lea
-        [0x89 | 0x8b | 0x8d, ..] => 1 + operand(&code[prefix + 1..]).unwrap_or(1),
+        [0x80 | 0x83, 0xc0..=0xff, ..] => 3,
+        // cmp, test, mov, lea
+        [0x38..=0x3b | 0x84 | 0x85 | 0x88..=0x8b | 0x8d, ..] => 1 + operand(&code[prefix + 1..]).unwrap_or(1),
+        // movzx
+        [0x0f, 0xb6, ..] => 2 + operand(&code[prefix + 2..]).unwrap_or(1),
         _ => return None,
     };
     Some(prefix + rest)
 }
 
+/// Skips a few simple instructions from `start` on. The compiler may put them between an atomic instruction and
+/// the next jump.
+fn skip_simple(code: &[u8], start: usize) -> usize {
+    (0..8).fold(start, |at, _| at + code.get(at..).and_then(simple_instruction).unwrap_or(0))
+}
+
 /// The position of the jump after `lock xadd`, which ends at `start`, if they release a reader-writer lock.
 /// The constants in between show that.
 fn after_addition(code: &[u8], start: usize) -> Option<(usize, Released)> {
-    let mut end = start;
-    for _ in 0..8 {
-        end += simple_instruction(code.get(end..)?).unwrap_or(0);
-    }
+    let end = skip_simple(code, start);
     let released = |bytes: &[u8]| match bytes {
         // The mask after a read, and the negated value of a write.
         [0xff, 0xff, 0xff, 0xbf] | [0x01, 0, 0, 0xc0] => Some(Released::StdRwLock),
-        // After a read: cmp <register>, 18
-        [0x48 | 0x49, 0x83, 0xf8..=0xff, 18] => Some(Released::ParkingLotRwLock),
+        // After a read: and <register>, -14
+        [0x48 | 0x49, 0x83, 0xe0..=0xe7, 0xf2] => Some(Released::ParkingLotRwLock),
         _ => None,
     };
     Some((end, code.get(start..end)?.windows(4).find_map(released)?))
@@ -185,7 +190,8 @@ fn release(code: &[u8], at: usize) -> Option<(usize, Released)> {
     match *code.get(at..at + 4)? {
         // mov al, 1; ...; lock cmpxchg [mutex], <byte register>
         [0xf0, 0x0f, 0xb0, _] | [0xf0, 0x40..=0x4f, 0x0f, 0xb0] if follows(&[0xb0, 1]) => {
-            Some((operand_at(if code[at + 1] == 0x0f { at + 3 } else { at + 4 })?, Released::ParkingLotMutex))
+            let end = operand_at(if code[at + 1] == 0x0f { at + 3 } else { at + 4 })?;
+            Some((skip_simple(code, end), Released::ParkingLotMutex))
         }
         // xchg [mutex], <register>; cmp <register>, 2
         [0x87, register, ..] => {
@@ -196,7 +202,7 @@ fn release(code: &[u8], at: usize) -> Option<(usize, Released)> {
         }
         // `parking_lot`, after a write: mov eax, 8; ...; lock cmpxchg [lock], <register>
         [0xf0, 0x48..=0x4f, 0x0f, 0xb1] if follows(&[0xb8, 8, 0, 0, 0]) => {
-            Some((operand_at(at + 4)?, Released::ParkingLotRwLock))
+            Some((skip_simple(code, operand_at(at + 4)?), Released::ParkingLotRwLock))
         }
         // lock xadd [lock], <register>
         [0xf0, 0x0f, 0xc1, _] => after_addition(code, operand_at(at + 3)?),
@@ -354,6 +360,9 @@ mod tests {
             found(&[0x45, 0x87, 0x48, 0x10, 0x41, 0x83, 0xf9, 2, 0x74, 5]),
             [(0x1008, true, 0x100a, 0x100f)]
         );
+        // mov al, 1; lock cmpxchg [rbx], cl; mov rax, [rsp + 8]; jne +16
+        let moves = [0xb0, 1, 0xf0, 0x0f, 0xb0, 0x0b, 0x48, 0x8b, 0x44, 0x24, 8, 0x75, 0x10];
+        assert_eq!(found(&moves), [(0x100b, false, 0x100d, 0x101d)]);
         // The mutex is taken: xor eax, eax; lock cmpxchg [rbx], cl; jne +16
         assert_eq!(found(&[0x31, 0xc0, 0xf0, 0x0f, 0xb0, 0x0b, 0x75, 0x10]), []);
         // Another register is compared.
@@ -387,6 +396,8 @@ mod tests {
         assert!(is_found(&[add, &write].concat()));
         // and rcx, -14; cmp rcx, 18
         assert!(is_found(&[add_wide, &[0x48, 0x83, 0xe1, 0xf2, 0x48, 0x83, 0xf9, 18]].concat()));
+        // The program's own condition may come first: and rax, -14; cmp cl, 2
+        assert!(is_found(&[add_wide, &[0x48, 0x83, 0xe0, 0xf2, 0x80, 0xf9, 2]].concat()));
         // mov eax, 8; lock cmpxchg [rbx], rcx
         assert!(is_found(&[0xb8, 8, 0, 0, 0, 0xf0, 0x48, 0x0f, 0xb1, 0x0b]));
         // The lock is taken: mov ecx, 8; xor eax, eax; lock cmpxchg [rbx], rcx
