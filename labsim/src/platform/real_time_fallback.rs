@@ -39,7 +39,8 @@ impl Scope {
 
 pub(crate) fn unsupported() -> Option<&'static str> {
     Some(
-        "threads are simulated on Linux (x86_64, aarch64) with a shared glibc only, and not under Miri or a sanitizer",
+        "threads are simulated on Linux (x86_64, aarch64) with a shared glibc only, and not under Miri or a \
+         sanitizer; so no thread stalls, and locks are not checked",
     )
 }
 

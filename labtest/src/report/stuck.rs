@@ -26,7 +26,15 @@ pub(crate) fn stuck(report: &labsim::RunReport<String>, overdue: &[(String, Stri
     };
     let waits_for_ever = |thread: &ThreadDump| report.waiting.iter().any(|waits| is_same(waits, thread));
     let others = report.alive.iter().filter(|thread| !waits_for_ever(thread));
-    let overdue = report.waiting.iter().chain(others).filter(|thread| is_overdue(thread));
+    let overdue: Vec<_> = report.waiting.iter().chain(others).filter(|thread| is_overdue(thread)).collect();
+    // All servers run the same code, so one of them is enough for each place.
+    let is_first_there = |thread: &&ThreadDump| {
+        overdue
+            .iter()
+            .find(|other| other.stack == thread.stack)
+            .is_some_and(|first| first.node == thread.node)
+    };
+    let overdue = overdue.iter().copied().filter(is_first_there);
     let delays = blocking_holds::objection(&report.blocking_holds).map(|objection| objection.text);
     Stuck { overdue: overdue.map(backtrace::of_thread).collect(), delays, ..hanging }
 }

@@ -183,8 +183,8 @@ pub fn lab_of(frame: &str) -> Option<&str> {
     folder.rsplit('/').next().filter(|_| is_solution)
 }
 
-/// Names the threads, grouped by the lab in whose code each has begun: `2 of raft (election, applier) and 1 of kvraft
-/// (#7)`. This tells a service's own threads from those of its Raft.
+/// Names the threads, grouped by the lab in whose code each has begun: "2 in the code of `raft` (election,
+/// applier) and 1 in the code of `kvraft` (#7)". This tells a service's own threads from those of its Raft.
 pub(super) fn by_lab(threads: &[ThreadDump]) -> String {
     /// A leader may have many threads with one name, or without any.
     const NAMES_MAX: usize = 4;
@@ -202,7 +202,8 @@ pub(super) fn by_lab(threads: &[ThreadDump]) -> String {
         match lab {
             Some(lab) if groups.len() == 1 => format!("all in the code of `{lab}` ({shown})"),
             Some(lab) => format!("{} in the code of `{lab}` ({shown})", names.len()),
-            None => shown,
+            None if groups.len() == 1 => shown,
+            None => format!("{} of the test ({shown})", names.len()),
         }
     };
     text::list(&groups.iter().map(show).collect::<Vec<_>>())
@@ -237,7 +238,7 @@ mod tests {
         assert_eq!(by_lab(std::slice::from_ref(&election)), "all in the code of `raft` (election)");
         assert_eq!(
             by_lab(&[election, thread("rpc-0", &handler), of_suite]),
-            "1 in the code of `raft` (election), 1 in the code of `kvraft` (rpc-0) and service"
+            "1 in the code of `raft` (election), 1 in the code of `kvraft` (rpc-0) and 1 of the test (service)"
         );
     }
 
