@@ -1,0 +1,223 @@
+//! The harness of lab MR1: a coordinator, and workers that the test can stall, hold and crash.
+//!
+//! Server 0 is the coordinator, and the other servers are the workers. In every test, `machine` checks each call
+//! that a worker makes, and a supervisor checks that `done` is not true too early.
+
+mod journal;
+mod machine;
+mod shared;
+mod store;
+mod workload;
+
+use std::ops::Deref;
+use std::sync::Arc;
+use std::time::Duration;
+
+use labrpc::{Client, Faults, Network, NetworkOptions};
+use labtest::events::Content;
+use labtest::{Cluster, Node, Run, Seat, TestName};
+use mapreduce::{Coordinator, CoordinatorClient, CoordinatorService};
+use rand::rngs::StdRng;
+
+pub(crate) use journal::{Event, Fate, Point};
+use machine::Machine;
+use shared::Shared;
+pub(crate) use workload::{INPUTS, N_REDUCE, Workload};
+
+const COORDINATOR: usize = 0;
+
+/// How often the supervisor calls `done`.
+const POLL: Duration = Duration::from_millis(250);
+/// Time limit for each wait of a test. It is enough for a task that times out in each phase, and long stalls.
+const PATIENCE: Duration = Duration::from_secs(50);
+/// Time for the workers to return once the job is done.
+const EXIT_TIME: Duration = Duration::from_secs(10);
+
+/// A job under test. Clones refer to the same one.
+#[derive(Clone)]
+pub(crate) struct Job {
+    run: Run,
+    cluster: Cluster<Server>,
+    shared: Arc<Shared>,
+}
+
+/// Tests use the run directly for their phases, checks, time and random numbers.
+impl Deref for Job {
+    type Target = Run;
+
+    fn deref(&self) -> &Run {
+        &self.run
+    }
+}
+
+#[derive(Clone)]
+enum Server {
+    Coordinator(Coordinator),
+    /// A worker's connection to the coordinator.
+    Worker(Client),
+}
+
+impl Node for Server {
+    fn services(&self) -> Vec<labrpc::Service> {
+        match self {
+            Server::Coordinator(coordinator) => vec![coordinator.clone().into_service()],
+            Server::Worker(_) => Vec::new(),
+        }
+    }
+
+    /// Processes of this lab get no notice of their end.
+    fn kill(&self) {}
+}
+
+/// Runs a test with a running coordinator and this many workers, which wait for [`Job::start`].
+pub(crate) fn job_test<F>(workload: fn(&mut StdRng) -> Workload, workers: usize, body: F)
+where
+    F: Fn(&Job) + Send + Sync + 'static,
+{
+    labtest::run_named(TestName::of::<F>(), move |run| {
+        body(&Job::new(run, workload(&mut run.rng("inputs")), workers));
+    });
+}
+
+impl Job {
+    fn new(run: &Run, workload: Workload, workers: usize) -> Job {
+        let inputs: Vec<String> = workload.inputs.iter().map(|(name, _)| name.clone()).collect();
+        let n_reduce = workload.n_reduce();
+        let network = Network::new(NetworkOptions { seed: run.seed(), ..NetworkOptions::default() });
+        let cluster = Cluster::new(run, network, 1 + workers, move |seat: Seat| match seat.me {
+            COORDINATOR => Server::Coordinator(Coordinator::new(inputs.clone(), n_reduce)),
+            _ => Server::Worker(seat.peers[COORDINATOR].clone()),
+        });
+        cluster.watch(|_, _| Content::Other);
+        let shared = Arc::new(Shared::new(workload));
+        run.attach(shared.clone());
+        cluster.start(COORDINATOR);
+        cluster.connect(COORDINATOR);
+        Job { run: run.clone(), cluster, shared }
+    }
+
+    /// Starts the workers. `script` decides what happens to them.
+    pub(crate) fn start(&self, script: impl FnMut(&Event) -> Fate + Send + 'static) {
+        self.set_script(script);
+        self.ask_coordinator();
+        (1..self.cluster.servers()).for_each(|worker| self.start_worker(worker));
+        let job = self.clone();
+        drop(self.spawn("supervisor", move || job.supervise()));
+    }
+
+    pub(crate) fn set_script(&self, script: impl FnMut(&Event) -> Fate + Send + 'static) {
+        self.shared.state(|state| state.journal.script = Some(Box::new(script)));
+    }
+
+    pub(crate) fn set_faults(&self, faults: Faults) {
+        self.cluster.network().set_faults(faults);
+    }
+
+    /// The events so far: those of all tasks, and those of files at which the test did something.
+    pub(crate) fn history(&self) -> Vec<Event> {
+        self.shared.state(|state| state.journal.events.clone())
+    }
+
+    /// Waits for the `nth` event at `point` in the [history](Job::history), from 1.
+    #[track_caller]
+    pub(crate) fn wait_for(&self, point: Point, nth: usize) -> Event {
+        let find =
+            |events: &[Event]| events.iter().filter(|event| event.point == point).nth(nth - 1).copied();
+        let event = self.wait_until(PATIENCE, || self.shared.state(|state| find(&state.journal.events)));
+        let Some(event) = event else {
+            let again =
+                if nth > 1 { " again: after 10 s without a result, another worker must get it" } else { "" };
+            self.fail(format!("within {} s, no worker has begun {point}{again}", PATIENCE.as_secs()))
+        };
+        event
+    }
+
+    /// Lets the worker of a held event go on.
+    pub(crate) fn release(&self, held: Event) {
+        log::info!(target: "suite::config", "worker {} goes on with {}", held.worker, held.point);
+        self.release_all(|event| (event.point, event.attempt) == (held.point, held.attempt));
+    }
+
+    /// Ends the script and the faults of the network, and lets all held workers go on.
+    pub(crate) fn calm(&self) {
+        self.set_script(|_| Fate::Go);
+        self.set_faults(Faults::reliable());
+        self.release_all(|event| event.fate == Fate::Hold);
+    }
+
+    /// Waits until the coordinator says that the job is done, for at most `limit`. Returns whether it is.
+    pub(crate) fn is_done_within(&self, limit: Duration) -> bool {
+        self.wait_until(limit, || self.shared.state(|state| state.is_done).then_some(())).is_some()
+    }
+
+    /// Waits until the job is done and all workers have returned, and checks the output.
+    #[track_caller]
+    pub(crate) fn finish(&self) {
+        self.check(self.is_done_within(PATIENCE), || {
+            let why = self.shared.check_outputs().err().unwrap_or("the output is complete".into());
+            format!("`done` is still false after {} s: {why}", PATIENCE.as_secs())
+        });
+        self.phase("the job is done, and the workers return");
+        self.calm();
+        let stalls = self.shared.state(|state| state.journal.end_of_stalls()).saturating_sub(self.elapsed());
+        let running = || self.shared.state(|state| state.running.first().copied());
+        self.wait_until(stalls + EXIT_TIME, || running().is_none().then_some(()));
+        if let Some(worker) = running() {
+            self.fail(format!(
+                "worker {worker} has not returned {} s after the end of the job",
+                EXIT_TIME.as_secs()
+            ));
+        }
+        if let Err(what) = self.shared.check_outputs() {
+            self.fail(format!("the output has changed after the end of the job: {what}"));
+        }
+        self.ask_coordinator();
+    }
+
+    fn release_all(&self, is_meant: impl Fn(&Event) -> bool) {
+        self.shared.state(|state| state.journal.waiting.retain(|(event, _)| !is_meant(event)));
+    }
+
+    fn start_worker(&self, worker: usize) {
+        self.cluster.start(worker);
+        self.cluster.connect(worker);
+        let Some((Server::Worker(client), life)) = self.cluster.node(worker) else { return };
+        self.shared.state(|state| state.running.insert(worker));
+        let machine = Machine { shared: self.shared.clone(), life: life.clone() };
+        life.spawn("worker".into(), move || machine.run(CoordinatorClient::new(client)));
+    }
+
+    /// Crashes and replaces the workers whose fate that is, and asks the coordinator regularly.
+    fn supervise(&self) {
+        let doomed = || {
+            let is_doomed = |event: &Event| (event.fate == Fate::Crash).then_some(event.worker);
+            self.shared.state(|state| state.journal.waiting.iter().find_map(|(event, _)| is_doomed(event)))
+        };
+        loop {
+            if let Some(worker) = self.wait_until(POLL, doomed) {
+                self.cluster.cut_power(worker);
+                self.release_all(|event| event.worker == worker);
+                // A shortened run may leave out the crash.
+                if self.cluster.node(worker).is_none() {
+                    self.start_worker(worker);
+                }
+            }
+            self.ask_coordinator();
+        }
+    }
+
+    /// Calls `done`, and checks the answer.
+    fn ask_coordinator(&self) {
+        let Some((Server::Coordinator(coordinator), life)) = self.cluster.node(COORDINATOR) else { return };
+        let was_done = self.shared.state(|state| state.is_done);
+        let Some(is_done) = self.calling(&life, "done()", || coordinator.done()) else { return };
+        self.check(is_done || !was_done, || "`done` is false, although it was true before");
+        if is_done && !was_done {
+            if let Err(what) = self.shared.check_outputs() {
+                self.fail(format!("`done` is true before the job is done: {what}"));
+            }
+            self.shared.state(|state| state.is_done = true);
+            self.notify();
+        }
+    }
+}

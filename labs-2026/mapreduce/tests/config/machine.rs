@@ -1,0 +1,180 @@
+//! [`Machine`]: the files and the application as one worker sees them. It checks every call that the worker makes.
+
+use std::sync::Arc;
+use std::time::Duration;
+use std::{io, thread};
+
+use labtest::{Incarnation, Objection, seconds};
+use mapreduce::{Application, CoordinatorClient, FileSystem};
+
+use super::journal::{Fate, Point};
+use super::shared::{Shared, State, task_of_output};
+
+/// The time for a call of the file system, and for each piece of a write.
+const DISK_TIME: Duration = Duration::from_millis(1);
+/// Number of pieces in which a file is written.
+const PIECES: usize = 3;
+/// A task that is handed out every 10 s cannot run this often within the time of a test.
+const ATTEMPTS_MAX: u32 = 15;
+
+/// One life of a worker.
+pub(super) struct Machine {
+    pub(super) shared: Arc<Shared>,
+    pub(super) life: Arc<Incarnation>,
+}
+
+impl Machine {
+    /// Runs the worker, and checks that it returns only when the job is done.
+    pub(super) fn run(&self, coordinator: CoordinatorClient) {
+        if let Err(error) = mapreduce::worker(coordinator, self, self) {
+            self.fail(&format!("returned an error: {error}"));
+        }
+        self.stop_if_crashed();
+        if let Err(what) = self.shared.check_outputs() {
+            self.fail(&format!(
+                "returned before the job was done: {what}. A worker without a task must wait"
+            ));
+        }
+        self.shared.state(|state| state.running.remove(&self.life.server()));
+        self.life.run().notify();
+    }
+
+    /// Fails the run. `what` completes a sentence about this worker.
+    #[track_caller]
+    fn fail(&self, what: &str) -> ! {
+        self.stop_if_crashed();
+        let worker = self.life.server();
+        self.life.run().fail(Objection::new(format!("worker {worker} {what}")).server(worker))
+    }
+
+    /// In real time a crash cannot stop threads, so they stop here.
+    fn stop_if_crashed(&self) {
+        while !self.life.is_alive() {
+            thread::park();
+        }
+    }
+
+    /// Lets the test decide what happens to the worker at this point.
+    fn reach(&self, point: Point) {
+        self.stop_if_crashed();
+        let run = self.life.run();
+        let (event, released) =
+            self.shared.state(|it| it.journal.enter(point, self.life.server(), run.elapsed()));
+        if point.is_task() && event.attempt == ATTEMPTS_MAX {
+            self.fail(&format!(
+                "runs {point} for the {ATTEMPTS_MAX}th time: does the coordinator learn of its end?"
+            ));
+        }
+        if point.is_task() || event.fate != Fate::Go {
+            log::info!(target: "suite::config", "{event}");
+            run.notify();
+        }
+        if let Fate::Stall(time) = event.fate {
+            thread::sleep(time);
+        }
+        // Nothing is ever sent: the channel closes.
+        released.iter().flatten().for_each(drop);
+        self.stop_if_crashed();
+    }
+
+    /// Takes the time of a disk, and then does `f` in one step.
+    fn access<T>(&self, f: impl FnOnce(&mut State) -> T) -> T {
+        thread::sleep(DISK_TIME);
+        self.stop_if_crashed();
+        self.shared.state(f)
+    }
+
+    /// Fails if `name` is an input or an output. `did` says what the worker has done to it.
+    fn check_is_scratch(&self, name: &str, did: &str) {
+        if self.shared.workload.input(name).is_some() {
+            self.fail(&format!("{did} the input {name:?}, which another attempt may need"));
+        }
+        if task_of_output(name).is_some() {
+            self.fail(&format!("{did} {name}: an output must appear complete, by a rename, and then stay"));
+        }
+    }
+}
+
+impl Application for Machine {
+    fn map(&self, name: &str, contents: &str) -> Vec<(String, String)> {
+        let workload = &self.shared.workload;
+        let Some(input) = workload.input(name) else {
+            self.fail(&format!("called map with the name {name:?}, which is not that of an input"))
+        };
+        if workload.inputs[input].1 != contents {
+            self.fail(&format!("called map for {name:?} with a text that is not the whole of that file"));
+        }
+        self.reach(Point::Map(input));
+        self.shared.state(|state| state.mapped.insert(input));
+        (workload.map)(name, contents)
+    }
+
+    fn reduce(&self, key: &str, values: &[String]) -> String {
+        let workload = &self.shared.workload;
+        if let Some(input) = self.shared.unmapped() {
+            self.fail(&format!("called reduce before {input:?} was mapped: reducing must wait for all maps"));
+        }
+        workload.check_values(key, values).unwrap_or_else(|what| self.fail(&what));
+        if let Some(task) = workload.task_led_by(key) {
+            self.reach(Point::Reduce(task));
+        }
+        (workload.reduce)(values)
+    }
+}
+
+impl FileSystem for Machine {
+    fn read(&self, name: &str) -> io::Result<Vec<u8>> {
+        if self.shared.workload.input(name).is_none() && self.shared.unmapped().is_none() {
+            self.reach(Point::Read);
+        }
+        self.access(|state| {
+            let file = state.store.get(name)?;
+            if file.writers > 0 {
+                let (worker, at) = (self.life.server(), seconds(self.life.run().elapsed()));
+                state.unfinished_read = Some(format!(
+                    "at {at}, worker {worker} read {name:?}, which a writer had left unfinished"
+                ));
+            }
+            Ok(file.bytes.clone())
+        })
+    }
+
+    fn write(&self, name: &str, contents: &[u8]) -> io::Result<()> {
+        self.check_is_scratch(name, "wrote to");
+        let mut handle = self.access(|state| state.store.create(name));
+        for piece in 0..PIECES {
+            let [from, to] = [piece, piece + 1].map(|piece| contents.len() * piece / PIECES);
+            self.access(|state| state.store.write(&mut handle, &contents[from..to]));
+            if piece == 0 {
+                self.reach(Point::Write);
+            }
+        }
+        self.shared.state(|state| state.store.close(handle));
+        Ok(())
+    }
+
+    fn rename(&self, from: &str, to: &str) -> io::Result<()> {
+        self.check_is_scratch(from, "renamed");
+        let Some(task) = task_of_output(to) else {
+            self.check_is_scratch(to, "replaced");
+            return self.access(|state| state.store.rename(from, to));
+        };
+        let bytes = self.access(|state| {
+            state.store.rename(from, to)?;
+            state.store.get(to).map(|file| file.bytes.clone())
+        })?;
+        if let Err(what) = self.shared.workload.check_output(task, &bytes) {
+            self.fail(&format!("renamed {from:?} to {to}, which {what}"));
+        }
+        Ok(())
+    }
+
+    fn remove(&self, name: &str) -> io::Result<()> {
+        self.check_is_scratch(name, "removed");
+        self.access(|state| state.store.remove(name))
+    }
+
+    fn list(&self) -> io::Result<Vec<String>> {
+        Ok(self.access(|state| state.store.names()))
+    }
+}

@@ -1,0 +1,220 @@
+//! Lab MR1: jobs without faults, and with random ones.
+
+use std::time::Duration;
+
+use labrpc::Faults;
+use labtest::seconds;
+use rand::RngExt;
+
+use crate::config::{Event, Fate, INPUTS, Job, N_REDUCE, Point, Workload, job_test};
+
+const SECOND: Duration = Duration::from_secs(1);
+
+/// How long random faults last. Each may cost the job 10 s, so without an end a correct solution could run out of time.
+const FAULTY_TIME: Duration = Duration::from_secs(45);
+
+/// The labs' unreliable network, on which requests also arrive twice or seconds late.
+fn bad_network() -> Faults {
+    Faults { duplicate: 0.1, long_request_delay: 0.1, ..Faults::unreliable() }
+}
+
+#[track_caller]
+fn run_without_faults(job: &Job) {
+    job.phase("the workers run the job");
+    job.start(|_| Fate::Go);
+    job.finish();
+}
+
+#[track_caller]
+fn finish_after_faults(job: &Job) {
+    if !job.is_done_within(FAULTY_TIME) {
+        job.phase("the faults end");
+        job.calm();
+    }
+    job.finish();
+}
+
+#[track_caller]
+fn check_no_task_ran_twice(job: &Job) {
+    if let Some(again) = job.history().iter().find(|event| event.attempt > 1) {
+        job.fail(format!("{} ran twice, although no worker crashed or needed 10 s", again.point));
+    }
+}
+
+/// Runs a job in which the tasks of one kind take a second each, and checks that two of them overlap.
+#[track_caller]
+fn check_parallel(job: &Job, kind: &str, is_of_kind: fn(Point) -> bool) {
+    job.phase(format!("each {kind} task takes a second"));
+    job.start(move |event| if is_of_kind(event.point) { Fate::Stall(SECOND) } else { Fate::Go });
+    job.finish();
+    let tasks: Vec<Event> = job.history().into_iter().filter(|event| is_of_kind(event.point)).collect();
+    let overlap = |pair: &[Event]| pair[0].worker != pair[1].worker && pair[1].at < pair[0].at + SECOND;
+    job.check(tasks.windows(2).any(overlap), || {
+        format!("the two workers never ran {kind} tasks at the same time")
+    });
+}
+
+/// The test ends in the last map task, so it needs no reducing.
+#[test]
+fn maps_run_MR1() {
+    job_test(Workload::word_count, 1, |job| {
+        job.phase("one worker maps all inputs");
+        let mut begun = 0;
+        job.start(move |event| {
+            begun += usize::from(event.point.is_task());
+            if begun == INPUTS { Fate::Hold } else { Fate::Go }
+        });
+        for input in 0..INPUTS {
+            job.wait_for(Point::Map(input), 1);
+        }
+    });
+}
+
+#[test]
+fn word_count_MR1() {
+    job_test(Workload::word_count, 3, |job| {
+        run_without_faults(job);
+        check_no_task_ran_twice(job);
+    });
+}
+
+#[test]
+fn indexer_MR1() {
+    job_test(Workload::indexer, 2, |job| {
+        run_without_faults(job);
+        check_no_task_ran_twice(job);
+    });
+}
+
+#[test]
+fn awkward_data_MR1() {
+    job_test(Workload::awkward, 5, |job| {
+        run_without_faults(job);
+        check_no_task_ran_twice(job);
+    });
+}
+
+#[test]
+fn no_input_MR1() {
+    job_test(Workload::empty, 2, |job| {
+        run_without_faults(job);
+        check_no_task_ran_twice(job);
+    });
+}
+
+#[test]
+fn map_parallel_MR1() {
+    job_test(Workload::word_count, 2, |job| {
+        check_parallel(job, "map", |point| matches!(point, Point::Map(_)))
+    });
+}
+
+#[test]
+fn reduce_parallel_MR1() {
+    job_test(Workload::word_count, 2, |job| {
+        check_parallel(job, "reduce", |point| matches!(point, Point::Reduce(_)));
+    });
+}
+
+#[test]
+fn job_count_MR1() {
+    job_test(Workload::word_count, 4, |job| {
+        job.phase("each map task takes 2 to 5 s");
+        let mut random = job.rng("stalls");
+        job.start(move |event| match event.point {
+            Point::Map(_) => Fate::Stall(random.random_range(2 * SECOND..5 * SECOND)),
+            _ => Fate::Go,
+        });
+        job.finish();
+        check_no_task_ran_twice(job);
+    });
+}
+
+/// Every test checks that the output is complete when a worker returns or `done` is true. Here workers are idle for
+/// seconds before that.
+#[test]
+fn early_exit_MR1() {
+    job_test(Workload::word_count, 4, |job| {
+        job.phase("two reduce tasks take 3 s");
+        let slow = [Point::Reduce(2), Point::Reduce(N_REDUCE - 1)];
+        job.start(move |event| if slow.contains(&event.point) { Fate::Stall(3 * SECOND) } else { Fate::Go });
+        job.finish();
+    });
+}
+
+#[test]
+fn task_timeout_MR1() {
+    job_test(Workload::word_count, 3, |job| {
+        job.phase("in each phase, one task takes 9 s, and the worker of another crashes");
+        job.start(|event| match (event.point, event.attempt) {
+            (Point::Map(0) | Point::Reduce(0), 1) => Fate::Stall(9 * SECOND),
+            (Point::Map(1) | Point::Reduce(1), 1) => Fate::Crash,
+            _ => Fate::Go,
+        });
+        for lost in [Point::Map(1), Point::Reduce(1)] {
+            let [first, second] = [job.wait_for(lost, 1), job.wait_for(lost, 2)];
+            let waited = second.at - first.at;
+            job.check((9 * SECOND..15 * SECOND).contains(&waited), || {
+                format!("{lost} began again {} after its first attempt, instead of 10 s", seconds(waited))
+            });
+        }
+        job.finish();
+        let is_needless =
+            |event: &Event| event.attempt > 1 && !matches!(event.point, Point::Map(1) | Point::Reduce(1));
+        if let Some(again) = job.history().into_iter().find(is_needless) {
+            job.fail(format!("{} ran twice, although its worker needed less than 10 s", again.point));
+        }
+    });
+}
+
+#[test]
+fn crash_worker_MR1() {
+    job_test(Workload::indexer, 3, |job| {
+        job.phase("a third of the tasks crash their worker, and a third stall for up to 10 s");
+        let mut random = job.rng("faults");
+        job.start(move |event| match random.random_range(0..3) {
+            0 if event.point.is_task() => Fate::Crash,
+            1 if event.point.is_task() => Fate::Stall(random.random_range(Duration::ZERO..10 * SECOND)),
+            _ => Fate::Go,
+        });
+        finish_after_faults(job);
+    });
+}
+
+#[test]
+fn crash_in_write_MR1() {
+    job_test(Workload::word_count, 3, |job| {
+        job.phase("workers crash in the middle of writes, and leave unfinished files");
+        let mut random = job.rng("faults");
+        job.start(move |event| {
+            let crashes = event.point == Point::Write && (event.attempt == 1 || random.random_ratio(1, 15));
+            if crashes { Fate::Crash } else { Fate::Go }
+        });
+        finish_after_faults(job);
+    });
+}
+
+#[test]
+fn unreliable_MR1() {
+    job_test(Workload::word_count, 3, |job| {
+        job.phase("messages are lost, repeated and late");
+        job.set_faults(bad_network());
+        job.start(|_| Fate::Go);
+        finish_after_faults(job);
+    });
+}
+
+#[test]
+fn all_faults_MR1() {
+    job_test(Workload::indexer, 5, |job| {
+        job.phase("workers crash or stall for up to 25 s, in tasks and in files, and messages are lost");
+        job.set_faults(bad_network());
+        let mut random = job.rng("faults");
+        job.start(move |event| match random.random_range(0..if event.point.is_task() { 8 } else { 60 }) {
+            0 => Fate::Crash,
+            1 | 2 => Fate::Stall(random.random_range(Duration::ZERO..25 * SECOND)),
+            _ => Fate::Go,
+        });
+        finish_after_faults(job);
+    });
+}
