@@ -1,5 +1,5 @@
-//! Makes headlines comparable between submissions and between runs. Stored results contain only the headline
-//! of a failure.
+//! Makes headlines comparable between submissions and between runs, for failures of which nothing else is known.
+//! A change of wording can only split a group of similar failures in the staff's overview.
 
 use std::iter::Peekable;
 use std::str::Chars;

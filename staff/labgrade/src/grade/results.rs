@@ -28,6 +28,9 @@ pub(crate) struct Results {
     pub(crate) notes: Vec<String>,
     /// Notes for the staff only.
     pub(crate) staff_notes: Vec<String>,
+    /// The one of the staff's notes that warns of an unchecked policy. A later check removes it from them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) policy_warning: Option<String>,
     pub(crate) jail: Option<Strength>,
     /// A digest of course, policy and compiler. `handed_in` is a digest of the submission. If both are equal,
     /// the result is the same.
@@ -91,6 +94,9 @@ pub(crate) struct TestResult {
     pub(crate) seed: Option<u64>,
     /// A summary of the result in one line.
     pub(crate) headline: String,
+    /// The name of the mistake that the harness has recognised in that run, if any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) diagnosis: Option<String>,
     /// The harness's report for that seed. The code under test may have written parts of it.
     pub(crate) report: String,
     pub(crate) cpu_s: f64,
@@ -219,10 +225,11 @@ impl Results {
     pub(crate) fn for_students(&self) -> Results {
         let mut theirs = self.clone();
         theirs.staff_notes.clear();
+        theirs.policy_warning = None;
         let (shown, kept): (Vec<_>, Vec<_>) =
             theirs.tests.into_iter().partition(|test| test.visibility == Visibility::Visible);
         theirs.tests = shown;
-        for lab in kept.iter().map(|test| test.lab).collect::<BTreeSet<_>>() {
+        for lab in labs_of(&kept) {
             theirs.tests.push(combined(lab, &kept.iter().filter(|test| test.lab == lab).collect::<Vec<_>>()));
         }
         theirs
@@ -271,6 +278,7 @@ impl TestResult {
             wanted,
             seed: None,
             headline: "not run".into(),
+            diagnosis: None,
             report: String::new(),
             cpu_s: 0.0,
             warnings: Warnings::default(),

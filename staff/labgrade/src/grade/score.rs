@@ -8,6 +8,7 @@ use std::mem;
 use std::time::Duration;
 
 use lab::engine::batches::Batches;
+use lab::outcome::cause::Cause;
 use lab::outcome::run::Run;
 use lab::outcome::tally::Outcome;
 
@@ -44,6 +45,9 @@ pub(crate) fn judge(
         Outcome::Passed | Outcome::Untested => (Status::Passed, String::new()),
         Outcome::Failed(first) => {
             (test.seed, test.report) = (Some(first.failure.seed), report(&first.report));
+            if let Cause::Diagnosis { name, .. } = &first.cause {
+                test.diagnosis = Some(headline(name));
+            }
             (Status::Failed, headline(&first.failure.headline))
         }
         Outcome::TooSlow(why) => (Status::Failed, why),

@@ -45,9 +45,6 @@ struct Prepared {
 /// Additional time after a run's limit, in which the suite's own process can end the run.
 const GRACE: Duration = Duration::from_secs(15);
 
-/// The beginning of the staff's note that no correct solution was graded with this policy.
-const UNCHECKED: &str = "policy not checked";
-
 /// The headline of a test that does not compile.
 const NOT_COMPILED: &str = "the code does not compile";
 
@@ -156,7 +153,7 @@ impl Session {
         }
         self.caution = (!unknown.is_empty()).then(|| {
             format!(
-                "{UNCHECKED}: no correct solution was graded in {} with this policy, course and compiler; run: {check}",
+                "policy not checked: no correct solution was graded in {} with this policy, course and compiler; run: {check}",
                 unknown.join(", ")
             )
         });
@@ -191,7 +188,8 @@ impl Session {
     }
 
     fn remind(&self, results: &mut Results) {
-        results.staff_notes.retain(|note| !note.starts_with(UNCHECKED));
+        let earlier = std::mem::replace(&mut results.policy_warning, self.caution.clone());
+        results.staff_notes.retain(|note| Some(note) != earlier.as_ref());
         results.staff_notes.extend(self.caution.clone());
     }
 

@@ -5,36 +5,54 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::super::formats::markdown::plain;
 use super::super::normalize_headline::without_numbers;
-use super::super::results::Status;
+use super::super::results::{Status, TestResult};
 use super::lists::{listed, part};
 use super::{Class, Member};
 
-/// A failed test and its message without numbers. Two runs that go wrong in the same way seldom do so at the
-/// same index.
-type Cause = (String, String);
+/// A failed test and the reason.
+type Cause = (String, Reason);
+
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Reason {
+    /// The name of a mistake that the harness has recognised, whatever its symptom.
+    Diagnosis(String),
+    /// The message without numbers. Two runs that go wrong in the same way seldom do so at the same index.
+    Message(String),
+}
+
+impl Reason {
+    fn of(test: &TestResult) -> Reason {
+        test.diagnosis
+            .clone()
+            .map_or_else(|| Reason::Message(without_numbers(&test.headline)), Reason::Diagnosis)
+    }
+}
 
 /// The minimum share of common causes for a pair of submissions to be listed.
 const ALIKE: f64 = 0.6;
 /// The minimum number of common causes. Fewer may be a coincidence.
 const COMMON_MIN: usize = 3;
-/// The beginning of the message of a `todo!`.
+/// The beginning of the message that the standard library gives a `todo!`.
 const UNWRITTEN: &str = "not yet implemented";
 
 impl Member {
+    /// The tests that ran and failed.
+    fn failures(&self) -> impl Iterator<Item = &TestResult> {
+        let tests = self.results.iter().flat_map(|results| &results.tests);
+        tests.filter(|test| test.status == Status::Failed && test.known > 0)
+    }
+
     /// The causes of all failures, each with the seed that showed it.
     fn causes(&self) -> BTreeMap<Cause, Option<u64>> {
-        let tests = self.results.iter().flat_map(|results| &results.tests);
-        tests
-            .filter(|test| test.status == Status::Failed && test.known > 0)
-            .map(|test| ((test.short_name().to_owned(), without_numbers(&test.headline)), test.seed))
-            .collect()
+        self.failures().map(|test| ((test.short_name().to_owned(), Reason::of(test)), test.seed)).collect()
     }
 
     /// The causes without unwritten code, because two students who have come equally far are not alike for
     /// that reason.
     fn mistakes(&self) -> BTreeMap<Cause, Option<u64>> {
         let mut causes = self.causes();
-        causes.retain(|(_, cause), _| !cause.starts_with(UNWRITTEN));
+        causes
+            .retain(|(_, reason), _| !matches!(reason, Reason::Message(text) if text.starts_with(UNWRITTEN)));
         causes
     }
 }
@@ -65,22 +83,24 @@ impl Class {
 
     pub(super) fn common_causes(&self) -> String {
         // One mistake can fail many tests, so list them in one line.
-        let mut of: BTreeMap<String, (BTreeSet<String>, BTreeSet<&str>)> = BTreeMap::new();
+        let mut of: BTreeMap<Reason, (String, (BTreeSet<&str>, BTreeSet<&str>))> = BTreeMap::new();
         for member in &self.members {
-            for (test, cause) in member.causes().into_keys() {
-                let (tests, names) = of.entry(cause).or_default();
-                tests.insert(test);
+            for test in member.failures() {
+                // The first message stands for all with this reason.
+                let first = || (without_numbers(&test.headline), Default::default());
+                let (_, (tests, names)) = of.entry(Reason::of(test)).or_insert_with(first);
+                tests.insert(test.short_name());
                 names.insert(&member.name);
             }
         }
-        let mut causes: Vec<_> = of.into_iter().collect();
+        let mut causes: Vec<_> = of.into_values().collect();
         causes.sort_by_key(|(_, (tests, names))| std::cmp::Reverse((names.len(), tests.len())));
         part(
             "What failed, and for whom",
             "N stands for any number. Consider a word in class about causes that many share.\n\n\
              | submissions | cause | tests | of |\n|---|---|---|---|\n",
             causes.iter().map(|(cause, (tests, names))| {
-                let (tests, of) = (listed(tests.iter().map(String::as_str)), listed(names.iter().copied()));
+                let (tests, of) = (listed(tests.iter().copied()), listed(names.iter().copied()));
                 format!("| {} | {} | {tests} | {of} |\n", names.len(), plain(cause))
             }),
         )
@@ -171,6 +191,17 @@ mod tests {
         );
         let tests = "backup_2B, basic_agree_2B, count_2B, secret_2B";
         assert!(text.contains(&format!("| 2 | lost N at index N | {tests} | a, b |")), "{text}");
+        // A diagnosis counts, however the failure is worded.
+        let diagnosed = |name, text| {
+            let mut member = failing(name, text, 3);
+            member
+                .results
+                .iter_mut()
+                .flat_map(|it| &mut it.tests)
+                .for_each(|it| it.diagnosis = Some("idle".into()));
+            member.causes()
+        };
+        assert_eq!(alike(&diagnosed("a", "lost"), &diagnosed("c", "stuck")), (1.0, 4, 4));
         // Unwritten code is listed, but does not make submissions alike.
         let unwritten = || ["e", "f"].map(|name| failing(name, "not yet implemented: 2B", 3));
         let text = class(unwritten(), None).markdown();
