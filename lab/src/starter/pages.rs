@@ -20,7 +20,9 @@ pub(super) fn fit(tree: &mut Files, syllabus: Syllabus) {
     for (directory, _) in EDITIONS {
         left_out.iter().for_each(|page| drop(tree.remove(&format!("{directory}{page}"))));
     }
-    for (name, contents) in tree.iter_mut().filter(|(name, _)| name.ends_with(".md")) {
+    // The pages of the rules are compiled into the tests, which must be the same in every tree and in the grader.
+    let is_page = |name: &str| name.ends_with(".md") && !name.starts_with("docs/rules/");
+    for (name, contents) in tree.iter_mut().filter(|(name, _)| is_page(name)) {
         let Ok(text) = std::str::from_utf8(contents) else { continue };
         let text = without_links(&without_other_courses(text, syllabus), &left_out);
         *contents = with_mits_name(name, text, syllabus).into_bytes().into();

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lab::course::labs::Lab;
+use lab::course::syllabus::Syllabus;
 use serde::Deserialize;
 
 use crate::workspace::{lab_tests, root};
@@ -31,6 +32,7 @@ impl Counts {
         let of = |lab: Lab| tests.iter().filter(|test| lab.has(test)).count();
         let mut counts: BTreeMap<_, _> = Lab::all().map(|lab| (format!("tests {lab}"), of(lab))).collect();
         counts.insert("tests".into(), Lab::graded().map(of).sum());
+        counts.extend(Syllabus::all().map(|it| (format!("tests {it}"), it.graded().map(of).sum())));
         let matrix = csv::Reader::from_path(root().join("docs/kill-matrix.csv"));
         let matrix = matrix.and_then(|mut rows| rows.deserialize().collect::<Result<Vec<_>, _>>());
         let found = matrix.map_err(|error| error.to_string()).and_then(|matrix| of_matrix(&matrix));

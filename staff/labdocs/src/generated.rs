@@ -5,10 +5,11 @@ use std::path::{Path, PathBuf};
 
 use lab::course::labs::{Lab, Package};
 use lab::course::steps::Language::{Chinese, English};
+use lab::course::syllabus::Syllabus;
 
 use crate::counts::Counts;
 use crate::workspace::{files, root};
-use crate::{rules, steps};
+use crate::{courses, rules, steps};
 
 /// The pages whose generated parts are out of date, each with its right text.
 ///
@@ -16,7 +17,7 @@ use crate::{rules, steps};
 /// Returns an error with the location if a page or the source of a part cannot be read.
 pub fn stale() -> Result<Vec<(PathBuf, String)>, String> {
     let counts = Counts::take()?;
-    let readmes = ["README.md", "README.zh-CN.md"].map(|name| root().join(name));
+    let readmes = ["README.md", "README.zh-CN.md", "staff/handout/README.md"].map(|name| root().join(name));
     let mut stale = Vec::new();
     for path in files(&root().join("docs"), "md").into_iter().chain(readmes) {
         let at = |error: String| format!("{}: {error}", path.display());
@@ -28,6 +29,9 @@ pub fn stale() -> Result<Vec<(PathBuf, String)>, String> {
             } else if path == rules::path(language) {
                 text = rules::renewed(&text, language).map_err(at)?;
             }
+        }
+        for syllabus in Syllabus::all() {
+            text = courses::renewed(&path, &text, syllabus).map_err(at)?;
         }
         if text != old {
             stale.push((path, text));

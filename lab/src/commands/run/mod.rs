@@ -99,7 +99,8 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
             simplify::first_of_each_symptom(&selection, failures, engine.interrupts)?;
         }
     }
-    print!("{}\n{}", warnings::report(&selection, &tallies), table::by_lab(&selection, &tallies));
+    let table = table::by_lab(&selection, &tallies, workspace.syllabus()?);
+    print!("{}\n{table}", warnings::report(&selection, &tallies));
     if let Some(policy) = &policy {
         print!("{}", table::points(&selection, &tallies, policy, &preview));
     }

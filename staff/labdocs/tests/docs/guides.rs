@@ -2,6 +2,7 @@
 
 use lab::course::labs::Lab;
 use labdocs::markdown::Page;
+use labdocs::twins::Twins;
 use labdocs::workspace::{guide, lab_tests, root};
 
 use crate::check;
@@ -58,13 +59,23 @@ fn generated_parts_are_current() {
     check(stale.map(|(path, _)| format!("{}: out of date: run `make generate`", path.display())).collect());
 }
 
+#[test]
+fn each_of_mits_present_tests_has_a_twin() {
+    let twins = Twins::read("2026".parse().unwrap()).unwrap();
+    assert_eq!(twins.count(), 98);
+    let objection =
+        |test: &str| format!("MIT's {test} has no twin: name it by `mit` in the steps of its lab");
+    check(twins.unported(&lab_tests()).into_iter().map(objection).collect());
+}
+
 /// The number of a lab's tests that are not from MIT. The table of labs has MIT's in parentheses.
 fn others(lab: Lab) -> usize {
     let rows = Page::read(&root().join("docs/README.md")).rows;
     let row = rows.iter().find(|row| row[0] == lab.name());
     let row = row.unwrap_or_else(|| panic!("docs/README.md: no row of {lab}"));
     let from_mit: usize = row[2].split(['(', ')']).nth(1).unwrap().parse().unwrap();
-    lab_tests().iter().filter(|test| lab.has(test)).count() - from_mit
+    // One of our tests may port several of MIT's.
+    lab_tests().iter().filter(|test| lab.has(test)).count().saturating_sub(from_mit)
 }
 
 /// Finds rows of a guide with a wrong number of tests that are not from MIT.

@@ -1,7 +1,10 @@
 //! Checks the links within the documentation.
 
+use std::fs;
 use std::path::Path;
+use std::process::Command;
 
+use lab::course::syllabus::Syllabus;
 use labdocs::markdown::Page;
 use labdocs::workspace::{files, root};
 
@@ -37,7 +40,7 @@ fn links_and_anchors_resolve() {
 #[test]
 fn a_broken_link_or_anchor_is_named() {
     let dir = tempfile::tempdir().unwrap();
-    std::fs::write(dir.path().join("b.md"), "# There\n").unwrap();
+    fs::write(dir.path().join("b.md"), "# There\n").unwrap();
     let text = "[a](b.md) [b](b.md#there) [c](b.md#not-there) [d](c.md) [e](#here) [f](https://example.org/x)\n# Here\n";
     let objections = broken(&Page::parse(&dir.path().join("a.md"), text));
     assert_eq!(objections.len(), 2, "{objections:?}");
@@ -67,25 +70,28 @@ fn contents_pages_list_each_page_once() {
     check(objections);
 }
 
-/// The students' tree must contain all pages and files that its pages name. The tests of `labgrade` check that
-/// it contains nothing that is for staff only.
+/// The students' tree of each course must contain all pages and files that its pages name. The tests of `labgrade`
+/// check that it contains nothing that is for staff only.
 #[test]
 fn the_starter_contains_its_pages() {
+    let listed = Command::new("git").args(["ls-files", "-z"]).current_dir(root()).output().unwrap().stdout;
+    let read = |name: &str| Some((name.to_owned(), fs::read(root().join(name)).ok()?.into()));
+    let course = String::from_utf8(listed).unwrap().split_terminator('\0').filter_map(read).collect();
     let dir = tempfile::tempdir().unwrap();
-    let tree = dir.path().join("my-raft");
-    let made = std::process::Command::new("make")
-        .arg("starter")
-        .arg(format!("DIR={}", tree.display()))
-        .current_dir(root())
-        .output()
-        .unwrap();
-    assert!(made.status.success(), "{made:?}");
-    let pages: Vec<Page> = files(&tree, "md").iter().map(|path| Page::read(path)).collect();
-    for page in ["README.md", "docs/lab-2a.md", "docs/rules/one-vote-per-term.md"] {
-        assert!(pages.iter().any(|it| it.path == tree.join(page)), "{page} is missing");
+    for syllabus in Syllabus::all() {
+        let tree = dir.path().join(syllabus.name());
+        for (name, contents) in lab::starter::tree(&course, syllabus, None).unwrap() {
+            fs::create_dir_all(tree.join(&name).parent().unwrap()).unwrap();
+            fs::write(tree.join(name), contents).unwrap();
+        }
+        let pages: Vec<Page> = files(&tree, "md").iter().map(|path| Page::read(path)).collect();
+        let guides = syllabus.labs().map(|lab| format!("docs/{}", lab.guide()));
+        for page in guides.chain(["README.md", "docs/rules/one-vote-per-term.md"].map(String::from)) {
+            assert!(pages.iter().any(|it| it.path == tree.join(&page)), "{page} is missing");
+        }
+        check(pages.iter().flat_map(broken).collect());
+        let named = pages.iter().flat_map(|page| page.code_spans.iter().map(move |span| (page, span)));
+        let missing = named.filter(|(_, span)| is_path(span) && !tree.join(span).exists());
+        check(missing.map(|(page, span)| format!("{}: the tree has no `{span}`", name(page))).collect());
     }
-    check(pages.iter().flat_map(broken).collect());
-    let named = pages.iter().flat_map(|page| page.code_spans.iter().map(move |span| (page, span)));
-    let missing = named.filter(|(_, span)| is_path(span) && !tree.join(span).exists());
-    check(missing.map(|(page, span)| format!("{}: the tree has no `{span}`", name(page))).collect());
 }

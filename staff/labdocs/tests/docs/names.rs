@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use lab::course::labs::Lab;
+use lab::course::labs::{Lab, Package};
 use labdocs::markdown::Page;
 use labdocs::workspace::{files, lab_tests, root};
 
@@ -40,7 +40,8 @@ fn is_word(text: &str) -> bool {
 pub(crate) fn is_path(span: &str) -> bool {
     let Some((first, rest)) = span.split_once('/') else { return false };
     let is_top = ["docs", "staff"].contains(&first)
-        || !first.starts_with('.') && root().join(first).join("Cargo.toml").exists();
+        || !first.starts_with('.') && root().join(first).join("Cargo.toml").exists()
+        || Package::all().any(|package| package.directory().split('/').next() == Some(first));
     let plain = span.chars().all(|c| c.is_ascii_alphanumeric() || "_-./".contains(c));
     // Placeholders such as `docs/rules/<rule>.md` and `docs/rules/....md` are not paths.
     plain && !rest.contains("..") && !first.is_empty() && is_top
@@ -93,7 +94,7 @@ fn rules_of(text: &str) -> Vec<&str> {
 #[test]
 fn each_rule_that_a_failure_names_has_a_page() {
     let (mut objections, mut count) = (Vec::new(), 0);
-    let suites = lab::course::labs::Package::all().map(|package| format!("{}/tests", package.directory()));
+    let suites = Package::all().map(|package| format!("{}/tests", package.directory()));
     for dir in suites.chain(["labtest/src", "labtest/cluster/src", "labtest/kit/src"].map(String::from)) {
         for file in ["rs", "txt"].into_iter().flat_map(|extension| files(&root().join(&dir), extension)) {
             let text = fs::read_to_string(&file).unwrap();

@@ -408,6 +408,37 @@ mod tests {
     }
 
     #[test]
+    fn a_lab_without_raft_is_found_however_it_is_packed() {
+        const ROOM: &str = "labs-2026/mapreduce/src";
+        let starter = ["lib.rs", "worker.rs"].map(|name| (format!("{ROOM}/{name}"), b"starter"[..].into()));
+        let (starter, graded) = (Tree { files: starter.into() }, [Package::named("mapreduce").unwrap()]);
+        let taken = |files: &[(&str, &str)]| {
+            let place = directory(files);
+            let found = unpack::read(&unpack::SubmissionSource::at(place.path()).parts)?;
+            super::locate(&found, Given { trees: &[], starter: &starter, graded: &graded })
+        };
+        let [lib, worker] = ["lib.rs", "worker.rs"].map(|name| format!("{ROOM}/{name}"));
+        for above in [ROOM, "amy/labs-2026/mapreduce/src", "mapreduce/src", "amy/mapreduce/src", "src"] {
+            let files = taken(&[(&format!("{above}/lib.rs"), "a"), (&format!("{above}/worker.rs"), "b")])
+                .unwrap()
+                .files;
+            assert_eq!(
+                (files.len(), &files[&lib][..], &files[&worker][..]),
+                (2, &b"a"[..], &b"b"[..]),
+                "{above}"
+            );
+        }
+        let files = taken(&[("worker (1).rs", "b")]).unwrap().files;
+        assert_eq!((&files[&lib][..], &files[&worker][..]), (&b"starter"[..], &b"b"[..]));
+        let refusal = taken(&[("notes.rs", "")]).unwrap_err();
+        assert!(
+            refusal.text("2026".parse().unwrap()).starts_with("raft/src/lib.rs or labs-2026/"),
+            "{refusal}"
+        );
+        assert!(!refusal.to_string().contains("labs-2026"), "{refusal}");
+    }
+
+    #[test]
     fn only_the_students_rust_files_are_taken() {
         let mut files = GOOD.to_vec();
         files.extend([
