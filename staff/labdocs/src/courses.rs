@@ -9,7 +9,7 @@ use lab::course::syllabus::Syllabus;
 use crate::markdown::Page;
 use crate::steps::{self, MARKS};
 use crate::twins::Twins;
-use crate::workspace::root;
+use crate::workspace::{lab_tests, root};
 
 /// The text of the page at `path` with the parts about this course generated again.
 pub(crate) fn renewed(path: &Path, text: &str, syllabus: Syllabus) -> Result<String, String> {
@@ -37,13 +37,13 @@ fn table_of_labs(syllabus: Syllabus, language: Language, guides: &str) -> Result
         Language::English => "lab | what you build | tests (MIT's among them) | at MIT | you write in",
         Language::Chinese => "实验 | 要做什么 | 测试数（其中 MIT 的） | MIT 的编号 | 代码写在",
     };
-    let twins = Twins::read(syllabus)?;
+    let (twins, all_tests) = (Twins::read(syllabus)?, lab_tests());
     let mut table = format!("| {header} |\n|---|---|---|---|---|\n");
     for lab in syllabus.labs() {
         let steps = LabSteps::read(&root(), lab).map_err(|error| error.to_string())?;
         let steps = steps.ok_or(format!("lab {lab} has no steps"))?;
         let link = format!("[{}]({guides}{})", steps.title(language), lab.guide());
-        let (tests, ported) = (steps.tests.len(), twins.in_lab(lab));
+        let (tests, ported) = (all_tests.iter().filter(|test| lab.has(test)).count(), twins.in_lab(lab));
         let mit = if ported > 0 { syllabus.mit_name(lab).unwrap_or(lab.name()) } else { "" };
         table +=
             &format!("| {lab} | {link} | {tests} ({ported}) | {mit} | `{}` |\n", lab.package().sources());
