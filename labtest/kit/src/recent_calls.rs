@@ -115,7 +115,9 @@ impl<C: Ord + Send + 'static> RecentCalls<C> {
             for call in last {
                 match &call.progress {
                     Progress::Answered { at, bytes, .. } => {
-                        let answer = call.decode(bytes.as_ref()?)?;
+                        // A long reply, such as a configuration, is no refusal.
+                        let Some(bytes) = bytes else { continue };
+                        let answer = call.decode(bytes)?;
                         let took = at.saturating_sub(call.at);
                         let took =
                             if took < SLOW { String::new() } else { format!(" after {}", seconds(took)) };

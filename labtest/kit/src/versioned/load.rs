@@ -59,17 +59,25 @@ impl Tally {
     /// puts that these keys ever had.
     #[track_caller]
     pub fn check(&self, clerk: &mut TestClerk) {
-        for (key, &Puts { done, maybe }) in &self.0 {
-            let version = clerk.version(key);
-            clerk.run().check_under(&rules::LINEARIZABLE, (done..=done + maybe).contains(&version), || {
-                let why = match version < done {
-                    true => "a put was lost, or returned `Ok` without taking effect",
-                    false => "a put took effect twice, or although it returned `Version`",
-                };
-                let done = count(done as usize, "put");
-                format!("{key:?} has version {version}, but {done} returned `Ok` and {maybe} `Maybe`: {why}")
-            });
+        for (key, puts) in &self.0 {
+            if let Some(objection) = puts.objection(clerk.version(key)) {
+                clerk.run().fail_under(&rules::LINEARIZABLE, format!("{key:?} {objection}"));
+            }
         }
+    }
+}
+
+impl Puts {
+    /// The objection to a key that has this version after these puts, if there is one.
+    fn objection(self, version: u64) -> Option<String> {
+        let Puts { done, maybe } = self;
+        let why = match version {
+            _ if version < done => "a put was lost, or returned `Ok` without taking effect",
+            _ if version > done + maybe => "a put took effect twice, or although it returned `Version`",
+            _ => return None,
+        };
+        let done = count(done as usize, "put");
+        Some(format!("has version {version}, but {done} returned `Ok` and {maybe} `Maybe`: {why}"))
     }
 }
 
@@ -88,5 +96,17 @@ impl Sum for Tally {
         let mut sum = Tally::default();
         tallies.for_each(|tally| sum += tally);
         sum
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Puts;
+
+    #[test]
+    fn a_version_lies_between_the_certain_puts_and_all_possible_ones() {
+        let [below, least, most, above] = [2, 3, 5, 6].map(|version| Puts { done: 3, maybe: 2 }.objection(version));
+        assert_eq!((least, most), (None, None));
+        assert!(below.unwrap().contains("was lost") && above.unwrap().contains("took effect twice"));
     }
 }
