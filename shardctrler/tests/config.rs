@@ -122,7 +122,7 @@ impl Config {
             move_shard: Clerk::move_shard,
             configuration,
         };
-        Admin::new(name, clerk, contract, &self.configurations, &self.watchdog)
+        Admin(labkit::shards::Admin::new(name, clerk, contract, &self.configurations, &self.watchdog))
     }
 
     /// Fails unless exactly these groups exist and share the shards evenly. Checks all earlier configurations

@@ -10,8 +10,7 @@ use shardkv::Clerk;
 use super::shard_trace::with_findings;
 use super::{Config, controllers, make_end, shard_of};
 
-/// A clerk of the store. When it is dropped, its connections close.
-pub(crate) type TestClerk = kv::TestClerk<Supervised>;
+labkit::kv_test_clerk!(Supervised);
 
 /// The student's clerk, whose operations the harness records and supervises.
 pub(crate) struct Supervised {
