@@ -8,6 +8,7 @@ use labtest::{Node, Run, TestName, rules};
 use linearizability::Model;
 
 use super::attempts::Attempts;
+use super::newest::Newest;
 use super::{PutError, Store, VersionedInput, VersionedOutput, VersionedStore};
 use crate::clerks::{Clerk, Clerks};
 use crate::hosts::Host;
@@ -19,6 +20,7 @@ use crate::testbed::Testbed;
 pub struct TestClerks {
     clerks: Arc<Clerks<VersionedStore>>,
     attempts: Arc<Attempts>,
+    newest: Arc<Newest>,
 }
 
 impl Deref for TestClerks {
@@ -34,7 +36,7 @@ impl TestClerks {
     pub fn new<N: Node>(testbed: &Testbed<N>, name: TestName) -> TestClerks {
         let attempts = Arc::new(Attempts::default());
         testbed.network().observe(attempts.clone());
-        TestClerks { clerks: Clerks::new(testbed, name), attempts }
+        TestClerks { clerks: Clerks::new(testbed, name), attempts, newest: Arc::default() }
     }
 
     /// Adds the clerk that runs on this machine. `make` receives a client for each server, in a random order.
@@ -66,11 +68,22 @@ impl TestClerk {
         &self.all.run
     }
 
+    #[track_caller]
+    fn execute(&mut self, input: &VersionedInput) -> VersionedOutput {
+        let known = self.all.newest.of(input.key());
+        let output = self.clerk.execute(input, || (self.store)(input));
+        if let Some(objection) = self.all.newest.enter(known, input, &output, self.run().elapsed()) {
+            let text = format!("{} returned {output}, {objection}", self.describe(input));
+            self.run().fail_under(&rules::LINEARIZABLE, text);
+        }
+        output
+    }
+
     /// Returns the value and the version of a key.
     #[track_caller]
     pub fn get(&mut self, key: &str) -> Option<(String, u64)> {
         let input = VersionedInput::Get { key: key.into() };
-        let VersionedOutput::Get(read) = self.clerk.execute(&input, || (self.store)(&input)) else {
+        let VersionedOutput::Get(read) = self.execute(&input) else {
             unreachable!("a store answers a get with a value")
         };
         read.map(|(value, version)| (value.as_str().to_owned(), version))
@@ -87,7 +100,7 @@ impl TestClerk {
     pub fn put(&mut self, key: &str, value: &str, version: u64) -> Result<(), PutError> {
         let input = put(key, value, version);
         self.all.attempts.begin(self.number());
-        let VersionedOutput::Put(result) = self.clerk.execute(&input, || (self.store)(&input)) else {
+        let VersionedOutput::Put(result) = self.execute(&input) else {
             unreachable!("a store answers a put with a result")
         };
         if let Some(objection) = self.all.attempts.end(self.number(), result) {

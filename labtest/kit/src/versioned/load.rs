@@ -105,7 +105,8 @@ mod tests {
 
     #[test]
     fn a_version_lies_between_the_certain_puts_and_all_possible_ones() {
-        let [below, least, most, above] = [2, 3, 5, 6].map(|version| Puts { done: 3, maybe: 2 }.objection(version));
+        let [below, least, most, above] =
+            [2, 3, 5, 6].map(|version| Puts { done: 3, maybe: 2 }.objection(version));
         assert_eq!((least, most), (None, None));
         assert!(below.unwrap().contains("was lost") && above.unwrap().contains("took effect twice"));
     }

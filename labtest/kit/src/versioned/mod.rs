@@ -3,6 +3,7 @@
 mod attempts;
 mod clerk;
 mod load;
+mod newest;
 pub mod scenarios;
 
 use std::borrow::Cow;
