@@ -92,10 +92,10 @@ fn snapshots_while(cfg: &Config, trouble: Trouble) {
     }
 }
 
-/// All servers crash together, and nothing that was agreed on is lost.
+/// All servers crash together, and nothing that was agreed on is lost. The network is unreliable, as in MIT's test.
 #[test]
 fn snapshot_all_crash_2D() {
-    snapshot_test(3, Net::Reliable, |cfg| {
+    snapshot_test(3, Net::Unreliable, |cfg| {
         cfg.one_retry(cfg.random_command(), 3);
         for round in 1..=5 {
             cfg.phase(format!("round {round}: some commands"));
@@ -117,10 +117,10 @@ fn snapshot_all_crash_2D() {
     });
 }
 
-/// A restarted server knows its snapshot, and keeps it at its next save.
+/// A restarted server knows its snapshot, and keeps it at its next save. The network is unreliable, as in MIT's test.
 #[test]
 fn snapshot_init_2D() {
-    snapshot_test(3, Net::Reliable, |cfg| {
+    snapshot_test(3, Net::Unreliable, |cfg| {
         cfg.one_retry(cfg.random_command(), 3);
 
         cfg.phase("enough commands for a snapshot");
