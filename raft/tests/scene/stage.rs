@@ -3,6 +3,11 @@
 //! A rule applies to messages that are sent after it was set. If several match, the newest decides. Messages
 //! without a rule are delivered. A solution's own kinds of messages are delivered too, unless a rule drops
 //! messages of any kind.
+//!
+//! The suites of services hold messages with `labkit::HeldMessages`, a queue of ids. The stage cannot use such a
+//! queue: it releases by content, and a pattern can wait for a message that is held, delivered or dropped. So it
+//! records the place of every message anyway. What the two have in common is in `labrpc`: [`Fate::Hold`] and
+//! `Network::release`.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
