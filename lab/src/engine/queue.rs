@@ -143,7 +143,7 @@ impl Suite {
             Outcome::TooSlow(why) | Outcome::Inconclusive { why, .. } => (Verdict::Unknown(why.clone()), why),
             Outcome::Unfinished => (Verdict::Unknown("not all seeds were tried".into()), String::new()),
         };
-        Ok(TestResult { verdict, cpu: tally.cpu, output })
+        Ok(TestResult { verdict, cpu: tally.cpu, output, untested_runs: tally.warnings.untested_runs })
     }
 }
 

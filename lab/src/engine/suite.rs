@@ -77,6 +77,8 @@ pub struct TestResult {
     /// User and system time of the process and all its descendants.
     pub cpu: Duration,
     pub output: String,
+    /// The number of runs that passed although they were skipped or did not reach the test's situation.
+    pub untested_runs: u64,
 }
 
 impl Suite {

@@ -2,6 +2,7 @@
 
 mod args;
 pub(crate) mod catalogue;
+mod exercised;
 mod records;
 mod scratch_build;
 mod shrink_survey;
@@ -89,6 +90,7 @@ fn write(mut table: Table, bench: &Bench<'_>, all: &BTreeSet<String>, args: &Arg
         write_whole(&csv, table.csv()?)?;
         write_whole(page, table.page(&name, bench.pursuit(SolutionKind::Safety), untried))
     };
+    print!("{}", exercised::summary(table.0.iter().map(|line| (line.name.as_str(), &line.runs))));
     println!("{}", table.summary("mutants"));
     let own = bench.results.with_extension("md");
     publish(&own, &table, &[])?;

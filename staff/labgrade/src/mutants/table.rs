@@ -7,6 +7,7 @@ use std::io;
 use serde::{Deserialize, Serialize};
 
 use super::catalogue::SolutionKind;
+use super::exercised::{self, RunsByTest};
 use super::scratch_build::{REFERENCE, Solution};
 use super::trial::{CorrectTrial, Done, Measurement, Off, Pursuit, Role};
 use crate::workspace::short_name;
@@ -39,6 +40,9 @@ pub(super) struct Line {
     /// The reasons why the solution or some of its runs have no verdict.
     #[serde(skip)]
     troubles: Vec<String>,
+    /// For a correct variant, how often each test reached its situation.
+    #[serde(skip)]
+    pub(super) runs: RunsByTest,
 }
 
 impl Line {
@@ -78,6 +82,7 @@ impl Line {
                 }
                 line.cpu_s = Some(trial.cpu_s.round());
                 line.labs = extent(trial);
+                line.runs = exercised::of_trial(trial);
                 line.troubles.clone_from(&trial.troubles);
             }
             Measurement::Broken(why) => line.troubles.push(why.clone()),

@@ -1,6 +1,6 @@
 //! Runs suites on one solution: on a wrong one until a test fails, on a correct one over all seeds.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -142,6 +142,9 @@ pub(crate) struct CorrectTrial {
     /// User and system time, in seconds.
     pub(crate) cpu_s: f64,
     pub(crate) accusations: Vec<Accusation>,
+    /// For each test that has any, the number of runs that passed without reaching its situation.
+    #[serde(default)]
+    pub(crate) untested: BTreeMap<String, u64>,
     /// Descriptions of inconclusive runs.
     pub(crate) troubles: Vec<String>,
     /// The output of the first test that failed.
@@ -358,6 +361,9 @@ pub(crate) fn acquit(
             }
             let outcome = on.run_test(&test, seeds, None)?;
             trial.cpu_s += outcome.cpu.as_secs_f64();
+            if outcome.untested_runs > 0 {
+                *trial.untested.entry(test.clone()).or_default() += outcome.untested_runs;
+            }
             match outcome.verdict {
                 Verdict::Passed => continue,
                 Verdict::Failed(failure) => {
@@ -413,7 +419,8 @@ mod tests {
                 Some(seed) => Verdict::Failed(Failure { seed, rule, headline: "no".into() }),
                 None => Verdict::Passed,
             };
-            Ok(TestResult { verdict, cpu: Duration::from_secs(1), output: format!("{test} speaks") })
+            let (output, untested_runs) = (format!("{test} speaks"), u64::from(test == "b_2A"));
+            Ok(TestResult { verdict, cpu: Duration::from_secs(1), output, untested_runs })
         }
     }
 
@@ -526,6 +533,7 @@ mod tests {
         let all = acquit(&whole, &labs, 11, |_| 120, CorrectTrial::default(), |_| Ok(())).unwrap();
         let rounds = all.labs.iter().map(|lab| lab.seeds).collect::<Vec<_>>();
         assert_eq!((rounds, all.accusations.len(), all.troubles.len()), (vec![120, 120], 1, 1));
+        assert_eq!(all.untested, [("b_2A".to_owned(), 3)].into(), "one in each round");
 
         for interrupted_after in 1..6 {
             let fake = Fake::new(&failing);
