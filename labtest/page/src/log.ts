@@ -13,6 +13,8 @@ export type Role = "follower" | "candidate" | "leader" | "dead";
 
 export interface Head {
   test: string; seed: string; build: string; time: string; servers: number; replay: string; left_out: number;
+  /** The command that debugs the run. Empty for a run in real time, and in logs of earlier releases. */
+  debug: string;
 }
 
 interface Common { t: number; n: number }
@@ -28,6 +30,8 @@ export type Line = Common & (
   | { kind: "delay"; id: number; by: number }
   | StateLine
   | { kind: "log"; server: number; from: Numeral; entries: Entry[] }
+  | { kind: "lacks"; server: number; index: Numeral }
+  | { kind: "save"; server: number; state_bytes: number; place: string }
   | { kind: "compact"; server: number; index: Numeral; term: Numeral }
   | { kind: "progress"; server: number; follower: number; next: Numeral; match: Numeral }
   | { kind: "apply"; server: number; index: Numeral; command: string }
@@ -42,7 +46,7 @@ export type Line = Common & (
   | EndLine
 );
 export interface SendLine extends Common {
-  kind: "send"; id: number; call: number; from: Party; to: Party; type: string; bytes: number; more_fields?: boolean;
+  kind: "send"; id: number; call: number; from: Party; to: Party; type: string; bytes: number; place?: string; more_fields?: boolean;
   term?: Numeral; last_log_index?: Numeral; last_log_term?: Numeral; vote_granted?: boolean;
   prev_log_index?: Numeral; prev_log_term?: Numeral; leader_commit?: Numeral; count?: number; entries?: Entry[];
   success?: boolean; last_included_index?: Numeral; last_included_term?: Numeral; data_bytes?: number;
@@ -97,6 +101,8 @@ const MUST: Record<Line["kind"], Record<string, Check>> = {
   release: { id: number },
   state: { server: number },
   log: { server: number, from: numeral, entries },
+  lacks: { server: number, index: numeral },
+  save: { server: number, state_bytes: number, place: text },
   compact: { server: number, index: numeral, term: numeral },
   progress: { server: number, follower: number, next: numeral, match: numeral },
   apply: { server: number, index: numeral, command: text },
@@ -159,7 +165,7 @@ export function parse(file: string): Log {
   return {
     head: {
       test: string("test"), seed, build: string("build"),
-      time: string("time"), servers: count("servers"), replay: string("replay"), left_out: count("left_out"),
+      time: string("time"), servers: count("servers"), replay: string("replay"), debug: string("debug"), left_out: count("left_out"),
     },
     lines, notes,
   };

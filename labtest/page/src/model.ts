@@ -52,6 +52,8 @@ export interface Server {
   frozen: Changes<boolean>;
   cells: Map<number, Changes<Cell | null>>;
   progress: Map<number, Changes<Progress>>;
+  /** The entry that the failure shows to be missing, although the server has acknowledged it. */
+  lacks: Changes<Numeral>;
   bands: Band[];
   dead: (Span & { how: string })[];
   still: Span[];
@@ -153,7 +155,7 @@ class Builder {
     for (let i = servers.length; i <= number; i++) {
       servers.push({
         number: i, state: new Changes(), alive: new Changes(), frozen: new Changes(), cells: new Map(), progress: new Map(),
-        bands: [], dead: [], still: [],
+        lacks: new Changes(), bands: [], dead: [], still: [],
       });
     }
     return servers[number];
@@ -176,6 +178,7 @@ class Builder {
       case "release": { const m = this.byId.get(line.id); if (m) { m.released = now; this.noteAbout(m); } break; }
       case "state": this.state(line); break;
       case "log": this.entries(line.server, line.from, line.entries); break;
+      case "lacks": this.server(line.server)?.lacks.set(now.step, line.index); break;
       case "progress": this.progress(line); break;
       case "phase": run.phases.push({ title: line.title, moment: now }); break;
       case "op": { const op: Operation = { line, from: now }; run.operations.set(line.id, op); this.operationsOf(line.client).push(op); break; }
@@ -184,7 +187,7 @@ class Builder {
       case "failure": run.failure = { line, moment: now, evidence: [], core: [] }; break;
       case "end": run.end = line; break;
       case "says": if (Number(line.term) > 0) run.raft = true; break;
-      case "compact": case "apply": case "apply-snapshot": case "accept": break;
+      case "save": case "compact": case "apply": case "apply-snapshot": case "accept": break;
     }
   }
 

@@ -1,5 +1,5 @@
 // The state of a run at one moment, and the changes that a step made.
-import type { Line, Numeral } from "./log.ts";
+import type { Line, LineOf, Numeral } from "./log.ts";
 import { type Cell, type Message, type Operation, type Progress, type Run, type Server, type State, linesOf } from "./model.ts";
 
 export interface ServerNow extends State {
@@ -98,10 +98,13 @@ function effect(server: Server, step: number, line: Line, out: string[]): void {
     case "log": {
       const had = before?.last ?? 0;
       const from = Number(line.from), last = Number(line.entries.at(-1)?.[0] ?? from - 1);
+      // The entries are not removed in this step: the failure shows that they were missing.
+      if (server.lacks.changedAt(step) && line.entries.length === 0) break;
       if (from <= had) out.push(`log: removes ${range(from, had)}`);
       if (last >= from) out.push(`log: appends ${range(from, last)}`);
       break;
     }
+    case "lacks": out.push(`shows that it lacks entry ${line.index}: its log is unknown from there on`); break;
     case "compact": out.push(`snapshot up to ${line.index} of term ${line.term === 0 ? "?" : line.term}`); break;
     case "progress": {
       const changes = server.progress.get(line.follower)!;
@@ -117,6 +120,14 @@ function effect(server: Server, step: number, line: Line, out: string[]): void {
 }
 
 const range = (from: number, to: number): string => from === to ? `entry ${from}` : `entries ${from} to ${to}`;
+
+/** The saves of a server between the delivery of a request and its reply. */
+export function savesOf(run: Run, reply: Message): LineOf<"save">[] {
+  const begun = run.calls.get(reply.line.call)?.request?.end?.step;
+  if (!reply.reply || begun === undefined) return [];
+  const lines = run.log.lines.slice(run.starts[begun + 1], run.starts[reply.sent.step + 1]);
+  return lines.flatMap(line => line.kind === "save" && line.server === reply.from ? [line] : []);
+}
 
 /** The effects of a message on its receiver, both at its delivery and when the receiver sent its reply. */
 export function consequences(run: Run, message: Message): string[] {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parse } from "../src/log.ts";
 import { modelOf } from "../src/model.ts";
-import { cellAt, consequences, effects, groupOf, leaderAt, leadersAt, progressAt, serverAt } from "../src/moment.ts";
+import { cellAt, consequences, effects, groupOf, leaderAt, leadersAt, progressAt, savesOf, serverAt } from "../src/moment.ts";
 import { fate, kindOf } from "../src/words.ts";
 import { Script, replication, votedTwice } from "./script.ts";
 
@@ -140,4 +140,29 @@ test("nonsense does no harm", () => {
   const run = runOf(s.end());
   assert.equal(run.servers.length, 3);
   assert.equal(run.messages.length, 1);
+});
+
+test("a reply has the saves of its own server during its handler", () => {
+  const script = new Script(3), save = (server: number, place: string) => script.line("save", { server, state_bytes: 9, place }).n--;
+  const request = script.send(0, 1, "RequestVote", { term: 1, place: "raft/src/raft.rs:7" });
+  save(1, "before");
+  script.deliver(request);
+  save(2, "of another server");
+  save(1, "during");
+  script.reply(request, { term: 1, vote_granted: true });
+  save(1, "after");
+  const run = runOf(script.end()), [asked, reply] = run.messages;
+  assert.equal(asked!.line.place, "raft/src/raft.rs:7");
+  assert.deepEqual([asked!, reply!].map(message => savesOf(run, message).map(line => line.place)), [[], ["during"]]);
+});
+
+// The page drew such a follower with the entry, as "up to date".
+test("an entry that the failure shows to be missing is not drawn", () => {
+  const script = new Script(2);
+  script.line("log", { server: 1, from: 1, entries: [[1, 1, "a"], [2, 1, "b"]] }).state(1, { last: 2 });
+  script.line("log", { server: 1, from: 2, entries: [] }).state(1, { last: 1 }).also("lacks", { server: 1, index: 2 });
+  const run = runOf(script), last = run.times.length - 1, server = run.servers[1]!;
+  assert.deepEqual([server.lacks.at(last - 1), server.lacks.at(last)], [undefined, 2]);
+  assert.equal(cellAt(server, serverAt(run, server, last), 2, last), null);
+  assert.deepEqual(effects(run, last, 1), ["shows that it lacks entry 2: its log is unknown from there on"]);
 });

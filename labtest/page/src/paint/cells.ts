@@ -104,6 +104,6 @@ function legend(g: CanvasRenderingContext2D, view: CellsView, look: Theme, width
   g.fillStyle = look.soft;
   g.textAlign = "left";
   const leader = view.leader ? `next, match: what leader ${view.leader.number} knows of each follower` : "no leader";
-  g.fillText("In a cell: its term. Solid with a bar: committed; a dot: applied; dashed: not committed;", 4, y, width - 8);
+  g.fillText("Inferred logs. In a cell: its term. Solid with a bar: committed; a dot: applied; dashed: not committed;", 4, y, width - 8);
   g.fillText(`thick: written by this event; hatched: in a snapshot. ${leader}.`, 4, y + 15, width - 8);
 }

@@ -2,7 +2,7 @@
 // effects of both on their receivers.
 import { h } from "../dom.ts";
 import { type Message, type Run } from "../model.ts";
-import { consequences } from "../moment.ts";
+import { consequences, savesOf } from "../moment.ts";
 import { between, duration, fate, fields, party, refused, seconds } from "../words.ts";
 
 /** `full`: also show the effects and the other half of the call. */
@@ -31,6 +31,8 @@ function half(run: Run, message: Message): HTMLElement[] {
     h(message.reply ? "h3" : "h2", {}, h("b", {}, `${between(message)}  `), name),
     h("table", {}, ...fields(message).map(([name, value]) => h("tr", {}, h("th", {}, name), h("td", refused(message) && value === "false" ? { class: "no" } : {}, value)))),
     h("div", { class: lost ? "fate lost" : "fate" }, `sent ${seconds(message.sent.t)}, ${fate(message)}`),
-    ...(done.length > 0 ? [h("div", {}, `${party(message.to)} then:`, h("ul", {}, ...done.map(text => h("li", {}, text))))] : []),
+    ...(message.line.place === undefined ? [] : [h("div", { class: "fate" }, "called at ", h("code", {}, message.line.place))]),
+    ...[...new Set(savesOf(run, message).map(save => save.place))].map(place => h("div", { class: "fate" }, "saved before the reply at ", h("code", {}, place))),
+    ...(done.length > 0 ? [h("div", {}, `${party(message.to)} then (inferred):`, h("ul", {}, ...done.map(text => h("li", {}, text))))] : []),
   ];
 }

@@ -8,9 +8,10 @@ import { card } from "./card.ts";
 
 export function detail(element: HTMLElement, app: App): void {
   const { run, step, selected } = app;
-  const { failure } = run, fails = failure?.moment.step === step;
+  const { failure } = run, { debug } = run.log.head, fails = failure?.moment.step === step;
   const about = (run.about.get(step) ?? []).concat(fails ? failure.evidence.toReversed().flatMap(seen => run.about.get(seen) ?? []) : []);
   const told = linesOf(run, step).flatMap(line => {
+    if (line.kind === "save") return [h("li", { class: "soft" }, `before it, server ${line.server} saved at `, h("code", {}, line.place), ` (${line.state_bytes} bytes of state)`)];
     // The text of the failure is already at the top of the page.
     const text = line.kind === "failure" ? "the failure" : line.kind === "end" && fails ? undefined : sentence(run, step, line);
     return text === undefined ? [] : [h("li", {}, text)];
@@ -27,7 +28,8 @@ export function detail(element: HTMLElement, app: App): void {
   element.replaceChildren(
     h("h2", {}, `Event ${run.numbers[step] ?? 0}, ${seconds(app.t)}`),
     h("ul", {}, ...told),
-    ...(changes.length > 0 ? [h("h3", {}, "it changed"), h("ul", {}, ...changes)] : []),
+    ...(debug === "" ? [] : [h("div", { class: "soft" }, "your variables here: ", h("code", {}, `${debug} --print --at ${run.numbers[step] ?? 0}`))]),
+    ...(changes.length > 0 ? [h("h3", {}, "it changed (inferred)"), h("ul", {}, ...changes)] : []),
     ...(fails && about.length === 0 ? before(app) : []),
     ...(shown ? [h("h3", { class: "soft" }, title), card(run, shown, true)] : []),
   );

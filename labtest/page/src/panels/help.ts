@@ -29,7 +29,7 @@ const PICTURES: [what: string, meaning: string][] = [
   ["hatched axis", "a quiet time, drawn shorter than it is; how long it was stands above"],
   ["red line", "the failure; numbers in red circles are the events that show it, as in the head of the page"],
   ["lanes of clients", "an operation each: puts and appends in one colour, gets in another, hatched if it never returned; framed in red, those that contradict each other"],
-  ["cells", "the logs at the cursor, as far as can be known from outside: what servers said and sent"],
+  ["cells", "the logs at the cursor, inferred from what servers said and sent. A wrong server may have another log; cargo lab debug shows the real one"],
 ];
 
 export function help(dialog: HTMLDialogElement): () => void {

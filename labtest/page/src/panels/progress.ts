@@ -12,13 +12,14 @@ export function progress(element: HTMLElement, app: App): void {
     ...run.servers.filter(s => s.number !== leader.number).map(server => {
       const known = progressAt(run, leader, server.number, step), now = serverAt(run, server, step);
       const behind = known ? leader.last - Number(known.match) : undefined;
-      const how = !now.alive ? "crashed" : now.frozen ? "frozen" : now.group !== leader.group || now.group < 0 ? "cut off from it"
+      const lacks = server.lacks.at(step);
+      const how = lacks !== undefined ? `lacks entry ${lacks}` : !now.alive ? "crashed" : now.frozen ? "frozen" : now.group !== leader.group || now.group < 0 ? "cut off from it"
         : behind === undefined ? "" : behind <= 0 ? "up to date" : `${behind} unconfirmed`;
-      const cells = [`server ${server.number}`, known?.next ?? "?", known?.match ?? "?", now.last, now.commit, how];
+      const cells = [`server ${server.number}`, known?.next ?? "?", known?.match ?? "?", lacks === undefined ? now.last : "?", now.commit, how];
       return h("tr", {}, ...cells.map(text => h("td", {}, String(text))));
     }));
   element.replaceChildren(...leaders.flatMap(leader => [
     h("h3", {}, `What leader ${leader.number} knows of its followers, in term ${leader.term}`),
-    h("div", { class: "soft" }, `its own log ends at ${leader.last}, commit_index ${leader.commit}`), table(leader),
+    h("div", { class: "soft" }, `inferred from messages: its own log ends at ${leader.last}, commit_index ${leader.commit}`), table(leader),
   ]), leaders.length === 0 ? h("p", { class: "soft" }, "No server leads at this moment.") : "");
 }
