@@ -32,15 +32,26 @@ fn make_tree() -> PathBuf {
     if tree.exists() {
         fs::remove_dir_all(&tree).unwrap();
     }
-    fs::create_dir_all(tree.join("raft/src")).unwrap();
+    for directory in ["raft/src", "raft/tests"] {
+        fs::create_dir_all(tree.join(directory)).unwrap();
+    }
     let names = |directory: &Path| fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().file_name());
-    for (directory, own) in
-        [("", &["raft", "target", "Cargo.lock", ".git"][..]), ("raft", &["src", "Cargo.toml"])]
-    {
+    for (directory, own) in [
+        ("", &["raft", "target", "Cargo.lock", ".git"][..]),
+        ("raft", &["src", "tests", "Cargo.toml"]),
+        ("raft/tests", &["suite.rs"]),
+    ] {
         for name in names(&repository().join(directory)).filter(|name| !own.iter().any(|it| name == it)) {
             symlink(repository().join(directory).join(&name), tree.join(directory).join(name)).unwrap();
         }
     }
+    // The suite is built three times, so it has only the modules that these tests need.
+    let suite = fs::read_to_string(repository().join("raft/tests/suite.rs")).unwrap();
+    let is_needed = |line: &&str| {
+        !["lab_2", "first_steps", "misuse"].iter().any(|it| line.starts_with(&format!("mod {it}")))
+    };
+    let suite = suite.lines().filter(is_needed).collect::<Vec<_>>().join("\n");
+    fs::write(tree.join("raft/tests/suite.rs"), format!("#![allow(unused)]\n{suite}\n")).unwrap();
     let copy = |from: &Path, to: &Path, old: &str, new: &str| {
         fs::write(tree.join(to), fs::read_to_string(repository().join(from)).unwrap().replace(old, new))
             .unwrap();

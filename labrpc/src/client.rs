@@ -181,6 +181,22 @@ mod tests {
         (network, EchoClient::new(client))
     }
 
+    #[test]
+    fn observers_get_the_line_that_calls_a_stub() {
+        struct Lines(parking_lot::Mutex<Vec<(&'static str, u32)>>);
+        impl crate::Observer for Lines {
+            fn observe(&self, _: &crate::Event<'_>) {}
+
+            fn observe_call(&self, _: &crate::Event<'_>, place: &'static Location<'static>) {
+                self.0.lock().push((place.file(), place.line()));
+            }
+        }
+        let ((network, client), lines) = (network(), Arc::new(Lines(Default::default())));
+        network.observe(lines.clone());
+        let (reply, line) = (client.echo(&1), line!());
+        assert_eq!((reply.wait(), &lines.0.lock()[..]), (Ok(1), &[(file!(), line)][..]));
+    }
+
     /// Regression test: each timeout left an event in the timer, and woke its thread.
     #[test]
     fn timeouts_of_answered_calls_do_not_pile_up() {

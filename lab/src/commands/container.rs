@@ -223,6 +223,20 @@ mod tests {
     }
 
     #[test]
+    #[cfg(unix)]
+    fn only_commands_that_debug_get_the_image_with_gdb() {
+        // The engine `true` has every image, and `false` can build none.
+        let image =
+            |engine, command: &str| image(engine, command.as_ref()).map_err(|error| error.to_string());
+        assert_eq!(
+            [image("true", "debug"), image("true", "watch")],
+            [Ok(IMAGE_WITH_GDB), Ok(IMAGE_WITH_GDB)]
+        );
+        assert_eq!([image("true", "run"), image("false", "watch")], [Ok(IMAGE), Ok(IMAGE)]);
+        assert!(image("false", "debug").unwrap_err().contains("could not add gdb"));
+    }
+
+    #[test]
     fn a_windows_path_is_mounted_at_a_linux_path() {
         let [root, below] = ["C:\\me\\raft", "raft\\src"].map(Path::new);
         let options = options(root, Path::new("/lab"), below, [].into_iter());

@@ -7,7 +7,7 @@ import { after, before, describe, test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { type Browser, type Page, chromium } from "playwright-core";
 import type { Timeline } from "../src/hooks.ts";
-import { HOSTILE, large, pageOf, replication, votedTwice } from "./script.ts";
+import { HOSTILE, Script, large, pageOf, replication, votedTwice } from "./script.ts";
 
 const program = process.env["CHROMIUM"];
 const skip = program ? false : "CHROMIUM is not set; no page was opened";
@@ -110,6 +110,22 @@ describe("in a browser", { skip }, () => {
     const sent = (await seen(page)).cursor.step;
     const arrived = await press(page, "c");
     assert.notEqual(arrived.cursor.step, sent);
+    await close();
+  });
+
+  test("an event has its lines and its command, and a lost entry is not up to date", async () => {
+    const script = new Script(2, { debug: "cargo lab debug a_2B 17@1f2e3d4c" });
+    script.state(0, { role: "leader", term: 1, last: 1 }).also("progress", { server: 0, follower: 1, next: 2, match: 1 });
+    const request = script.send(0, 1, "AppendEntries", { term: 1, prev_log_index: 1, place: "raft/src/<b>.rs:7" });
+    script.deliver(request).line("save", { server: 1, state_bytes: 9, place: "raft/src/disk.rs:3" }).n--;
+    script.reply(request, { term: 1, success: false });
+    script.also("lacks", { server: 1, index: 1 }).also("failure", { text: "lost", evidence: [script.n] });
+    const { n } = script, { page, close } = await open(script.end(false).text);
+    const [detail, progress] = await Promise.all(["#detail", "#progress"].map(id => page.locator(id).innerText()));
+    for (const words of [`a_2B 17@1f2e3d4c --print --at ${n}`, "called at raft/src/<b>.rs:7", "saved before the reply at raft/src/disk.rs:3"]) {
+      assert.ok(detail!.includes(words), `${words} in\n${detail}`);
+    }
+    assert.ok(progress!.includes("lacks entry 1") && progress!.includes("inferred") && !progress!.includes("up to date"), progress);
     await close();
   });
 

@@ -66,6 +66,8 @@ class Session:
         os.environ.pop("DEBUGINFOD_URLS", None)
         for setting in SETTINGS.strip().splitlines():
             gdb.execute(setting, to_string=True)
+        # With debug information for the C library, every start takes longer and `step` enters `memcpy`.
+        gdb.execute("set debug-file-directory")
         gdb.execute(f"set exec-wrapper /bin/sh {shlex.quote(os.path.join(HERE, 'start'))}")
         gdb.execute(f"file {json.dumps(os.path.join(HERE, 'suite'), ensure_ascii=False)}", to_string=True)
         sys.path.append(self.settings["printers"])
@@ -95,7 +97,7 @@ class Session:
             raise gdb.GdbError("The run has ended. `event N` goes back.")
         stacks = [] if server is None else self.traveller.stacks_of(server)
         # Entries are applied by a thread that sends them on a channel. Otherwise prefer the one with most state.
-        stacks.sort(key=lambda it: (any("::send" in name for name in it.inner), state_size(it)), reverse=True)
+        stacks.sort(key=lambda it: (any("Sender<" in name for name in it.inner), state_size(it)), reverse=True)
         running = self.traveller.running_stack()
         if running is None:
             return stacks
@@ -133,7 +135,7 @@ class Session:
         stop = self.traveller.stop
         if stop.lines and stop.passed == self.traveller.passed():
             begun = self.events[stop.number]["begun"]
-            yield f"  the handler began at event {begun}, and ran lines {ranges(stop.lines)}"
+            yield f"  the handler began at event {begun}, and ran these lines: {ranges(stop.lines)}"
 
     def writes(self, path: str) -> Iterator[str]:
         number, errors = self.traveller.position(), []

@@ -29,7 +29,7 @@ OPEN = ("(", "core::option::", "core::result::", "core::ops::range::", "labnode:
 
 # A list with more items is shortened to its first and last ones.
 ITEMS, FIRST_ITEMS = 8, 2
-TEXT_BYTES = 40
+TEXT_BYTES = 48
 DEPTH = 10
 WIDTH = 80
 # A greater length is garbage, in a variable that was moved or dropped.
@@ -157,6 +157,17 @@ def group(opening: str, parts: list[str], closing: str) -> str:
     return f"{opening.rstrip()}{body}\n{closing.lstrip()}"
 
 
+def text(address: int, count: int, is_string: bool) -> str:
+    """A string or bytes. Of a long one, it shows both ends. Of bytes that are no text, it shows the number."""
+    half = TEXT_BYTES // 2
+    spans = [(0, count)] if count <= TEXT_BYTES else [(0, half), (count - half, half)]
+    parts = [bytes(gdb.selected_inferior().read_memory(address + at, size)) if size else b"" for at, size in spans]
+    if not is_string and not all(part.isascii() and part.decode().isprintable() for part in parts):
+        return str(list(parts[0])) if count <= ITEMS else f"<{count} bytes>"
+    quoted = " .. ".join(json.dumps(part.decode(errors="replace"), ensure_ascii=False) for part in parts)
+    return ("" if is_string else "b") + quoted + (f" ({count} bytes)" if parts[1:] else "")
+
+
 def duration(nanoseconds: int) -> str:
     unit, size = next((it for it in [("s", 10**9), ("ms", 10**6), ("µs", 10**3)] if nanoseconds >= it[1]), ("ns", 1))
     return f"{nanoseconds / size:g}{unit}"
@@ -215,31 +226,26 @@ class Formatter:
         name = short_name(type_name(value))
         if not self.is_open(value):
             return "<closure>" if "{" in name else f"{name} {{ .. }}"
+        if [type_name(it) for it in fields(value).values()] == ["labrpc::client::Client"]:
+            return name
         if (present := variant(value)) is not None:
             name, value = type_name(present).rsplit("::", 1)[-1], present
         elif value.address is not None and type_name(value).startswith(self.crates):
             if (earlier := self.has_shown(value)) is not None:
                 return f"{name} (see {earlier})"
             self.shown[int(value.address), type_name(value)] = path, self.function
-        inner = fields(value)
-        if list(inner) == ["client"] and type_name(inner["client"]).startswith("labrpc::"):
-            return name
-        parts = {key: self.format(it, f"{path}.{key}", depth) for key, it in inner.items()}
+        parts = {key: self.format(it, f"{path}.{key}", depth) for key, it in fields(value).items()}
         if not parts:
             return name or "()"
         if "0" in parts:
             return group(f"{name}(", list(parts.values()), ")")
-        return group(f"{name} {{ ", [f"{key}: {text}" for key, text in parts.items()], " }")
+        return group(f"{name} {{ ", [f"{key}: {shown}" for key, shown in parts.items()], " }")
 
     def items(self, value: gdb.Value, first: gdb.Value, count: int, path: str, depth: int) -> str:
         if count > LENGTH_MAX:
             return GARBAGE
         if first.type.target().name == "u8":
-            data = bytes(gdb.selected_inferior().read_memory(int(first), min(count, TEXT_BYTES))) if count else b""
-            more = f".. ({count} bytes)" if count > TEXT_BYTES else ""
-            if library_type(value) == "String" or type_name(value).endswith("str"):
-                return json.dumps(data.decode(errors="replace"), ensure_ascii=False) + more
-            return 'b"' + repr(b'"' + data)[3:-1].replace('"', '\\"').replace("\\'", "'") + '"' + more
+            return text(int(first), count, library_type(value) == "String" or type_name(value).endswith("str"))
 
         def item(index: int) -> str:
             return self.format((first + index).dereference(), f"{path}[{index}]", depth)
@@ -258,8 +264,8 @@ class Formatter:
         parts = []
         for index, (key, item) in enumerate(itertools.islice(entries(value), min(count, ITEMS))):
             label = str(index) if key is None else self.format(key, path, depth)
-            text = self.format(item, f"{path}[{label}]", depth)
-            parts.append(text if key is None else f"{label}: {text}")
+            shown = self.format(item, f"{path}[{label}]", depth)
+            parts.append(shown if key is None else f"{label}: {shown}")
         if count > len(parts):
             parts.append(f".. {count - len(parts)} more")
         return group("[", parts, "]") if library_type(value) == "VecDeque" else group("{", parts, "}")

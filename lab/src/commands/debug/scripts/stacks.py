@@ -4,15 +4,18 @@ from __future__ import annotations
 
 import linecache
 import os
+import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 
 import gdb
 
-from rust_values import Formatter, peel, short_name
+from rust_values import Formatter, peel
 
 # How many frames of a stack are searched, and how many of the student's are shown.
 SEARCHED, SHOWN = 400, 6
+# A value that takes no more characters is only a handle to the state.
+HANDLE = 160
 
 
 @dataclass(frozen=True)
@@ -80,6 +83,9 @@ class Sources:
         for place, frame in enumerate(stack.frames[:SHOWN]):
             line = self.line(frame.find_sal())
             named, formatter.function = variables(frame), function_name(frame)
+            if 0 < place == len(stack.frames) - 1 and "{closure" in (frame.name() or ""):
+                # A closure that starts a thread has moved its variables on, and they would look like old state.
+                named = {}
             if only_new:
                 named = {name: value for name, value in named.items() if name == "self" and is_new(value, formatter)}
             if line is not None and (named or place == 0 or not only_new):
@@ -98,13 +104,16 @@ def is_new(value: gdb.Value, formatter: Formatter) -> bool:
             return False
     except gdb.error:
         return False
-    return "\n" in Formatter(formatter.crates, formatter.epoch, dict(formatter.shown)).format(value, "")
+    return len(Formatter(formatter.crates, formatter.epoch, dict(formatter.shown)).format(value, "")) > HANDLE
 
 
 def function_name(frame: gdb.Frame) -> str:
     """`raft::raft::{impl#2}::send::{closure#0}` becomes `a closure in send`."""
-    parts = (frame.name() or "?").split("<")[0].split("::")
-    name = short_name(next((part for part in reversed(parts) if not part.startswith("{")), "?"))
+    name, count = frame.name() or "?", 1
+    while count:
+        name, count = re.subn("<[^<>]*>", "", name.replace("->", ""))
+    parts = name.split("::")
+    name = next((part for part in reversed(parts) if not part.startswith("{")), "?")
     return f"a closure in {name}" if parts[-1].startswith("{closure") else name
 
 

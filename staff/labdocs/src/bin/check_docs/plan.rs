@@ -22,6 +22,10 @@ const LEFT_OUT: &[(&str, &str)] = &[
     ("cargo clippy", "is part of `make check`"),
     ("cargo test -p labtest", "is part of `make test`"),
     ("cargo test half_is_no_majority", "needs the page's example, which `make check_handout` adds"),
+    (
+        "cargo lab debug earlier_reign_2B 1 --writes",
+        "needs the page's mistake, which `make check_debugger` adds",
+    ),
     ("cargo +*", "needs another compiler"),
     ("cargo check", "is what an editor runs"),
     ("cargo clean", "throws away what was built"),
@@ -36,6 +40,7 @@ const LEFT_OUT: &[(&str, &str)] = &[
 const NAMES: &[&str] = &[
     "cargo install",
     "cargo lab",
+    "cargo lab debug",
     "cargo lab grade",
     "cargo lab new",
     "cargo lab replay",
