@@ -11,7 +11,9 @@ const MAX_RAFT_STATE: Option<usize> = Some(1000);
 /// A server that has missed more entries than the log keeps gets a snapshot, and is then needed for a majority.
 #[test]
 fn snapshot_rpc_4C() {
-    kv_test(3, Net::Reliable, MAX_RAFT_STATE, |cfg| scenarios::snapshot_rpc(cfg));
+    kv_test(3, Net::Reliable, MAX_RAFT_STATE, |cfg| {
+        scenarios::snapshot_rpc(cfg);
+    });
 }
 
 /// A snapshot holds the current state, not the history.
@@ -25,7 +27,9 @@ fn snapshot_size_4C() {
 /// Snapshots do not slow the service down.
 #[test]
 fn speed_4C() {
-    kv_test(3, Net::Near, MAX_RAFT_STATE, |cfg| load::speed(cfg));
+    kv_test(3, Net::Near, MAX_RAFT_STATE, |cfg| {
+        load::speed(cfg);
+    });
 }
 
 /// All servers crash, and continue from their snapshots.

@@ -34,7 +34,9 @@ fn basic_KV4() {
 /// Operations do not wait for heartbeats.
 #[test]
 fn speed_KV4() {
-    kv_test(3, Net::Near, NO_SNAPSHOTS, |cfg| load::speed(cfg));
+    kv_test(3, Net::Near, NO_SNAPSHOTS, |cfg| {
+        load::speed(cfg);
+    });
 }
 
 /// Of all clerks that put at one version, one succeeds.
@@ -121,7 +123,9 @@ fn silent_leader_KV4() {
 /// A majority continues. The minority cannot, although it has the old leader.
 #[test]
 fn one_partition_KV4() {
-    kv_test(5, Net::Unreliable, NO_SNAPSHOTS, |cfg| one_partition(cfg));
+    kv_test(5, Net::Unreliable, NO_SNAPSHOTS, |cfg| {
+        one_partition(cfg);
+    });
 }
 
 /// Partitions come and go while one clerk works.

@@ -170,7 +170,9 @@ fn restart_often_RSM4() {
 /// `kill` ends all waiting calls and all threads.
 #[test]
 fn shutdown_RSM4() {
-    rsm_test(NO_SNAPSHOTS, |cfg| kill_while_calls_wait(cfg));
+    rsm_test(NO_SNAPSHOTS, |cfg| {
+        kill_while_calls_wait(cfg);
+    });
 }
 
 /// The servers continue after a restart, and after they were killed with calls waiting.
