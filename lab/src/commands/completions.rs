@@ -12,7 +12,8 @@ use std::process::ExitCode;
 
 use clap_complete::Shell;
 
-use crate::course::labs::{Lab, Package};
+use crate::course::labs::Package;
+use crate::course::syllabus::Syllabus;
 use crate::course::test_names;
 use crate::engine::workspace::tree_around;
 
@@ -136,7 +137,8 @@ fn next(words: &[String], whole: &clap::Command, tree: &Path) -> Vec<String> {
         _ => return Vec::new(),
     };
     let all: Vec<String> = Package::all().flat_map(|package| test_names::tests(tree, package)).collect();
-    let there = Lab::all().filter(|lab| all.iter().any(|test| lab.has(test)));
+    let order = Syllabus::of_tree(tree).unwrap_or(Syllabus::DEFAULT).labs_then_others();
+    let there = order.filter(|lab| all.iter().any(|test| lab.has(test)));
     let there = there.filter(|_| labs).map(|lab| lab.name().to_owned());
     let short = all.iter().filter_map(|test| test.rsplit("::").next()).filter(|_| tests);
     let mut names: Vec<String> = there.chain(short.map(str::to_owned)).collect();

@@ -19,8 +19,9 @@ pub(super) fn without_numbers(text: &str) -> String {
             _ if c.is_ascii_digit() && !out.ends_with(|before: char| before.is_alphanumeric()) => {
                 let mut after = rest.clone();
                 skip_number(&mut after);
-                if after.peek().is_some_and(char::is_ascii_uppercase) {
-                    // The name of a lab, such as `2A`.
+                let is_folder = out.ends_with('-') && after.peek() == Some(&'/');
+                if is_folder || after.peek().is_some_and(char::is_ascii_uppercase) {
+                    // The name of a lab or of its folder, such as `2A` or `labs-2026`.
                     out.push(c);
                 } else {
                     rest = after;
@@ -65,6 +66,7 @@ mod tests {
         same("servers 0, 1 and 4 lead term 3", "servers 2 and 3 lead term 1,024");
         same("server 1 waits since 0.512 s", "server 4 waits since 12 s");
         assert_ne!(without_numbers("server 1 applied nothing"), without_numbers("server 1 voted twice"));
+        assert_eq!(without_numbers("mr-out-3 in labs-2026/a.rs"), "mr-out-N in labs-2026/a.rs");
         assert_eq!(without_numbers("a u64 at index 7:12."), "a u64 at index N.");
         assert_eq!(without_numbers("2A: write it within 10s"), "2A: write it within Ns");
     }
