@@ -146,8 +146,19 @@ fn run_of(result: SeedResult) -> Run {
     // A process that died has left no valid record.
     let (objection, course) =
         Objection::decode_with(&record).unwrap_or_else(|_| (Objection::new(&text), None));
-    let Notes { warnings, diagnosis } = notes.unwrap_or_else(|| notes_of_earlier_release(&output));
-    Run { became, text, objection: Box::new(objection), course, output, elapsed, warnings, diagnosis }
+    let Notes { warnings, diagnosis, measurements } =
+        notes.unwrap_or_else(|| notes_of_earlier_release(&output));
+    Run {
+        became,
+        text,
+        objection: Box::new(objection),
+        course,
+        output,
+        elapsed,
+        warnings,
+        diagnosis,
+        measurements,
+    }
 }
 
 /// The suites in trees of earlier releases send no notes. They print `warning: TEST: TEXT`, without a kind.
@@ -156,7 +167,7 @@ fn notes_of_earlier_release(output: &str) -> Notes {
     let texts: BTreeSet<&str> =
         printed.filter(|(test, _)| Lab::of_test(test).is_some()).map(|it| it.1).collect();
     let warnings = texts.into_iter().map(|text| Warning { kind: WarningKind::Suspicious, text: text.into() });
-    Notes { warnings: warnings.collect(), diagnosis: None }
+    Notes { warnings: warnings.collect(), ..Notes::default() }
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use labrecord::{Course, Objection};
-use labsim_protocol::Warning;
+use labsim_protocol::{Measurement, Warning};
 
 /// The result of one run.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -22,6 +22,8 @@ pub struct Run {
     pub warnings: Vec<Warning>,
     /// The name of the hint that has recognised a mistake in a run that failed.
     pub diagnosis: Option<String>,
+    /// Empty unless the suite was [asked for them](labsim_protocol::variable::MEASUREMENTS).
+    pub measurements: Vec<Measurement>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,6 +47,7 @@ impl Run {
             elapsed: Duration::ZERO,
             warnings: Vec::new(),
             diagnosis: None,
+            measurements: Vec::new(),
         }
     }
 

@@ -24,9 +24,14 @@
 //! | result with notes | 16 plus its [`Status`] | the same, followed by [`Notes`]. Only if [`variable::NOTES`] is set |
 //! | end | 4 | nonce, kind, number of results, 0, 0, 0, 0 |
 //! | waiting | 6 | nonce, kind, 0, 0, 0, 0, 0. Only if [`variable::SHOWS`] is set |
-//! | notes | | number of warnings; the [`WarningKind`] and the text of each; the diagnosis. A text is its length and its bytes |
+//! | notes | | number of warnings, plus 256 times the number of measurements; the [`WarningKind`] and the text of each warning; the diagnosis; the name, unit and thousandths of each [`Measurement`]. A text is its length and its bytes |
 //!
 //! The test contains the code under test, so readers treat all input as hostile: every length is bounded.
+//!
+//! The encoding does not use serde. Trees and commands of earlier releases need these exact bytes, and a derived
+//! format has others: here three lengths come before their three parts, and one number holds version, status and
+//! flags. Custom implementations of serde's traits would be longer than this code. And `labsim` would have to wait for
+//! serde's macros in every first build.
 #![warn(missing_docs)]
 
 use std::io::{self, Read};
@@ -46,6 +51,8 @@ pub mod variable {
     pub const WITNESS: &str = "LABSIM_WITNESS";
     /// The program reads results with [`Notes`](crate::Notes). Tests from before there were notes ignore this.
     pub const NOTES: &str = "LABSIM_NOTES";
+    /// The program also reads the [`Measurement`](crate::Measurement)s in the notes. Earlier tests ignore this.
+    pub const MEASUREMENTS: &str = "LABSIM_MEASUREMENTS";
     /// Runs that pass must leave evidence, which the test's own process checks again.
     pub const REVIEW: &str = "LABSIM_REVIEW";
     /// The program wants [`Message::Waiting`](crate::Message::Waiting). With the value `all`, the output of each
@@ -62,6 +69,8 @@ const SEEDS_MAX: u64 = 1 << 20;
 const PART_MAX: usize = 4 << 20;
 /// The maximum number of different warnings of a run.
 const WARNINGS_MAX: usize = 16;
+/// The maximum number of measurements of a run.
+const MEASUREMENTS_MAX: usize = 64;
 /// The maximum length of a text in the notes, in bytes.
 const NOTE_MAX: usize = 1000;
 
@@ -133,6 +142,26 @@ pub struct Notes {
     pub warnings: Vec<Warning>,
     /// The name of the mistake that the harness has recognised in a run that failed.
     pub diagnosis: Option<String>,
+    /// The figures that the test has measured, in the order in which to show them.
+    pub measurements: Vec<Measurement>,
+}
+
+/// A figure about the code under test, such as a latency.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Measurement {
+    /// What was measured. Leading spaces mark a part of the figure before it.
+    pub name: String,
+    /// The symbol of the unit, such as `ms`. Empty for a count.
+    pub unit: String,
+    /// The value, in thousandths of the unit.
+    pub thousandths: u64,
+}
+
+impl Measurement {
+    /// The value, in the unit.
+    pub fn value(&self) -> f64 {
+        self.thousandths as f64 / 1000.0
+    }
 }
 
 /// Something that the user should know about a run, although it is no failure.
@@ -241,22 +270,45 @@ impl Notes {
         self.warnings.push(warning);
     }
 
+    /// Adds a measurement, rounded to thousandths. A negative value counts as 0. Only the first 64 are sent.
+    pub fn measure(&mut self, name: &str, unit: &str, value: f64) {
+        let thousandths = (value * 1000.0).round() as u64;
+        self.measurements.push(Measurement { name: name.to_owned(), unit: unit.to_owned(), thousandths });
+    }
+
+    /// The part of the notes that the program has asked for, since it would refuse any other. `is_set` says whether
+    /// an environment [`variable`] is set.
+    pub fn requested(&self, is_set: impl Fn(&str) -> bool) -> Option<Notes> {
+        let measurements =
+            if is_set(variable::MEASUREMENTS) { self.measurements.clone() } else { Vec::new() };
+        is_set(variable::NOTES).then(|| Notes { measurements, ..self.clone() })
+    }
+
     /// Appends the notes to `bytes`.
     pub fn write(&self, bytes: &mut Vec<u8>) {
         let warnings = &self.warnings[..self.warnings.len().min(WARNINGS_MAX)];
-        put_numbers(bytes, &[warnings.len() as u64]);
+        let measurements = &self.measurements[..self.measurements.len().min(MEASUREMENTS_MAX)];
+        put_numbers(bytes, &[(measurements.len() << 8 | warnings.len()) as u64]);
         for warning in warnings {
             put_numbers(bytes, &[warning.kind as u64]);
             put_note(bytes, &warning.text);
         }
         put_note(bytes, self.diagnosis.as_deref().unwrap_or_default());
+        for Measurement { name, unit, thousandths } in measurements {
+            put_note(bytes, name);
+            put_note(bytes, unit);
+            put_numbers(bytes, &[*thousandths]);
+        }
     }
 
     /// Blocks until the notes are complete. Returns an error if they are cut short or malformed.
     pub fn read(from: &mut dyn Read) -> io::Result<Notes> {
-        let count = number(from)?;
+        let (count, measurements) = number(from).map(|counts| (counts & 0xff, counts >> 8))?;
         if count > WARNINGS_MAX as u64 {
             return Err(io::Error::other(format!("it sent {count} warnings at once")));
+        }
+        if measurements > MEASUREMENTS_MAX as u64 {
+            return Err(io::Error::other(format!("it sent {measurements} measurements at once")));
         }
         let mut warnings = Vec::new();
         for _ in 0..count {
@@ -267,7 +319,14 @@ impl Notes {
                 .ok_or_else(|| io::Error::other(format!("it sent an unknown kind of warning: {code}")))?;
             warnings.push(Warning { kind, text: note(from)? });
         }
-        Ok(Notes { warnings, diagnosis: Some(note(from)?).filter(|name| !name.is_empty()) })
+        let diagnosis = Some(note(from)?).filter(|name| !name.is_empty());
+        let measurement =
+            |_| Ok(Measurement { name: note(from)?, unit: note(from)?, thousandths: number(from)? });
+        Ok(Notes {
+            warnings,
+            diagnosis,
+            measurements: (0..measurements).map(measurement).collect::<io::Result<_>>()?,
+        })
     }
 }
 
@@ -349,10 +408,26 @@ mod tests {
     }
 
     #[test]
+    fn a_program_gets_only_the_notes_that_it_asks_for() {
+        let mut notes = Notes::default();
+        notes.measure("latency", "ms", 2.0004);
+        let sent =
+            |set: &[&str]| Message::Result(result(notes.requested(|it| set.contains(&it)))).encode(NONCE);
+        assert_eq!(sent(&[]), bytes(&[0x201, 9, 3, 4, 3, 7], "toldwhyprinted"));
+        let without = [bytes(&[0x211, 9, 3, 4, 3, 7], "toldwhyprinted"), vec![0; 16]].concat();
+        assert_eq!(sent(&[variable::NOTES]), without);
+        let Ok(Message::Result(all)) = read(&sent(&[variable::NOTES, variable::MEASUREMENTS])) else {
+            panic!("refused")
+        };
+        assert_eq!(all.notes.unwrap().measurements[0].value(), 2.0);
+    }
+
+    #[test]
     fn a_message_is_read_whole_or_not_at_all() {
         let mut notes = Notes { diagnosis: Some("idle".into()), ..Notes::default() };
         for kind in [WarningKind::Suspicious, WarningKind::NotExercised, WarningKind::Skipped] {
             notes.warn(kind, "läuft");
+            notes.measure("läuft", "ms", 1.5);
         }
         let message = Message::Result(result(Some(notes)));
         let encoded = message.encode(NONCE);
@@ -370,6 +445,7 @@ mod tests {
             (&[0x214, 9, 3, 0, 0, 0], "unknown message: 20"),
             (&[0x200, 9, 3, u64::MAX, 0, 0], "bytes at once"),
             (&[0x210, 9, 3, 0, 0, 0, 17], "17 warnings at once"),
+            (&[0x210, 9, 3, 0, 0, 0, 65 << 8], "65 measurements at once"),
             (&[0x210, 9, 3, 0, 0, 0, 1, 3], "unknown kind of warning: 3"),
             (&[0x210, 9, 3, 0, 0, 0, 1, 0, 1001], "1001 bytes at once"),
         ] {
@@ -386,6 +462,7 @@ mod tests {
         let mut notes = Notes::default();
         for number in 0..100 {
             notes.warn(WarningKind::Suspicious, &format!("{}{}", number / 2, "ä".repeat(NOTE_MAX)));
+            notes.measure(&"ä".repeat(NOTE_MAX), "", 1.0);
         }
         notes.warn(WarningKind::Skipped, "the last one");
         let long =

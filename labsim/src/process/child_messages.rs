@@ -161,7 +161,7 @@ mod tests {
             locks: vec![7],
             limitations: "no breakpoints".into(),
             evidence: b"seen".to_vec(),
-            notes: Notes { warnings: Vec::new(), diagnosis: Some("idle".into()) },
+            notes: Notes { diagnosis: Some("idle".into()), ..Notes::default() },
         };
         let bytes = finished.encode();
         assert_eq!(Finished::decode(&bytes), Some(finished));

@@ -6,7 +6,7 @@ use std::fs::File;
 use std::io::{self, Write as _};
 use std::time::Duration;
 
-use labsim_protocol::variable::{NOTES, WITNESS};
+use labsim_protocol::variable::WITNESS;
 use labsim_protocol::{Message, SeedResult, Status};
 
 use super::child_messages::Finished;
@@ -55,6 +55,6 @@ pub(crate) fn result(seed: u64, finished: &Finished) -> SeedResult {
         text: finished.text.clone(),
         record: finished.record().to_vec(),
         output: String::new(),
-        notes: std::env::var_os(NOTES).map(|_| finished.notes.clone()),
+        notes: finished.notes.requested(|name| std::env::var_os(name).is_some()),
     }
 }

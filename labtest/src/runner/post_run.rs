@@ -27,12 +27,12 @@ pub(super) fn tell(
     }
 }
 
-/// The warnings of a run and the diagnosis of its failure. A thread that was stopped for good may hold a lock, so
-/// this waits for none.
+/// The warnings and measurements of a run, and the diagnosis of its failure. A thread that was stopped for good may
+/// hold a lock, so this waits for none.
 pub(super) fn notes(run: &Run) -> labsim::Notes {
-    let warnings = run.shared.notes.try_lock().map(|notes| notes.warnings.clone()).unwrap_or_default();
+    let notes = run.shared.notes.try_lock().map(|notes| notes.clone()).unwrap_or_default();
     let diagnosis = run.shared.progress.try_lock().and_then(|progress| progress.failure.as_ref()?.diagnosis);
-    labsim::Notes { warnings, diagnosis: diagnosis.map(str::to_owned) }
+    labsim::Notes { diagnosis: diagnosis.map(str::to_owned), ..notes }
 }
 
 /// Makes the output for the user: calls the checks that follow a run, writes the event log, and completes the report.
