@@ -106,6 +106,6 @@ pub use oracles::{RULES, rules};
 pub use report::timeline_page::timeline_page;
 pub use rule::{Judged, Objection, Rule};
 pub use run::threads::shielded;
-pub use run::{ClientHost, Incarnation, Run, Subject, Task, panic_message};
+pub use run::{ClientHost, Incarnation, Run, Speed, Subject, Task, panic_message};
 pub use runner::{objection, run, run_named, run_reviewed, run_seeds};
 pub use text::{count, seconds, servers, show, thousands};

@@ -4,7 +4,7 @@
 //! versions ignores them.
 
 use std::ops::Deref;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use labtest::{Node, count, rules, servers};
 
@@ -75,29 +75,14 @@ pub const SPEED_WRITES: usize = 1000;
 /// One clerk calls `write` for the numbers below [`SPEED_WRITES`], one after the other. On average, each must
 /// take less than a third of the time between heartbeats, of which there are ten a second. Returns the clerk.
 pub fn speed<S: ReplicatedStore>(cfg: &S, mut write: impl FnMut(&mut S::Clerk, usize)) -> S::Clerk {
-    let limit = Duration::from_millis(100) / 3 * SPEED_WRITES as u32;
     let mut clerk = clerk_of(cfg);
     cfg.phase("the first operation waits for a leader");
     clerk.read("x");
 
     cfg.phase("operations as fast as possible");
-    let (begun, turns) = (Instant::now(), cfg.server_switches());
-    let mut operations = 0;
-    // A slow service would use up the time of the whole test, and the report would not say why.
-    while operations < SPEED_WRITES && begun.elapsed() <= limit {
-        write(&mut clerk, operations);
-        operations += 1;
-    }
-    let (took, turns) = (begun.elapsed(), cfg.server_switches() - turns);
-    cfg.check(took <= limit, || {
-        format!(
-            "{operations} operations, one after the other, took {took:.1?}, {:.1?} each, but may take at most {:.1?} \
-             each: a leader must send a new entry at once, not with the next heartbeat, and a server must answer as \
-             soon as it has applied the command",
-            took / operations as u32,
-            limit / SPEED_WRITES as u32
-        )
-    });
+    let turns = cfg.server_switches();
+    cfg.check_speed(SPEED_WRITES, Duration::from_millis(100) / 3, |number| write(&mut clerk, number));
+    let turns = cfg.server_switches() - turns;
     // Without failures, a clerk has no reason to ask another server than the leader. In real time it may
     // repeat some requests. It may send the leader as many messages as it likes, for example to confirm an
     // answer.

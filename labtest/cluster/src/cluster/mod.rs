@@ -370,6 +370,7 @@ impl<N: Node> Cluster<N> {
         if ppm.abs() > DRIFT_USUAL_PPM {
             self.inner.uneven.add(server);
         }
+        labsim::observe(|| self.inner.run.shared.storms.lock().set_drift(server, ppm));
         let mut slots = self.inner.slots.lock();
         slots[server].drift_ppm = ppm;
         if let Some(life) = &slots[server].life {

@@ -10,7 +10,7 @@
 //! | `threads` | finds the server that a thread belongs to |
 //! | `active`, `panics` | turn a panic in a thread of the active run into a failure |
 //! | `trimmed` | the random events that a shortened run leaves out |
-//! | `checks`, `calls`, `task`, `tap`, `client_host`, `files` | the actions of a run: fail, call servers, start helpers, watch a network, write files |
+//! | `checks`, `speed`, `calls`, `task`, `tap`, `client_host`, `files` | the actions of a run: fail, measure, call servers, start helpers, watch a network, write files |
 
 mod active;
 mod attachments;
@@ -22,6 +22,7 @@ mod files;
 mod incarnation;
 pub mod log_buffer;
 mod panics;
+mod speed;
 mod tap;
 mod task;
 pub mod threads;
@@ -39,6 +40,7 @@ use rand::SeedableRng;
 use rand::rngs::StdRng;
 
 pub use crate::compat::run::*;
+use crate::costs::storms::{Storm, Storms};
 use crate::events::{Consequences, Events, Groups, Hook, Number, Promise, What};
 use crate::name::TestName;
 use crate::oracles::timing::Uneven;
@@ -56,6 +58,7 @@ pub use incarnation::{Busy, Call, SlowCall};
 use log_buffer::{Line, LogBuffer};
 pub use panics::panic_message;
 pub use panics::{install_hook, text_of};
+pub use speed::Speed;
 pub(crate) use tap::Tap;
 pub use task::Task;
 pub use timeline_setting::TimelineSetting;
@@ -94,10 +97,11 @@ pub struct Shared {
     pub phases: Mutex<Vec<Phase>>,
     pub lives: Mutex<Lives>,
     pub(crate) attached: Mutex<Attachments>,
-    /// Only observers lock this field and the next two, so no thread ever waits for them in virtual time.
+    /// Only observers lock this field and the next three, so no thread ever waits for them in virtual time.
     pub events: Mutex<Events>,
     pub lines: Mutex<LogBuffer>,
     pub notes: Mutex<Notes>,
+    pub(crate) storms: Mutex<Storms>,
     /// Wakes threads in [`Run::wait_until`] when the epoch has changed or the run is over.
     changed: Condvar,
     /// Wakes threads in [`Run::sleep`] when the run is over.
@@ -145,6 +149,7 @@ impl Run {
             events: Mutex::default(),
             lines: Mutex::default(),
             notes: Mutex::default(),
+            storms: Mutex::default(),
             changed: Condvar::new(),
             over: Condvar::new(),
             news: Condvar::new(),
@@ -265,14 +270,37 @@ impl Run {
         &self,
         record: impl FnOnce(&mut Events, Duration) -> Consequences,
     ) -> Option<(Promise, Hook)> {
-        let Consequences { objection, promise } = labsim::observe(|| {
+        self.note_with(&[], record)
+    }
+
+    /// Like [`note`](Run::note), for a step of a call with these encoded arguments.
+    fn note_with(
+        &self,
+        args: &[u8],
+        record: impl FnOnce(&mut Events, Duration) -> Consequences,
+    ) -> Option<(Promise, Hook)> {
+        let (objection, promise) = labsim::observe(|| {
             let at = self.elapsed();
-            record(&mut self.shared.events.lock(), at)
+            let mut events = self.shared.events.lock();
+            let number = events.next();
+            let Consequences { objection, promise } = record(&mut events, at);
+            (objection.or_else(|| self.storm(&events, number, args)), promise)
         });
         if let Some(objection) = objection {
             self.object(*objection);
         }
         promise
+    }
+
+    /// The objection if this event completes a storm that breaks the rule. Warns of any other storm.
+    fn storm(&self, events: &Events, number: Number, args: &[u8]) -> Option<Box<Objection>> {
+        let storm = self.shared.storms.lock().see(events.get(number)?, args, events)?;
+        match storm {
+            _ if oracles::DisabledRules::here().all() => {}
+            Storm::InGroup(objection) => return Some(objection),
+            Storm::OfClient(warning) => self.warn(warning),
+        }
+        None
     }
 
     /// Keeps a log line. Only an observer may call this.

@@ -33,7 +33,7 @@ impl Tap {
         if event.step == Step::Sent {
             self.run.count_message();
         }
-        let promise = self.run.note(|events, at| {
+        let promise = self.run.note_with(event.envelope.args, |events, at| {
             place.into_iter().for_each(|place| events.called(event.envelope.call, place));
             events.message(at, event, self.neutral)
         });

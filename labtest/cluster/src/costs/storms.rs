@@ -1,0 +1,359 @@
+//! [`Storms`]: finds a link on which far more calls are made than the work needs, in any lab and during any fault.
+//!
+//! Each link is a leaky bucket. Calls fill it, and time drains it at the rate that the link is allowed. A call is free
+//! if it is progress:
+//!
+//! - Its caller was given work: a command, a request from outside its group, or an operation if it is a clerk.
+//! - Or it is a request that the link has not carried yet, as when a leader backs up or sends a snapshot in parts.
+//!   This counts within a group, and for clients whose operations are not recorded. A request of the paper is compared
+//!   by the paper's fields, and any other by its bytes.
+
+use std::hash::BuildHasher;
+use std::sync::Arc;
+use std::time::Duration;
+
+use labrpc::Step;
+use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
+
+use crate::events::{Content, Event, Events, Number, Party, Passage, What};
+use crate::oracles::rules::RPC_BUDGET;
+use crate::rule::Objection;
+use crate::text::{seconds, thousands};
+
+/// Calls a second that a server may make to another of its group without progress, by its own clock. Heartbeats
+/// and repeated calls need up to 30: the noisiest correct variant, `quick-timeouts`, sends one every 35 ms. This rate
+/// also allows a pause of only 5 ms before each new attempt. A loop without a pause makes 500 calls a second if they
+/// are answered, and 10,000 if they fail at once.
+const GROUP_RATE: u32 = 200;
+
+/// The same for any other link. A clerk that pauses for 10 ms after each round of the servers stays below it.
+const CLIENT_RATE: u32 = 100;
+
+/// Calls beyond the rate that make a storm. The most that a correct variant was seen to need is 36: `plain` repeats
+/// its entries for each of the answers that `stalled_answers_2B` releases together.
+const BURST: u32 = 500;
+
+/// Free calls on each of its links for each piece of work that a caller is given. A command needs two, one with the
+/// entry and one with the commit index, and they may be large.
+const CALLS_PER_WORK: u64 = 2 * WEIGHT_MAX as u64;
+
+/// How many free calls a link may save up. Hundreds of clerks may ask at once, but old work must not excuse a storm.
+const CREDIT_MAX: u64 = 4000;
+
+/// A request counts once more for each so many bytes, up to [`WEIGHT_MAX`] times. Without that limit, a leader could
+/// not repeat a large entry or a snapshot with each heartbeat.
+const WEIGHT_BYTES: usize = 64 << 10;
+const WEIGHT_MAX: u32 = 4;
+
+/// How many different requests a link remembers. It then forgets them all, so a longer cycle is not noticed.
+const REQUESTS_MAX: usize = 4096;
+
+/// How many calls of a storm its report shows.
+const SHOWN: usize = 3;
+
+/// A link has exceeded its budget.
+#[derive(Debug)]
+pub(crate) enum Storm {
+    /// Between the servers of a group, which breaks the rule.
+    InGroup(Box<Objection>),
+    /// From a clerk, or to another group. The guides ask for no pause there, so this is the text of a warning.
+    OfClient(String),
+}
+
+/// The links of a run, by their callers.
+#[derive(Default)]
+pub(crate) struct Storms {
+    servers: Vec<Caller>,
+    clients: FxHashMap<Arc<str>, Caller>,
+}
+
+#[derive(Default)]
+struct Caller {
+    /// How many pieces of work it was given.
+    work: u64,
+    /// By how many times the right speed its clock is fast, rounded down.
+    clock_excess: u32,
+    /// The link to parties that are no servers, and then the link to each server.
+    links: Vec<Link>,
+}
+
+#[derive(Default)]
+struct Link {
+    /// Digests of the requests that it has carried.
+    requests: FxHashSet<u64>,
+    /// The caller's work at the last call, and the free calls that are left of it.
+    work: u64,
+    credit: u64,
+    /// When the bucket will be empty.
+    empty_at: Duration,
+    /// When it last was empty, and the calls and bytes that have filled it since.
+    since: Duration,
+    calls: u64,
+    bytes: u64,
+    is_reported: bool,
+}
+
+impl Storms {
+    /// Allows a server more calls while its clock is fast, because its timers are too.
+    pub(crate) fn set_drift(&mut self, server: usize, ppm: i64) {
+        slot(&mut self.servers, server).clock_excess = (ppm / 1_000_000).clamp(0, 1000) as u32;
+    }
+
+    /// Looks at the latest event. `args` is the encoded request, if the event is a step of a message.
+    pub(crate) fn see(&mut self, event: &Event, args: &[u8], events: &Events) -> Option<Storm> {
+        match &event.what {
+            What::Accept { life, .. } => slot(&mut self.servers, life.server).work += 1,
+            What::Call { client, .. } => self.clients.entry(client.as_str().into()).or_default().work += 1,
+            What::Message(request) if !request.is_reply => match (request.step, request.to) {
+                (Step::Sent, _) => return self.call(event.at, request, args, events),
+                (Step::Delivered, Party::Server(to)) if !is_in_group(request, events) => {
+                    slot(&mut self.servers, to.server).work += 1;
+                }
+                _ => {}
+            },
+            _ => {}
+        }
+        None
+    }
+
+    fn call(&mut self, at: Duration, request: &Passage, args: &[u8], events: &Events) -> Option<Storm> {
+        let caller = match request.from {
+            Party::Server(from) if request.sender_lives => slot(&mut self.servers, from.server),
+            Party::Server(_) => return None,
+            Party::Client => self.clients.entry(request.stranger.clone()?).or_default(),
+        };
+        let link = slot(&mut caller.links, server_of(request.to).map_or(0, |to| to + 1));
+        let in_group = is_in_group(request, events);
+        let is_unrecorded = request.from == Party::Client && caller.work == 0;
+        if (in_group || is_unrecorded) && link.is_new(digest(request, args)) {
+            return None;
+        }
+        let rate = if in_group { GROUP_RATE } else { CLIENT_RATE };
+        let interval = Duration::from_secs(1) / (rate * (1 + caller.clock_excess));
+        if !link.overflows(at, request.bytes, caller.work, interval) || link.is_reported {
+            return None;
+        }
+        link.is_reported = true;
+        Some(match in_group {
+            true => Storm::InGroup(Box::new(objection(link, at, request, events))),
+            false => Storm::OfClient(warning(request)),
+        })
+    }
+}
+
+impl Link {
+    fn is_new(&mut self, digest: u64) -> bool {
+        if self.requests.len() >= REQUESTS_MAX {
+            self.requests.clear();
+        }
+        self.requests.insert(digest)
+    }
+
+    /// Counts a call of a caller that has been given `work` so far, and may make one in each `interval`. Returns
+    /// whether the bucket overflows.
+    fn overflows(&mut self, at: Duration, bytes: usize, work: u64, interval: Duration) -> bool {
+        let weight = (1 + bytes / WEIGHT_BYTES).min(WEIGHT_MAX as usize) as u32;
+        self.credit = CREDIT_MAX.min(self.credit + (work - self.work) * CALLS_PER_WORK);
+        self.work = work;
+        if let Some(left) = self.credit.checked_sub(weight.into()) {
+            self.credit = left;
+            return false;
+        }
+        if self.empty_at <= at {
+            (self.empty_at, self.since, self.calls, self.bytes) = (at, at, 0, 0);
+        }
+        self.empty_at += weight * interval;
+        self.calls += 1;
+        self.bytes += bytes as u64;
+        self.empty_at - at > BURST * interval
+    }
+}
+
+fn slot<T: Default>(items: &mut Vec<T>, index: usize) -> &mut T {
+    if items.len() <= index {
+        items.resize_with(index + 1, T::default);
+    }
+    &mut items[index]
+}
+
+fn server_of(party: Party) -> Option<usize> {
+    match party {
+        Party::Server(life) => Some(life.server),
+        Party::Client => None,
+    }
+}
+
+fn is_in_group(message: &Passage, events: &Events) -> bool {
+    let (Some(from), Some(to)) = (server_of(message.from), server_of(message.to)) else { return false };
+    events.groups().is_none_or(|groups| groups.is_single() || groups.id_of(from) == groups.id_of(to))
+}
+
+/// A number that is equal for requests that say the same.
+fn digest(request: &Passage, args: &[u8]) -> u64 {
+    /// Only so many bytes at each end of a request are read, since it may have megabytes.
+    const END: usize = 128;
+    match &*request.content {
+        Content::AppendEntries(it) => {
+            FxBuildHasher.hash_one([it.term, it.prev_log_index, it.last_index(), it.leader_commit])
+        }
+        Content::RequestVote(it) => FxBuildHasher.hash_one(it.term),
+        // The parts of a snapshot differ only in fields that the harness does not know.
+        _ => {
+            let end = END.min(args.len());
+            FxBuildHasher.hash_one((request.method, args.len(), &args[..end], &args[args.len() - end..]))
+        }
+    }
+}
+
+fn objection(link: &Link, at: Duration, request: &Passage, events: &Events) -> Objection {
+    let (from, to, method) = (request.from, request.to, request.method);
+    let text = format!(
+        "{from} repeated its requests to {to} {} times in {}, with {} bytes, and made no progress. The last was \
+         `{method}`. Wait for a timer or for something new before you repeat a call.",
+        thousands(link.calls),
+        seconds(at - link.since),
+        thousands(link.bytes)
+    );
+    let servers = [from, to].into_iter().filter_map(server_of);
+    let objection = RPC_BUDGET.broken(text).servers(servers).shown_by(last_exchanges(request, events));
+    Objection { term: request.content.term(), ..objection }
+}
+
+/// The events of `request`, which was just sent, and of the last calls on its link that have ended: each request, and
+/// its reply or loss.
+fn last_exchanges(request: &Passage, events: &Events) -> Vec<Number> {
+    let (mut calls, mut shown) = (vec![request.call], Vec::new());
+    for event in events.kept().rev() {
+        let What::Message(it) = &event.what else { continue };
+        let link = if it.is_reply { (it.to, it.from) } else { (it.from, it.to) };
+        let ends = matches!(it.step, Step::Dropped(_)) || it.is_reply && it.step == Step::Delivered;
+        if ends && link == (request.from, request.to) && calls.len() <= SHOWN && !calls.contains(&it.call) {
+            calls.push(it.call);
+            shown.push(event.number);
+        } else if !it.is_reply && it.step == Step::Sent && calls.contains(&it.call) {
+            shown.push(event.number);
+        }
+    }
+    shown
+}
+
+/// The text has no number of the run, so that the warnings of all seeds are shown as one.
+fn warning(request: &Passage) -> String {
+    let caller = if request.from == Party::Client { "a clerk" } else { "a server" };
+    format!(
+        "{caller} calls `{}` of one server more than {CLIENT_RATE} times a second and makes no progress: pause before \
+         you ask again (docs/rules/rpc-budget.md)",
+        request.method
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::events::Groups;
+    use crate::events::script::Script;
+
+    const HEARTBEAT: &str = "0>1 append 1 after 0/0 lost\n";
+
+    /// The first storm in a history of three servers, as a failure with its events or as a warning. Events are
+    /// 0.1 ms apart, and a `wait` is a tenth as long as it says.
+    fn storm(history: &str) -> Option<Result<String, String>> {
+        storm_in(Groups::single(3), Storms::default(), history)
+    }
+
+    fn storm_in(groups: Groups, mut storms: Storms, history: &str) -> Option<Result<String, String>> {
+        let mut script = Script::of("servers 3");
+        script.recorder.set_groups(groups);
+        for line in history.lines() {
+            let known = script.events.len();
+            script.line(line);
+            for event in &script.events[known..] {
+                match storms.see(&Event { at: event.at / 10, ..event.clone() }, b"", &script.recorder) {
+                    None => {}
+                    Some(Storm::OfClient(warning)) => return Some(Ok(warning)),
+                    Some(Storm::InGroup(objection)) => {
+                        assert_eq!(objection.rule, Some(&RPC_BUDGET));
+                        let shown = |number: &u64| format!("\n{}", script.events[*number as usize].what);
+                        let shown: String = objection.evidence.iter().rev().map(shown).collect();
+                        return Some(Err(objection.text + &shown));
+                    }
+                }
+            }
+        }
+        None
+    }
+
+    fn numbered(times: usize, line: impl Fn(usize) -> String) -> String {
+        (0..times).map(line).collect()
+    }
+
+    #[test]
+    fn a_call_that_is_repeated_at_once_fails_and_the_exchange_is_shown() {
+        let report = storm(&HEARTBEAT.repeat(600)).unwrap().unwrap_err();
+        assert!(
+            report.starts_with("server 0 repeated its requests to server 1 521 times in 0.104 s"),
+            "{report}"
+        );
+        assert_eq!(report.matches("leader_commit 0: dropped").count(), SHOWN, "{report}");
+        let report = storm(&"0>1 vote 1 last 0/0 no\n".repeat(600)).unwrap().unwrap_err();
+        assert!(report.contains("server 1 -> server 0  vote refused"), "{report}");
+        assert!(storm(&"0>1 other lost\n".repeat(600)).unwrap().is_err());
+        let cycle = numbered(700, |it| format!("0>1 append 1 after {}/1 no\n", it % 50));
+        assert!(storm(&cycle).unwrap().is_err());
+    }
+
+    #[test]
+    fn calls_with_pauses_or_progress_are_no_storm() {
+        assert_eq!(storm(&format!("{HEARTBEAT}wait 50\n").repeat(2000)), None);
+        assert_eq!(storm(&numbered(2000, |it| format!("0>1 append 1 after {it}/1 no\n"))), None);
+        assert_eq!(storm(&format!("{HEARTBEAT}accept 0 1/1 a\n").repeat(2000)), None);
+        assert_eq!(storm(&("clerk1>0\n".repeat(300) + &HEARTBEAT.repeat(2000))), None);
+    }
+
+    #[test]
+    fn a_server_with_a_fast_clock_may_call_more_often() {
+        let is_storm = |ppm| {
+            let mut storms = Storms::default();
+            storms.set_drift(0, ppm);
+            storm_in(Groups::single(3), storms, &format!("{HEARTBEAT}wait 20\n").repeat(2000)).is_some()
+        };
+        assert_eq!([-500_000, 0, 2_000_000].map(is_storm), [true, true, false]);
+    }
+
+    #[test]
+    fn old_work_and_the_work_of_others_excuse_no_storm() {
+        assert!(storm(&("accept 0 1/1 a\n".repeat(2000) + &HEARTBEAT.repeat(5000))).is_some());
+        assert!(storm(&format!("{HEARTBEAT}accept 2 1/1 a\n").repeat(600)).is_some());
+    }
+
+    #[test]
+    fn large_requests_count_more_but_may_go_with_each_heartbeat() {
+        let overflows = |bytes, pause_ms: u64| {
+            let (mut link, interval) = (Link::default(), Duration::from_secs(1) / GROUP_RATE);
+            (0..1000).any(|it| link.overflows(Duration::from_millis(it * pause_ms), bytes, 0, interval))
+        };
+        assert_eq!(
+            [overflows(100, 10), overflows(1 << 20, 10), overflows(64 << 20, 30)],
+            [false, true, false]
+        );
+    }
+
+    #[test]
+    fn a_storm_of_a_clerk_or_between_groups_is_a_warning() {
+        let (asks, calls) = ("clerk1: get k\n", "clerk1>0 other other\n");
+        let warning = storm(&(asks.to_owned() + &calls.repeat(600))).unwrap().unwrap();
+        assert!(warning.starts_with("a clerk calls `ask` of one server more than 100 times"), "{warning}");
+        assert_eq!(storm(&format!("{asks}{calls}").repeat(2000)), None);
+        let apart =
+            storm_in(Groups::new(&[(0, 1), (100, 2)]), Storms::default(), &"0>1 other lost\n".repeat(600));
+        assert!(apart.unwrap().unwrap().starts_with("a server calls"));
+    }
+
+    #[test]
+    fn requests_that_cannot_be_decoded_are_compared_by_their_bytes() {
+        let script = Script::of("servers 2\n0>1 other");
+        let What::Message(request) = &script.events[2].what else { panic!("no message") };
+        let of = |head: u8, tail: u8| digest(request, &[&[head][..], &[0; 1000], &[tail]].concat());
+        assert!(of(1, 1) == of(1, 1) && of(1, 1) != of(2, 1) && of(1, 1) != of(1, 2));
+    }
+}
