@@ -25,6 +25,7 @@ mod scenarios;
 mod scene;
 mod shadow;
 mod slow;
+mod speed;
 mod stalls;
 mod torn;
 mod watched;

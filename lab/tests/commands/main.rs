@@ -1,6 +1,7 @@
 //! Runs `cargo lab` as students do.
 #![forbid(unsafe_code)]
 
+mod costs;
 mod grading;
 #[path = "../stand_in/mod.rs"]
 mod stand_in;

@@ -1,7 +1,7 @@
 //! A stand-in for the suite of a lab. It uses the same messages as the labs' suites, but not their runtime.
 //! The code under test, a function `behave`, decides the result of each seed. The tests replace `PACKAGE` and
-//! `TESTS`. A text of the form `warns KIND TEXT` becomes a warning. Without one, the messages are those of a tree
-//! from before there were warnings.
+//! `TESTS`. A text of the form `warns KIND TEXT` becomes a warning, and `measures NAME` a measurement of as many
+//! milliseconds as the seed. Without those, the messages are those of a tree from before there were warnings.
 
 use std::io::{Read, Write};
 use std::os::fd::AsFd as _;
@@ -31,6 +31,13 @@ fn main() {
         }
         let is_recorded = std::env::var("LABSIM_SHOWS").is_ok_and(|shows| shows == "all");
         let output = if is_recorded { record_run(test, *seed, became, &text) } else { String::new() };
+        let measures = text.strip_prefix("measures ").filter(|_| std::env::var_os("LABSIM_MEASUREMENTS").is_some());
+        if let Some(name) = measures {
+            say(&mut channel, nonce, [16 + became, *seed, 7], ["", &output]);
+            let [counts, length, two, value] = [256, name.len() as u64, 2, seed * 1000].map(u64::to_le_bytes);
+            channel.write_all(&[&counts[..], &[0; 8], &length, name.as_bytes(), &two, b"ms", &value].concat()).unwrap();
+            continue;
+        }
         match text.strip_prefix("warns ").filter(|_| std::env::var_os("LABSIM_NOTES").is_some()) {
             Some(warning) => {
                 let (kind, warning) = warning.split_once(' ').unwrap();

@@ -5,6 +5,7 @@
 //! Afterwards, one run of each cause of failures is repeated and recorded. In virtual time this is exactly
 //! the same run.
 
+mod costs;
 mod failures;
 mod table;
 mod warnings;
@@ -34,7 +35,8 @@ use crate::tracking::saved_results::{Progress, Sources};
 ///
 /// Shows the progress of each test, and a table at the end. For each cause of failures it prints the report,
 /// the command that replays the run, and the path of its page for a browser. It also prints the warnings of runs
-/// that passed, and whatever the grader would refuse or ignore in this tree.
+/// that passed, and whatever the grader would refuse or ignore in this tree. After a speed test has
+/// passed, it shows your costs beside those of the reference solution.
 ///
 /// Exit code: 0 if all runs passed, 1 if some failed or, with --policy, the grader would refuse the tree, 2 if
 /// nothing could be run (no such test, code that does not compile),
@@ -64,6 +66,9 @@ pub struct Args {
     /// Take labs, tests, seeds, limits and points from a grading policy published by the course
     #[arg(long, value_name = "FILE")]
     policy: Option<PathBuf>,
+    /// For `make generate`: only measure the tests, and make their costs the reference figures of their labs
+    #[arg(long, hide = true, requires = "filter")]
+    save_costs: bool,
 }
 
 /// Runs `cargo lab run`.
@@ -81,6 +86,9 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let limits = policy.as_ref().map(Policy::variables).unwrap_or_default();
     let variables = limits.iter().map(|(name, value)| ((*name).to_owned(), value.clone())).collect();
     let engine = Engine { selection: &selection, time, variables, interrupts: &interrupts()? };
+    if args.save_costs {
+        return costs::save(workspace.root(), &engine).map(|()| ExitCode::SUCCESS);
+    }
     let stop = if policy.is_some() { Stop::Never } else { Stop::AfterSlowFailures };
     let mut queue = Queue::new(&selection, seeds, time, stop, Some(Board::new()));
     let over = engine.carry_out(None, &mut queue)?;
@@ -103,6 +111,12 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     print!("{}\n{table}", warnings::report(&selection, &tallies));
     if let Some(policy) = &policy {
         print!("{}", table::points(&selection, &tallies, policy, &preview));
+    }
+    if time == Time::Sim && over != Over::Interrupted {
+        match costs::tables(workspace.root(), &engine, &tallies) {
+            Ok(tables) => print!("{tables}"),
+            Err(error) => eprintln!("warning: the costs cannot be shown: {error}"),
+        }
     }
     if let Some(times) = slow_failures.filter(|_| tallies.iter().any(|tally| tally.tried() < tally.wanted)) {
         println!(
