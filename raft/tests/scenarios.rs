@@ -52,6 +52,7 @@ scenarios! {
     own_vote_kept_2C
     prefix_again_2D
     prefix_in_snapshot_2D
+    refusals_pile_up_2B
     refused_heartbeat_2B
     replaced_tail_2D
     same_snapshot_again_2D
