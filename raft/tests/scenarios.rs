@@ -56,6 +56,7 @@ scenarios! {
     refused_heartbeat_2B
     replaced_tail_2D
     same_snapshot_again_2D
+    second_commit_applied_2B
     second_reign_2A
     second_vote_2A
     shorter_log_2B
