@@ -52,8 +52,9 @@ const OLD_RUST: &str = "nothing builds: run `rustup update`";
 #[cfg(unix)]
 const NO_LINKER: &str = "nothing builds: install a C compiler, for example with `apt install gcc`";
 const ONE_CORE: &str = "seeds run one after another";
-const NO_VIRTUAL_TIME: &str = "tests run in real time: a lab takes minutes, and a failure may not repeat. Virtual time needs \
-    Linux with glibc, for example the container in .devcontainer";
+const NO_VIRTUAL_TIME: &str = "tests run in real time: a lab takes minutes, and a failure may not repeat. No thread stalls \
+    and no lock is checked, so the grader may find more. Virtual time needs Linux with glibc, for example the \
+    container in .devcontainer";
 #[cfg(not(target_os = "linux"))]
 const NO_ENGINE: &str = "tests run in real time: install and start Docker Desktop, or Podman and its machine";
 const NO_GIT: &str = "only staff need it: `handout` and `mutants` ask git which files belong to the course";
@@ -85,6 +86,8 @@ pub fn run(more: &[&dyn Fn() -> Finding]) -> io::Result<ExitCode> {
         &virtual_time,
         #[cfg(target_os = "linux")]
         &linux::turns,
+        #[cfg(target_os = "linux")]
+        &linux::stalls,
         #[cfg(target_os = "linux")]
         &linux::addresses,
         #[cfg(target_os = "linux")]

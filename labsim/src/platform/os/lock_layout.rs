@@ -233,6 +233,16 @@ fn std_path(memory: &Memory, futex: usize, word: u32) -> Option<SlowPath> {
     (word == CONTENDED_MUTEX).then_some(SlowPath::StdMutex)
 }
 
+/// Whether a thread that waits at `futex` is parked, as on a channel. The word for that is not in the run's heap,
+/// so [`LockWait::at_futex`] would need a system call to find out.
+///
+/// # Safety
+/// `futex` is the address of a valid futex word.
+pub(crate) unsafe fn is_parked(futex: usize) -> bool {
+    // SAFETY: the caller's promise.
+    unsafe { (futex as *const u32).read_volatile() == u32::MAX }
+}
+
 /// Whether a wake at `futex` has counted up to the value of a contended mutex. The word is then the counter of
 /// a `std::sync::Condvar`, because a mutex is 0 at a wake. `None` outside the heap.
 pub(crate) fn is_counter_like_mutex(futex: usize) -> Option<bool> {

@@ -19,7 +19,9 @@ use rustc_hash::FxHashSet;
 use super::state::Runtime;
 use super::thread::Thread;
 use crate::platform::os::backtrace::{at_bucket_lock, at_lock, user_frames};
-use crate::platform::os::lock_layout::{Holds, Lock, LockKind, LockWait, Memory, is_counter_like_mutex};
+use crate::platform::os::lock_layout::{
+    Holds, Lock, LockKind, LockWait, Memory, is_counter_like_mutex, is_parked,
+};
 use crate::sim::ids::{Nanos, NodeId, ThreadId};
 use crate::sim::report::{Awaited, BlockingHold, ThreadDump};
 use crate::sim::scheduler::{Scheduler, Waiting};
@@ -88,6 +90,10 @@ impl BlockingHolds {
         let Some((futex, _)) = waiting.futex.filter(|_| scheduler.node(node).has_locks_watched()) else {
             return;
         };
+        // SAFETY: the thread has just read this word, to see whether it must wait.
+        if unsafe { is_parked(futex) } {
+            return;
+        }
         let Some(LockWait { lock, .. }) = LockWait::at_futex(&Memory::with(me.carrier.stack), futex) else {
             return;
         };
