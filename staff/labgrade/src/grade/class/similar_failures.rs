@@ -28,6 +28,16 @@ impl Reason {
     }
 }
 
+/// The failures of a class that have one reason.
+#[derive(Default)]
+struct Group<'a> {
+    /// The first message, which stands for all.
+    message: String,
+    tests: BTreeSet<&'a str>,
+    /// The names of the submissions.
+    names: BTreeSet<&'a str>,
+}
+
 /// The minimum share of common causes for a pair of submissions to be listed.
 const ALIKE: f64 = 0.6;
 /// The minimum number of common causes. Fewer may be a coincidence.
@@ -83,25 +93,24 @@ impl Class {
 
     pub(super) fn common_causes(&self) -> String {
         // One mistake can fail many tests, so list them in one line.
-        let mut of: BTreeMap<Reason, (String, (BTreeSet<&str>, BTreeSet<&str>))> = BTreeMap::new();
+        let mut of: BTreeMap<Reason, Group<'_>> = BTreeMap::new();
         for member in &self.members {
             for test in member.failures() {
-                // The first message stands for all with this reason.
-                let first = || (without_numbers(&test.headline), Default::default());
-                let (_, (tests, names)) = of.entry(Reason::of(test)).or_insert_with(first);
-                tests.insert(test.short_name());
-                names.insert(&member.name);
+                let first = || Group { message: without_numbers(&test.headline), ..Group::default() };
+                let group = of.entry(Reason::of(test)).or_insert_with(first);
+                group.tests.insert(test.short_name());
+                group.names.insert(&member.name);
             }
         }
-        let mut causes: Vec<_> = of.into_values().collect();
-        causes.sort_by_key(|(_, (tests, names))| std::cmp::Reverse((names.len(), tests.len())));
+        let mut groups: Vec<_> = of.into_values().collect();
+        groups.sort_by_key(|group| std::cmp::Reverse((group.names.len(), group.tests.len())));
         part(
             "What failed, and for whom",
             "N stands for any number. Consider a word in class about causes that many share.\n\n\
              | submissions | cause | tests | of |\n|---|---|---|---|\n",
-            causes.iter().map(|(cause, (tests, names))| {
+            groups.iter().map(|Group { message, tests, names }| {
                 let (tests, of) = (listed(tests.iter().copied()), listed(names.iter().copied()));
-                format!("| {} | {} | {tests} | {of} |\n", names.len(), plain(cause))
+                format!("| {} | {} | {tests} | {of} |\n", names.len(), plain(message))
             }),
         )
     }
