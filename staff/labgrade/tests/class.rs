@@ -12,6 +12,8 @@ use std::process::{Command, Stdio};
 
 mod packing;
 
+use lab::course::labs::Package;
+use lab::course::syllabus::Syllabus;
 use packing::{Files, packings, zip};
 
 /// The expected result of a submission.
@@ -32,8 +34,8 @@ fn root() -> PathBuf {
 /// The files in the students' directories below a directory.
 fn rooms(below: &Path) -> Files {
     let mut files = Files::new();
-    let mut waiting: Vec<_> =
-        ["raft", "kvraft", "shardctrler", "shardkv"].map(|room| below.join(room).join("src")).into();
+    let graded = Package::all().filter(|package| package.is_graded() && Syllabus::DEFAULT.has(*package));
+    let mut waiting: Vec<_> = graded.map(|package| below.join(package.sources())).collect();
     while let Some(at) = waiting.pop() {
         for entry in fs::read_dir(&at).into_iter().flatten() {
             let path = entry.unwrap().path();
@@ -66,12 +68,17 @@ fn patched(patch: &Path) -> Files {
     rooms(place.path())
 }
 
-/// The patches in a directory, sorted by name, except those for another variant.
+/// The patches in a directory, sorted by name, except those for another variant or another course.
 fn patches(directory: &str) -> Vec<PathBuf> {
     let entries = fs::read_dir(root().join(directory)).unwrap().map(|entry| entry.unwrap().path());
     let is_patch =
         |path: &PathBuf| stem(path).find('@').is_none() && path.extension() == Some("patch".as_ref());
-    let mut patches: Vec<_> = entries.filter(is_patch).collect();
+    let is_of_course = |path: &PathBuf| {
+        let text = fs::read_to_string(path).unwrap();
+        Package::all()
+            .all(|it| Syllabus::DEFAULT.has(it) || !text.contains(&format!("+++ b/{}/", it.sources())))
+    };
+    let mut patches: Vec<_> = entries.filter(is_patch).filter(is_of_course).collect();
     patches.sort();
     patches
 }
