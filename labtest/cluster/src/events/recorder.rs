@@ -458,6 +458,7 @@ mod tests {
     fn an_entry_that_the_failure_disproves_is_not_in_the_picture() {
         let mut script = Script::of("servers 3");
         script.recorder.judge(3, crate::oracles::watcher(&Groups::single(3), Default::default()));
+        script.line("0>1 vote 1 last 0/0 yes");
         script.line("0>1 append 1 after 0/0 1:a 1:b yes");
         assert_eq!(script.recorder.picture().servers[1].log.last(), 2);
         script.line("0>1 append 1 after 2/1 no");
