@@ -9,12 +9,20 @@ pub fn show(command: &[u8]) -> String {
     if command.len() > SHOWN { format!("`{head}...` ({} bytes)", command.len()) } else { format!("`{head}`") }
 }
 
-/// Cuts a text after 64 characters.
+/// How many characters [`shorten`] keeps.
+const KEPT: usize = 64;
+
+/// Cuts a long text, and marks the cut.
 pub(crate) fn shorten(text: &str) -> String {
-    match text.char_indices().nth(64) {
+    match text.char_indices().nth(KEPT) {
         Some((end, _)) => format!("{}...", &text[..end]),
         None => text.to_string(),
     }
+}
+
+/// Whether a key or value in an event is only the beginning of the real one.
+pub fn is_shortened(text: &str) -> bool {
+    text.chars().nth(KEPT).is_some()
 }
 
 /// Formats a count: "1 server", "2 servers".
@@ -81,6 +89,7 @@ mod tests {
     fn long_texts_are_cut_between_characters() {
         assert_eq!((shorten("ä"), shorten(&"ä".repeat(64))), ("ä".to_string(), "ä".repeat(64)));
         assert_eq!(shorten(&"ä".repeat(65)), "ä".repeat(64) + "...");
+        assert!(is_shortened(&shorten(&"ä".repeat(65))) && !is_shortened(&shorten("wait...")));
     }
 
     #[test]

@@ -8,7 +8,9 @@ use labrpc::{CallId, Reason, Step};
 use litemap::LiteMap;
 
 use crate::events::cluster_state::{Changes, ClusterState};
-use crate::events::{AppendEntries, AppendEntriesReply, Content, Event, Number, Party, RequestVote, What};
+use crate::events::{
+    AppendEntries, AppendEntriesReply, Content, Event, Groups, Number, Party, RequestVote, What,
+};
 use crate::sort;
 use crate::text::show;
 
@@ -17,6 +19,8 @@ pub(super) struct History<'a> {
     pub(super) before: &'a ClusterState,
     /// The state of the servers after the last event.
     pub(super) now: ClusterState,
+    /// The Raft groups, if there are several.
+    pub(super) groups: Option<Groups>,
     pub(super) events: Vec<&'a Event>,
     /// The calls between servers, in the order in which they were made.
     pub(super) calls: Vec<Call<'a>>,
@@ -98,7 +102,8 @@ impl<'a> History<'a> {
     pub(super) fn of(before: &'a ClusterState, events: impl IntoIterator<Item = &'a Event>) -> History<'a> {
         let (now, events) = (before.clone(), events.into_iter().collect());
         let (calls, elections, reigns) = (Vec::new(), Vec::new(), Vec::new());
-        let mut history = History { before, now, events, calls, elections, reigns, operations: Vec::new() };
+        let mut history =
+            History { before, now, groups: None, events, calls, elections, reigns, operations: Vec::new() };
         let mut places = LiteMap::new();
         let mut changes = Changes::default();
         for event in history.events.clone() {
@@ -209,6 +214,20 @@ impl<'a> History<'a> {
         }
     }
 
+    pub(super) fn is_sharded(&self) -> bool {
+        self.groups.is_some()
+    }
+
+    /// Whether the store's puts name a version. Then they have a result, and need not take effect.
+    pub(super) fn has_versions(&self) -> bool {
+        self.operations.iter().any(|op| !op.is_read() && op.result.is_some_and(|result| !result.is_empty()))
+    }
+
+    /// Whether two servers belong to the same Raft group.
+    pub(super) fn are_peers(&self, one: usize, other: usize) -> bool {
+        self.groups.as_ref().is_none_or(|groups| groups.id_of(one) == groups.id_of(other))
+    }
+
     /// The events in which a server starts or restarts, the earliest first.
     pub(super) fn starts(&self, server: usize) -> impl DoubleEndedIterator<Item = &'a Event> {
         let is_it =
@@ -266,7 +285,7 @@ pub(super) fn snapshot_for(server: usize, event: &Event) -> Option<u64> {
 }
 
 /// The last index of the snapshot that the service of this server makes in the event.
-pub(super) fn snapshot_by(server: usize, event: &Event) -> Option<u64> {
+fn snapshot_by(server: usize, event: &Event) -> Option<u64> {
     let What::Snapshot { life, index } = event.what else { return None };
     (life.server == server).then_some(index)
 }

@@ -138,26 +138,19 @@ fn with_history<T>(events: &Events, ask: impl FnOnce(&History<'_>) -> T) -> T {
         return ask(&History::of(events.before(), events.kept()));
     }
     let (before, kept) = events.undecoded();
-    ask(&History::of(&before, &kept))
+    ask(&History { groups: events.groups().cloned(), ..History::of(&before, &kept) })
 }
 
 /// Adds the cause to the run's failure, if the history shows it.
 pub(crate) fn explain(run: &Run) {
     labsim::observe(|| {
         let busy = run.busiest();
-        // The lock is released before the subjects are asked, because a subject may use the run.
-        let subjects = run.attached(|attached| attached.subjects.clone());
-        let saved = run.progress(|progress| {
-            let failure = progress.failure.as_ref()?;
-            failure.objection.servers.first().copied().or(failure.server)
-        });
-        let saved = saved.and_then(|server| subjects.iter().find_map(|it| it.saved(server)));
         let mut progress = run.shared.progress.lock();
         let Some(failure) = &mut progress.failure else { return };
         let (slow, stalls) = run.lives(|lives| (lives.slow.clone(), lives.all.iter().any(|it| it.stalls())));
         let events = run.shared.events.lock();
         let found = with_history(&events, |history| {
-            cause(&Case { slow: &slow, busy, stalls, saved: saved.as_deref(), ..Case::of(failure, history) })
+            cause(&Case { slow: &slow, busy, stalls, ..Case::of(failure, history) })
         });
         found.into_iter().for_each(|cause| failure.explain(cause));
         let evidence = &mut failure.objection.evidence;

@@ -2,13 +2,12 @@
 
 use std::time::Duration;
 
-use labrecord::Fact;
-
 use crate::events::Event;
 use crate::events::cluster_state::{Changes, ClusterState};
-use crate::report::history::{Call, Election, History};
+use crate::report::history::{Call, Election, History, Operation};
 use crate::rule::Objection;
 use crate::run::{Busy, Failure, SlowCall};
+use crate::sort;
 
 /// How far back a hint looks for the reason why a run makes no progress.
 pub(super) const RECENT: Duration = Duration::from_secs(10);
@@ -32,8 +31,6 @@ pub(in crate::report) struct Case<'a> {
     pub(in crate::report) busy: Option<Busy>,
     /// Whether the test makes threads stall. Requests that belong together may then be sent far apart.
     pub(in crate::report) stalls: bool,
-    /// The saved Raft state of the first server that the failure names, or else of the server whose thread failed.
-    pub(in crate::report) saved: Option<&'a [u8]>,
 }
 
 impl<'a> Case<'a> {
@@ -48,13 +45,16 @@ impl<'a> Case<'a> {
             slow: &[],
             busy: None,
             stalls: false,
-            saved: None,
         }
     }
 
-    /// Whether the check that failed has established this fact.
-    pub(super) fn shows(&self, fact: Fact) -> bool {
-        self.objection.fact == Some(fact)
+    /// The operations of clients that contradict each other, in the order in which they returned.
+    pub(super) fn contradicting(&self) -> Vec<&'a Operation<'a>> {
+        let core = &self.objection.core;
+        let is_in = |op: &&Operation<'_>| op.returned.is_some() && core.contains(&op.asked.number);
+        let mut operations: Vec<_> = self.history.operations.iter().filter(is_in).collect();
+        sort::sort_by_key(&mut operations, |op| op.returned.map(|returned| returned.number));
+        operations
     }
 
     pub(super) fn since(&self) -> Duration {

@@ -4,30 +4,14 @@ use std::time::Duration;
 
 use labrpc::Step;
 
-use super::case::{Case, OFTEN, SETTLED};
-use crate::events::cluster_state::Role;
-use crate::events::{Content, Death, Party, What};
+use super::case::Case;
+use crate::events::{Content, Party, What};
 use crate::text::seconds;
 
 /// The time in which a server acts on a message, unless its threads stall.
 const AT_ONCE: Duration = Duration::from_millis(2);
 /// The longest stall of a thread in the tests of lab 2.
-pub(super) const STALL: Duration = Duration::from_millis(200);
-
-/// Whether the text of a panic suggests a wrong position in the log.
-pub(super) fn is_of_place(case: &Case<'_>) -> bool {
-    const OF_PLACE: [&str; 8] = [
-        "ut of bounds",
-        "out of range",
-        "slice index",
-        "split index",
-        "with overflow",
-        "on a `None` value",
-        "entry",
-        "snapshot",
-    ];
-    OF_PLACE.iter().any(|words| case.objection.text.contains(words))
-}
+const STALL: Duration = Duration::from_millis(200);
 
 /// The server that panicked, unless the panic is in the code of a service.
 fn raft_server(case: &Case<'_>) -> Option<usize> {
@@ -38,67 +22,6 @@ fn raft_server(case: &Case<'_>) -> Option<usize> {
 /// Whether the server may still have been acting on an event of this time when it panicked.
 fn is_recent(case: &Case<'_>, at: Duration) -> bool {
     case.at <= at + if case.stalls { STALL } else { AT_ONCE }
-}
-
-/// A server that panics soon after a restart from a disk that the test may have taken between two writes.
-pub(super) fn between_writes(case: &Case<'_>) -> Option<String> {
-    let server = case.server.filter(|_| is_of_place(case))?;
-    let start = case.history.starts(server).next_back().filter(|start| case.at <= start.at + SETTLED)?;
-    let crash = super::disk::last_crash(case, server)?;
-    let has_answered = case
-        .history
-        .calls
-        .iter()
-        .any(|call| call.to == server && call.reply.is_some_and(|(_, left)| left.number > start.number));
-    (matches!(crash.what, What::Crash { how: Death::Lost, .. }) && !has_answered).then(|| {
-        format!(
-            "server {server} panicked as it started after a crash that may have come between two writes. Does the disk have an index, \
-             such as the commit index, but not yet the entries up to it? Save a change in one write, or the entries first. If it does, \
-             does `new` read back what was saved?"
-        )
-    })
-}
-
-/// A leader that panics at a refusal that was overtaken by a later acknowledgement.
-pub(super) fn late_refusal(case: &Case<'_>) -> Option<String> {
-    let server = raft_server(case)?;
-    let its = || case.history.calls.iter().filter(|call| call.from == server);
-    let refusals = its().rev().filter_map(|call| {
-        Some((call, call.refused()?, call.heard.filter(|heard| is_recent(case, heard.at))?))
-    });
-    refusals.take(4 * OFTEN).find_map(|(call, asked, heard)| {
-        // A stalled thread may act on the refusal after another has acted on a later answer.
-        let earlier = its().filter(|other| {
-            let is_newer = other.reply.zip(call.reply).is_some_and(|(its, refusal)| its.1.number > refusal.1.number);
-            other.to == call.to && is_newer && other.heard.is_some_and(|it| case.stalls || it.number < heard.number)
-        });
-        let accepted = earlier.filter_map(|other| other.appended());
-        let accepted = accepted.filter(|(sent, reply)| reply.success && sent.term == asked.term);
-        let matched = accepted.map(|(sent, _)| sent.last_index()).max()?;
-        (matched >= asked.prev_log_index).then(|| {
-            format!(
-                "server {} refused prev_log_index {} in a message sent at {}, and then acknowledged entry {matched}. Did server {server} \
-                 panic at this late refusal? Answers are handled in any order: ignore a refusal at or below match_index.",
-                call.to,
-                asked.prev_log_index,
-                seconds(call.sent.at)
-            )
-        })
-    })
-}
-
-/// A leader that panics at a place in its log while most followers have acknowledged less than its snapshot covers.
-pub(super) fn majority_within_snapshot(case: &Case<'_>) -> Option<String> {
-    let (server, now) = (raft_server(case).filter(|_| is_of_place(case))?, &case.history.now);
-    let leader = now.servers.get(server).filter(|peer| peer.is.role == Role::Leader)?;
-    let ((base, _), (matched, _)) = (leader.log.base(), now.of_majority(server));
-    (matched < base).then(|| {
-        format!(
-            "server {server} leads, and its snapshot has replaced the entries up to index {base}, but in this term a majority has \
-             acknowledged only index {matched}. Does it look up an entry that is gone: the one at a match_index when it advances the commit \
-             index, or the one before a next_index? Check the start of the log first."
-        )
-    })
 }
 
 /// A server that panics while it handles AppendEntries that does not fit its log. The hint says how the two differ.
@@ -134,13 +57,34 @@ pub(super) fn unfit_entries(case: &Case<'_>) -> Option<String> {
             format!("its log ends with entry {}: check the length before you read the entry", peer.log.last())
         }
         Some(own) if own != term => format!(
-            "its own entry {index} is of the {} term {own}: it must refuse. Look at the code for a conflict, such as the search for the \
-             first entry of that term",
+            "its own entry {index} is of the {} term {own}: it must refuse",
             if own > term { "later" } else { "earlier" }
         ),
         _ => return None,
     };
     Some(format!(
         "server {server} was handling AppendEntries after entry {index} of term {term}, but {why} (figure 2, AppendEntries receiver 2)"
+    ))
+}
+
+/// A server that panics after a snapshot has arrived, before it has applied an entry after that snapshot.
+pub(super) fn after_snapshot(case: &Case<'_>) -> Option<String> {
+    let server = case.server.filter(|_| case.history.now.applies)?;
+    let (upto, at) = case.history.pending_snapshot(server, None)?;
+    let since = case.history.events.iter().rev().take_while(|event| event.at >= at);
+    let mut older = since.filter_map(|event| match event.what {
+        What::Apply { life, index, .. } if life.server == server && index < upto => {
+            Some(format!(", and its service then still took entry {index}"))
+        }
+        What::Snapshot { life, index } if life.server == server && index < upto => {
+            Some(format!(", and its service then called `snapshot({index})`"))
+        }
+        _ => None,
+    });
+    Some(format!(
+        "server {server} received a snapshot up to index {upto} at {}{}. It has applied no later entry yet. \
+         Its log now starts after the snapshot, and neither that start nor last_applied may go back.",
+        seconds(at),
+        older.next().unwrap_or_default()
     ))
 }

@@ -1,30 +1,14 @@
-//! Hints for lab 4B, in which several Raft groups share the shards. Its messages are not decoded.
-
-use std::collections::BTreeMap;
+//! Hints for stores in which several Raft groups share the shards. These hints see no content of messages.
 
 use super::case::{Case, OFTEN, RECENT};
 use crate::events::What;
-use crate::report::history::{Call, History};
+use crate::report::history::Call;
 use crate::sort;
 use crate::text::{count, seconds};
 
-/// Tells whether two servers belong to the same Raft group, as their calls show.
-pub(super) fn peers(history: &History<'_>) -> impl Fn(usize, usize) -> bool + use<> {
-    // Each server with the number of one server of its group.
-    let mut groups: BTreeMap<usize, usize> = BTreeMap::new();
-    for call in history.calls.iter().filter(|call| ["request_vote", "append_entries"].contains(&call.method))
-    {
-        let [one, other] = [call.from, call.to].map(|server| *groups.entry(server).or_insert(server));
-        if one != other {
-            groups.values_mut().filter(|group| **group == other).for_each(|group| *group = one);
-        }
-    }
-    move |one, other| one == other || groups.contains_key(&one) && groups.get(&one) == groups.get(&other)
-}
-
 /// A group whose servers keep asking each other for votes, and in which none has led recently.
 pub(super) fn no_leader(case: &Case<'_>) -> Option<String> {
-    let are_peers = peers(case.history);
+    let are_peers = |one, other| case.history.are_peers(one, other);
     let led = sort::set_of(case.calls().filter(|call| call.method == "append_entries").map(|call| call.from));
     let is_vain = |call: &&Call<'_>| {
         call.method == "request_vote"
@@ -36,8 +20,7 @@ pub(super) fn no_leader(case: &Case<'_>) -> Option<String> {
         case.calls().filter(is_vain).filter(|call| (call.from, call.to) == (last.from, last.to)).count();
     (times >= OFTEN).then(|| {
         format!(
-            "server {} has asked server {} for its vote {} since {}, and no server of their group has led since then: does a \
-             candidate wait a whole, random election timeout for its votes? Run the tests of lab 2A.",
+            "server {} has asked server {} for its vote {} since {}, and no server of their group has led since then. Run the tests of lab 2A.",
             last.from,
             last.to,
             count(times, "time"),
@@ -48,7 +31,7 @@ pub(super) fn no_leader(case: &Case<'_>) -> Option<String> {
 
 /// A group that called another one, got no answer, and has not repeated the call for a long time.
 pub(super) fn not_repeated(case: &Case<'_>) -> Option<String> {
-    let (calls, are_peers) = (&case.history.calls, peers(case.history));
+    let (calls, are_peers) = (&case.history.calls, |one, other| case.history.are_peers(one, other));
     let is_forgotten = |(place, call): &(usize, &Call<'_>)| {
         let is_again = |later: &Call<'_>| {
             later.method == call.method
@@ -75,7 +58,7 @@ pub(super) fn not_repeated(case: &Case<'_>) -> Option<String> {
 
 /// Groups that send each other nothing more although a shard is not served, or that refuse each other's shards for ever.
 pub(super) fn out_of_step(case: &Case<'_>) -> Option<String> {
-    let are_peers = peers(case.history);
+    let are_peers = |one, other| case.history.are_peers(one, other);
     // The groups that answer clerks have shards. The others are the shard controller.
     let answers =
         case.history.operations.iter().filter(|op| op.returned.is_some()).filter_map(|op| op.answer());
@@ -98,8 +81,7 @@ pub(super) fn out_of_step(case: &Case<'_>) -> Option<String> {
     let times = case.calls().filter(is_between).filter(is_again).count();
     (times >= 2 * OFTEN).then(|| {
         format!(
-            "server {} has called `{}` of server {}, another group, {} and got answers, but goes on: has one of the groups skipped a \
-             configuration, or is it stuck in an earlier one?",
+            "server {} has called `{}` of server {}, another group, {} and got answers, but goes on",
             last.from,
             last.method,
             last.to,
@@ -115,8 +97,8 @@ mod tests {
     use labrpc::Reason;
 
     use super::*;
-    use crate::events::Content;
     use crate::events::cluster_state::ClusterState;
+    use crate::events::{Content, Groups};
     use crate::report::history::{Call, History, Moment, Operation, Request};
     use crate::run::Failure;
 
@@ -125,7 +107,7 @@ mod tests {
         let before = ClusterState::default();
         let mut history = History::of(&before, []);
         let now = |number, at| Moment { number, at: Duration::from_secs(at) };
-        // Followers do not call each other.
+        history.groups = Some(Groups::new(&[(1, 3), (2, 3), (0, 3)]));
         let groups = [(2, 0, "append_entries", 1), (2, 1, "append_entries", 1), (3, 4, "append_entries", 1)];
         history.calls =
             Vec::from_iter(groups.iter().chain(calls).zip(1..).map(|(&(from, to, method, at), number)| {
