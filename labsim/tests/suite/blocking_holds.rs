@@ -20,7 +20,8 @@ struct Locks {
 }
 
 /// A thread: its name, the time of its start in milliseconds, and its work.
-type Actor = (&'static str, u64, fn(&Locks));
+type Actor = (&'static str, u64, Work);
+type Work = fn(&Locks);
 
 fn sleep(ms: u64) {
     thread::sleep(Duration::from_millis(ms));
@@ -66,7 +67,7 @@ fn keep<const N: usize, G>(guard: G) {
 #[test]
 fn a_holder_that_sleeps_is_named_for_each_kind_of_lock() {
     let body = || {
-        let pairs: [(fn(&Locks), fn(&Locks)); 6] = [
+        let pairs: [(Work, Work); 6] = [
             (|it| keep::<1, _>(it.mutex.lock()), |it| drop(it.mutex.lock())),
             (|it| keep::<2, _>(it.rw.read()), |it| drop(it.rw.write())),
             (|it| keep::<3, _>(it.rw.write()), |it| drop(it.rw.read())),
