@@ -81,6 +81,7 @@ pub struct Unit {
 
 /// An event, for plans that implement [`Plan::hear`].
 #[derive(Debug)]
+#[allow(clippy::large_enum_variant, reason = "most events are runs, and none is stored")]
 pub enum News {
     Ran { test: usize, seed: u64, run: Run },
     Ended { test: usize, cpu: Duration },
@@ -136,6 +137,7 @@ pub struct Engine<'a> {
 }
 
 /// A report of a unit to the engine.
+#[allow(clippy::large_enum_variant, reason = "most reports are runs")]
 enum Report {
     /// It waits for a processor.
     Waits,
