@@ -14,7 +14,7 @@ PYTHON_FILES = $(shell git ls-files '*.py'; git grep -l '^.!/usr/bin/env python'
 with = @if command -v $(1) >/dev/null; then $(MAKE) --no-print-directory $(2); \
     else echo 'SKIPPED: `make $(2)` needs $(1)' >&2; [ -z "$(NO_SKIP)" ]; fi
 
-.PHONY: lint generate check_browser check_workflows lint_python type_check_python
+.PHONY: lint generate costs check_browser check_debugger check_workflows lint_python type_check_python
 .PHONY: help test test_fresh test_real seeds mutants check_mutants page check_page screenshots measure_page check_docs sentences steps check_steps recording recording_serve mdbook book site starter check check_layout check_handout check_attacks check_class check_packages check_aarch64 check_targets fix bench bench_growth bench_labs bench_peers bench_stores check_store fuzz_store bench_first_result bench_recording package check_update
 
 help: ## this list
@@ -58,14 +58,20 @@ check_page: ## checks that the timeline page is built from its sources, and runs
 check_browser: ## CHROMIUM=program: opens the page of a large history in a browser
 	CHROMIUM="$(CHROMIUM)" $(CARGO) test --workspace --test browser
 
+check_debugger: ## runs `cargo lab debug` with a real gdb on the example of docs/debugging.md
+	$(CARGO) test --workspace --test gdb
+
 check_docs: ## PAGES="README.md docs/lab-0.md" KEEP=../docs-check: runs the pages' commands in a clone of the last commit; all take 15 min of CPU
 	$(CARGO) run -q -p labdocs --bin check_docs -- $(if $(KEEP),--keep "$(KEEP)") $(PAGES)
 
 sentences: ## SEED=1: draws 100 sentences at random from comments, failure reports and guides, to see whether they read well
 	@staff/labdocs/sentences $(or $(SEED),1)
 
-generate: ## writes the generated parts of the pages: the steps of the guides, counts, the index of the rules
+generate: costs ## writes the generated parts of the pages: the steps of the guides, counts, the index of the rules
 	$(CARGO) run -q -p labdocs --bin generate
+
+costs: ## writes the reference solution's costs into each lab's costs.toml, for `cargo lab run`
+	$(CARGO) run -q -p raft-labs --bin cargo-lab -- run --save-costs $(shell git grep -hoE '^fn speed_[0-9A-Z]+' -- '*/tests/*' | cut -c4-)
 
 steps: generate
 
@@ -130,6 +136,7 @@ check: lint test ## every check that a change must pass; changes no file. NO_SKI
 	staff/handout/check_handout
 	$(call with,npm,check_page)
 	$(call with,"$(CHROMIUM)",check_browser)
+	$(call with,gdb,check_debugger)
 
 lint: ## the checks that run no test: formatting, clippy, rustdoc, workflows, Python
 	$(CARGO) fmt --all -- --check
@@ -137,7 +144,7 @@ lint: ## the checks that run no test: formatting, clippy, rustdoc, workflows, Py
 	$(CARGO) fmt --manifest-path staff/stores/Cargo.toml -- --check
 	$(CARGO) fmt --manifest-path staff/stores/fuzz/Cargo.toml -- --check
 	$(CARGO) clippy --workspace --all-targets --quiet -- -D warnings
-	$(CARGO) clippy --workspace --test browser --quiet -- -D warnings
+	$(CARGO) clippy --workspace --test browser --test gdb --quiet -- -D warnings
 	$(CARGO) clippy --manifest-path staff/peers/Cargo.toml --target-dir target/peers --quiet -- -D warnings
 	RUSTDOCFLAGS='-D warnings' $(CARGO) doc --workspace --no-deps --quiet
 	$(call with,actionlint,check_workflows)
@@ -168,7 +175,7 @@ check_aarch64: ## labsim and lab 2A on aarch64, emulated: as root on Debian, 2 G
 
 fix: ## formats the code, and applies clippy's suggestions
 	$(CARGO) fmt --all
-	rustfmt --edition 2024 staff/handout/*/src/lib.rs
+	rustfmt --edition 2024 $(shell git ls-files 'staff/handout/*/src/lib.rs')
 	$(CARGO) clippy --workspace --all-targets --fix --allow-dirty --allow-staged
 
 bench: ## figures as JSON lines: RPCs, commits and operations per second, encoding

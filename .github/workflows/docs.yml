@@ -18,4 +18,5 @@ jobs:
       - run: rustup update stable && rustup default stable
       # The grader's jail needs user namespaces, which Ubuntu restricts.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - run: sudo apt-get update && sudo apt-get install -y gdb
       - run: make check_docs
