@@ -25,7 +25,7 @@ use std::time::Duration;
 use labsim::{Preemption, ThreadDump};
 
 use crate::cluster::table;
-use crate::events::Events;
+use crate::events::{Endpoint, Events};
 use crate::oracles::rules;
 use crate::rule::{Objection, Rule};
 use crate::run::{Call, Failure, Phase, Run};
@@ -72,15 +72,43 @@ pub(crate) struct Report {
 
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Report { title, head, is_of_failure: _, needed, found, about, keepers, story, phases, rest } =
-            self;
-        [title, head, needed, found, about, keepers, story, phases, rest]
-            .into_iter()
-            .try_for_each(|part| f.write_str(part))
+        self.parts().into_iter().try_for_each(|(_, text)| f.write_str(text))
     }
 }
 
+/// The role of a part of a report.
+enum Role {
+    Failure,
+    Detail,
+}
+
 impl Report {
+    fn parts(&self) -> [(Role, &str); 9] {
+        let Report { title, head, is_of_failure: _, needed, found, about, keepers, story, phases, rest } =
+            self;
+        [
+            (Role::Detail, title),
+            (Role::Failure, head),
+            (Role::Detail, needed),
+            (if head.is_empty() { Role::Failure } else { Role::Detail }, found),
+            (Role::Detail, about),
+            (Role::Detail, keepers),
+            (Role::Detail, story),
+            (Role::Detail, phases),
+            (Role::Detail, rest),
+        ]
+    }
+
+    /// The text in the colours of `style`. `broken` is the rule that the failure cites.
+    fn painted(&self, broken: Option<&Rule>, style: Style) -> String {
+        let citation = broken.map(Rule::to_string).unwrap_or_default();
+        let paint = |(role, text)| match role {
+            Role::Failure => style.paint_failure(text, &citation),
+            Role::Detail => style.paint(text),
+        };
+        self.parts().map(paint).concat()
+    }
+
     /// A report that consists only of this text.
     pub(crate) fn of_text(text: String) -> Report {
         Report { head: text, ..Report::default() }
@@ -232,20 +260,21 @@ pub(crate) fn of_ended(run: &Run, why: &labsim::RunReport<String>, style: Style)
     let entered: Vec<&Phase> = entered.iter().collect();
     let lives = run.shared.lives.try_lock()?;
     let events = run.shared.events.try_lock()?;
-    let mut out = format!("{} failed after {}", run.shared.name, seconds(*elapsed));
+    let mut title = format!("{} failed after {}", run.shared.name, seconds(*elapsed));
     if let Some(phase) = entered.last() {
-        out += &format!(", in phase \"{}\"", phase.title);
+        title += &format!(", in phase \"{}\"", phase.title);
     }
+    let title = style.wrap_prose(&(title + ":\n\n"));
     let failure = of_end(ended, *elapsed);
     let ended = &failure.objection.text;
-    out += ":\n\n";
+    let mut out = String::new();
     // A panic that came first is the likelier cause.
     if let Some(first) = panics.first().filter(|first| !ended.starts_with(&first.to_string())) {
         out += &format!("first, {first}\nthen, ");
     }
     out += ended.trim_end();
     out += "\n(docs/troubleshooting.md, \"A run does not end as it should\", explains what this means)\n";
-    let mut out = Report { head: style.wrap_prose(&out), ..Report::default() };
+    let mut out = Report { title, head: style.wrap_prose(&out), ..Report::default() };
     let picture = events.picture();
     if !picture.servers.is_empty() {
         out.about = format!("\n{}", style.wrap_prose(&table::table(&picture, &[])));
@@ -258,7 +287,7 @@ pub(crate) fn of_ended(run: &Run, why: &labsim::RunReport<String>, style: Style)
 
 /// The failure of a run that was ended from outside, with the server whose thread ran last.
 pub(crate) fn of_end(ended: &labsim::RunFailure, at: Duration) -> Failure {
-    let server = ran_last(ended).and_then(|thread| thread.node.strip_prefix("server ")?.parse().ok());
+    let server = ran_last(ended).and_then(|thread| Endpoint::of(&thread.node).server());
     Failure { server, ..Failure::new(backtrace::of_failure(ended).to_string(), at) }
 }
 
@@ -296,7 +325,8 @@ fn ran_last(ended: &labsim::RunFailure) -> Option<&ThreadDump> {
     }
 }
 
-/// Completes the report when the run is over. Adds the threads that wait, and the advice on the rule.
+/// Completes the report when the run is over. Adds the threads that wait, and the advice on the rule. Returns it in
+/// the colours of `style`.
 pub(crate) fn afterwards(
     mut told: Report,
     run: &Run,
@@ -319,7 +349,7 @@ pub(crate) fn afterwards(
             failure.diagnosis = Some("stuck::blocker");
             told.head = in_full(failure, style);
         }
-        (rule.map(|rule| rule.id), is_safety)
+        (rule, is_safety)
     });
     let keepers =
         threads("threads that wait while they hold a lock that other threads need", &stuck.holders, style);
@@ -334,10 +364,10 @@ pub(crate) fn afterwards(
     let title = "calls that have waited long for something other than a lock";
     *rest += &threads(title, &stuck.in_calls, style);
     *rest += &threads("threads of killed servers, and what they wait for", &stuck.overdue, style);
-    if let Some(heart) = rule.and_then(rule_text::heart) {
+    if let Some(heart) = rule.and_then(|rule| rule_text::heart(rule.id)) {
         *rest += &format!("\n{}\n", style.wrap(heart.trim_end(), 4));
     }
-    told.to_string()
+    told.painted(rule, style)
 }
 
 /// The first line: the test that failed, the time and the phase.
@@ -455,7 +485,7 @@ mod tests {
                 "put" => KvInput::put(key, value),
                 _ => KvInput::append(key, value),
             };
-            let log = recorder.client(client.trim_start_matches("clerk ").parse().expect("a clerk"));
+            let log = recorder.client(Endpoint::of(client).clerk().expect("a clerk") as u64);
             let call = log.call(input).note(format!("from {}", seconds(event.at)));
             // The clients in these histories take turns.
             let returned = events.iter().find_map(|event| match &event.what {

@@ -6,6 +6,7 @@ use labsim::ThreadDump;
 
 use super::backtrace;
 use super::style::Style;
+use crate::events::Endpoint;
 use crate::oracles::rules;
 use crate::rule::Objection;
 use crate::text::{self, count};
@@ -87,7 +88,7 @@ impl Stuck {
 
     /// The objection to a run that ended because threads can never continue. It names their server.
     pub(crate) fn deadlock(&self) -> Objection {
-        let server = |thread: &&ThreadDump| thread.node.strip_prefix("server ")?.parse().ok();
+        let server = |thread: &&ThreadDump| Endpoint::of(&thread.node).server();
         let server = self.circle().first().and_then(server);
         let why = self.blocker().unwrap_or_else(|| "threads wait for each other's locks".to_string());
         rules::NO_DEADLOCK.broken(why).servers(server)

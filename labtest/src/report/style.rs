@@ -56,28 +56,40 @@ impl Style {
         Style { colour: colour == "1", width: (width > 0).then_some(width) }
     }
 
-    /// Colours a complete report: its headings, its first paragraph, times, and the names of servers.
-    pub(crate) fn paint(self, report: &str) -> String {
-        if !self.colour {
-            return report.to_string();
-        }
-        let mut out = String::new();
-        let mut paragraph = 0;
-        for line in report.lines() {
-            if line.is_empty() {
-                paragraph += 1;
-            }
-            let is_heading = !line.starts_with(' ') && line.ends_with(':');
-            if paragraph == 1 && !line.starts_with(' ') && !line.starts_with("rule ") {
-                out += &format!("{ALARM}{line}{PLAIN}");
-            } else if is_heading || line.starts_with("server  ") {
-                out += &format!("{BOLD}{line}{PLAIN}");
+    /// Colours a part of a report: its headings, the headers of its tables, times, and the names of servers. Headings
+    /// and headers are not indented. A heading ends with a colon, and a header begins a paragraph and has columns.
+    pub(crate) fn paint(self, text: &str) -> String {
+        let mut begins_paragraph = true;
+        self.paint_lines(text, |line| {
+            let is_header = std::mem::replace(&mut begins_paragraph, line.is_empty()) && line.contains("  ");
+            if !line.starts_with(' ') && (is_header || line.ends_with(':')) {
+                format!("{BOLD}{line}{PLAIN}")
             } else {
-                out += &paint_line(line);
+                paint_line(line)
             }
-            out.push('\n');
+        })
+    }
+
+    /// Colours the description of a failure. Its first paragraph stands out, except for indented lines and the
+    /// `citation` of the rule, which may be wrapped.
+    pub(crate) fn paint_failure(self, text: &str, citation: &str) -> String {
+        let (first, rest) = text.split_at(text.find("\n\n").map_or(text.len(), |end| end + 1));
+        let first = self.paint_lines(first, |line| {
+            if line.starts_with(' ') || citation.starts_with(line) {
+                paint_line(line)
+            } else {
+                format!("{ALARM}{line}{PLAIN}")
+            }
+        });
+        first + &self.paint(rest)
+    }
+
+    fn paint_lines(self, text: &str, paint: impl FnMut(&str) -> String) -> String {
+        if self.colour {
+            text.split('\n').map(paint).collect::<Vec<_>>().join("\n")
+        } else {
+            text.to_string()
         }
-        out
     }
 
     /// Breaks long lines. Continuation lines are indented by `indent`.
@@ -231,10 +243,12 @@ mod tests {
 
     #[test]
     fn colours_change_nothing_but_colours() {
-        let report = "x failed after 1 s:\n\nserver 2 did wrong\nrule a: server\n\nwhat led there:\n  0.1 s  server 1 -> \
-                      server 12  vote\nserver  state\n0       leader\n";
-        let style = Style { colour: true, width: None };
-        let painted = style.paint(report);
+        let failure = "server 2 did wrong\nrule 7 is no citation\nrule a: server\n  (section 5)\n\nmore\n";
+        let details =
+            "\nwhat led there:\n  0.1 s  server 1 -> server 12  vote\n\nserver  state\n0       leader\n";
+        let paint =
+            |style: Style| style.paint_failure(failure, "rule a: server (section 5)") + &style.paint(details);
+        let (report, painted) = (format!("{failure}{details}"), paint(Style { colour: true, width: None }));
         let mut plain = String::new();
         for (i, part) in painted.split('\x1b').enumerate() {
             plain += if i == 0 { part } else { part.split_once('m').unwrap().1 };
@@ -242,13 +256,14 @@ mod tests {
         assert_eq!(plain, report);
         for part in [
             "\x1b[1;31mserver 2 did wrong\x1b[0m\n",
-            "\nrule a: server\n",
+            "\x1b[1;31mrule 7 is no citation\x1b[0m\nrule a: server\n  (section 5)\n\nmore\n",
+            "\x1b[1mserver  state\x1b[0m",
             "\x1b[1mwhat led there:\x1b[0m",
             "\x1b[2m  0.1 s\x1b[0m  \x1b[33mserver 1\x1b[0m -> \x1b[36mserver 12\x1b[0m",
             "\x1b[36m0\x1b[0m",
         ] {
             assert!(painted.contains(part), "{part:?} is missing in: {painted:?}");
         }
-        assert_eq!(Style::default().paint(report), report);
+        assert_eq!(paint(Style::default()), report);
     }
 }

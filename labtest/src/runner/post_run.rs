@@ -92,9 +92,9 @@ fn tell_users(
     let mut told = report::afterwards(told, run, &run.preemptions(report), &stuck, style);
     report.stuck.clear();
     if !written.is_empty() {
-        told += &format!("\n{written}");
+        told += &style.paint(&format!("\n{written}"));
     }
-    report.result = Err(labsim::RunFailure::Reported(style.paint(&told)));
+    report.result = Err(labsim::RunFailure::Reported(told));
 }
 
 /// Calls the checks that follow a run. Returns one line for each file that they have written. A run that was ended from
