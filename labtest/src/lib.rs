@@ -82,7 +82,6 @@ use labcluster::{cluster, name, oracles, rule, run, sort, text};
 
 pub use cluster::{Applied, Applier, Cluster, FreshCluster, Node, Question, Seat, ServiceSnapshot, Shadow};
 pub use compat::*;
-pub use labrecord::Fact;
 /// The allocator that a suite installs, so that in virtual time addresses are the same in every run of a seed.
 pub use labsim::Alloc;
 /// The number of bytes that the run has allocated and not freed; `None` in real time.

@@ -6,7 +6,7 @@
 
 use labrpc::Client;
 use labtest::events::Promised;
-use labtest::{Fact, ServiceSnapshot, Shadow};
+use labtest::{ServiceSnapshot, Shadow};
 use raft::{AppendEntriesArgs, RaftClient, RequestVoteArgs};
 
 use crate::config::Server;
@@ -61,8 +61,9 @@ fn votes_again(
     args.candidate_id = rival;
     (args.last_log_term, args.last_log_index) = last.max((args.last_log_term, args.last_log_index));
     match raft(&shadow.client).request_vote(&args).wait() {
-        Ok(reply) if reply.vote_granted => shadow
-            .forgot(Fact::VoteForgotten, format!("it also votes for server {rival} in term {}.", args.term)),
+        Ok(reply) if reply.vote_granted => {
+            Err(format!("it also votes for server {rival} in term {}.", args.term))
+        }
         _ => Ok(()),
     }
 }
@@ -79,8 +80,9 @@ fn holds(shadow: &Shadow<Server>, request: &[u8], index: u64, entry_term: u64) -
     args.entries.clear();
     args.leader_commit = 0;
     match raft(&shadow.client).append_entries(&args).wait() {
-        Ok(reply) if !reply.success && reply.term == args.term => shadow
-            .forgot(Fact::EntryForgotten, format!("it has no entry of term {entry_term} at index {index}.")),
+        Ok(reply) if !reply.success && reply.term == args.term => {
+            Err(format!("it has no entry of term {entry_term} at index {index}."))
+        }
         _ => Ok(()),
     }
 }

@@ -51,25 +51,6 @@ pub struct Objection<R = String> {
     pub core: Vec<u64>,
     /// A description and the path of a file with more details.
     pub file: Option<String>,
-    /// The fact that the check has established, for the hints. They run in the same process, so this is not encoded.
-    #[serde(skip)]
-    pub fact: Option<Fact>,
-}
-
-/// One of several ways to break a rule, which hints must tell apart without reading the text.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub enum Fact {
-    /// After a restart, the server would vote for a second candidate in the same term.
-    VoteForgotten,
-    /// After a restart, the server would lack an entry that it has acknowledged.
-    EntryForgotten,
-    /// After a restart, the server is in an earlier term than before.
-    TermForgotten,
-    /// The server has delivered a snapshot without data.
-    EmptySnapshot,
-    /// Too few servers have acknowledged the entry, and the oracle has no guess why the leader counts more.
-    TooFewCopies,
 }
 
 impl<R> Default for Objection<R> {
@@ -84,7 +65,6 @@ impl<R> Default for Objection<R> {
             evidence: Vec::new(),
             core: Vec::new(),
             file: None,
-            fact: None,
         }
     }
 }
@@ -128,12 +108,6 @@ impl<R> Objection<R> {
     /// Adds events that show the failure.
     pub fn shown_by(mut self, events: impl IntoIterator<Item = u64>) -> Objection<R> {
         self.evidence.extend(events);
-        self
-    }
-
-    /// Sets what the check has established.
-    pub fn fact(mut self, fact: impl Into<Option<Fact>>) -> Objection<R> {
-        self.fact = fact.into();
         self
     }
 

@@ -9,7 +9,6 @@
 //! and all servers share one list of commands. The record is plain data: it has no thread, lock or clock.
 
 use labnode::{ApplyMsg, Start};
-use labrecord::Fact;
 use litemap::LiteMap;
 
 use super::ServiceSnapshot;
@@ -183,8 +182,7 @@ impl Applied {
     /// with the snapshot names.
     fn install(&mut self, server: usize, bytes: &[u8], announced: Option<u64>) -> Judged {
         let snapshot = ServiceSnapshot::decode(bytes).or_else(|why| {
-            let fact = bytes.is_empty().then_some(Fact::EmptySnapshot);
-            SNAPSHOT_BOUNDARY.broken(why + &self.after_restart(server)).fact(fact).server(server).err()
+            SNAPSHOT_BOUNDARY.broken(why + &self.after_restart(server)).server(server).err()
         })?;
         let index = snapshot.index();
         let last = self.last[server].unwrap_or(0);
@@ -538,14 +536,5 @@ mod tests {
         assert!(objection.text.starts_with(said), "{}", objection.text);
         applied.is_new_place(1, Start { index: 5, term: 2 }, b"same").unwrap();
         applied.is_new_place(0, Start { index: 4, term: 3 }, b"same").unwrap();
-    }
-
-    #[test]
-    fn hints_learn_that_a_snapshot_is_empty() {
-        let fact = |data: &[u8]| {
-            let message = ApplyMsg::Snapshot { index: 2, term: 1, data: data.to_vec() };
-            record(ABC).unwrap().apply(1, &message).unwrap_err().fact
-        };
-        assert_eq!([fact(b""), fact(b"x")], [Some(Fact::EmptySnapshot), None]);
     }
 }

@@ -10,11 +10,10 @@
 //! everything that the answer relies on must be saved. The questions are asked by the suite of the lab, which knows how
 //! a server may have changed in the meantime.
 
-use std::sync::{Arc, OnceLock, mpsc};
+use std::sync::{Arc, mpsc};
 use std::thread;
 use std::time::Duration;
 
-use labrecord::Fact;
 use labrpc::{Client, Network, NetworkOptions, Server, Spawn};
 use litemap::LiteMap;
 use parking_lot::Mutex;
@@ -43,26 +42,13 @@ pub struct Shadow<N> {
     pub node: N,
     /// A client of the server.
     pub client: Client,
-    /// The fact that the question has established, if the shadow has forgotten something.
-    fact: OnceLock<Fact>,
     /// The network, which ends when this value is dropped.
     _network: Network,
-}
-
-impl<N> Shadow<N> {
-    /// The error of a [`Question`], with the kind of promise that the shadow has forgotten, for the hints.
-    pub fn forgot(&self, fact: Fact, text: String) -> Result<(), String> {
-        self.fact.get_or_init(|| fact);
-        Err(text)
-    }
 }
 
 /// A check of a server's shadow. The error says what the shadow has forgotten. It completes a sentence that begins with
 /// "started again from its disk at that instant, ".
 pub type Question<N> = fn(&Shadow<N>) -> Result<(), String>;
-
-/// The answer from the copy of the run: what the shadow has forgotten, if anything.
-type Forgotten = Option<(Option<Fact>, String)>;
 
 impl<N: Node> Cluster<N> {
     /// Asks `question` at the n-th promise of the run, counted from 1, if `asks(n)` returns true. A promise that the
@@ -118,20 +104,20 @@ impl<N: Node> Cluster<N> {
                 // If another thread held the lock on the list of servers, it is held for ever in the copy, and there is
                 // no shadow.
                 if let Some(shadow) = cluster.shadow(&promise, &request, vote) {
-                    let forgotten = question(&shadow).err();
-                    let _ = answers.send(forgotten.map(|text| (shadow.fact.get().copied(), text)));
+                    let _ = answers.send(question(&shadow));
                 }
             });
-            let forgotten: Forgotten = answer.recv_timeout(PATIENCE).unwrap_or(None);
-            labcodec::encode(&forgotten).unwrap_or_default()
+            let answer = answer.recv_timeout(PATIENCE).unwrap_or(Ok(()));
+            answer.err().unwrap_or_default().into_bytes()
         });
-        let (fact, forgotten) = match answer {
+        let forgotten = match answer {
             None => return,
-            Some(Ok(bytes)) => {
-                let Ok(Some((fact, text))) = labcodec::decode::<Forgotten>(&bytes) else { return };
-                (fact, format!("{text} Save everything before the answer leaves, and restore it in `new`."))
+            Some(Ok(text)) if text.is_empty() => return,
+            Some(Ok(text)) => {
+                let forgotten = String::from_utf8_lossy(&text);
+                format!("{forgotten} Save everything before the answer leaves, and restore it in `new`.")
             }
-            Some(Err(labsim::NoAnswer::Panicked(panic))) => (None, format!("it panics: {panic}")),
+            Some(Err(labsim::NoAnswer::Panicked(panic))) => format!("it panics: {panic}"),
             Some(Err(why)) => {
                 log::warn!(target: "labtest::cluster",
                     "server {server} was restarted from its disk to check what it had saved, but gave no answer: {why}"
@@ -146,7 +132,7 @@ impl<N: Node> Cluster<N> {
         ));
         // The latest event is the answer with the promise.
         let answer = self.run().events(|events| events.next() - 1);
-        self.run().object(objection.fact(fact).server(server).shown_by([answer]));
+        self.run().object(objection.server(server).shown_by([answer]));
     }
 
     /// Starts the server in the copy, on a network without other servers. Returns `None` if its disk is not available.
@@ -180,7 +166,6 @@ impl<N: Node> Cluster<N> {
             snapshot,
             node,
             client,
-            fact: OnceLock::new(),
             _network: network,
         })
     }

@@ -32,8 +32,6 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::Range;
 
-use labrecord::Fact;
-
 use super::Judged;
 use super::rules::APPLY;
 use super::rules::COMMIT;
@@ -354,7 +352,6 @@ impl CommitRule {
         };
         COMMIT
             .broken(format!("server {leader} {what} {index} too early: {why}"))
-            .fact((!is_old && earlier.is_empty()).then_some(Fact::TooFewCopies))
             .server(leader)
             .servers(who)
             .index(index)
@@ -369,26 +366,5 @@ impl Server {
         if bound > self.bound {
             (self.bound, self.event) = (bound, Some(event));
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::events::script::Script;
-    use crate::oracles::{DisabledRules, Oracles};
-
-    #[test]
-    fn hints_learn_whether_the_oracle_has_a_guess_of_its_own() {
-        let fact = |history: &str| {
-            let mut script = Script::default();
-            history.split("; ").for_each(|line| script.line(line));
-            let mut oracles = Oracles::new(0..3, DisabledRules::default());
-            script.events.iter().find_map(|event| oracles.see(event).err()).expect("an objection").fact
-        };
-        let elected = "servers 3; 0>1 vote 4 last 0/0 yes; 0>2 vote 4 last 0/0 yes";
-        let (stored, commits) = ("0>1 append 4 after 0/0 4:a yes", "0>1 append 4 after 1/4 4:b commit 2");
-        assert_eq!(fact(&format!("{elected}; {stored}; {commits}")), Some(Fact::TooFewCopies));
-        assert_eq!(fact(&format!("{elected}; {stored}; {stored}; {commits}")), None);
     }
 }

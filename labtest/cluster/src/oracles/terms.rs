@@ -12,8 +12,6 @@
 //! server need not remember a refusal. The oracle ignores replies with term 0, which some solutions send when they
 //! leave the term out.
 
-use labrecord::Fact;
-
 use super::Judged;
 use super::rules::TERMS as RULE;
 use crate::events::{AppendEntriesReply, Arrival, Content, Life, Number, RequestVoteReply, Seen, What};
@@ -129,8 +127,11 @@ impl Terms {
                 .broken(format!(
                     "server {server} forgot its term when it restarted: it went back from term {} to term {term}",
                     floor.term
- ))
- .fact(Fact::TermForgotten).server(server).term(floor.term).shown_by([floor.event]).err();
+                ))
+                .server(server)
+                .term(floor.term)
+                .shown_by([floor.event])
+                .err();
         }
         let floor = Floor { event: arrival.number, term };
         known.raise(floor);
@@ -152,27 +153,5 @@ impl Known {
         if self.promised.is_none_or(|promised| promised.term < floor.term) {
             self.promised = Some(floor);
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::events::script::Script;
-    use crate::oracles::{DisabledRules, Oracles};
-
-    #[test]
-    fn hints_learn_that_a_restart_lost_the_term() {
-        let fact = |history: &str| {
-            let mut script = Script::default();
-            history.split("; ").for_each(|line| script.line(line));
-            let mut oracles = Oracles::new(0..3, DisabledRules::default());
-            script.events.iter().find_map(|event| oracles.see(event).err()).expect("an objection").fact
-        };
-        assert_eq!(
-            fact("servers 3; 0>2 vote 7 last 0/0 yes; restart 2; 2>0 vote 3 last 0/0"),
-            Some(Fact::TermForgotten)
-        );
-        assert_eq!(fact("servers 3; 0>2 vote 1 last 0/0 yes; 0>1 append 0 after 0/0"), None);
     }
 }
