@@ -16,19 +16,31 @@ const FIRST_SPACE: usize = 128;
 
 type Serializer<'a, 'out> = DepthLimited<'a, &'a mut bincode::Serializer<&'a mut Output<'out>, Format>>;
 
-/// Appends the encoding of `value` to `out`. On an error, `out` is unchanged.
+impl Limits {
+    /// [`encode`](crate::encode()) within these limits.
+    #[inline]
+    pub fn encode<T: Serialize + ?Sized>(&self, value: &T) -> Result<Vec<u8>, EncodeError> {
+        let mut out = Vec::new();
+        self.encode_into(&mut out, value)?;
+        Ok(out)
+    }
+
+    /// [`encode_into`](crate::encode_into()) within these limits.
+    #[inline]
+    pub fn encode_into<T: Serialize + ?Sized>(
+        &self,
+        out: &mut Vec<u8>,
+        value: &T,
+    ) -> Result<(), EncodeError> {
+        write(self, out, &|serializer| value.serialize(serializer))
+    }
+}
+
+/// Appends the encoding of a value to `out`. On an error, `out` is unchanged.
 ///
 /// A value that does not fit into the free space is first only measured. So a long one takes a single
 /// allocation of the right size, and one above the limit takes none.
-#[inline]
-pub(crate) fn encode_into<T: Serialize + ?Sized>(
-    limits: &Limits,
-    out: &mut Vec<u8>,
-    value: &T,
-) -> Result<(), EncodeError> {
-    write(limits, out, &|serializer| value.serialize(serializer))
-}
-
+///
 /// Not generic, so that it is compiled once and not for each of the students' types.
 fn write(
     limits: &Limits,

@@ -1,10 +1,5 @@
 //! [`Limits`]: the maximum size, memory and depth of a value.
 
-use serde_core::Serialize;
-use serde_core::de::DeserializeOwned;
-
-use crate::{DecodeError, DecodeStream, EncodeError, decode, encode};
-
 /// Limits for encoding and decoding.
 ///
 /// # What the limits guarantee
@@ -71,39 +66,6 @@ impl Limits {
     #[must_use]
     pub const fn max_depth(self, max_depth: usize) -> Self {
         Limits { max_depth, ..self }
-    }
-
-    /// [`encode`](crate::encode()) within these limits.
-    #[inline]
-    pub fn encode<T: Serialize + ?Sized>(&self, value: &T) -> Result<Vec<u8>, EncodeError> {
-        let mut out = Vec::new();
-        self.encode_into(&mut out, value)?;
-        Ok(out)
-    }
-
-    /// [`encode_into`](crate::encode_into()) within these limits.
-    #[inline]
-    pub fn encode_into<T: Serialize + ?Sized>(
-        &self,
-        out: &mut Vec<u8>,
-        value: &T,
-    ) -> Result<(), EncodeError> {
-        encode::encode_into(self, out, value)
-    }
-
-    /// [`decode`](crate::decode()) within these limits.
-    #[inline]
-    pub fn decode<T: DeserializeOwned>(&self, bytes: &[u8]) -> Result<T, DecodeError> {
-        let (value, end) = decode::decode_at(self, bytes, 0)?;
-        match bytes.len() - end {
-            0 => Ok(value),
-            left => Err(DecodeError::TrailingBytes { offset: end, left }),
-        }
-    }
-
-    /// [`decode_stream`](crate::decode_stream()) within these limits, which apply to each record.
-    pub fn decode_stream<T: DeserializeOwned>(self, bytes: &[u8]) -> DecodeStream<'_, T> {
-        DecodeStream::new(self, bytes)
     }
 }
 

@@ -19,11 +19,14 @@ pub struct DecodeStream<'a, T> {
     record: PhantomData<fn() -> T>,
 }
 
-impl<'a, T> DecodeStream<'a, T> {
-    pub(crate) fn new(limits: Limits, bytes: &'a [u8]) -> Self {
-        DecodeStream { limits, bytes, offset: 0, failed: false, record: PhantomData }
+impl Limits {
+    /// [`decode_stream`](crate::decode_stream()) within these limits, which apply to each record.
+    pub fn decode_stream<T: DeserializeOwned>(self, bytes: &[u8]) -> DecodeStream<'_, T> {
+        DecodeStream { limits: self, bytes, offset: 0, failed: false, record: PhantomData }
     }
+}
 
+impl<T> DecodeStream<'_, T> {
     /// The end of the records returned so far, in bytes from the start. After an error, the bytes before this
     /// offset are complete records, and the record that starts here is not.
     pub fn offset(&self) -> usize {

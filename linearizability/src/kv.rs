@@ -27,13 +27,15 @@
 
 mod blocks;
 mod core;
+mod exact;
 mod explain;
+mod flaw;
 mod observed;
+mod op;
 mod repeats;
 mod tokens;
 mod zones;
 
-use crate::history::Interval;
 use crate::models::KvInput;
 use crate::part::Part;
 use crate::procedure::{Decision, Procedure, Slice};
@@ -41,108 +43,10 @@ use crate::search::{Search, SearchResult};
 use crate::text::Text;
 use crate::verdict::Violation;
 
-use self::blocks::decode;
+use self::exact::decide;
+use self::flaw::{Exact, Flaw};
 use self::observed::Observed;
-use self::tokens::Tokens;
-
-/// One operation on one key, as this method represents it.
-#[derive(Debug, Clone, Copy)]
-struct Op<'a> {
-    kind: OpKind,
-    at: Interval,
-    /// The text written, or the value read.
-    text: &'a [u8],
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-enum OpKind {
-    /// A get that returned.
-    Get,
-    Put,
-    /// An append of at least one byte.
-    Append,
-    /// An operation without effect or answer: an append of an empty text, or a get that never returned.
-    Nothing,
-}
-
-impl Op<'_> {
-    fn is_write(&self) -> bool {
-        matches!(self.kind, OpKind::Put | OpKind::Append)
-    }
-
-    fn returned(&self) -> bool {
-        self.at.ret != crate::history::NEVER
-    }
-}
-
-/// Represents the initial value in place of a write.
-const INITIAL: u32 = u32::MAX;
-
-/// A contradiction between a few operations, given by their indices.
-#[derive(Debug, Clone, PartialEq, Eq)]
-enum Flaw {
-    /// A write returned a value; writes return nothing.
-    Answered(u32),
-    /// At this offset, a value contains text that no append wrote there.
-    Unwritten { read: u32, offset: usize },
-    /// A value contains an append twice.
-    Twice { read: u32, write: u32 },
-    /// Two values with the same base, neither of which is a prefix of the other.
-    Fork { reads: [u32; 2] },
-    /// Two values contain the same append after different bases.
-    TwoBases { reads: [u32; 2], write: u32 },
-    /// Every write that this value can start with was overwritten before the read was called, or was called
-    /// after the read returned.
-    NoBase { read: u32 },
-    /// The values say that `first` happened before `second`, but `second` returned before `first` was called.
-    Chain { first: u32, second: u32 },
-    /// Operations of two values alternate. The span goes from the return of the first operation to the call
-    /// of the second, and belongs to one value. The intruder, given in the same way, belongs to the other.
-    Inside { span: [u32; 2], intruder: [u32; 2], bases: [u32; 2] },
-    /// The value contains a repeated text at this offset, and none of its writes can be the one the read saw.
-    NoWrite { read: u32, offset: usize },
-}
-
-impl Flaw {
-    /// The operations of the flaw. [`INITIAL`] may be among them.
-    fn ops(&mut self) -> Vec<&mut u32> {
-        match self {
-            Flaw::Answered(op)
-            | Flaw::Unwritten { read: op, .. }
-            | Flaw::NoBase { read: op }
-            | Flaw::NoWrite { read: op, .. } => vec![op],
-            Flaw::Twice { read, write } => vec![read, write],
-            Flaw::Chain { first, second } => vec![first, second],
-            Flaw::Fork { reads } => reads.iter_mut().collect(),
-            Flaw::TwoBases { reads, write } => reads.iter_mut().chain([write]).collect(),
-            Flaw::Inside { span, intruder, bases } => span.iter_mut().chain(intruder).chain(bases).collect(),
-        }
-    }
-}
-
-/// The result of the exact method.
-#[derive(Debug)]
-enum Exact {
-    Order(Vec<u32>),
-    Flaw(Flaw),
-    /// The values do not show which writes the reads saw.
-    Ambiguous,
-}
-
-impl From<Flaw> for Exact {
-    fn from(flaw: Flaw) -> Self {
-        Exact::Flaw(flaw)
-    }
-}
-
-/// Applies the method to the operations of one key. `work` limits the cost of resolving repeated texts.
-fn decide(ops: &[Op<'_>], work: usize) -> Exact {
-    let tokens = Tokens::new(ops);
-    match decode(ops, &tokens).map(|mut blocks| repeats::decide(ops, &tokens, &mut blocks, work)) {
-        Ok(Exact::Order(order)) => Exact::Order(zones::with_nothings(ops, order)),
-        Ok(other) | Err(other) => other,
-    }
-}
+use self::op::{Op, OpKind};
 
 /// The operations of a part, with the same indices.
 fn prepare<'a>(part: &Part<'a, KvInput, Text>) -> Vec<Op<'a>> {

@@ -2,6 +2,7 @@
 
 mod cas_register;
 mod kv;
+mod kv_input;
 mod lock;
 mod per_key;
 mod queue;
@@ -10,7 +11,8 @@ mod stack;
 mod versioned;
 
 pub use cas_register::{CasInput, CasOutput, CasRegister};
-pub use kv::{KvCall, KvClient, KvInput, KvRecorder, KvStore};
+pub use kv::{KvCall, KvClient, KvRecorder, KvStore};
+pub use kv_input::KvInput;
 pub use lock::{Lock, LockInput};
 pub use per_key::{Keyed, PerKey};
 pub use queue::{Queue, QueueInput};

@@ -8,50 +8,17 @@
 //!
 //! The reader accepts a byte order mark, UTF-16, and the line ends of any system.
 
-use thiserror::Error;
-
-use crate::history::History;
-use crate::models::{CasInput, CasOutput, Keyed, KvInput};
-use crate::text::Text;
-
 mod edn;
+mod edn_syntax;
+mod error;
 mod events;
 mod log;
+mod parsed;
 mod tsv;
 
+pub use error::ReadError;
+pub use parsed::Parsed;
 pub use tsv::write_tsv;
-
-/// A history from a file, in the type of its model.
-#[derive(Debug)]
-pub enum Parsed {
-    /// Operations on a key/value store.
-    Kv(History<KvInput, Text>),
-    /// Operations on one compare-and-set register.
-    Register(History<CasInput, CasOutput>),
-    /// Operations on several compare-and-set registers, one per key.
-    Registers(History<Keyed<CasInput>, CasOutput>),
-}
-
-/// An error in a file, with its position.
-#[derive(Debug, Clone, PartialEq, Eq, Error)]
-#[error("line {line}, column {column}: {message}")]
-pub struct ReadError {
-    /// Line number, from 1.
-    pub line: usize,
-    /// Column in characters, from 1.
-    pub column: usize,
-    /// The expected content, and the content of the file.
-    pub message: String,
-}
-
-/// Line and column, each from 1.
-type Position = (usize, usize);
-
-impl ReadError {
-    fn new((line, column): Position, message: impl Into<String>) -> Self {
-        ReadError { line, column, message: message.into() }
-    }
-}
 
 /// Reads a history in any of the formats. The first line that is neither empty nor a comment determines the
 /// format.

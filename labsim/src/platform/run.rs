@@ -237,7 +237,11 @@ fn report<R>(
     let mut locks: Vec<u64> = locks.into_iter().map(Lock::number).collect();
     locks.sort_unstable();
     locks.dedup();
-    let blocking_holds = if unfinished { Vec::new() } else { runtime.blocking_holds.report(runtime) };
+    let blocking_holds = if unfinished {
+        Vec::new()
+    } else {
+        runtime.blocking_holds.report(&runtime.scheduler.borrow(), |id| runtime.name_of(id))
+    };
     let preempted = runtime.preempted.take();
     let dump = |(id, stack): &(ThreadId, Backtrace)| diagnosis::dump(runtime, *id, Some(stack));
     let mut preempted = preempted.iter().map(dump).collect::<Vec<_>>().into_iter();

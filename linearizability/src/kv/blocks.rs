@@ -6,8 +6,9 @@
 
 use rustc_hash::FxHashMap;
 
+use super::flaw::{Exact, Flaw};
+use super::op::{INITIAL, Op, OpKind};
 use super::tokens::{Match, Tokens};
-use super::{Exact, Flaw, INITIAL, Op, OpKind};
 
 /// A base, the appends seen on it, and the reads that saw them.
 pub(super) struct Block<'a> {

@@ -12,8 +12,11 @@ use crate::history::{Interval, NEVER};
 use crate::shrink::{TrialResult, shrink};
 
 use super::blocks::decode as decode_blocks;
+use super::exact::decide;
+use super::flaw::{Exact, Flaw};
+use super::observed;
+use super::op::{INITIAL, Op, OpKind};
 use super::tokens::{Match, Tokens};
-use super::{Exact, Flaw, INITIAL, Op, OpKind, decide, observed};
 
 /// Indices of operations, ascending.
 #[derive(Debug, Clone, PartialEq, Eq)]

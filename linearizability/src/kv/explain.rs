@@ -4,8 +4,9 @@ use crate::models::KvInput;
 use crate::part::Part;
 use crate::text::{Text, common_prefix, floor_boundary};
 
+use super::flaw::Flaw;
+use super::op::{INITIAL, Op, OpKind};
 use super::tokens::{Match, Tokens, Writes};
-use super::{Flaw, INITIAL, Op, OpKind};
 
 /// Maximum length of a value in a sentence, in characters.
 const SHOWN: usize = 32;

@@ -8,8 +8,8 @@
 use crate::procedure::Slice;
 use crate::search::{Machine, Search, SearchResult, Stuck};
 
+use super::op::{Op, OpKind};
 use super::zones::with_nothings;
-use super::{Op, OpKind};
 use crate::general::kinds;
 
 /// The value of the key, reduced to what matters for the reads.

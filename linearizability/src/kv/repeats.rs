@@ -10,8 +10,10 @@
 use rustc_hash::FxHashSet;
 
 use super::blocks::{Block, Puts};
+use super::flaw::{Exact, Flaw};
+use super::op::{INITIAL, Op};
 use super::tokens::Tokens;
-use super::{Exact, Flaw, INITIAL, Op, zones};
+use super::zones;
 
 /// Maximum work for a verdict before the general search takes over, in layers and candidates examined.
 pub(super) const WORK: usize = 20_000_000;

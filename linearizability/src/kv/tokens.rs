@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use rustc_hash::FxHashMap;
 use smallvec::SmallVec;
 
-use super::{Op, OpKind};
+use super::op::{Op, OpKind};
 
 /// The writes of one kind.
 pub(super) struct Writes<'a> {

@@ -1,7 +1,8 @@
 //! Step 2: checks that the blocks fit together in time, and finds an order for them.
 
 use super::blocks::Block;
-use super::{Flaw, INITIAL, Op, OpKind};
+use super::flaw::Flaw;
+use super::op::{INITIAL, Op, OpKind};
 
 /// The span of a block, or of a write that no read saw.
 #[derive(Debug, Clone, Copy)]

@@ -16,8 +16,9 @@ use crate::history::{History, Mark, Operation, Returned};
 use crate::models::{CasInput, CasOutput, Keyed};
 use crate::text::Text;
 
-use super::edn::{Datum, Form};
-use super::{Parsed, Position, ReadError};
+use super::edn_syntax::{Datum, Form};
+use super::error::{Position, ReadError};
+use super::parsed::Parsed;
 
 /// Combines events into operations.
 #[derive(Debug, Default)]

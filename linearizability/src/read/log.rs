@@ -10,9 +10,10 @@
 //! same events, without the text before the process. Each part is EDN, except for an error after the value.
 //! Lines of other loggers are skipped.
 
-use super::edn::{Datum, Reader};
+use super::edn_syntax::{Datum, Reader};
+use super::error::ReadError;
 use super::events::Events;
-use super::{Parsed, ReadError};
+use super::parsed::Parsed;
 
 const LOGGERS: [&str; 4] = ["jepsen.print: ", "jepsen.util: ", "jepsen.print - ", "jepsen.util - "];
 const KINDS: [&str; 4] = [":invoke", ":ok", ":fail", ":info"];

@@ -20,7 +20,7 @@ use crate::history::{History, Mark, Operation, Returned};
 use crate::models::KvInput;
 use crate::text::{Pooled, Text, TextPool};
 
-use super::ReadError;
+use super::error::ReadError;
 
 const COLUMNS: [&str; 7] = ["client", "call", "ret", "op", "key", "arg", "out"];
 const OP: usize = 3;

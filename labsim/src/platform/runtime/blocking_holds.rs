@@ -16,9 +16,8 @@ use std::time::Duration;
 
 use rustc_hash::FxHashSet;
 
-use super::state::Runtime;
-use super::thread::Thread;
 use crate::platform::os::backtrace::{at_bucket_lock, at_lock, user_frames};
+use crate::platform::os::carrier::Carrier;
 use crate::platform::os::lock_layout::{
     Holds, Lock, LockKind, LockWait, Memory, is_counter_like_mutex, is_parked,
 };
@@ -33,9 +32,26 @@ const STACKS_MAX: u32 = 2_000;
 /// The maximum number of places in a report.
 const FOUND_MAX: usize = 16;
 
+/// The thread that begins or ends a wait.
+#[derive(Clone, Copy)]
+pub(crate) struct Caller {
+    pub(crate) id: ThreadId,
+    pub(crate) carrier: &'static Carrier,
+    /// Whether it is visiting a node.
+    pub(crate) visits: bool,
+}
+
+/// The other threads of the run, as far as a wake needs them.
+pub(crate) struct Threads<'a> {
+    pub(crate) scheduler: &'a RefCell<Scheduler>,
+    pub(crate) carrier_of: &'a dyn Fn(ThreadId) -> &'static Carrier,
+    /// Records the stack of a thread that waits.
+    pub(crate) stack_of: &'a dyn Fn(ThreadId) -> Option<Backtrace>,
+}
+
 /// A thread that waits for a lock.
 struct Waiter {
-    thread: &'static Thread,
+    thread: Caller,
     node: NodeId,
     lock: Lock,
     /// The beginning of its wait, or the last release of the lock.
@@ -85,7 +101,7 @@ pub(crate) struct BlockingHolds {
 impl BlockingHolds {
     /// Must be called when `me` begins a wait.
     #[inline]
-    pub(crate) fn begin_wait(&self, scheduler: &Scheduler, me: &'static Thread, waiting: &Waiting) {
+    pub(crate) fn begin_wait(&self, scheduler: &Scheduler, me: Caller, waiting: &Waiting) {
         let node = scheduler.thread(me.id).node;
         let Some((futex, _)) = waiting.futex.filter(|_| scheduler.node(node).has_locks_watched()) else {
             return;
@@ -105,14 +121,14 @@ impl BlockingHolds {
 
     /// Must be called when `me` ends the wait that it began at `began`.
     #[inline]
-    pub(crate) fn end_wait(&self, scheduler: &Scheduler, me: &Thread, waiting: &Waiting, began: Nanos) {
+    pub(crate) fn end_wait(&self, scheduler: &Scheduler, me: Caller, waiting: &Waiting, began: Nanos) {
         if !self.waiters.borrow().is_empty() {
             self.suspect(scheduler, me, waiting, began);
         }
     }
 
     #[inline(never)]
-    fn suspect(&self, scheduler: &Scheduler, me: &Thread, waiting: &Waiting, began: Nanos) {
+    fn suspect(&self, scheduler: &Scheduler, me: Caller, waiting: &Waiting, began: Nanos) {
         let mut waiters = self.waiters.borrow_mut();
         let was_at_lock = waiters.iter().any(|waiter| waiter.thread.id == me.id);
         waiters.retain(|waiter| waiter.thread.id != me.id && scheduler.node(waiter.node).has_locks_watched());
@@ -137,7 +153,7 @@ impl BlockingHolds {
         }
     }
 
-    fn place(&self, me: &Thread, waiting: &Waiting) -> Place {
+    fn place(&self, me: Caller, waiting: &Waiting) -> Place {
         self.stacks.set(self.stacks.get() + 1);
         let awaited = match waiting {
             Waiting { join: Some(_), .. } => Awaited::Thread,
@@ -149,51 +165,49 @@ impl BlockingHolds {
         Place { stack: Backtrace::force_capture(), depth, awaited }
     }
 
-    /// Must be called when `me` is about to wake the threads at `futex`. `stack_of` records the stack of a
-    /// thread that waits.
+    /// Must be called when `me` is about to wake the threads at `futex`.
     #[inline]
-    pub(crate) fn wake(&self, me: &Thread, futex: usize, stack_of: impl Fn(ThreadId) -> Option<Backtrace>) {
+    pub(crate) fn wake(&self, me: ThreadId, futex: usize, threads: &Threads<'_>) {
         match is_counter_like_mutex(futex) {
             Some(true) => drop(self.counters.borrow_mut().insert(futex)),
             Some(false) => drop(self.counters.borrow_mut().remove(&futex)),
             None => {}
         }
         if !self.waiters.borrow().is_empty() {
-            self.release(me, futex, &stack_of);
+            self.release(me, futex, threads);
         }
     }
 
-    fn release(&self, me: &Thread, futex: usize, stack_of: &dyn Fn(ThreadId) -> Option<Backtrace>) {
-        let runtime = me.runtime;
+    fn release(&self, me: ThreadId, futex: usize, threads: &Threads<'_>) {
         let (idle, woken) = {
-            let scheduler = runtime.scheduler.borrow();
+            let scheduler = threads.scheduler.borrow();
             (scheduler.idle(), scheduler.waiter_at(futex))
         };
-        let memory = woken.map_or_else(Memory::default, |id| Memory::with(runtime.thread(id).carrier.stack));
+        let memory = woken.map_or_else(Memory::default, |id| Memory::with((threads.carrier_of)(id).stack));
         let mut waiters = self.waiters.borrow_mut();
         for waiter in waiters.iter_mut().filter(|it| it.since < idle && it.lock.is_woken_at(&memory, futex)) {
             waiter.since = idle;
-            let mine = waiter.suspects.drain(..).find(|suspect| suspect.thread == me.id);
+            let mine = waiter.suspects.drain(..).find(|suspect| suspect.thread == me);
             // The standard library frees a lock before the wake, so anything else is no lock.
             let is_lock = !waiter.lock.is_of_std() || waiter.lock.holds() == Holds::default();
             if let Some(suspect) = mine.filter(|_| is_lock) {
-                self.blame(suspect, waiter, stack_of);
+                self.blame(suspect, waiter, threads);
             }
         }
     }
 
-    fn blame(&self, suspect: Suspect, waiter: &Waiter, stack_of: &dyn Fn(ThreadId) -> Option<Backtrace>) {
+    fn blame(&self, suspect: Suspect, waiter: &Waiter, threads: &Threads<'_>) {
         let Suspect { thread: holder, delay, place: Some(place), .. } = suspect else { return };
         let Waiter { thread, node, .. } = *waiter;
-        let waiter_visits = thread.visits.get() > 0;
+        let waiter_visits = thread.visits;
         let mut all = self.found.borrow_mut();
         let same =
             all.iter().position(|it| (it.place.depth, it.waiter_visits) == (place.depth, waiter_visits));
         if same.map_or(all.len() == FOUND_MAX, |same| all[same].delay >= delay) {
             return;
         }
-        let Some(waiter_stack) = stack_of(thread.id) else { return };
-        let at = thread.runtime.scheduler.borrow().now();
+        let Some(waiter_stack) = (threads.stack_of)(thread.id) else { return };
+        let at = threads.scheduler.borrow().now();
         let found = Found { holder, place, waiter: thread.id, waiter_stack, waiter_visits, node, delay, at };
         match same {
             Some(same) => all[same] = found,
@@ -203,15 +217,19 @@ impl BlockingHolds {
 
     /// The findings of a run that is over, the longest delay first. The names in the stacks have the last word
     /// on which thread has waited for a lock.
-    pub(crate) fn report(&self, runtime: &Runtime) -> Vec<BlockingHold> {
+    pub(crate) fn report(
+        &self,
+        scheduler: &Scheduler,
+        name_of: impl Fn(ThreadId) -> String,
+    ) -> Vec<BlockingHold> {
         let is_proven = |found: &Found| {
             let holder = &found.place.stack;
             at_lock(&found.waiter_stack).is_some() && at_lock(holder).is_none() && !at_bucket_lock(holder)
         };
         let describe = |found: Found| {
             let dump = |id: ThreadId, state: &str, stack| ThreadDump {
-                name: runtime.name_of(id),
-                node: runtime.scheduler.borrow().node(found.node).name.clone(),
+                name: name_of(id),
+                node: scheduler.node(found.node).name.clone(),
                 state: state.to_owned(),
                 number: Some(id.0),
                 stack: user_frames(stack),

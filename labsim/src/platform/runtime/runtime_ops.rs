@@ -6,6 +6,7 @@ use std::backtrace::Backtrace;
 use std::cell::RefMut;
 use std::sync::atomic::Ordering;
 
+use super::blocking_holds::{Caller, Threads};
 use super::deadlock::Suspicion;
 use super::state::{Ending, Runtime, Waits};
 use super::thread::Thread;
@@ -89,12 +90,14 @@ impl Inside {
         }
         // The standard library does not wait while it registers a stack, so this thread has finished.
         self.thread.registering.set(false);
+        let me =
+            Caller { id: self.thread.id, carrier: self.thread.carrier, visits: self.thread.visits.get() > 0 };
         let (holds, idle) = (&self.runtime().blocking_holds, self.scheduler().idle());
-        holds.begin_wait(&self.scheduler(), self.thread, &waiting);
+        holds.begin_wait(&self.scheduler(), me, &waiting);
         self.scheduler().block(self.thread.id, waiting, self.stoppable());
         self.switch();
         let scheduler = self.scheduler();
-        holds.end_wait(&scheduler, self.thread, &waiting, idle);
+        holds.end_wait(&scheduler, me, &waiting, idle);
         // A thread whose waits repeatedly end at once may be polling the clock.
         let polls =
             if scheduler.now() > now + POLL_COST { 0 } else { self.thread.polls.get().min(FREE_READS) };
@@ -108,7 +111,12 @@ impl Inside {
         runtime.lock_holders.update_at_wake(&runtime.scheduler, self.thread.id, futex);
         // In a copy of the run, the waiting threads cannot be resumed.
         if runtime.end_of_copy.get().is_none() {
-            runtime.blocking_holds.wake(self.thread, futex, |waiter| self.stack_of(waiter));
+            let threads = Threads {
+                scheduler: &runtime.scheduler,
+                carrier_of: &|id| runtime.thread(id).carrier,
+                stack_of: &|id| self.stack_of(id),
+            };
+            runtime.blocking_holds.wake(self.thread.id, futex, &threads);
         }
     }
 

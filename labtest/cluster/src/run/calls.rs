@@ -5,16 +5,14 @@ use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use super::incarnation::{Busy, Call, SlowCall};
+use super::incarnation::{Busy, Call, SLOW, SlowCall};
 use super::{Incarnation, Run, threads};
 use crate::text;
 
 /// How long the threads of a killed server may take to end: a call to a server that cannot be reached takes up to 7 s.
 const END_LIMIT: Duration = Duration::from_secs(10);
 
-/// A call that takes longer than this is remembered, because it should return at once: others may have to wait for it.
-/// Only the last `SLOW_KEPT` such calls are kept.
-pub(super) const SLOW: Duration = Duration::from_millis(500);
+/// How many [slow](SLOW) calls are kept.
 const SLOW_KEPT: usize = 8;
 
 impl Run {

@@ -10,8 +10,10 @@ use labnode::Persister;
 use labsim::node::{self, Node};
 
 use super::Run;
-use super::calls::SLOW;
 use crate::events::{Endpoint, What};
+
+/// A call that takes longer than this is remembered, because it should return at once: others may have to wait for it.
+pub(super) const SLOW: Duration = Duration::from_millis(500);
 
 /// One incarnation of a server. It identifies the owner of a thread, and says whether the thread's actions still count.
 pub struct Incarnation {

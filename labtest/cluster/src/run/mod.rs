@@ -9,7 +9,7 @@
 //! | `incarnation` | the lives of servers, and calls into them |
 //! | `threads` | finds the server that a thread belongs to |
 //! | `active`, `panics` | turn a panic in a thread of the active run into a failure |
-//! | `trimmed` | the random events that a shortened run leaves out |
+//! | `trimmed`, `trimming` | the state of a shortened run, and its decisions to leave out random events |
 //! | `checks`, `speed`, `calls`, `task`, `tap`, `client_host`, `files` | the actions of a run: fail, measure, call servers, start helpers, watch a network, write files |
 
 mod active;
@@ -28,6 +28,7 @@ mod task;
 pub mod threads;
 pub mod timeline_setting;
 mod trimmed;
+mod trimming;
 
 use std::fmt;
 use std::panic;
