@@ -119,10 +119,16 @@ fn the_example_of_the_guide_leads_to_its_mistake() {
     let (report, code) =
         run(&tree, &mut lab(&["run", TEST, "--first-seed", "1", "--seeds", "1", "--no-simplify"]), "");
     assert_eq!(code, Some(1), "{report}");
+    let log = Path::new(env!("CARGO_TARGET_TMPDIR")).with_file_name("lab-reports");
+    let mut log = fs::read_dir(log).unwrap().map(|entry| entry.unwrap().path());
+    let log = log.find(|it| it.to_string_lossy().ends_with(&format!("{TEST}-seed-1.ndjson"))).unwrap();
+    let written = fs::metadata(&log).unwrap().modified().unwrap();
     // Without a seed, the command takes that failure.
     let arguments = ["debug", TEST, "--print", "--writes", "state.followers[to].match_index"];
     let (shown, code) = run(&tree, &mut lab(&arguments), "");
     assert!(code == Some(0) && !shown.contains("note:"), "{shown}");
+    // The runs for the debugger once replaced the files of the student's run.
+    assert_eq!(fs::metadata(&log).unwrap().modified().unwrap(), written);
     let guide = fs::read_to_string(repository().join("docs/debugging.md")).unwrap();
     let blocks = guide.split("```text\n").skip(1).take(3).map(|rest| rest.split_once("```").unwrap().0);
     let lines: Vec<&str> =
@@ -155,6 +161,7 @@ fn a_session_goes_back_and_forth_in_a_simplified_run() {
     let script = format!(
         "event {granted}\nvars vote_granted\nwrites voted_for\nprevious-event\nvars voted_for\nnext\nnext\n\
          event {asked}\nnext\nnext-event\nnext-event\ncluster\nvars nonsense\nwrites state\nevent 99999\n\
+         writes\nevent {granted} 1\n\
          set can-use-hw-watchpoints 0\nwrites current_term\ncontinue\n"
     );
     let (shown, code) = run(&tree, &mut lab(&["debug", TEST, "1~p"]), &script);
@@ -175,8 +182,11 @@ fn a_session_goes_back_and_forth_in_a_simplified_run() {
             "candidate",
             "inferred from messages",
             "No variable or field here is called `nonsense`",
+            "--server and --at",
             "is too large for the processor to watch",
             "This run has the events # to #.",
+            "Usage: writes VALUE",
+            "Looking at server #.",
             "This machine has no hardware watchpoints",
             "the failure: ",
         ],

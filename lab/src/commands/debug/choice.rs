@@ -2,19 +2,18 @@
 //!
 //! Only code without optimisation has all its variables. It usually gives the same run as the ordinary build, but
 //! not always: it may allocate more, and its threads do not stall where they release a mutex. The traces of the two
-//! runs tell. If they differ, we look for a run that fails in the same way. The last resort is optimised code with
+//! runs tell. If they differ, we look for a run that fails the same check. The last resort is optimised code with
 //! debug information, which behaves like the ordinary build.
 
-use std::fs;
 use std::io::{self, BufRead as _};
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
+use std::{env, fs, mem};
 
 use serde::Deserialize;
 
 use crate::engine::builder::build_shown_with;
-use crate::engine::recorded_run::{Recorded, Recording};
 use crate::engine::seed::Seed;
 use crate::engine::suite::Suite;
 use crate::engine::time::Time;
@@ -22,11 +21,17 @@ use crate::engine::workspace::Selection;
 use crate::engine::{Engine, Plan, Unit};
 use crate::outcome::run::{Run, RunResult};
 use crate::outcome::verdict::Verdict;
+use crate::system::files::write_whole;
+use crate::terminal::progress_display::WAITING;
 use crate::terminal::text::folded;
 
 /// The file in which the harness describes a run for the scripts, and the version that they read.
 const STOPS: &str = "stops.ndjson";
 const VERSION: u32 = 1;
+/// The subdirectory for the event log and the page of a run. In `lab-reports`, they would replace the student's own.
+const PAGES: &str = "debug";
+/// The user's variable that applies to these runs, besides those that the engine keeps.
+const KEPT: &str = "LAB_WITHOUT";
 /// The other seeds to try, and the limit of real time for that.
 const SEEDS: RangeInclusive<u64> = 1..=400;
 const PATIENCE: Duration = Duration::from_secs(20);
@@ -54,7 +59,7 @@ struct Head {
     kind: Kind,
 }
 
-/// Two runs fail in the same way if these are equal.
+/// Two runs fail the same check if these are equal.
 #[derive(Deserialize, PartialEq, Eq)]
 struct Kind {
     rule: Option<String>,
@@ -65,12 +70,16 @@ struct Kind {
 /// A run that was made for the debugger.
 struct Made {
     head: Head,
-    recorded: Recorded,
+    verdict: Verdict,
+    /// The build, in the notation of seeds.
+    build: Option<String>,
+    /// The event log and the page.
+    files: Vec<PathBuf>,
 }
 
 impl Made {
     fn fails(&self) -> bool {
-        matches!(self.recorded.verdict, Verdict::Failed(_))
+        matches!(self.verdict, Verdict::Failed(_))
     }
 
     fn is_same_run(&self, other: &Made) -> bool {
@@ -88,15 +97,15 @@ impl Search<'_> {
         let (binary, suite) = self.build(false)?;
         let made = self.make(&suite, seed, self.directory)?;
         let of = |binary, seed: &Seed, made: &Made| {
-            announce(made);
-            Ok(Chosen { binary, seed: Seed { build: made.recorded.build.clone(), ..seed.clone() } })
+            announce("The run", made);
+            Ok(Chosen { binary, seed: Seed { build: made.build.clone(), ..seed.clone() } })
         };
-        if seed.build.is_some() && seed.build == made.recorded.build {
+        if seed.build.is_some() && seed.build == made.build {
             return of(binary, seed, &made);
         }
         let aside = tempfile::tempdir()?;
         let ordinary = self.make(&self.selection.suites[0], seed, aside.path())?;
-        if seed.build.is_some() && seed.build != ordinary.recorded.build {
+        if seed.build.is_some() && seed.build != ordinary.build {
             note(&format!("seed {} was found with another build, so this run may differ", seed.number));
         }
         if made.is_same_run(&ordinary) {
@@ -111,12 +120,14 @@ impl Search<'_> {
             if let Some(other) = other {
                 let made = self.make(&suite, &other, self.directory)?;
                 note(&format!(
-                    "this is another run than the one that you named. The build with all variables fails in the same \
-                     way with seed {}, at other events. For the original run, add --exact",
+                    "this is another run than the one that you named: seed {} in the build with all variables. It \
+                     fails the same check, at other events and perhaps for another reason. For your run, add --exact",
                     other.number
                 ));
-                eprintln!("{}", made.recorded.places());
-                return of(binary, &other, &made);
+                keep_files(&made, &suite.reports().join(PAGES))?;
+                announce("Your run", &ordinary);
+                announce("This run", &made);
+                return Ok(Chosen { binary, seed: Seed { build: made.build, ..other } });
             }
         }
         note("only optimised code repeats this run, so some variables are optimised out");
@@ -146,25 +157,34 @@ impl Search<'_> {
         Ok((binary.clone(), Suite::open(binary, package, self.root)?))
     }
 
-    /// Makes a run that leaves the files for the debugger in `directory`.
+    /// Makes a run that leaves all its files in `directory`.
     fn make(&self, suite: &Suite, seed: &Seed, directory: &Path) -> io::Result<Made> {
-        let stops = directory.join(STOPS);
-        // The file of an earlier run must not pass for this one's.
+        let (stops, pages) = (directory.join(STOPS), directory.join(PAGES));
+        // The files of an earlier run must not pass for this one's.
         fs::write(&stops, "")?;
-        let variables = vec![("LABSIM_DEBUG", directory.to_string_lossy().into_owned())];
-        let (test, seed) = (&self.selection.tests[0].name, Seed { build: None, ..seed.clone() });
-        let recorded = Recording { suite, test, seed, variables }.make_and_tell()?;
-        let mut first = String::new();
-        io::BufReader::new(fs::File::open(&stops)?).read_line(&mut first)?;
-        let head = serde_json::from_str::<Head>(&first).ok().filter(|head| head.version == VERSION);
-        match (head, &recorded.verdict) {
-            (_, Verdict::Unknown(why)) => Err(io::Error::other(why.clone())),
-            (Some(head), _) => Ok(Made { head, recorded }),
-            (None, Verdict::Failed(failure)) if recorded.log.is_none() => Err(io::Error::other(format!(
+        if pages.exists() {
+            fs::remove_dir_all(&pages)?;
+        }
+        fs::create_dir(&pages)?;
+        let unit = Unit { test: 0, seeds: vec![seed.number], trim: seed.trim.clone() };
+        let directories = [("LABSIM_DEBUG", directory), ("LAB_TIMELINE", &pages)];
+        let (_, run) = self
+            .first(suite, vec![unit], &directories, None, None)?
+            .ok_or_else(|| io::Error::other("the run gave no result"))?;
+        let files = fs::read_dir(&pages)?.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>()?;
+        let log = files.iter().find(|file| file.extension().is_some_and(|it| it == "ndjson"));
+        let head = serde_json::from_str::<Head>(&first_line(&stops)?).ok().filter(|it| it.version == VERSION);
+        match (head, log, Verdict::of(seed.number, &run)) {
+            (_, _, Verdict::Unknown(why)) => Err(io::Error::other(why)),
+            (Some(head), Some(log), verdict) => {
+                let about: serde_json::Value = serde_json::from_str(&first_line(log)?)?;
+                Ok(Made { head, verdict, build: about["build"].as_str().map(str::to_owned), files })
+            }
+            (_, None, Verdict::Failed(failure)) => Err(io::Error::other(format!(
                 "the run left no events at which a debugger could stop: {}",
                 failure.headline
             ))),
-            (None, _) => Err(io::Error::other(labsim_protocol::MISMATCH)),
+            _ => Err(io::Error::other(labsim_protocol::MISMATCH)),
         }
     }
 
@@ -177,48 +197,88 @@ impl Search<'_> {
             "the build with all variables does not fail like this with seed {}; trying others",
             seed.number
         ));
+        let units = Vec::from_iter(SEEDS)
+            .chunks(4)
+            .map(|it| Unit { test: 0, seeds: it.to_vec(), trim: None })
+            .collect();
+        let found =
+            self.first(suite, units, &[], Some(&ordinary.head.kind), Some(Instant::now() + PATIENCE))?;
+        Ok(found.map(|(seed, _)| Seed::from(seed)))
+    }
+
+    /// The first run of `units`, or the first that fails as `wanted`. `directories` are environment variables.
+    fn first(
+        &self,
+        suite: &Suite,
+        units: Vec<Unit>,
+        directories: &[(&str, &Path)],
+        wanted: Option<&Kind>,
+        until: Option<Instant>,
+    ) -> io::Result<Option<(u64, Run)>> {
         let selection = Selection::of_one(suite, &self.selection.tests[0].name)?;
-        let interrupts = crossbeam_channel::never();
-        let engine =
-            Engine { selection: &selection, time: Time::Sim, variables: Vec::new(), interrupts: &interrupts };
-        let mut plan = Alike { wanted: &ordinary.head.kind, left: SEEDS, found: None };
-        engine.carry_out(Some(Instant::now() + PATIENCE), &mut plan)?;
-        Ok(plan.found.map(Seed::from))
+        let kept = env::var(KEPT).into_iter().map(|value| (KEPT.to_owned(), value));
+        let own =
+            directories.iter().map(|&(name, path)| (name.to_owned(), path.to_string_lossy().into_owned()));
+        let (variables, interrupts) = (kept.chain(own).collect(), crossbeam_channel::never());
+        let mut plan = First { wanted, left: units.into_iter(), found: None, has_waited: false };
+        Engine { selection: &selection, time: Time::Sim, variables, interrupts: &interrupts }
+            .carry_out(until, &mut plan)?;
+        Ok(plan.found)
     }
 }
 
-/// Tries seeds until one fails in the wanted way.
-struct Alike<'a> {
-    wanted: &'a Kind,
-    left: RangeInclusive<u64>,
-    found: Option<u64>,
+/// The plan of [`Search::first`].
+struct First<'a> {
+    wanted: Option<&'a Kind>,
+    left: std::vec::IntoIter<Unit>,
+    found: Option<(u64, Run)>,
+    has_waited: bool,
 }
 
-impl Plan for Alike<'_> {
+impl Plan for First<'_> {
     fn next(&mut self) -> Option<Unit> {
-        let seeds: Vec<u64> = self.left.by_ref().take(4).collect();
-        (!seeds.is_empty()).then_some(Unit { test: 0, seeds, trim: None })
+        self.left.next()
     }
 
     fn ran(&mut self, _test: usize, seed: u64, run: Run) -> io::Result<()> {
-        let kind = Kind { rule: run.objection.rule, place: run.objection.place, diagnosis: run.diagnosis };
-        if run.became == RunResult::Failed && kind == *self.wanted {
-            self.found.get_or_insert(seed);
+        let (rule, place) = (run.objection.rule.clone(), run.objection.place.clone());
+        let kind = Kind { rule, place, diagnosis: run.diagnosis.clone() };
+        if self.wanted.is_none_or(|wanted| run.became == RunResult::Failed && kind == *wanted) {
+            self.found.get_or_insert((seed, run));
         }
         Ok(())
     }
 
     fn has_enough(&self) -> bool {
-        self.found.is_some()
+        self.wanted.is_some() && self.found.is_some()
+    }
+
+    fn wait(&mut self) {
+        if !mem::replace(&mut self.has_waited, true) {
+            eprintln!("{WAITING}");
+        }
     }
 }
 
-fn announce(made: &Made) {
-    match &made.recorded.verdict {
-        Verdict::Failed(failure) => {
-            println!("{}", folded(&format!("The run fails: {}", failure.headline), 0))
-        }
-        _ => println!("The run passes."),
+fn first_line(file: &Path) -> io::Result<String> {
+    io::BufReader::new(fs::File::open(file)?).lines().next().unwrap_or(Ok(String::new()))
+}
+
+/// Copies the event log and the page of a run to `directory`, and prints their paths.
+fn keep_files(made: &Made, directory: &Path) -> io::Result<()> {
+    fs::create_dir_all(directory)?;
+    for file in &made.files {
+        let copy = directory.join(file.file_name().unwrap_or_default());
+        write_whole(&copy, fs::read(file)?)?;
+        eprintln!("  {}", copy.display());
+    }
+    Ok(())
+}
+
+fn announce(run: &str, made: &Made) {
+    match &made.verdict {
+        Verdict::Failed(failure) => println!("{}", folded(&format!("{run} fails: {}", failure.headline), 0)),
+        _ => println!("{run} passes."),
     }
 }
 

@@ -41,7 +41,7 @@ HELP = """
   event N          go to event N, forwards or backwards      vars [VALUE]   your variables
   next-event       go to the next event of this server       writes VALUE   all earlier changes of a value
   previous-event   go to the previous one                    cluster        the table of servers
-gdb's own commands work too: next, step, break, continue, backtrace, print, quit."""
+gdb's own commands work too: next, step, break, continue, backtrace, quit. Unlike print, vars sees through locks."""
 
 
 class Session:
@@ -166,6 +166,8 @@ class Session:
 
     def arrive(self) -> None:
         print(self.title())
+        if self.server is not None:
+            print(f"Looking at server {self.server}.")
         show(self.lines_run())
         self.select()
         if self.sources.line(gdb.selected_frame().find_sal()) is None:
@@ -204,6 +206,8 @@ class Session:
                 frame.select()
 
     def show_writes(self, path: str) -> None:
+        if not path:
+            raise gdb.GdbError("Usage: writes VALUE, such as `writes state.log[3].term`")
         number = self.traveller.position()
         show(self.writes(path))
         self.traveller.go(number)
@@ -253,7 +257,9 @@ class Session:
             show(self.writes(self.settings["writes"]))
         else:
             command = f"{self.settings['command']} --at {wanted[-1]}"
-            print(f"\nAll earlier changes of a value: {command} --writes VALUE")
+            server = "" if self.server is None else f" --server {self.server}"
+            print(f"\nAll earlier changes of a value: {command}{server} --writes VALUE")
+            print(f"The variables of another server: {command} --print --server NUMBER")
 
     def begin(self) -> None:
         if self.settings["job"] == "print":

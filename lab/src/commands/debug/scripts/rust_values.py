@@ -181,10 +181,10 @@ class Formatter:
     crates: tuple[str, ...]
     # The reading of the monotonic clock at the start of the run, in nanoseconds.
     epoch: int
-    # The path and the function under which each struct was shown, by its address and type.
+    # The path and the line under which each struct was shown, by its address and type.
     shown: dict[tuple[int, str], tuple[str, str]] = field(default_factory=dict)
-    # The function whose variables are being shown.
-    function: str = ""
+    # The line whose variables are being shown. A function's name is not enough: Raft and a service may share it.
+    line: str = ""
 
     def is_open(self, value: gdb.Value) -> bool:
         return type_name(value).startswith((*self.crates, *OPEN)) and "{" not in short_name(type_name(value))
@@ -192,7 +192,7 @@ class Formatter:
     def has_shown(self, value: gdb.Value) -> str | None:
         """The path under which this very struct was shown."""
         earlier = None if value.address is None else self.shown.get((int(value.address), type_name(value)))
-        return earlier and (earlier[0] if earlier[1] == self.function else " in ".join(earlier))
+        return earlier and (earlier[0] if earlier[1] == self.line else " at ".join(earlier))
 
     def format(self, value: gdb.Value, path: str, depth: int = 0) -> str:
         try:
@@ -233,7 +233,7 @@ class Formatter:
         elif value.address is not None and type_name(value).startswith(self.crates):
             if (earlier := self.has_shown(value)) is not None:
                 return f"{name} (see {earlier})"
-            self.shown[int(value.address), type_name(value)] = path, self.function
+            self.shown[int(value.address), type_name(value)] = path, self.line
         parts = {key: self.format(it, f"{path}.{key}", depth) for key, it in fields(value).items()}
         if not parts:
             return name or "()"

@@ -82,7 +82,7 @@ class Sources:
         stack.thread.switch()
         for place, frame in enumerate(stack.frames[:SHOWN]):
             line = self.line(frame.find_sal())
-            named, formatter.function = variables(frame), function_name(frame)
+            named, formatter.line = variables(frame), str(line)
             if 0 < place == len(stack.frames) - 1 and "{closure" in (frame.name() or ""):
                 # A closure that starts a thread has moved its variables on, and they would look like old state.
                 named = {}

@@ -19,6 +19,10 @@ from stacks import Stack, variables
 STEP = r'\.\w+|\[(?:"(?:[^"\\]|\\.)*"|[^\]"]+)\]'
 # Limits of the search for a field: values in all, and items of one list.
 SEARCHED, ITEMS_SEARCHED = 3000, 16
+ELSEWHERE = (
+    "--print shows the names; --server and --at choose another server and event (in gdb: `vars`, `event N SERVER`).\n"
+    "A restart begins with new variables. For the writes before it, choose an event before the crash."
+)
 
 
 @dataclass
@@ -139,9 +143,9 @@ def find(path: str, stacks: list[Stack], formatter: Formatter) -> Found:
                 return found
             nearest = nearest or found
     if nearest is None:
-        raise gdb.GdbError(f"No variable or field here is called `{first[1:]}`. See `--print`, or `vars` in gdb.")
+        raise gdb.GdbError(f"No variable or field here is called `{first[1:]}`. {ELSEWHERE}")
     text = formatter.format(nearest.value, nearest.path())
-    raise gdb.GdbError(f"`{path}` does not exist here. The path fits as far as\n{nearest.path()} = {text}")
+    raise gdb.GdbError(f"`{path}` does not exist here. The path fits as far as\n{nearest.path()} = {text}\n{ELSEWHERE}")
 
 
 def from_state(found: Found, stacks: list[Stack], formatter: Formatter) -> Found:

@@ -231,9 +231,11 @@ def describe(found: Found, server: int, number: int, traveller: Traveller) -> It
         event = max((at for at in own if at < change.passed), default=start)
         yield ""
         yield f"{change.time / 1e6:.3f} s  {change.old} -> {change.new}"
-        yield f"    after event {event}: {events[event]['text']}"
         where = ", called at ".join(f"{line} in {function}" for line, function in change.places)
         yield f"    thread `{traveller.marks.facts.name(change.thread)}`, {where or 'outside your code'}"
         yield from (f"      | {traveller.sources.text(line)}" for line, _ in change.places[:1])
+        yield f"    the server's last event before it was {event}: {events[event]['text']}"
+    if own and own[0] < start:
+        yield "\nWrites before this restart are not listed. To see those, choose an event before the crash."
     if is_partly_watched:
         yield "\nChanges within an item or a variant are not listed. To see those, name the item or the field."
