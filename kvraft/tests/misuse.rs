@@ -316,7 +316,7 @@ fn a_clerk_that_makes_needless_calls_is_told_to_remember_the_leader() {
     objection.says(&["the clerk changed servers", "remember the leader"]);
 }
 
-/// Delays each append, as if it waited for a heartbeat.
+/// Pauses before each append.
 fn slow(servers: Vec<KvClient>) -> Store {
     let mut clerk = Clerk::new(servers);
     Box::new(move |op: Op<'_>| {
@@ -328,13 +328,13 @@ fn slow(servers: Vec<KvClient>) -> Store {
 }
 
 #[test]
-fn operations_that_wait_for_heartbeats_are_too_slow() {
+fn a_clerk_that_pauses_is_too_slow_and_its_stage_is_named() {
     let objection = Objection::to(with_clerks(slow), |cfg| {
         load::speed(cfg);
     });
     objection.says(&[
         "operations, one after the other, took",
         "at most 33.3ms",
-        "a leader must send a new entry at once",
+        "the clerk takes long to reach the server",
     ]);
 }

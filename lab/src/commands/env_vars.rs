@@ -105,7 +105,8 @@ impl Command {
             (Replay | Debug, "LAB_RUNS") => "`run --seeds` makes several runs",
             (Replay, "LAB_LOG") | (Replay | Debug, "LAB_WITHOUT") => return None,
             (_, "LAB_LOG") => "use `replay TEST SEED --log ...`, or cargo test",
-            (Replay | Debug, "LAB_TIMELINE") => "this command always writes the page",
+            (Replay, "LAB_TIMELINE") => "this command always writes the page",
+            (Debug, "LAB_TIMELINE") => "this command writes a page only if it shows another run",
             (Run | RunPolicy, "LAB_TIMELINE") => {
                 "this command writes pages of failures, and `replay` of any run"
             }

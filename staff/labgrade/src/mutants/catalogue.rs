@@ -126,9 +126,10 @@ fn labs_of(value: &str) -> Result<Vec<Lab>, String> {
     value.split(',').map(|lab| lab.trim().parse()).collect()
 }
 
-/// The labs of all courses, without exercises.
-fn all_graded() -> Vec<Lab> {
-    Lab::all().filter(|lab| lab.is_graded()).collect()
+/// The labs of all courses that `tree` has, without exercises.
+fn all_graded(tree: &Tree) -> Vec<Lab> {
+    let has = |lab: &Lab| tree.files.keys().any(|name| Path::new(name).starts_with(lab.package().sources()));
+    Lab::all().filter(|lab| lab.is_graded()).filter(has).collect()
 }
 
 /// Parses a kind, such as `safety` or `equivalent: the reason`.
@@ -303,7 +304,7 @@ impl Variant {
 
     /// The reference solution.
     pub(super) fn reference(name: &str, tree: Tree) -> Variant {
-        let labs = all_graded();
+        let labs = all_graded(&tree);
         Variant { name: name.to_owned(), differs_in: String::new(), labs, mutants: false, tree }
     }
 
@@ -348,7 +349,7 @@ impl Variant {
         Ok(Variant {
             name: name.to_owned(),
             differs_in: header.take("Differs in", text_of)?,
-            labs: header.optional("Labs", labs_of)?.unwrap_or_else(all_graded),
+            labs: header.optional("Labs", labs_of)?.unwrap_or_else(|| all_graded(&tree)),
             mutants: header.optional("Mutants", yes)?.unwrap_or(false),
             tree,
         })
@@ -465,7 +466,7 @@ Labs: 2B, 2C
         assert_eq!(*patched.tree.files["raft/src/a.rs"], *b"b\n");
         assert_eq!((patched.labs.len(), patched.mutants), (2, false));
         assert_eq!(whole.tree.files.keys().collect::<Vec<_>>(), ["raft/src/lib.rs", "raft/tests/t.rs"]);
-        assert_eq!((whole.labs.len(), whole.mutants), (all_graded().len(), true));
+        assert_eq!((whole.labs.len(), whole.mutants), (4, true), "the labs of the only crate");
         assert_eq!(whole.differs_in, "a, b");
 
         let mutant = |id: &str, labs: &str| {
