@@ -15,7 +15,7 @@ with = @if command -v $(1) >/dev/null; then $(MAKE) --no-print-directory $(2); \
     else echo 'SKIPPED: `make $(2)` needs $(1)' >&2; [ -z "$(NO_SKIP)" ]; fi
 
 .PHONY: lint generate costs check_browser check_debugger check_workflows lint_python type_check_python
-.PHONY: help test test_fresh test_real seeds mutants check_mutants page check_page screenshots measure_page check_docs sentences steps check_steps recording recording_serve mdbook book site starter check check_layout check_handout check_attacks check_class check_packages check_aarch64 check_targets fix bench bench_growth bench_labs bench_peers bench_stores check_store fuzz_store bench_first_result bench_recording package check_update
+.PHONY: help test test_fresh test_real seeds mutants check_patches check_mutants page check_page screenshots measure_page check_docs sentences steps check_steps recording recording_serve mdbook book site starter check check_layout check_handout check_attacks check_class check_packages check_aarch64 check_targets fix bench bench_growth bench_labs bench_peers bench_stores check_store fuzz_store bench_first_result bench_recording package check_update
 
 help: ## this list
 	@grep -hE '^[a-z_.$$()%]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([^:]+):.*## /  make \1\t/' | expand -t 30
@@ -43,8 +43,10 @@ mutants: ## the kill matrix: which test objects first to each known bug
 	$(CARGO) run -q -p labgrade -- mutants --markdown docs/kill-matrix.md
 	$(CARGO) run -q -p labdocs --bin generate
 
-check_mutants: ## checks that every mutant's patch applies and compiles, and that the tests kill a sample of them
+check_patches: ## checks that the patch of every mutant and variant applies and compiles: about ten minutes
 	$(CARGO) run -q -p labgrade -- mutants --check
+
+check_mutants: ## checks that the tests kill a sample of the mutants
 	$(CARGO) run -q -p labgrade -- mutants --sample 4 --above 0 --control 0
 
 page: ## builds the timeline page from labtest/page/src; nothing else needs Node.js

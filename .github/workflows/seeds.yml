@@ -1,4 +1,5 @@
 # Tests each correct variant of the solution with a thousand new seeds. No test may fail.
+# Also checks that every known bug still compiles, which takes too long for each change.
 name: seeds
 on:
   schedule:
@@ -7,6 +8,12 @@ on:
 permissions:
   contents: read
 jobs:
+  patches:
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/checkout@v7
+      - run: rustup update stable && rustup default stable
+      - run: make check_patches
   variants:
     runs-on: ubuntu-latest
     outputs:
