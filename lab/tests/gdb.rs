@@ -124,7 +124,7 @@ fn the_example_of_the_guide_leads_to_its_mistake() {
     let log = log.find(|it| it.to_string_lossy().ends_with(&format!("{TEST}-seed-1.ndjson"))).unwrap();
     let written = fs::metadata(&log).unwrap().modified().unwrap();
     // Without a seed, the command takes that failure.
-    let arguments = ["debug", TEST, "--print", "--writes", "state.followers[to].match_index"];
+    let arguments = ["debug", TEST, "--print", "--writes", "state.followers[3].match_index"];
     let (shown, code) = run(&tree, &mut lab(&arguments), "");
     assert!(code == Some(0) && !shown.contains("note:"), "{shown}");
     // The runs for the debugger once replaced the files of the student's run.
@@ -134,7 +134,8 @@ fn the_example_of_the_guide_leads_to_its_mistake() {
     let lines: Vec<&str> =
         blocks.flat_map(str::lines).map(|line| line.trim().trim_end_matches("..")).collect();
     assert_says(&shown, &lines);
-    assert_eq!(numbers_after(&shown, "success, term "), [1, 1], "{shown}");
+    let (_, writes) = shown.split_once("It has changed").unwrap();
+    assert_eq!(numbers_after(writes, "success, term "), [1, 1], "{shown}");
 
     let mut cargo = Command::new(env!("CARGO"));
     let (built, _) = run(&tree, cargo.args(["test", "--no-run", "-p", "raft", "--test", "suite"]), "");
@@ -214,9 +215,9 @@ fn an_editor_starts_the_same_run_and_another_run_is_refused() {
         text.replace("${workspaceFolder}", tree.to_str().unwrap())
     };
     let (source, program) = (text("setupCommands/1/text"), text("program"));
-    let commands = format!("{source}\n-file-exec-and-symbols {program:?}\n-exec-run\nvars to\n");
+    let commands = format!("{source}\n-file-exec-and-symbols {program:?}\n-exec-run\nvars args\n");
     let gdb = || run(&tree, Command::new("gdb").args(["-nx", "--interpreter=mi"]), &commands).0;
-    assert_says(&gdb(), &["the failure: range start index", "to = #"]);
+    assert_says(&gdb(), &["AppendEntries term #", "args = AppendEntriesArgs"]);
 
     let stops = Path::new(&program).with_file_name("stops.ndjson");
     let recorded = fs::read_to_string(&stops).unwrap();
