@@ -215,9 +215,9 @@ fn an_editor_starts_the_same_run_and_another_run_is_refused() {
         text.replace("${workspaceFolder}", tree.to_str().unwrap())
     };
     let (source, program) = (text("setupCommands/1/text"), text("program"));
-    let commands = format!("{source}\n-file-exec-and-symbols {program:?}\n-exec-run\nvars args\n");
+    let commands = format!("{source}\n-file-exec-and-symbols {program:?}\n-exec-run\nvars current_term\n");
     let gdb = || run(&tree, Command::new("gdb").args(["-nx", "--interpreter=mi"]), &commands).0;
-    assert_says(&gdb(), &["AppendEntries term #", "args = AppendEntriesArgs"]);
+    assert_says(&gdb(), &["AppendEntries term #", "current_term = #"]);
 
     let stops = Path::new(&program).with_file_name("stops.ndjson");
     let recorded = fs::read_to_string(&stops).unwrap();
