@@ -23,7 +23,7 @@ pub(crate) enum Point {
     Write,
 }
 
-/// What happens to a worker at a point.
+/// The fate of a worker at a point.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Fate {
     Go,

@@ -88,7 +88,7 @@ impl Stages {
         STAGES.iter().map(|(_, name, _)| *name).zip(self.times)
     }
 
-    /// What the events prove about the slowest stage, as a part of a sentence.
+    /// The proven facts about the slowest stage, as a part of a sentence.
     pub(crate) fn slowest(&self) -> &'static str {
         STAGES.iter().max_by_key(|(stage, ..)| self.times[*stage as usize]).map_or("", |(.., proven)| proven)
     }

@@ -48,7 +48,7 @@ impl<'a> Speed<'a> {
         self.took / self.commands.max(1)
     }
 
-    /// What the events prove about the slowest stage, as a part of a sentence. It has no number of this run.
+    /// The proven facts about the slowest stage, as a part of a sentence. It has no number of this run.
     pub fn slowest_stage(&self) -> &'static str {
         self.stages.slowest()
     }

@@ -34,7 +34,7 @@ enum Of {
     Rule(&'static Rule),
     /// The answers to clients contradict each other.
     Answers,
-    /// The same, in a store where every write that returns has taken effect.
+    /// Answers contradict each other, in a store where every finished write has taken effect.
     Writes,
     /// A thread panicked, or a check of the test names no rule.
     Thread,

@@ -60,7 +60,7 @@ pub(super) fn vote_forgotten(case: &Case<'_>) -> Option<String> {
     ))
 }
 
-/// What was special about the first vote, on which the voter began to decide at the event `begun`.
+/// The circumstances of the first vote, on which the voter began to decide at the event `begun`.
 fn first_vote(case: &Case<'_>, voter: usize, term: u64, begun: Number, is_own: bool) -> Option<String> {
     if is_own {
         let has_won = case.history.reigns.iter().any(|it| (it.server, it.term) == (voter, term));
