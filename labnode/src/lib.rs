@@ -7,6 +7,7 @@
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
 
+pub mod membership;
 mod messages;
 mod persister;
 mod storage;

@@ -8,6 +8,7 @@
 use std::time::Instant;
 
 use crate::log::Log;
+use crate::membership::Membership;
 use crate::progress::Progress;
 use crate::read_index::Reads;
 
@@ -49,7 +50,7 @@ pub(crate) struct Unsaved {
 pub(crate) struct Core {
     /// This server's position among the peers.
     pub(crate) me: usize,
-    /// Number of servers in the cluster, including this one.
+    /// Number of peers, including this server. All are members of the cluster, except in lab 2E.
     pub(crate) peer_count: usize,
 
     // "Persistent state on all servers: (Updated on stable storage before responding to RPCs)"
@@ -78,6 +79,8 @@ pub(crate) struct Core {
     /// This server has just stopped leading: the election thread must run its timer again and tell the
     /// service.
     pub(crate) deposed: bool,
+    /// Lab 2E: `None` if the members are fixed.
+    pub(crate) membership: Option<Membership>,
 }
 
 impl Core {
@@ -98,6 +101,7 @@ impl Core {
             election_deadline: now,
             unsaved: Unsaved::default(),
             deposed: false,
+            membership: None,
         };
         core.restart_election_timer(now);
         core
@@ -115,7 +119,7 @@ impl Core {
 
     /// The smallest number of servers that is more than half of the cluster.
     pub(crate) fn majority(&self) -> usize {
-        self.peer_count / 2 + 1
+        self.member_count() / 2 + 1
     }
 
     /// "If RPC request or response contains term T > currentTerm: set currentTerm = T, convert to follower"

@@ -28,9 +28,12 @@ impl Core {
     /// "On conversion to candidate, start election: increment currentTerm, vote for self, reset election
     /// timer, send RequestVote RPCs to all other servers" (rules for candidates). Returns the request to
     /// send, or `None` if `current_term` is already `u64::MAX`. Only a faulty peer can cause that; there is
-    /// no later term left for an election.
+    /// no later term left for an election. In lab 2E, a server outside the cluster also returns `None`.
     pub(crate) fn become_candidate(&mut self, now: Instant) -> Option<RequestVoteArgs> {
         self.restart_election_timer(now);
+        if !self.may_stand() {
+            return None;
+        }
         self.current_term = self.current_term.checked_add(1)?;
         self.voted_for = Some(self.me);
         self.unsaved.term_or_vote = true;
@@ -43,6 +46,7 @@ impl Core {
             candidate_id: self.me,
             last_log_index: self.log.last_index(),
             last_log_term: self.log.last_term(),
+            transfer: false,
         })
     }
 
@@ -96,7 +100,7 @@ impl Core {
     /// "If votes received from majority of servers: become leader" (rules for candidates).
     fn lead_if_elected(&mut self, now: Instant) {
         if let Role::Candidate { votes } = &self.role {
-            if votes.iter().filter(|&&granted| granted).count() >= self.majority() {
+            if self.members().iter().filter(|&&member| votes[member]).count() >= self.majority() {
                 self.become_leader(now);
             }
         }
@@ -111,6 +115,7 @@ impl Core {
         let progress = vec![Progress::new(next_index, now); self.peer_count];
         self.role = Role::Leader { progress, reads: Reads::default() };
         log::info!("leads term {} with a log up to {}", self.current_term, self.log.last_index());
+        self.expect_answers_from(now);
     }
 }
 
@@ -121,7 +126,7 @@ mod tests {
     use crate::core::tests::{core, core_after};
 
     fn ask(term: u64, candidate_id: usize, last_log_index: u64, last_log_term: u64) -> RequestVoteArgs {
-        RequestVoteArgs { term, candidate_id, last_log_index, last_log_term }
+        RequestVoteArgs { term, candidate_id, last_log_index, last_log_term, transfer: false }
     }
 
     fn granted(term: u64) -> RequestVoteReply {

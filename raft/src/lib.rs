@@ -24,6 +24,9 @@
 //! Two parts only make it faster, and the labs require neither: `read_index` serves reads without the log, and
 //! `try_hand_over` gives a single command to a waiting service without waking the applier.
 //!
+//! The optional lab 2E is in `membership`, with its functions and its thread in `raft::membership`. Without it,
+//! all peers are members.
+//!
 //! # Log replication, step by step
 //!
 //! | step | where |
@@ -45,6 +48,7 @@ mod apply;
 mod core;
 mod election;
 mod log;
+mod membership;
 mod messages;
 mod persist;
 mod progress;
@@ -57,7 +61,7 @@ pub use labnode::{ApplyMsg, NotLeader, Persister, Start, State};
 
 pub use crate::messages::{
     AppendEntriesArgs, AppendEntriesReply, Conflict, InstallSnapshotArgs, InstallSnapshotReply, LogEntry,
-    RaftClient, RaftService, RequestVoteArgs, RequestVoteReply,
+    RaftClient, RaftService, RequestVoteArgs, RequestVoteReply, TimeoutNowArgs,
 };
 pub use crate::raft::{MAX_COMMAND_BYTES, MAX_SNAPSHOT_BYTES, Raft};
 pub use crate::read_index::ReadIndexError;

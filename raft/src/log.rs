@@ -1,5 +1,8 @@
 //! The replicated log: entries after the snapshot, addressed by their index in the whole log.
 
+use labnode::membership::Members;
+
+use crate::membership::Configurations;
 use crate::messages::LogEntry;
 
 /// The largest valid index. A larger one can only come from damaged data, and adding to it could overflow.
@@ -16,12 +19,14 @@ pub(crate) struct Log {
     snapshot_term: u64,
     /// `entries[i]` is the entry at index `snapshot_index + 1 + i`.
     entries: Vec<LogEntry>,
+    /// Lab 2E: the entries that are configurations, and the configuration of the snapshot.
+    pub(crate) configurations: Configurations,
 }
 
 impl Log {
     /// An empty log after a snapshot whose last entry has this index and term; both are 0 without a snapshot.
     pub(crate) fn starting_after(index: u64, term: u64) -> Log {
-        Log { snapshot_index: index, snapshot_term: term, entries: Vec::new() }
+        Log { snapshot_index: index, snapshot_term: term, ..Log::default() }
     }
 
     /// The last index the snapshot covers; 0 without a snapshot.
@@ -32,6 +37,11 @@ impl Log {
     /// The term of the entry at [`snapshot_index`](Log::snapshot_index).
     pub(crate) fn snapshot_term(&self) -> u64 {
         self.snapshot_term
+    }
+
+    /// The configuration as of [`snapshot_index`](Log::snapshot_index), unless it is the initial one.
+    pub(crate) fn snapshot_members(&self) -> Option<Members> {
+        self.configurations.at(self.snapshot_index).cloned()
     }
 
     /// The index of the last entry, or the snapshot's last index if no entry follows it.
@@ -67,6 +77,7 @@ impl Log {
 
     /// Adds `entry` at the end and returns its index.
     pub(crate) fn push(&mut self, entry: LogEntry) -> u64 {
+        self.configurations.push(self.last_index() + 1, &entry.command);
         self.entries.push(entry);
         self.last_index()
     }
@@ -79,6 +90,7 @@ impl Log {
             self.snapshot_index
         );
         self.entries.truncate((first - self.snapshot_index - 1) as usize);
+        self.configurations.truncate_from(first);
     }
 
     /// Deletes all entries up to and including `index`, which a snapshot now covers, and keeps the later
@@ -89,6 +101,7 @@ impl Log {
         // Release the memory of a log that has become much shorter.
         self.entries.shrink_to(2 * self.entries.len());
         (self.snapshot_index, self.snapshot_term) = (index, term);
+        self.configurations.compact_to(index);
     }
 
     /// The index of the first entry after the snapshot that has the same term as the entry at `index`.

@@ -1,5 +1,6 @@
 //! The remote procedure calls between Raft peers (figures 2 and 13).
 
+use labnode::membership::Members;
 use serde::{Deserialize, Serialize};
 
 labrpc::service! {
@@ -12,6 +13,8 @@ labrpc::service! {
         rpc append_entries(AppendEntriesArgs) -> AppendEntriesReply;
         /// Brings a follower that is too far behind up to date (section 7).
         rpc install_snapshot(InstallSnapshotArgs) -> InstallSnapshotReply;
+        /// Lab 2E: the leader asks a follower to start an election at once (thesis, section 3.10).
+        rpc timeout_now(TimeoutNowArgs) -> ();
     }
 }
 
@@ -36,6 +39,8 @@ pub struct RequestVoteArgs {
     pub last_log_index: u64,
     /// "Term of candidate's last log entry"; 0 if it has none.
     pub last_log_term: u64,
+    /// Lab 2E: the leader has asked for this election, so its followers must not ignore the request.
+    pub transfer: bool,
 }
 
 /// Results of RequestVote (figure 2).
@@ -100,11 +105,20 @@ pub struct InstallSnapshotArgs {
     /// The service's state after applying `last_included_index`.
     #[serde(with = "serde_bytes")]
     pub data: Vec<u8>,
+    /// Lab 2E: the configuration as of `last_included_index`; `None` for the initial one.
+    pub members: Option<Members>,
 }
 
 /// Results of InstallSnapshot (figure 13).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InstallSnapshotReply {
     /// "currentTerm, for leader to update itself."
+    pub term: u64,
+}
+
+/// Arguments of TimeoutNow (lab 2E).
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TimeoutNowArgs {
+    /// The leader's term.
     pub term: u64,
 }

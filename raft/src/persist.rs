@@ -10,6 +10,7 @@
 use std::borrow::Cow;
 
 use labnode::Persister;
+use labnode::membership::Members;
 use serde::{Deserialize, Serialize};
 
 use crate::core::{Core, Persistent, Unsaved};
@@ -29,6 +30,8 @@ enum Record<'a> {
     LogAfter { snapshot_index: u64, snapshot_term: u64 },
     /// The log from index `first` on now consists of these entries.
     Entries { first: u64, entries: Cow<'a, [LogEntry]> },
+    /// Lab 2E: the configuration of the snapshot, unless it is the initial one.
+    SnapshotMembers(Members),
 }
 
 /// Reads and writes the disk of one Raft peer.
@@ -74,6 +77,9 @@ impl Storage {
                     for entry in entries.into_owned() {
                         state.log.push(entry);
                     }
+                }
+                Record::SnapshotMembers(members) => {
+                    state.log.configurations.set_snapshot(state.log.snapshot_index(), Some(members));
                 }
             }
         }
@@ -121,6 +127,9 @@ impl Storage {
         let (snapshot_index, snapshot_term) = (core.log.snapshot_index(), core.log.snapshot_term());
         write(&Record::LogAfter { snapshot_index, snapshot_term }, &mut journal);
         write_entries(core, snapshot_index + 1, &mut journal);
+        if let Some(members) = core.log.snapshot_members() {
+            write(&Record::SnapshotMembers(members), &mut journal);
+        }
         (self.whole_bytes, self.appended_bytes) = (journal.len(), 0);
         self.persister.save(journal, snapshot);
     }
@@ -231,7 +240,13 @@ mod tests {
         let disk = Persister::new();
         let (mut storage, mut core) = (storage(&disk), core(0, 3, 4, &[1, 2]));
         core.handle_request_vote(
-            &RequestVoteArgs { term: 5, candidate_id: 2, last_log_index: 9, last_log_term: 4 },
+            &RequestVoteArgs {
+                term: 5,
+                candidate_id: 2,
+                last_log_index: 9,
+                last_log_term: 4,
+                transfer: false,
+            },
             Instant::now(),
         );
         core.take_snapshot(1);

@@ -1,11 +1,14 @@
 //! [`Raft`]: a mutex around [`Core`], and the threads that run its rules.
 
+mod membership;
+
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Instant;
 
 use crossbeam_channel::Sender;
 use futures::channel::oneshot;
+use labnode::membership::Members;
 use labnode::{ApplyMsg, NotLeader, Persister, Start, State};
 use labrpc::RpcError;
 use parking_lot::{Condvar, Mutex, MutexGuard};
@@ -14,7 +17,7 @@ use crate::apply::ToApply;
 use crate::core::Core;
 use crate::messages::{
     AppendEntriesArgs, AppendEntriesReply, InstallSnapshotArgs, InstallSnapshotReply, RaftClient,
-    RaftService, RequestVoteArgs, RequestVoteReply,
+    RaftService, RequestVoteArgs, RequestVoteReply, TimeoutNowArgs,
 };
 use crate::persist::Storage;
 use crate::progress::Sent;
@@ -46,6 +49,8 @@ struct Shared {
     replicators: Vec<Condvar>,
     /// Signalled when there is something to apply.
     applier: Condvar,
+    /// Lab 2E: signalled when TimeoutNow is due.
+    supervisor: Condvar,
     /// The applier thread owns the channel, so that it closes when this peer has stopped.
     apply_ch: Weak<Sender<ApplyMsg>>,
     /// The service's callback for when this server stops leading.
@@ -79,6 +84,17 @@ impl Raft {
     /// If `peers` is empty or has no position `me`, and if the persisted state cannot be read: a server that
     /// does not know its votes and acknowledged entries must not run.
     pub fn new(peers: Vec<RaftClient>, me: usize, persister: Persister, apply_ch: Sender<ApplyMsg>) -> Raft {
+        Raft::launch(peers, me, None, persister, apply_ch)
+    }
+
+    /// Only lab 2E has `initial` members.
+    fn launch(
+        peers: Vec<RaftClient>,
+        me: usize,
+        initial: Option<Members>,
+        persister: Persister,
+        apply_ch: Sender<ApplyMsg>,
+    ) -> Raft {
         assert!(!peers.is_empty(), "Raft::new: a cluster needs at least one peer, `peers` is empty");
         assert!(
             me < peers.len(),
@@ -94,12 +110,14 @@ impl Raft {
             )
         });
         let core = Core::new(me, peers.len(), persistent, Instant::now());
+        let core = core.with_members(initial, Instant::now());
         let apply_ch = Arc::new(apply_ch);
         let shared = Arc::new(Shared {
             me,
             election: Condvar::new(),
             replicators: peers.iter().map(|_| Condvar::new()).collect(),
             applier: Condvar::new(),
+            supervisor: Condvar::new(),
             apply_ch: Arc::downgrade(&apply_ch),
             on_deposed: OnceLock::new(),
             handed_over: AtomicU64::new(core.last_applied),
@@ -119,7 +137,8 @@ impl Raft {
     /// leader's log; it does not guarantee that the command will ever be committed.
     ///
     /// # Errors
-    /// [`NotLeader`] if this server does not lead, and after [`kill`](Raft::kill).
+    /// [`NotLeader`] if this server does not lead, after [`kill`](Raft::kill), and during a
+    /// [`transfer`](Raft::transfer).
     ///
     /// # Panics
     /// If the command is longer than [`MAX_COMMAND_BYTES`].
@@ -129,7 +148,7 @@ impl Raft {
             "Raft::start: a command of {} bytes is above the limit of {MAX_COMMAND_BYTES}",
             command.len()
         );
-        let mut locked = self.shared.lock().ok_or(NotLeader)?;
+        let mut locked = self.shared.lock().filter(|it| !it.core.is_handing_over()).ok_or(NotLeader)?;
         let index = locked.core.append_command(command).ok_or(NotLeader)?;
         let term = locked.core.current_term;
         self.shared.settle(&mut locked, Instant::now());
@@ -216,6 +235,9 @@ impl RaftService for Raft {
     fn request_vote(&self, args: RequestVoteArgs) -> labrpc::Result<RequestVoteReply> {
         let mut locked = self.shared.lock().ok_or(RpcError::Stopped)?;
         let now = Instant::now();
+        if locked.core.ignores_candidate(&args, now) {
+            return Ok(RequestVoteReply { term: locked.core.current_term, vote_granted: false });
+        }
         let reply = locked.core.handle_request_vote(&args, now);
         self.shared.settle(&mut locked, now);
         Ok(reply)
@@ -224,6 +246,7 @@ impl RaftService for Raft {
     fn append_entries(&self, args: AppendEntriesArgs) -> labrpc::Result<AppendEntriesReply> {
         let mut locked = self.shared.lock().ok_or(RpcError::Stopped)?;
         let now = Instant::now();
+        locked.core.note_leader(args.term, now);
         let reply = locked.core.handle_append_entries(args, now);
         self.shared.settle(&mut locked, now);
         Ok(reply)
@@ -232,6 +255,7 @@ impl RaftService for Raft {
     fn install_snapshot(&self, args: InstallSnapshotArgs) -> labrpc::Result<InstallSnapshotReply> {
         let mut locked = self.shared.lock().ok_or(RpcError::Stopped)?;
         let now = Instant::now();
+        locked.core.note_leader(args.term, now);
         let (reply, news) = locked.core.handle_install_snapshot(&args, now);
         if news {
             let Locked { core, storage } = &mut *locked;
@@ -239,6 +263,10 @@ impl RaftService for Raft {
         }
         self.shared.settle(&mut locked, now);
         Ok(reply)
+    }
+
+    fn timeout_now(&self, args: TimeoutNowArgs) -> labrpc::Result<()> {
+        self.shared.stand_at_once(&args)
     }
 }
 
@@ -284,6 +312,7 @@ impl Shared {
         for peer in core.others().filter(|&peer| core.wants_to_send(peer, now)) {
             self.replicators[peer].notify_one();
         }
+        self.settle_membership(core, now);
         if core.deposed {
             self.election.notify_one();
         }
@@ -317,7 +346,8 @@ impl Shared {
 
     /// "It ... issues RequestVote RPCs in parallel to each of the other servers" (section 5.2).
     fn request_votes(self: &Arc<Self>, args: &RequestVoteArgs) {
-        for peer in (0..self.peers.len()).filter(|&peer| peer != self.me) {
+        let members = self.locked.lock().core.members();
+        for peer in members.into_iter().filter(|&peer| peer != self.me) {
             let (shared, asked) = (Arc::clone(self), args.clone());
             self.peers[peer].request_vote(args).on_reply(move |reply| {
                 let (Ok(reply), Some(mut locked)) = (reply, shared.lock()) else { return };
@@ -365,6 +395,9 @@ impl Shared {
         self.peers[peer].append_entries(args).on_reply(move |reply| {
             let Some(mut locked) = shared.lock() else { return };
             let now = Instant::now();
+            if reply.is_ok() {
+                locked.core.note_answer(peer, sent.term, now);
+            }
             match reply {
                 Ok(reply) => locked.core.handle_append_entries_reply(peer, sent, &reply, now),
                 Err(_) => locked.core.handle_append_entries_lost(peer, sent),

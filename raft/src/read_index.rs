@@ -20,6 +20,7 @@ use std::collections::VecDeque;
 use futures::channel::oneshot::Sender;
 
 use crate::core::{Core, Role};
+use crate::membership::configuration;
 
 /// The reason why a read index was refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -76,9 +77,11 @@ impl Core {
     /// round a majority has answered. This server counts as one that has.
     pub(crate) fn confirm_reads(&mut self) {
         let majority = self.majority();
+        let members = configuration(&self.membership, &self.log);
         let Role::Leader { progress, reads } = &mut self.role else { return };
         while let Some(read) = reads.pending.front() {
-            let peers = progress.iter().enumerate();
+            let peers =
+                progress.iter().enumerate().filter(|(peer, _)| members.is_none_or(|it| it.contains(peer)));
             let acks = peers.filter(|(peer, p)| *peer == self.me || p.acked_round >= read.round).count();
             if acks < majority {
                 return;

@@ -178,6 +178,7 @@ impl Core {
         let Role::Leader { progress, .. } = &self.role else { return };
         let mut match_indexes: Vec<u64> = progress.iter().map(|progress| progress.match_index).collect();
         match_indexes[self.me] = self.log.last_index();
+        self.count_only_members(&mut match_indexes);
         match_indexes.sort_unstable();
         // The indexes are in ascending order, so a majority of them are at least `n`.
         let n = match_indexes[self.peer_count - self.majority()];
@@ -192,15 +193,16 @@ impl Core {
         match &self.role {
             Role::Leader { progress, reads } => {
                 progress[peer].wants_to_send(self.log.last_index(), reads.round(), now)
+                    && self.is_member(peer)
             }
             Role::Follower | Role::Candidate { .. } => false,
         }
     }
 
-    /// When the next heartbeat to `peer` is due, if this server leads.
+    /// When the next heartbeat to `peer` is due, if this server leads and `peer` is a member.
     pub(crate) fn heartbeat_due(&self, peer: usize) -> Option<Instant> {
         match &self.role {
-            Role::Leader { progress, .. } => Some(progress[peer].heartbeat_due),
+            Role::Leader { progress, .. } => self.is_member(peer).then_some(progress[peer].heartbeat_due),
             Role::Follower | Role::Candidate { .. } => None,
         }
     }

@@ -41,6 +41,7 @@ impl Core {
             last_included_index: index,
             last_included_term: self.log.snapshot_term(),
             data: Vec::new(),
+            members: self.log.snapshot_members(),
         })
     }
 
@@ -73,6 +74,7 @@ impl Core {
         } else {
             self.log = Log::starting_after(args.last_included_index, args.last_included_term);
         }
+        self.log.configurations.set_snapshot(args.last_included_index, args.members.clone());
         // 8. "Reset state machine using snapshot contents": the applier does this when it finds that the log
         // begins after `last_applied`.
         self.commit_index = args.last_included_index;
@@ -114,7 +116,13 @@ mod tests {
     use crate::election::ELECTION_TIMEOUT_MAX;
 
     fn install(term: u64, last_included_index: u64, last_included_term: u64) -> InstallSnapshotArgs {
-        InstallSnapshotArgs { term, leader_id: 1, last_included_index, last_included_term, data: Vec::new() }
+        InstallSnapshotArgs {
+            term,
+            leader_id: 1,
+            last_included_index,
+            last_included_term,
+            ..Default::default()
+        }
     }
 
     fn receive(core: &mut Core, args: &InstallSnapshotArgs) -> bool {
