@@ -106,5 +106,5 @@ pub use report::timeline_page::timeline_page;
 pub use rule::{Judged, Objection, Rule};
 pub use run::threads::shielded;
 pub use run::{ClientHost, Incarnation, Run, Speed, Subject, Task, panic_message};
-pub use runner::{objection, run, run_named, run_reviewed, run_seeds};
+pub use runner::{objection, run, run_named, run_reviewed, run_seeds, skips_optional};
 pub use text::{count, seconds, servers, show, thousands};

@@ -21,6 +21,7 @@ use crate::report::stuck::blocking_holds;
 use crate::report::style::{self, Style};
 use crate::report::{Report, logger};
 use crate::run::{Limits, Run, TimelineSetting, install_hook, timeline_setting};
+pub use filter::skips_optional;
 use single_run::run_once;
 
 /// The limits of the labs for one test and for one call. The limit for a call is so long that a thread that still holds
