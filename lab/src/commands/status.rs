@@ -9,17 +9,18 @@ use serde::Serialize;
 pub use crate::tracking::step_order::Done;
 
 use crate::course::labs::Lab;
-use crate::course::steps::{LabSteps, Language, Step};
+use crate::course::steps::{LabSteps, Language};
 use crate::engine::workspace::Workspace;
 use crate::outcome::warnings::Warnings;
 use crate::terminal::text::folded;
 use crate::tracking::saved_results::{Progress, Sources, State};
-use crate::tracking::step_order::Course;
+use crate::tracking::step_order::{At, Course};
 
 /// Shows which steps of the labs are done, and what comes next
 ///
 /// It shows the results that `cargo lab run` and `cargo lab watch` have stored, and runs nothing itself.
-/// Tests that passed before your last changes are marked, so that you can run them again.
+/// Tests that passed before your last changes are marked, so that you can run them again. An optional lab is shown
+/// only if you name it.
 ///
 /// Exit code: 0, or 2 if the status could not be read.
 #[derive(Debug, clap::Args)]
@@ -79,7 +80,8 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let workspace = Workspace::find()?;
     let root = workspace.root();
     let (sources, progress, language) = (Sources::read(root), Progress::read(root)?, Language::of_user());
-    let course = Course::read(root, None)?;
+    let optional = args.labs.iter().copied().find(|lab| lab.is_optional());
+    let course = Course::read_with(root, optional, &args.labs)?;
     let lab = |(lab, steps): &(Lab, LabSteps)| LabStatus {
         lab: *lab,
         mit: course.syllabus.mit_name(*lab),
@@ -111,11 +113,26 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let next = course.present(&progress, &sources);
     let is_next = |lab: Lab| next.is_some_and(|at| course.lab(at) == lab);
     println!("{}", shown(&labs, |lab| args.labs.contains(&lab) || args.labs.is_empty() && is_next(lab)));
+    if args.labs.is_empty() {
+        print!("{}", optional_labs(&course, language)?);
+    }
     match next {
-        Some(at) => print!("{}", advice(&course.name(at), course.step(at), language)),
+        Some(at) => print!("{}", advice(&course, at, language)),
+        None if optional.is_some() => println!("All steps from this lab on are done."),
         None => println!("All steps of all labs are done."),
     }
     Ok(ExitCode::SUCCESS)
+}
+
+/// A line for each optional lab of the tree.
+fn optional_labs(course: &Course, language: Language) -> io::Result<String> {
+    let mut text = String::new();
+    for lab in course.syllabus.labs().filter(|lab| lab.is_optional()) {
+        if let Some(steps) = LabSteps::read(&course.root, lab)? {
+            text += &format!("Optional: {lab}, {}. See `cargo lab status {lab}`.\n\n", steps.title(language));
+        }
+    }
+    Ok(text)
 }
 
 /// A line for each lab, followed by its steps if the lab is `open`.
@@ -167,10 +184,12 @@ fn shown(labs: &[LabStatus], open: impl Fn(Lab) -> bool) -> String {
 }
 
 /// The advice for the next step.
-fn advice(name: &str, step: &Step, language: Language) -> String {
+fn advice(course: &Course, at: At, language: Language) -> String {
+    let (name, lab, step) = (course.name(at), course.lab(at), course.step(at));
     let words = step.words(language);
+    let named = if lab.is_optional() { format!(" {lab}") } else { String::new() };
     format!(
-        "Next is {name}, {}:\n{}\n\n  cargo lab watch    runs its tests whenever you save, and has hints\n  cargo lab run {}\n",
+        "Next is {name}, {}:\n{}\n\n  cargo lab watch{named}    runs its tests whenever you save, and has hints\n  cargo lab run {}\n",
         words.title,
         folded(&words.task, 0),
         step.tests.join(" ")

@@ -31,6 +31,8 @@ struct Declaration {
     #[serde(default)]
     needs: Vec<String>,
     graded: Option<bool>,
+    extends: Option<String>,
+    begun_by: Option<String>,
     #[serde(default)]
     pages: Vec<String>,
     /// By the name of the course. [`Declaration::parse`] adds the default course.
@@ -60,6 +62,10 @@ impl Declaration {
         if it.places.values().any(|place| !place.mit.is_empty() && place.mit.len() != it.parts.len()) {
             return Err("`mit` must have one name for each of the `parts`".into());
         }
+        if it.extends.is_some() != it.begun_by.is_some() || it.extends.is_some() && it.graded.is_some() {
+            return Err("an optional lab has both `extends` and `begun_by`, and no `graded`".into());
+        }
+        it.builds_on.extend(it.extends.clone());
         let paths = ["src", "src/lib.rs"].map(|path| format!("{directory}/{path}"));
         Ok(Declaration { directory, paths, ..it })
     }
@@ -89,8 +95,8 @@ static DECLARATIONS: LazyLock<Vec<Declaration>> = LazyLock::new(|| {
 pub struct Package(pub(crate) &'static str);
 
 impl Package {
-    /// The packages of all courses, in the order of their labs. Exercises such as lab 0 come last, so that tests are looked
-    /// for in the other labs first.
+    /// The packages of all courses, in the order of their labs. Exercises such as lab 0 and optional labs come last,
+    /// so that tests are looked for in the other labs first.
     pub fn all() -> impl Iterator<Item = Package> + Clone {
         let of = |graded| {
             DECLARATIONS.iter().map(|it| Package(it.directory)).filter(move |it| it.is_graded() == graded)
@@ -117,14 +123,31 @@ impl Package {
         self.0
     }
 
+    /// Whether the package is only a suite, whose labs students may add to another crate. Commands and policies leave
+    /// it out unless they name it.
+    pub fn is_optional(self) -> bool {
+        self.declaration().extends.is_some()
+    }
+
+    /// For an optional package, a function that only those solutions have which have begun its labs.
+    pub fn begun_by(self) -> Option<&'static str> {
+        self.declaration().begun_by.as_deref()
+    }
+
+    /// The package in whose sources students write these labs: the one that an optional package extends, or else this.
+    pub fn written_in(self) -> Package {
+        let extended = self.declaration().extends.as_deref();
+        extended.map_or(self, |name| Package::named(name).expect("a lab extends a lab's crate"))
+    }
+
     /// The path of the student's files in a tree, such as `raft/src`.
     pub fn sources(self) -> &'static str {
-        &self.declaration().paths[0]
+        &self.written_in().declaration().paths[0]
     }
 
     /// The path of the root of the student's crate, such as `raft/src/lib.rs`.
     pub fn library(self) -> &'static str {
-        &self.declaration().paths[1]
+        &self.written_in().declaration().paths[1]
     }
 
     /// Whether the tree at `root` has this package.
@@ -168,7 +191,7 @@ impl Package {
 
     /// Whether a policy grades its labs by default.
     pub fn is_graded(self) -> bool {
-        self.declaration().graded != Some(false)
+        self.declaration().graded != Some(false) && !self.is_optional()
     }
 }
 
@@ -203,14 +226,19 @@ impl Lab {
         (0..LABS.len()).map(Lab)
     }
 
-    /// The labs that a policy grades by default: those of the default course, except exercises such as lab 0.
+    /// The labs that a policy grades by default: those of the default course, except exercises and optional labs.
     pub fn graded() -> impl Iterator<Item = Lab> {
         Lab::all().filter(|lab| lab.is_graded() && lab.package().place_in(DEFAULT_COURSE).is_some())
     }
 
-    /// Whether the lab is more than an exercise.
+    /// Whether the lab is neither an exercise nor optional.
     pub fn is_graded(self) -> bool {
         self.package().is_graded()
+    }
+
+    /// See [`Package::is_optional`].
+    pub fn is_optional(self) -> bool {
+        self.package().is_optional()
     }
 
     /// The name of the lab's guide in `docs`.
@@ -299,6 +327,17 @@ mod tests {
         assert!(error.starts_with("`2z` is not a lab; labs are L0, ") && error.contains("2A, 2B"), "{error}");
     }
 
+    #[test]
+    fn an_optional_lab_has_the_sources_of_the_lab_that_it_extends() {
+        let package = "2e".parse::<Lab>().unwrap().package();
+        assert!(package.is_optional() && !package.is_graded() && !package.written_in().is_optional());
+        assert_eq!([package.sources(), package.library()], ["raft/src", "raft/src/lib.rs"]);
+        assert!(package.builds_on().eq([package.written_in()]));
+        // Otherwise `cargo test` and `cargo lab mutants` would leave the lab out for the course's solution.
+        let solution = labindex::Sources::read(Path::new("../raft"));
+        assert!(solution.defines(package.begun_by().unwrap()) && !solution.defines("basic_agree_2B"));
+    }
+
     /// The mistakes in a declaration, compared with its crate's manifest and with the other labs.
     fn mistakes(declaration: &Declaration, manifest: &str) -> Vec<String> {
         let manifest: toml::Table = manifest.parse().unwrap();
@@ -307,7 +346,8 @@ mod tests {
         if manifest["package"]["name"].as_str() != Some(name) {
             mistakes.push(format!("the crate must be called {name}, like its directory"));
         }
-        let dependencies = manifest["dependencies"].as_table().unwrap().keys();
+        let kind = if declaration.extends.is_some() { "dev-dependencies" } else { "dependencies" };
+        let dependencies = manifest[kind].as_table().unwrap().keys();
         let direct = dependencies.filter_map(|it| Package::named(it));
         let used = direct.flat_map(|it| it.builds_on().chain([it])).map(Package::name);
         let used = used.filter(|lab| !declaration.builds_on.iter().any(|it| it == lab));
@@ -341,6 +381,7 @@ mod tests {
         let error =
             |more| Declaration::parse("a", &format!("seeds = 1\nparts = [\"X\"]\n{more}")).unwrap_err();
         assert!(error("").contains("in no course"));
+        assert!(error("number = 2\nextends = \"raft\"").contains("both `extends` and `begun_by`"));
         assert!(error("[course.2026]\nnumber = 1\nmit = [\"1A\", \"1B\"]").contains("one name for each"));
     }
 }

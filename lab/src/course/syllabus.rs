@@ -64,11 +64,12 @@ impl Syllabus {
     /// The labs, in the order in which students do them.
     pub fn labs(self) -> impl Iterator<Item = Lab> {
         let mut labs: Vec<Lab> = Lab::all().filter(|lab| self.has(lab.package())).collect();
-        labs.sort_by_key(|lab| (self.number(lab.package()), self.mit_name(*lab).unwrap_or(lab.name())));
+        let name = |lab: Lab| self.mit_name(lab).unwrap_or(lab.name());
+        labs.sort_by_key(|lab| (self.number(lab.package()), lab.is_optional(), name(*lab)));
         labs.into_iter()
     }
 
-    /// The labs that a policy of this course grades by default: all except exercises such as lab 0.
+    /// The labs that a policy of this course grades by default: all except exercises and optional labs.
     pub fn graded(self) -> impl Iterator<Item = Lab> {
         self.labs().filter(|lab| lab.is_graded())
     }
@@ -154,7 +155,8 @@ mod tests {
     #[test]
     fn the_default_course_has_the_labs_of_the_first_release() {
         let labs: Vec<String> = Syllabus::DEFAULT.labs().map(|lab| Syllabus::DEFAULT.label(lab)).collect();
-        assert_eq!(labs.join(" "), "L0 2A 2B 2C 2D 3A 3B 4A 4B");
+        assert_eq!(labs.join(" "), "L0 2A 2B 2C 2D 2E 3A 3B 4A 4B");
+        assert_eq!(Vec::from_iter(Lab::graded().map(Lab::name)).join(" "), "2A 2B 2C 2D 3A 3B 4A 4B");
         assert!(Lab::graded().eq(Syllabus::DEFAULT.graded()));
     }
 

@@ -76,8 +76,8 @@ impl Workspace {
 
     /// Builds the necessary suites and selects the tests that match any of `filters`. The name of a lab
     /// selects all its tests. Any other text selects the tests whose names contain it, in any letter case.
-    /// Without filters, selects all tests. Cargo prints its progress. If a filter matches nothing, returns an
-    /// error that names it, before building anything.
+    /// Without filters, selects all tests except those of optional labs. Cargo prints its progress. If a filter
+    /// matches nothing, returns an error that names it, before building anything.
     pub fn select(&self, filters: &[String]) -> io::Result<Selection> {
         let mut selection = Selection { suites: Vec::new(), tests: Vec::new() };
         let packages = self.packages(filters)?;
@@ -114,6 +114,7 @@ impl Workspace {
         there.dedup();
         there.sort_by_key(|package| !package.is_graded());
         if filters.is_empty() {
+            there.retain(|package| !package.is_optional());
             return Ok(there);
         }
         // MIT's `2` would match the tests of Raft, which is not what the student means.
@@ -143,7 +144,8 @@ impl Workspace {
     /// A note for each filter that also matches tests outside of the `packages` that are built.
     fn left_out(&self, filters: &[String], packages: &[Package]) -> Vec<String> {
         let note = |filter: &String| {
-            let others = Package::all().filter(|package| !packages.contains(package));
+            let others =
+                Package::all().filter(|package| !packages.contains(package) && !package.is_optional());
             let names = others.flat_map(|package| test_names::tests(&self.root, package));
             let names: Vec<_> = names.filter(|name| means(filter, name)).collect();
             let (count, example) = (names.len(), short_name(names.first()?));
@@ -253,7 +255,7 @@ mod tests {
         for (filter, hint) in [
             ("3a", "this tree has no tests of lab 3A"),
             ("basic_agre_2B", "no test has \"basic_agre_2B\" in its name; did you mean basic_agree_2B?"),
-            ("zzz", "A filter is a lab (L0, 2A, 2B, 2C, 2D, 3A, 3B, 4A, 4B) or a part of a test's name"),
+            ("zzz", "A filter is a lab (L0, 2A, 2B, 2C, 2D, 2E, 3A, 3B, 4A, 4B) or a part of a test's name"),
         ] {
             let said = no_such_test(filter, &names, Syllabus::DEFAULT);
             assert!(said.contains(hint), "{said}");
@@ -290,6 +292,7 @@ mod tests {
         put("raft", "fn basic_agree_2B() {}\nfn figure8_2C() {}\n");
         put("kvraft", "fn basic_3A() {}\nfn one_client_3A() {}\n");
         put("ping", "fn first_L0() {}\n");
+        put("membership", "fn basic_change_2E() {}\n");
         let workspace = Workspace { root: place.path().to_owned() };
         let packages = |filters: &[&str]| {
             let filters: Vec<_> = filters.iter().map(|it| (*it).to_owned()).collect();
@@ -308,6 +311,8 @@ mod tests {
         assert!(notes.len() == 1 && notes[0].ends_with("as basic_3A"), "{notes:?}");
         assert_eq!(packages(&["l0"]), Ok(vec![ping]));
         assert_eq!(packages(&[]), Ok(vec![raft, kvraft, ping]));
+        assert_eq!(packages(&["2"]), Ok(vec![raft]));
+        assert_eq!(packages(&["2e", "change"]), Ok(vec![Package::named("membership").unwrap()]));
         assert!(packages(&["2B", "bogus"]).unwrap_err().contains("no test has \"bogus\" in its name"));
         assert_eq!(workspace.test("ONE_CLIENT").unwrap(), "one_client_3A");
         assert!(workspace.test("_3A").unwrap_err().to_string().ends_with("basic_3A, one_client_3A"));

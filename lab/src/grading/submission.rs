@@ -105,7 +105,8 @@ fn stands_alone(package: &Package) -> bool {
 }
 
 fn rooms(syllabus: Syllabus) -> String {
-    Vec::from_iter(Package::all().filter(|it| syllabus.has(*it)).map(Package::sources)).join(", ")
+    let packages = Package::all().filter(|it| syllabus.has(*it) && !it.is_optional());
+    Vec::from_iter(packages.map(Package::sources)).join(", ")
 }
 
 fn many_entries(syllabus: Syllabus) -> String {

@@ -99,8 +99,8 @@ fn with_sources(course: &Files, sources: &[&str], left_out: &[(&str, &str)]) -> 
             return Err(StarterError::Missing(needed));
         }
     }
-    let has = |package: Package, file: &str| tree.contains_key(&format!("{}/{file}", package.directory()));
-    if let Some(package) = Package::all().find(|it| has(*it, "Cargo.toml") && !has(*it, "src/lib.rs")) {
+    let has_crate = |package: &Package| tree.contains_key(&format!("{}/Cargo.toml", package.directory()));
+    if let Some(package) = Package::all().find(|it| has_crate(it) && !tree.contains_key(it.library())) {
         return Err(StarterError::Missing(package.library()));
     }
     manifests::edit(&mut tree, ".cargo/config.toml", |settings, _| drop(settings.remove("alias")))?;

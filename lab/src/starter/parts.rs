@@ -7,7 +7,7 @@ pub use crate::compat::of_starter::ROOMS;
 
 /// The directories that belong to the student, such as `raft/src`.
 pub fn rooms() -> impl Iterator<Item = &'static str> + Clone {
-    Package::all().map(Package::sources)
+    Package::all().filter(|package| !package.is_optional()).map(Package::sources)
 }
 
 /// Whether a file belongs to the student.

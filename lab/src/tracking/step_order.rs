@@ -10,7 +10,7 @@ use crate::course::steps::{LabSteps, Language, Step};
 use crate::course::syllabus::Syllabus;
 use crate::tracking::saved_results::{Progress, Sources, State};
 
-/// All labs that have steps.
+/// All labs that have steps, except the optional ones that the user has not named.
 #[derive(Debug)]
 pub(crate) struct Course {
     pub(crate) root: PathBuf,
@@ -29,8 +29,13 @@ pub(crate) struct At {
 
 impl Course {
     pub(crate) fn read(root: &Path, from: Option<Lab>) -> io::Result<Course> {
+        Course::read_with(root, from, from.as_slice())
+    }
+
+    /// Also reads the optional labs among `named`.
+    pub(crate) fn read_with(root: &Path, from: Option<Lab>, named: &[Lab]) -> io::Result<Course> {
         let (syllabus, mut labs) = (Syllabus::of_tree(root)?, Vec::new());
-        for lab in syllabus.labs_then_others() {
+        for lab in syllabus.labs_then_others().filter(|lab| !lab.is_optional() || named.contains(lab)) {
             labs.extend(LabSteps::read(root, lab)?.map(|steps| (lab, steps)));
         }
         let first = from.and_then(|from| labs.iter().position(|(lab, _)| *lab == from));

@@ -97,7 +97,7 @@ fn an_update_replaces_only_the_courses_files_and_can_be_undone() {
     let (said, _) = lab(&tree, &["update"], &[]);
     assert_says(&said, &["has release ", " already"]);
 
-    // Imitate an older release: one file differs, one exists no longer, and one lab is missing.
+    // Imitate an older release: one file differs, one exists no longer, and two labs are missing.
     let (list, suite) = (tree.join(".course-files"), tree.join("raft/tests/suite.rs"));
     let sum = |text: &str| format!("{:08x}", crc32fast::hash(text.as_bytes()));
     let now = fs::read_to_string(&list).unwrap();
@@ -109,6 +109,7 @@ fn an_update_replaces_only_the_courses_files_and_can_be_undone() {
     fs::create_dir(tree.join("old")).unwrap();
     fs::write(tree.join("old/tool.rs"), "tool").unwrap();
     fs::remove_dir_all(tree.join("shardkv")).unwrap();
+    fs::remove_dir_all(tree.join("membership")).unwrap();
     // Add a student's changes.
     fs::write(tree.join("raft/src/raft.rs"), "my solution").unwrap();
     fs::remove_file(tree.join("raft/src/messages.rs")).unwrap();
@@ -127,6 +128,7 @@ fn an_update_replaces_only_the_courses_files_and_can_be_undone() {
     assert_eq!([text("raft/src/raft.rs"), text("notes.txt")], ["my solution", "more notes"]);
     assert!(!tree.join("raft/src/messages.rs").exists() && !tree.join("old").exists());
     assert!(text("raft/tests/suite.rs").contains("mod ") && text("shardkv/src/server.rs").contains("todo!"));
+    assert!(tree.join("membership/tests/suite.rs").is_file() && !tree.join("membership/src").exists());
     assert_eq!(text(".course-files"), now);
     assert_eq!(text(".lab-before-update/1/files/README.md"), "my notes");
 

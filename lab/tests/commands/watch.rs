@@ -3,7 +3,7 @@
 use std::io::{BufRead as _, BufReader};
 use std::process::Stdio;
 
-use crate::stand_in::{GOOD, put};
+use crate::stand_in::{GOOD, LACKS_2E, put, put_optional_lab};
 use crate::{assert_says, command, lab, tree};
 
 /// `b_2B` fails with every seed.
@@ -38,6 +38,32 @@ fn steps_are_tried_in_order_up_to_the_first_failure() {
         "next    2B.1 T\n",
     ];
     assert_once(BAD, 1, &failed);
+}
+
+#[test]
+fn an_optional_lab_runs_only_if_it_is_named() {
+    let place = tree(LACKS_2E);
+    let root = place.path();
+    put_optional_lab(root);
+    let steps = std::fs::read_to_string(root.join("docs/steps/2a.toml")).unwrap();
+    put(root, "membership/steps/2e.toml", &steps.replace("a_2A", "e_2E"));
+    let said = |command: &str, code| {
+        let (said, ended) = lab(root, &Vec::from_iter(command.split(' ')));
+        assert_eq!(ended, Some(code), "{command}: {said}");
+        said
+    };
+    for command in ["watch --once", "watch 2B --once", "run", "run 2", "stress --seeds 1", "status --json"] {
+        let said = said(command, 0);
+        assert!(!said.contains("2E") && !said.contains("membership"), "{command}: {said}");
+    }
+    for command in ["run 2e --no-simplify", "stress 2E --seeds 1 --no-simplify", "watch 2E --once"] {
+        assert_says(&said(command, 1), &["e_2E", "not yet implemented: 2E"]);
+    }
+    assert_says(&said("status", 0), &["Optional: 2E, x. ", "All steps of all labs are done."]);
+    assert_says(&said("status 2E", 0), &["FAILED  2E.1", "cargo lab watch 2E "]);
+    put(root, "raft/src/lib.rs", GOOD);
+    assert!(!said("status 2E", 0).contains("FAILED"), "the failure is of earlier sources");
+    assert_says(&said("watch 2E --once", 0), &["ok      e_2E\ndone    2E x\n"]);
 }
 
 #[test]

@@ -14,12 +14,34 @@ pub(crate) const WARNS: &str = r#"pub fn behave(test: &str, seed: u64) -> (u64, 
 }
 "#;
 
+/// Code that passes every test except those of the optional lab.
+pub(crate) const LACKS_2E: &str = r#"pub fn behave(test: &str, _: u64) -> (u64, &'static str) {
+    if test.ends_with("_2E") { (1, "not yet implemented: 2E") } else { (0, "") }
+}
+"#;
+
 /// The source of a suite for a package, with these tests.
 pub(crate) fn suite(package: &str, tests: &[&str]) -> String {
     // The command reads test names from these functions before it builds anything.
     let functions = tests.iter().map(|test| test.rsplit("::").next().unwrap());
     let functions = functions.map(|name| format!("#[allow(dead_code, non_snake_case)]\nfn {name}() {{}}\n"));
     SUITE.replace("TESTS", &format!("{tests:?}")).replace("PACKAGE", package) + &functions.collect::<String>()
+}
+
+/// Adds the optional lab 2E to a workspace that has `raft`. Its one test is `e_2E`.
+pub(crate) fn put_optional_lab(root: &Path) {
+    let manifest = "[package]\nname = \"membership\"\nversion = \"0.1.0\"\nedition = \"2024\"\n\
+                    [dev-dependencies]\nraft.path = \"../raft\"\n[[test]]\nname = \"suite\"\nharness = false\n";
+    put(root, "membership/Cargo.toml", manifest);
+    put(root, "membership/tests/suite.rs", &suite("raft", &["lab::e_2E"]));
+    let text = |name: &str| fs::read_to_string(root.join(name)).unwrap();
+    put(root, "Cargo.toml", &text("Cargo.toml").replace("members = [", "members = [\"membership\", "));
+    if root.join("Cargo.lock").exists() {
+        let raft = "[[package]]\nname = \"raft\"";
+        let entry =
+            "[[package]]\nname = \"membership\"\nversion = \"0.1.0\"\ndependencies = [\n \"raft\",\n]\n\n";
+        put(root, "Cargo.lock", &text("Cargo.lock").replace(raft, &format!("{entry}{raft}")));
+    }
 }
 
 /// Writes a file under `root`.

@@ -14,7 +14,7 @@ use request::Request;
 const MANIFEST: &str = r#"
 [workspace]
 resolver = "3"
-members = ["kvraft", "labtest/root", "ping", "raft"]
+members = ["kvraft", "labtest/root", "more", "ping", "raft"]
 default-members = ["raft", "labtest/root"]
 [workspace.package]
 version = "0.1.0"
@@ -38,7 +38,7 @@ impl Drop for Place {
     }
 }
 
-/// Creates a tree of labs 0, 2 and 3 with almost empty crates.
+/// Creates a tree of labs 0, 2 and 3 and an optional one, with almost empty crates.
 fn tree(name: &str) -> Place {
     let place = Place(env::temp_dir().join(format!("root-{name}-{}", process::id())));
     let put = |name: &str, text: &str| {
@@ -49,6 +49,7 @@ fn tree(name: &str) -> Place {
     put("Cargo.toml", MANIFEST);
     for (package, source, suite) in [
         ("raft", "#[test] fn of_a_student() {}", "#[test] fn elects_2A() {}"),
+        ("more", "", "#[test] fn elects_again_2X() {}"),
         ("ping", "", "#[test] fn answers_L0() {}"),
         (
             "kvraft",
@@ -63,6 +64,7 @@ fn tree(name: &str) -> Place {
         put(&format!("{package}/src/lib.rs"), source);
         put(&format!("{package}/tests/suite.rs"), &format!("#![allow(non_snake_case)]\n{suite}"));
     }
+    put("more/lab.toml", "# extends = \"ping\"\r\nextends = \"raft\"\r\nbegun_by='again' # First.\r\n");
     let program = Path::new("root");
     let manifest = fs::read_to_string(program.join("Cargo.toml")).unwrap();
     put("labtest/root/Cargo.toml", &manifest.replace("[lints]\nworkspace = true\n", ""));
@@ -134,6 +136,13 @@ fn the_tests_that_are_asked_for_run_or_their_absence_is_an_error() {
         assert_runs("-- 2A nonsense", Err("error: no test matches `nonsense`"));
         fs::write(root.join(labindex::COURSE_FILE), "course = 2026\n4A = 2A\n").unwrap();
         assert_runs("4A", Err("error: MIT's lab 4A is called 2A here"));
+
+        // The optional lab has not run so far.
+        assert_runs("2", Ok(&["elects_2A"]));
+        assert_runs("elects_again", Err("; did you mean `elects_again_2X`?"));
+        assert_runs("2X", Ok(&["elects_again_2X"]));
+        fs::write(root.join("raft/src/unused.rs"), "pub fn again() {}").unwrap();
+        assert_runs("2", Ok(&["elects_2A", "elects_again_2X"]));
 
         // Regression test: if a tree was moved together with its build directory, no tests were found, and the result
         // was still a success.

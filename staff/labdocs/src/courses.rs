@@ -42,7 +42,12 @@ fn table_of_labs(syllabus: Syllabus, language: Language, guides: &str) -> Result
     for lab in syllabus.labs() {
         let steps = LabSteps::read(&root(), lab).map_err(|error| error.to_string())?;
         let steps = steps.ok_or(format!("lab {lab} has no steps"))?;
-        let link = format!("[{}]({guides}{})", steps.title(language), lab.guide());
+        let optional = match language {
+            _ if !lab.is_optional() => "",
+            Language::English => " (optional)",
+            Language::Chinese => "（选做）",
+        };
+        let link = format!("[{}]({guides}{}){optional}", steps.title(language), lab.guide());
         let (tests, ported) = (all_tests.iter().filter(|test| lab.has(test)).count(), twins.in_lab(lab));
         let mit = if ported > 0 { syllabus.mit_name(lab).unwrap_or(lab.name()) } else { "" };
         table +=

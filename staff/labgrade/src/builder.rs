@@ -18,7 +18,10 @@ pub(crate) fn build_suite(root: &Path, target: &Path, package: Package) -> Resul
 /// Checks whether the package compiles, without building it. This takes about a second, while a build can
 /// take a minute, because other crates may have inlined changed code. With `suite`, also checks the suite.
 pub(crate) fn check(root: &Path, target: &Path, package: Package, suite: bool) -> Result<(), BuildError> {
-    let part: &[&str] = if suite { &["check", "--test", "suite"] } else { &["check", "--lib"] };
+    let (part, package): (&[&str], _) = match suite {
+        true => (&["check", "--test", "suite"], package),
+        false => (&["check", "--lib"], package.written_in()),
+    };
     run_cargo(&[part, &["--package", package.name()]].concat(), root, target).map(drop)
 }
 

@@ -49,7 +49,7 @@ use crate::tracking::saved_results::{Progress, Sources};
   cargo lab run --policy student.toml    what the course has published of its policy, scored
   cargo lab run 2A --time real           on the wall clock")]
 pub struct Args {
-    /// Labs, or parts of test names [default: all tests]
+    /// Labs, or parts of test names [default: all tests, except those of optional labs]
     filter: Vec<String>,
     /// Number of seeds for each test [default: 20, and 5 in labs 3 and 4; 1 in real time]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1_000_000), conflicts_with = "policy")]

@@ -43,7 +43,7 @@ const SEEDS: u64 = 1000;
   cargo lab stress figure8 --until-fail  up to the first failure
   cargo lab stress 2B --fresh            from the beginning, whatever was found before")]
 pub struct Args {
-    /// Labs, or parts of test names [default: all tests]
+    /// Labs, or parts of test names [default: all tests, except those of optional labs]
     filter: Vec<String>,
     /// Number of seeds for each test [default: 1000]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]

@@ -112,7 +112,10 @@ fn plan(tree: &Path, syllabus: Syllabus) -> io::Result<Plan> {
         }
         plan.changes.insert(name, after);
     }
-    for package in Package::all().filter(|package| package.is_in(tree) && !syllabus.has(*package)) {
+    // The sources of an optional lab belong to the lab that it extends.
+    let is_lost =
+        |package: &Package| package.is_in(tree) && !syllabus.has(*package) && !package.is_optional();
+    for package in Package::all().filter(is_lost) {
         match untouched_sources(tree, package)? {
             Some(names) => plan.changes.extend(names.into_iter().map(|name| (name, None))),
             None => plan.retired.push(package.sources()),

@@ -59,7 +59,7 @@ const TICK: Duration = Duration::from_millis(50);
   cargo lab watch 2C      begins with a lab
   cargo lab watch --once  runs once, prints what came of it, and ends")]
 pub struct Args {
-    /// The lab to begin with
+    /// The lab to begin with. An optional lab is left out unless you name it here
     #[arg(value_parser = crate::commands::status::lab)]
     pub lab: Option<Lab>,
     /// Run once, without waiting for changes

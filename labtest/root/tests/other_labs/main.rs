@@ -5,6 +5,8 @@
 //! suite and this small program. The program looks for the filter in the sources of the other labs, and starts `cargo
 //! test` for the crates that have such a test.
 //!
+//! It leaves out an optional lab until the student has begun it, unless a filter has the lab's name.
+//!
 //! It runs last, so it also reports an error if a filter has matched no test at all.
 #![forbid(unsafe_code)]
 
@@ -55,6 +57,7 @@ fn run(arguments: &[String], request: &Request<'_>) -> Result<(), Option<String>
     let labs = members.iter().filter(|member| sources::is_lab(&root, member));
     let crates: Vec<_> = labs.map(|directory| Package::read(&root, directory)).collect();
     let (mut asked, mut left): (Vec<_>, Vec<_>) = crates.iter().partition(|package| package.name == DONE);
+    left.retain(|package| package.is_wanted(&crates, &request.filters));
 
     if request.filters.is_empty() {
         cargo.test(&left, arguments)?;
@@ -101,13 +104,26 @@ fn run(arguments: &[String], request: &Request<'_>) -> Result<(), Option<String>
 struct Package {
     name: String,
     sources: Sources,
+    /// For an optional lab, the crate that it extends, and the function that a student adds there first.
+    extends: Option<(String, String)>,
 }
 
 impl Package {
     /// A lab's crate has the name of its directory.
     fn read(root: &Path, directory: &str) -> Package {
         let name = directory.rsplit('/').next().unwrap_or(directory).to_owned();
-        Package { name, sources: Sources::read(&root.join(directory)) }
+        let path = root.join(directory);
+        let extends = sources::declared(&path, "extends").zip(sources::declared(&path, "begun_by"));
+        Package { name, sources: Sources::read(&path), extends }
+    }
+
+    /// Whether the package is not optional, is begun in one of the `crates`, or is named by a filter. The suite has the
+    /// last word: if the function that we found is not the lab's, it skips its tests.
+    fn is_wanted(&self, crates: &[Package], filters: &[&str]) -> bool {
+        let Some((extended, function)) = &self.extends else { return true };
+        let is_named = |lab: &str| filters.iter().any(|filter| filter.to_ascii_uppercase().contains(lab));
+        self.sources.tests().filter_map(sources::lab_of).any(is_named)
+            || crates.iter().any(|package| package.name == *extended && package.sources.defines(function))
     }
 }
 

@@ -21,6 +21,13 @@ pub fn is_lab(root: &Path, member: &str) -> bool {
     root.join(member).join("tests/suite.rs").is_file()
 }
 
+/// The value of a key in the `lab.toml` of a lab's crate, if it is a text in quotes.
+pub fn declared(package: &Path, key: &str) -> Option<String> {
+    let text = fs::read_to_string(package.join("lab.toml")).ok()?;
+    let (_, value) = text.lines().filter_map(|line| line.split_once('=')).find(|(it, _)| it.trim() == key)?;
+    value.split(['"', '\'']).nth(1).map(str::to_owned)
+}
+
 /// The file in which a tree names its course. A tree of the default course has none.
 pub const COURSE_FILE: &str = ".course";
 
@@ -139,6 +146,13 @@ impl Sources {
     pub fn suite_has_test(&self, filter: &str) -> bool {
         let mut suite = self.files.iter().filter(|file| file.is_of_suite);
         suite.any(|file| file.tests().any(|test| test.contains(filter)))
+    }
+
+    /// Whether the student's files may have a function with this name.
+    pub fn defines(&self, function: &str) -> bool {
+        let head = format!("fn {function}(");
+        let mut lines = self.files.iter().filter(|file| !file.is_of_suite).flat_map(|file| file.text.lines());
+        lines.any(|line| !line.trim_start().starts_with("//") && line.contains(&head))
     }
 
     /// Whether the filter occurs outside of comments.

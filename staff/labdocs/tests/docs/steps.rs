@@ -48,9 +48,11 @@ fn unfit(lab: Lab, steps: &[Step], tests: &[String], functions: &str) -> Vec<Str
     objections
 }
 
-/// The text of the starter files of a lab's crate.
+/// The text of the starter files of a lab's crate. The functions of an optional lab are only in its contract.
 fn functions(lab: Lab) -> String {
-    let sources = files(&root().join(format!("staff/handout/{}", lab.package().sources())), "rs");
+    let mut sources = files(&root().join(format!("staff/handout/{}", lab.package().sources())), "rs");
+    sources
+        .extend(lab.is_optional().then(|| root().join(lab.package().directory()).join("tests/contract.rs")));
     sources.iter().map(|path| fs::read_to_string(path).unwrap()).collect()
 }
 

@@ -126,10 +126,19 @@ fn labs_of(value: &str) -> Result<Vec<Lab>, String> {
     value.split(',').map(|lab| lab.trim().parse()).collect()
 }
 
-/// The labs of all courses that `tree` has, without exercises.
+/// The labs of all courses that `tree` has, without exercises and optional labs.
 fn all_graded(tree: &Tree) -> Vec<Lab> {
     let has = |lab: &Lab| tree.files.keys().any(|name| Path::new(name).starts_with(lab.package().sources()));
     Lab::all().filter(|lab| lab.is_graded()).filter(has).collect()
+}
+
+/// Whether `lab` is optional, and the solution in `tree` has begun it.
+fn has_begun(tree: &Tree, lab: Lab) -> bool {
+    let Some(function) = lab.package().begun_by() else { return false };
+    let head = format!("fn {function}(");
+    let mut sources =
+        tree.files.iter().filter(|(name, _)| Path::new(name).starts_with(lab.package().sources()));
+    sources.any(|(_, text)| String::from_utf8_lossy(text).contains(&head))
 }
 
 /// Parses a kind, such as `safety` or `equivalent: the reason`.
@@ -218,7 +227,10 @@ impl Catalogue {
                     continue;
                 }
                 if variant.tree.clone().apply(&mutant.diff).is_ok() {
-                    fitting.push(Mutant { id, variant: Some(variant.name.clone()), ..mutant.clone() });
+                    let mut labs = mutant.labs.clone();
+                    // An optional lab fails on a variant that lacks it, with or without the bug.
+                    labs.retain(|lab| !lab.is_optional() || variant.labs.contains(lab));
+                    fitting.push(Mutant { id, variant: Some(variant.name.clone()), labs, ..mutant.clone() });
                 } else {
                     others.push(id);
                 }
@@ -302,9 +314,11 @@ impl Variant {
         }
     }
 
-    /// The reference solution.
+    /// The reference solution. It also solves the optional labs that it has begun.
     pub(super) fn reference(name: &str, tree: Tree) -> Variant {
-        let labs = all_graded(&tree);
+        let mut labs = all_graded(&tree);
+        labs.extend(Lab::all().filter(|lab| has_begun(&tree, *lab)));
+        labs.sort();
         Variant { name: name.to_owned(), differs_in: String::new(), labs, mutants: false, tree }
     }
 
@@ -472,7 +486,7 @@ Labs: 2B, 2C
         let mutant = |id: &str, labs: &str| {
             put(&format!("../{id}.patch"), &format!("{}{DIFF}", HEADER.replace("2B, 2C", labs)));
         };
-        mutant("1-a", "2B");
+        mutant("1-a", "2B, 2E");
         mutant("2-b", "3A");
         mutant("3-c", "2B");
         put("../3-c@fits.patch", &format!("{HEADER}{}", DIFF.replace("+b", "+c")));
@@ -482,6 +496,7 @@ Labs: 2B, 2C
         assert_eq!(read.spread(), ["1-a@whole", "3-c@whole"]);
         let spread: Vec<_> = read.mutants.iter().map(|mutant| mutant.id.as_str()).collect();
         assert_eq!(spread, ["1-a", "1-a@fits", "2-b", "3-c", "3-c@fits"]);
+        assert_eq!([0, 1].map(|place| read.mutants[place].labs.len()), [2, 1], "the variant lacks 2E");
         assert!(read.mutants[4].diff.contains("+c"), "the one that was made for it");
 
         put("broken.patch", &format!("{}\n{}", about("broken"), DIFF.replace("-a", "-x")));

@@ -360,7 +360,7 @@ impl<'a> Bench<'a> {
         let Args { correct, seeds, control, kv_seeds, .. } = *self.args;
         let seeds = if correct { seeds.unwrap_or(1000) } else { control };
         let kv_seeds = kv_seeds.unwrap_or(seeds.min(5));
-        move |package| if package.name() == "raft" { seeds } else { kv_seeds }
+        move |package| if package.written_in().name() == "raft" { seeds } else { kv_seeds }
     }
 
     /// A fingerprint of everything that the result depends on.

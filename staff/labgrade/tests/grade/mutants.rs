@@ -7,6 +7,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use crate::course::{GOOD, assert_says, file, labgrade, put, run, workspace};
+use crate::stand_in::put_optional_lab;
 
 const SOURCE: &str = "\
 /// Whether it holds.
@@ -121,6 +122,28 @@ fn the_matrix_is_measured_and_kept() {
     assert_says(&mutants(root, 1, &["--control", "3"]), &results);
     let checked = mutants(root, 1, &["--check", "broken", "late"]);
     assert_says(&checked, &["1 of 2 apply and compile\n", "ok        1-late"]);
+}
+
+#[test]
+fn an_optional_lab_has_mutants_and_runs_only_on_solutions_that_have_it() {
+    let place = tempfile::tempdir().unwrap();
+    let root = place.path();
+    workspace(root, &[("raft", &format!("{SOURCE}pub fn with_members() {{}}\n"), &["lab::holds_2A"])]);
+    put_optional_lab(root);
+    put(root, "staff/mutants/1-late.patch", &mutant("safety", "_seed < 4").replace("2A", "2E"));
+    put_odd_variant(root);
+    let results = ["killed    1-late: seed 4, ", "e_2E: holding", "reference: 2A: 1 x 1, 2E: 1 x 1, "];
+    let said = mutants(root, 0, &["--control", "1"]);
+    assert_says(&said, &results);
+    assert!(said.lines().any(|line| line.contains("acquitted odd: 2A") && !line.contains("2E")), "{said}");
+    assert_says(&mutants(root, 0, &["--check"]), &["3 of 3 apply and compile\n"]);
+
+    let suite = file(root, "membership/tests/suite.rs");
+    put(root, "membership/tests/suite.rs", &format!("{suite}const CHANGED: () = ();\n"));
+    assert_says(&mutants(root, 0, &["--control", "1"]), &["1 of 3 are known already"]);
+    // A course may have a solution of its own, without the lab.
+    put(root, "raft/src/lib.rs", SOURCE);
+    assert!(!mutants(root, 0, &["reference", "--control", "1"]).contains("2E"));
 }
 
 /// A thousand seeds take hours, so a run with more seeds must continue where the last one stopped.

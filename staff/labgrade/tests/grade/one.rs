@@ -31,6 +31,22 @@ fn fields<const N: usize>(results: &Value, test: &str, names: [&str; N]) -> [Val
     names.map(|name| test[name].clone())
 }
 
+#[test]
+fn an_optional_lab_is_graded_from_the_crate_that_it_extends() {
+    let place = tempfile::tempdir().unwrap();
+    let place = place.path();
+    crate::course::workspace(&place.join("course"), &[("raft", GOOD, &["lab::a_2A"])]);
+    crate::stand_in::put_optional_lab(&place.join("course"));
+    put(place, "policy.toml", "labs = [\"2A\", \"2E\"]\n[seeds]\nderived = 0\n");
+    for (code, points) in [(GOOD, 1.0), (crate::stand_in::LACKS_2E, 0.0)] {
+        put(place, "mine/raft/src/lib.rs", code);
+        let results = grade(place, 0, "mine");
+        let found = ["lab::a_2A", "lab::e_2E"].map(|test| fields(&results, test, ["points"]));
+        assert_eq!(found, [[json!(1.0)], [json!(points)]], "{results}");
+        assert_eq!(results.to_string().contains("not yet implemented: 2E"), points == 0.0, "{results}");
+    }
+}
+
 /// All of this is one test, because the steps share build results.
 #[test]
 fn a_submission_becomes_a_score() {

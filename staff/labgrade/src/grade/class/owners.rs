@@ -231,7 +231,9 @@ fn is_long(name: &str) -> bool {
 
 /// Whether a part of a name can identify a student.
 fn is_telling(part: &str) -> bool {
-    is_long(part) && !WORDS.contains(&part) && !Package::named(part).is_some_and(Package::is_graded)
+    is_long(part)
+        && !WORDS.contains(&part)
+        && !Package::named(part).is_some_and(|it| it.written_in().is_graded())
 }
 
 impl Student {
