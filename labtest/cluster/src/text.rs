@@ -2,9 +2,14 @@
 
 use std::time::Duration;
 
+use crate::events::{Command, ServerSet};
+
 /// Formats a command for a reader: `` `100` ``. Long commands are cut, and bytes that are not text are escaped.
 pub fn show(command: &[u8]) -> String {
     const SHOWN: usize = 24;
+    if labnode::membership::decode(command).is_some() {
+        return Command::of(command).to_string();
+    }
     let head = command[..command.len().min(SHOWN)].escape_ascii();
     if command.len() > SHOWN { format!("`{head}...` ({} bytes)", command.len()) } else { format!("`{head}`") }
 }
@@ -72,6 +77,17 @@ pub fn thousands(n: u64) -> String {
 /// Formats the time since the start of a run: "1.204 s".
 pub fn seconds(time: Duration) -> String {
     format!("{:.3} s", time.as_secs_f64())
+}
+
+/// The sentences that name a server's configuration, and those among `counted` and itself that are no members.
+pub(crate) fn configuration(members: ServerSet, server: usize, counted: Vec<usize>) -> String {
+    let outsiders: ServerSet =
+        counted.into_iter().chain([server]).filter(|&it| !members.contains(it)).collect();
+    let outsiders = match &Vec::from_iter(outsiders.iter())[..] {
+        [] => String::new(),
+        outsiders => format!(" It must not count {}.", servers(outsiders)),
+    };
+    format!(" The latest configuration in its log is {members}, committed or not.{outsiders}")
 }
 
 #[cfg(test)]

@@ -80,6 +80,8 @@ RULES {
         "every later leader has all committed entries in its log";
     safety COMMIT "commit-rule", "section 5.4.2; figure 2, rules for leaders; figure 8":
         "a leader commits an index when a majority has acknowledged it and the entry there is of the leader's current term";
+    safety ONE_CHANGE "one-change-at-a-time", "thesis, section 4.1, with the correction of 2015":
+        "a leader adds or removes one server at a time, and only after it has committed its latest configuration and an entry of its own term";
     safety APPLY "apply-only-committed", "section 5.3; figure 2, AppendEntries receiver 5 and rules for all servers":
         "a server applies only entries that its leader has reported as committed, up to where their logs are known to match";
     safety STATE_MACHINE "state-machine-safety", "section 5.4.3; figure 3, State Machine Safety":
@@ -117,6 +119,14 @@ CHECKED {
         "a server that learns of a higher term adopts it and becomes a follower; a candidate that hears from a leader of its own term follows it";
     safety LOG_TRIMMED "log-trimmed", "section 7":
         "once the service has made a snapshot, the server discards the log entries that it covers";
+    safety LATEST_CONFIGURATION "latest-configuration", "thesis, section 4.1":
+        "a server uses the latest configuration in its log or snapshot, whether or not it is committed";
+    progress NO_DISRUPTION "no-disruption", "thesis, section 4.2.3":
+        "a server that is not a member does not depose a leader that has a majority";
+    progress LEADER_RESIGNS "leader-resigns", "thesis, sections 4.2.2 and 6.2":
+        "a leader steps down once its own removal is committed, and when no majority has answered it for an election timeout";
+    progress TRANSFER_ENDS "transfer-ends", "thesis, section 3.10":
+        "a transfer makes its target the leader if the target can be reached, and otherwise ends after an election timeout";
     safety LINEARIZABLE "linearizable", "section 8":
         "clerks see one store that executes each operation at some moment between its call and its return";
     safety EXECUTED_ONCE "executed-once", "section 8":

@@ -11,7 +11,7 @@ use super::failure_scope::About;
 use super::history::{Call, History};
 use crate::events::cluster_state::{Changes, ClusterState, Role, Standing};
 use crate::events::seen_log::Cell;
-use crate::events::{Content, Event, Events, Number, Party, Passage, Place, Save, What};
+use crate::events::{Content, Event, Events, Number, Party, Passage, Place, Request, Save, What};
 use crate::run::Failure;
 use crate::sort;
 use crate::text::{count, seconds, servers};
@@ -243,6 +243,12 @@ fn beats(about: &About, events: &Events) -> Beats {
             }
             // A crash always disconnects the server, so that change is not shown.
             What::Links { .. } if begun && !crashed => tell(Kind::Links, event.what.to_string(), Vec::new()),
+            What::Accept { life, command, .. } if command.members().is_some() => {
+                tell(Kind::Other, event.what.to_string(), vec![life.server]);
+            }
+            What::Ask { life, request: Request::Transfer(target) } => {
+                tell(Kind::Other, event.what.to_string(), vec![life.server, *target]);
+            }
             What::Apply { life, index, .. }
             | What::ApplySnapshot { life, index, .. }
             | What::Accept { life, index, .. }

@@ -10,6 +10,7 @@
 //! | `links 0 1,2`, `phase TITLE` | the network is divided into these groups; the test begins a phase |
 //! | `apply 1 3 a`, `install 1 3/2`, `compact 1 3` | server 1 applies `a` at index 3, applies a snapshot up to entry 3 of term 2, or is given a snapshot by its service |
 //! | `state 1 4 leader`, `accept 1 3/2 a` | server 1 answers `state` with term 4, or accepts a command; with `early`, it was asked at the very beginning |
+//! | `members 0,1`, `ask 1 add 2`, `refuse 1` | the first members; server 1 is asked to `add`, `remove` or `transfer` to server 2; it refuses. The command `{0,1,2}` is a configuration |
 //! | `0>1 vote 4 last 2/1` | server 0 asks server 1 for its vote in term 4, with a log that ends with entry 2 of term 1 |
 //! | `0>1 append 4 after 2/1 4:a 4:b commit 1` | a leader sends two entries of term 4 |
 //! | `0>1 snapshot 4 upto 2/1 [empty]`, `0>1 other` | a leader sends a snapshot; a server sends a custom message |
@@ -32,9 +33,10 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{env, fs};
 
+use labnode::membership::{self, Refused};
 use labrpc::{AnyMessage, CallId, Envelope, Kind, MessageId, Method, Reason, Step};
 
-use crate::events::*;
+use crate::events::{self, *};
 use crate::rule::Objection;
 
 /// The environment variable that makes the tests overwrite the expected answers in the histories.
@@ -133,6 +135,9 @@ fn number<T: std::str::FromStr>(word: &str) -> T {
 
 /// Parses `ab` as that command, and `ab*500` as 500 repetitions of it.
 fn parse_command(word: &str) -> Command {
+    if let Some(members) = word.strip_prefix('{').and_then(|word| word.strip_suffix('}')) {
+        return Command::of(&membership::encode(&members.split(',').map(number).collect()));
+    }
     let (text, times) = word.split_once('*').map_or((word, 1), |(text, times)| (text, number(times)));
     Command::of(text.repeat(times).as_bytes())
 }
@@ -215,6 +220,21 @@ impl Script {
             ["accept", server, at, command] => {
                 let ((index, term), command) = (entry(at), parse_command(command));
                 self.of_living(server, |life| What::Accept { life, asked: next, index, term, command });
+            }
+            ["members", initial] => {
+                let initial = initial.split(',').map(number::<usize>).collect();
+                self.record(|events, at| events.beside(at, What::Members { initial }));
+            }
+            ["ask", server, what, other] => {
+                let request = match what {
+                    "add" => events::Request::Add(number(other)),
+                    "remove" => events::Request::Remove(number(other)),
+                    _ => events::Request::Transfer(number(other)),
+                };
+                self.of_living(server, |life| What::Ask { life, request });
+            }
+            ["refuse", server] => {
+                self.of_living(server, |life| What::Refuse { life, why: Refused::NotReady })
             }
             ["arrive", name] => self.step(self.named(name), Step::Delivered, None),
             [client, ref what @ ..] if client.ends_with(':') => {

@@ -3,6 +3,7 @@
 mod applied;
 mod applier;
 mod fresh_cluster;
+mod membership;
 mod shadow;
 mod snapshot;
 pub mod table;
@@ -260,12 +261,19 @@ impl<N: Node> Cluster<N> {
         command: &[u8],
         start: impl FnOnce() -> Result<Start, NotLeader>,
     ) -> Result<Start, NotLeader> {
-        let (run, server) = (&self.inner.run, incarnation.server());
+        let run = &self.inner.run;
         if !run.gives() {
             return Err(NotLeader);
         }
         let asked = run.events(|events| events.next());
         let start = run.calling(incarnation, "start()", start).ok_or(NotLeader)??;
+        self.accepted(incarnation, asked, start, command);
+        Ok(start)
+    }
+
+    /// Records that a leader has put `command` into its log. `asked` is the first event after the call began.
+    fn accepted(&self, incarnation: &Incarnation, asked: events::Number, start: Start, command: &[u8]) {
+        let (run, server) = (&self.inner.run, incarnation.server());
         let judged = {
             let mut applied = self.applied().lock();
             let judged = applied.is_new_place(server, start, command);
@@ -282,7 +290,6 @@ impl<N: Node> Cluster<N> {
                 events.of_living(at, server, |life| What::Accept { life, asked, index, term, command })
             });
         }
-        Ok(start)
     }
 
     /// A server's disk. The handle is valid until the server's next crash.

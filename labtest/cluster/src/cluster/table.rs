@@ -76,10 +76,22 @@ pub fn table(picture: &ClusterState, answers: &[Answer]) -> String {
     if groups.len() > 1 {
         remarks.push(format!("who reaches whom: {}", groups.join(" | ")));
     }
+    remarks.extend(configurations(picture));
     for remark in remarks {
         out += &format!("{remark}\n");
     }
     out
+}
+
+/// A line for each configuration that is the latest in some server's log.
+fn configurations(picture: &ClusterState) -> impl Iterator<Item = String> {
+    let all = 0..picture.servers.len();
+    all.clone().filter_map(move |first| {
+        let members = picture.members_of(first)?;
+        let holders: Vec<usize> = all.clone().filter(|&it| picture.members_of(it) == Some(members)).collect();
+        (holders[0] == first)
+            .then(|| format!("members {members} by the log of {}", crate::text::servers(&holders)))
+    })
 }
 
 /// Formats the end of a log. `..9 10-12(3) 13(4)` means: a snapshot up to index 9, entries 10 to 12 of term 3, and
@@ -148,6 +160,7 @@ mod tests {
             groups: vec![vec![0, 1]],
             applies: true,
             reads: true,
+            ..ClusterState::default()
         };
         picture.servers[0].is =
             Standing { term: 3, voted_for: Some(0), commit: 3, applied: 2, ..picture.servers[0].is };

@@ -7,7 +7,10 @@
 use labrpc::Step;
 
 use super::seen_log::{Cell, SeenLog};
-use super::{AppendEntries, Content, Event, InstallSnapshot, Life, Party, Passage, RequestVote, What};
+use super::{
+    AppendEntries, Configurations, Content, Event, InstallSnapshot, Life, Party, Passage, RequestVote,
+    ServerSet, What,
+};
 
 /// The role of a server.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -42,6 +45,8 @@ pub struct ClusterState {
     pub applies: bool,
     /// Whether any Raft message was decoded.
     pub reads: bool,
+    /// The members, if they can change.
+    pub configurations: Configurations,
 }
 
 /// The state of one server.
@@ -97,6 +102,7 @@ impl ClusterState {
     /// Updates the state with an event, and adds the differences to `changes`.
     pub fn see(&mut self, event: &Event, changes: &mut Changes) {
         *changes = Changes::default();
+        self.configurations.see(event);
         match &event.what {
             What::Start { life, state_bytes, .. } => self.start(*life, *state_bytes, changes),
             What::Crash { life, .. } => {
@@ -148,8 +154,21 @@ impl ClusterState {
                     changes.compacted.push(life.server);
                 }
             }
+            What::Members { .. } | What::Ask { .. } | What::Refuse { .. } => {}
             What::Phase { .. } | What::Call { .. } | What::Return { .. } => {}
         }
+    }
+
+    /// Whether the members of the cluster can change.
+    pub fn members_can_change(&self) -> bool {
+        self.configurations.can_change()
+    }
+
+    /// The latest configuration in a server's log. `None` if the members are fixed, or if the messages do not show it.
+    pub fn members_of(&self, server: usize) -> Option<ServerSet> {
+        let log = &self.servers.get(server).filter(|_| self.members_can_change())?.log;
+        let (index, term) = log.from(0).next_back().map_or(log.base(), |(index, cell)| (index, cell.term));
+        self.configurations.of_log(index, term)
     }
 
     /// Notes that a server lacks the entry at `index`, although its answers have acknowledged it.

@@ -5,7 +5,10 @@ use std::fmt;
 use std::hash::Hasher;
 use std::sync::Arc;
 
+use labnode::membership;
 use serde::{Deserialize, Serialize};
+
+use super::ServerSet;
 
 /// The content of a message.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -149,6 +152,11 @@ impl Command {
         self.len as usize
     }
 
+    /// The members, if the command is a configuration.
+    pub fn members(&self) -> Option<ServerSet> {
+        membership::decode(self.head.get(..self.len as usize)?).map(|members| ServerSet::from(&members))
+    }
+
     /// Whether the command is long enough to be searched for. A short one may occur in any bytes by chance.
     pub fn is_findable(&self) -> bool {
         const SHORT: u32 = 4;
@@ -164,6 +172,9 @@ impl Command {
 
 impl fmt::Display for Command {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(members) = self.members() {
+            return write!(f, "`members {members}`");
+        }
         let len = self.len as usize;
         let head = self.head[..len.min(HEAD)].escape_ascii();
         if len > HEAD { write!(f, "`{head}...` ({len} bytes)") } else { write!(f, "`{head}`") }

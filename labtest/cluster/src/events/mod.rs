@@ -6,6 +6,7 @@
 //! | [`Event`] | one thing that happened, with its number and its time |
 //! | [`Content`] | the content of a message, whatever type the code under test gives it |
 //! | [`Endpoint`], [`Groups`] | the machine behind a name on the network, and the servers that form each Raft group |
+//! | [`Configurations`] | the members of a group whose members can change |
 //! | [`Events`] | the recorder: numbers the events, keeps the latest ones, and shows each to the oracles |
 //! | [`Origins`] | the lines of the code under test that made calls and saves |
 //! | `ClusterState` | the state of the servers, as far as the events show it; for readers, not for oracles |
@@ -13,6 +14,7 @@
 //! Recording only observes: it changes neither the schedule nor the clock of a run.
 
 pub mod cluster_state;
+mod configurations;
 mod content;
 mod decode_cache;
 mod decoder;
@@ -32,6 +34,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
+use labnode::membership::Refused;
 use labrpc::{CallId, MessageId, Step};
 use serde::{Deserialize, Serialize};
 
@@ -40,6 +43,7 @@ use crate::text;
 #[doc(inline)]
 pub use crate::__raft_decoder as raft_decoder;
 pub use crate::compat::events::*;
+pub use configurations::{Configurations, ServerSet};
 pub use content::{
     AppendEntries, AppendEntriesReply, Command, Content, Entry, InstallSnapshot, RequestVote,
     RequestVoteReply,
@@ -159,6 +163,25 @@ pub enum What {
         /// The last index that the snapshot covers.
         index: u64,
     },
+    /// The members of the cluster can change. This comes before any server starts.
+    Members {
+        /// The first configuration.
+        initial: ServerSet,
+    },
+    /// The test calls `change` or `transfer`. A change that is accepted ends with [`What::Accept`].
+    Ask {
+        /// The server that is asked.
+        life: Life,
+        /// The request.
+        request: Request,
+    },
+    /// A server refused the request.
+    Refuse {
+        /// The server.
+        life: Life,
+        /// Its reason.
+        why: Refused,
+    },
     /// The test begins a new phase.
     Phase {
         /// The title of the phase in reports.
@@ -184,6 +207,23 @@ pub enum What {
         /// The value that was read.
         value: Option<String>,
     },
+}
+
+/// An operator's request to a leader.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Request {
+    /// Add this server to the members.
+    Add(usize),
+    /// Remove this server from the members.
+    Remove(usize),
+    /// Hand the leadership to this server.
+    Transfer(usize),
+}
+
+impl Request {
+    fn is_change(self) -> bool {
+        !matches!(self, Request::Transfer(_))
+    }
 }
 
 /// How a life of a server ends.
@@ -345,6 +385,16 @@ impl fmt::Display for Death {
     }
 }
 
+impl fmt::Display for Request {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Request::Add(server) => write!(f, "add server {server}"),
+            Request::Remove(server) => write!(f, "remove server {server}"),
+            Request::Transfer(server) => write!(f, "hand over to server {server}"),
+        }
+    }
+}
+
 impl fmt::Display for Party {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -394,6 +444,9 @@ impl fmt::Display for What {
             What::Snapshot { life, index } => {
                 write!(f, "server {} is given a snapshot up to index {index} by its service", life.server)
             }
+            What::Members { initial } => write!(f, "the first members are {initial}"),
+            What::Ask { life, request } => write!(f, "server {} is asked to {request}", life.server),
+            What::Refuse { life, why } => write!(f, "server {} refuses with `{why:?}`", life.server),
             What::Phase { title } => write!(f, "the test: {title}"),
             What::Call { client, op, key, value, .. } => {
                 write!(f, "{client}: {op} {key:?}")?;

@@ -19,7 +19,9 @@
 //!
 //! - Acknowledgements count from the moment they are sent, whether or not they arrive, and also if their sender has
 //!   crashed.
-//! - The leader's own copy always counts.
+//! - The leader's own copy always counts, if it is a member.
+//! - A leader whose members change may commit an entry with the majority of any configuration that it had while the entry
+//!   was in its log. It is not judged during a call of `change`, nor while it may be the only member.
 //! - A message counts for a follower as soon as it arrives, before its handler has processed it.
 //! - The bound never falls, not even in a crash, since a solution may save its commit index.
 //! - Old messages only carry lower indexes.
@@ -30,13 +32,15 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::ops::Range;
 
 use super::Judged;
 use super::rules::APPLY;
 use super::rules::COMMIT;
-use crate::events::{Answer, AppendEntries, Arrival, Content, InstallSnapshot, Life, Number, Seen, What};
-use crate::text::servers;
+use crate::events::{
+    Answer, AppendEntries, Arrival, Configurations, Content, InstallSnapshot, Life, Number, Seen, ServerSet,
+    What,
+};
+use crate::text::{self, servers};
 
 /// An action by which a server treats an index as committed.
 #[derive(Clone, Copy)]
@@ -59,8 +63,6 @@ impl fmt::Display for Claim {
 }
 
 pub(crate) struct CommitRule {
-    /// The servers of the group.
-    members: Range<usize>,
     servers: Vec<Server>,
     /// Acknowledgements of the followers, by leader and term.
     reigns: BTreeMap<(usize, u64), Reign>,
@@ -81,6 +83,8 @@ struct Server {
     told_otherwise: bool,
     /// Whether the server has restarted and has not heard from a leader since.
     is_new: bool,
+    /// The term and index of the last entry that the server has committed together with other members.
+    in_company: (u64, u64),
 }
 
 struct Received {
@@ -100,6 +104,8 @@ struct Reign {
     again: Vec<u64>,
     /// The last entry that a majority has, the leader included. It may be of any term.
     majority: Ack,
+    /// The last index that the leader can have committed in this term; 0 if none.
+    committed: u64,
 }
 
 /// A follower's acknowledgement that it has the leader's log up to this entry.
@@ -111,16 +117,18 @@ struct Ack {
 }
 
 impl CommitRule {
-    pub(crate) fn new(members: Range<usize>) -> CommitRule {
-        let servers = (0..members.end).map(|_| Server::default()).collect();
-        CommitRule { members, servers, reigns: BTreeMap::new(), highest: 0 }
+    pub(crate) fn new(servers: usize) -> CommitRule {
+        let servers = (0..servers).map(|_| Server::default()).collect();
+        CommitRule { servers, reigns: BTreeMap::new(), highest: 0 }
     }
 
-    pub(crate) fn see(&mut self, seen: &Seen<'_>) -> Judged {
-        // A single server commits without sending a message, so there is nothing to check.
-        if self.members.len() == 1 {
-            return Ok(());
-        }
+    /// The last index that a leader can have committed in its term; 0 if none. `None` if custom messages may have told it more.
+    pub(crate) fn committed_in(&self, leader: usize, term: u64) -> Option<u64> {
+        let committed = self.reigns.get(&(leader, term)).map_or(0, |reign| reign.committed);
+        (!self.servers[leader].told_otherwise).then_some(committed)
+    }
+
+    pub(crate) fn see(&mut self, seen: &Seen<'_>, configurations: &Configurations) -> Judged {
         if let Some((from, to, content)) = seen.sent {
             match content {
                 Content::AppendEntries(append) => self.highest = self.highest.max(append.last_index()),
@@ -137,25 +145,32 @@ impl CommitRule {
             }
         }
         if let Some(arrival) = seen.arrival {
-            self.sender(arrival)?;
+            self.sender(arrival, configurations)?;
             self.receiver(arrival);
         }
         if let Some(answer) = seen.answer {
-            self.acknowledges(answer);
+            self.acknowledges(answer, configurations);
         }
         match *seen.what {
             What::Start { life, .. } => {
                 self.servers[life.server].is_new = life.incarnation > 0;
                 Ok(())
             }
-            What::Apply { life, index, .. } => self.applies(life, index, Claim::AppliedEntry),
-            What::ApplySnapshot { life, index, .. } => self.applies(life, index, Claim::AppliedSnapshot),
+            What::Apply { life, index, .. } => self.applies(life, index, Claim::AppliedEntry, configurations),
+            What::ApplySnapshot { life, index, .. } => {
+                self.applies(life, index, Claim::AppliedSnapshot, configurations)
+            }
+            // A smaller majority may have acknowledged enough already.
+            What::Accept { life, term, command, .. } if command.members().is_some() => {
+                self.advance(life.server, term, seen.number, configurations);
+                Ok(())
+            }
             _ => Ok(()),
         }
     }
 
     /// Objects if a leader's message claims that more is committed than the leader can know.
-    fn sender(&mut self, arrival: Arrival<'_>) -> Judged {
+    fn sender(&mut self, arrival: Arrival<'_>, configurations: &Configurations) -> Judged {
         let (term, index, what) = match arrival.request {
             Content::AppendEntries(AppendEntries { term, leader_commit, .. }) => {
                 (*term, *leader_commit, Claim::Committed)
@@ -167,11 +182,20 @@ impl CommitRule {
         };
         let leader = arrival.from.server;
         self.reign(leader, term);
-        let server = &self.servers[leader];
-        if index <= server.bound || server.told_otherwise && index > self.highest {
+        if self.may_know(leader, index, configurations) {
             return Ok(());
         }
-        self.unjustified(leader, term, what, index)
+        self.unjustified((leader, term), what, index, configurations)
+    }
+
+    /// Whether a server can know that `index` is committed.
+    fn may_know(&self, server: usize, index: u64, configurations: &Configurations) -> bool {
+        let known = &self.servers[server];
+        index <= known.bound
+            || known.told_otherwise && index > self.highest
+            || configurations.is_changing(server)
+            // A single member commits without a message.
+            || configurations.last_alone(server).is_some_and(|alone| alone >= known.in_company)
     }
 
     /// Raises the bound of the server that receives a leader's message.
@@ -202,7 +226,7 @@ impl CommitRule {
         server.raise(bound, arrival.number);
     }
 
-    fn acknowledges(&mut self, answer: Answer<'_>) {
+    fn acknowledges(&mut self, answer: Answer<'_>, configurations: &Configurations) {
         let (reign, index, term) = match (answer.request, answer.reply) {
             (Content::AppendEntries(asked), Content::AppendEntriesReply(reply)) if reply.success => {
                 (asked.term, asked.last_index(), asked.last_term())
@@ -213,8 +237,7 @@ impl CommitRule {
             _ => return,
         };
         let (follower, leader) = (answer.from.server, answer.to.server);
-        let members = self.members.clone();
-        let Reign { acknowledged, again, majority } = self.reign(leader, reign);
+        let Reign { acknowledged, again, .. } = self.reign(leader, reign);
         if follower == leader {
             return;
         }
@@ -226,14 +249,35 @@ impl CommitRule {
             return;
         }
         acknowledged[follower] = Ack { index, term, event: answer.number };
-        // The leader itself counts, so half of the group's servers, rounded down, must have acknowledged the entry.
-        let mut others = acknowledged[members].to_vec();
-        others.sort_unstable();
-        others.reverse();
-        *majority = others[others.len() / 2 - 1];
-        let majority = *majority;
-        if majority.term == reign {
-            self.servers[leader].raise(majority.index, answer.number);
+        self.advance(leader, reign, answer.number, configurations);
+    }
+
+    /// Raises a leader's bound to the last entry of its term that a majority has acknowledged.
+    fn advance(&mut self, leader: usize, term: u64, event: Number, configurations: &Configurations) {
+        let mut all = configurations.of_reign(term).peekable();
+        while let Some((from, members)) = all.next() {
+            let reign = self.reign(leader, term);
+            let others = reign.acknowledged.iter().enumerate();
+            let others =
+                others.filter(|(it, _)| *it != leader && members.is_none_or(|members| members.contains(*it)));
+            let mut acks: Vec<Ack> = others.map(|(_, ack)| *ack).collect();
+            acks.sort_unstable();
+            // Of an unknown configuration, any other server may complete the majority.
+            let needed = members.map_or(1, |members| members.needed_by(leader));
+            let Some(&majority) = acks.len().checked_sub(needed).and_then(|at| acks.get(at)) else {
+                continue;
+            };
+            reign.majority = majority;
+            if majority.term == term {
+                let index =
+                    all.peek().map_or(majority.index, |(next, _)| majority.index.min(next.saturating_sub(1)));
+                reign.committed = reign.committed.max(index);
+                let server = &mut self.servers[leader];
+                server.raise(index, event);
+                if index >= from && members.is_some() {
+                    server.in_company = server.in_company.max((term, index));
+                }
+            }
         }
     }
 
@@ -243,19 +287,20 @@ impl CommitRule {
             acknowledged: vec![Ack::default(); servers],
             again: vec![0; servers],
             majority: Ack::default(),
+            committed: 0,
         })
     }
 
-    fn applies(&self, life: Life, index: u64, what: Claim) -> Judged {
-        let server = &self.servers[life.server];
-        if index <= server.bound || server.told_otherwise && index > self.highest {
+    fn applies(&self, life: Life, index: u64, what: Claim, configurations: &Configurations) -> Judged {
+        if self.may_know(life.server, index, configurations) {
             return Ok(());
         }
+        let server = &self.servers[life.server];
         // A leader decides by itself what is committed. Any other server must have been told.
         let reign = self.reigns.range((life.server, 0)..=(life.server, u64::MAX)).next_back();
         let newest = server.received.last().map_or(0, |received| received.term);
         match reign {
-            Some((&(_, term), _)) if term >= newest => self.unjustified(life.server, term, what, index),
+            Some((&(_, term), _)) if term >= newest => self.unjustified((life.server, term), what, index, configurations),
             _ => APPLY
                 .broken(format!(
                     "server {} {what} {index} too early: the leader's messages confirm the log only up to index \
@@ -275,12 +320,80 @@ impl CommitRule {
     }
 
     /// The objection to an index that a leader wrongly takes for committed. It names what the leader does know.
-    fn unjustified(&self, leader: usize, term: u64, what: Claim, index: u64) -> Judged {
+    fn unjustified(
+        &self,
+        (leader, term): (usize, u64),
+        what: Claim,
+        index: u64,
+        configurations: &Configurations,
+    ) -> Judged {
         let server = &self.servers[leader];
         let reign = &self.reigns[&(leader, term)];
-        let (majority, others) = (reign.majority, self.members.len() - 1);
+        let members = configurations.of_leader(term).unwrap_or_else(|| (0..self.servers.len()).collect());
+        let (majority, needed) = (reign.majority, members.needed_by(leader));
+        let others = members.iter().filter(|&it| it != leader).count();
         let acks = reign.acknowledged.iter().enumerate().filter(|(_, ack)| ack.index >= index);
+        let counted = acks.clone().map(|(server, _)| server).collect();
+        let acks = acks.filter(|(server, _)| members.contains(*server));
         let who: Vec<usize> = acks.clone().map(|(server, _)| server).collect();
+        let cause = match configurations.can_change() {
+            true => text::configuration(members, leader, counted),
+            false => self.miscounted((leader, term), index, members, &who),
+        };
+        // A leader that applies an old entry may have committed a later one of its own term, with too few copies.
+        let own = acks.clone().filter(|(_, ack)| {
+            ack.term == term && matches!(what, Claim::AppliedEntry | Claim::AppliedSnapshot)
+        });
+        let own: Vec<usize> = own.map(|(server, _)| server).collect();
+        let is_old = majority.index >= index && majority.term < term;
+        let why = if is_old && !own.is_empty() {
+            format!(
+                "the entry is from an earlier term, so it is committed only with an entry of term {term}. Only {} acknowledged \
+                 one, but {} of the {others} other servers must. Does the leader find the highest index that a majority has, and \
+                 check the term of that entry?",
+                servers(&own),
+                needed
+            )
+        } else if is_old {
+            format!(
+                "the entry is from term {}{}, but server {leader} leads term {term}. Counting copies commits only entries of \
+                 the leader's own term.",
+                majority.term,
+                if majority.index > index { " or earlier" } else { "" }
+            )
+        } else if who.is_empty() {
+            format!(
+                "no other server has acknowledged entry {index} in term {term}. The commit index can be at most {}.{cause}",
+                server.bound
+            )
+        } else {
+            format!(
+                "only {} acknowledged entry {index} in term {term}, but {} of the {others} other servers must. The commit \
+                 index can be at most {}.{cause}",
+                servers(&who),
+                needed,
+                server.bound
+            )
+        };
+        COMMIT
+            .broken(format!("server {leader} {what} {index} too early: {why}"))
+            .server(leader)
+            .servers(who)
+            .index(index)
+            .term(term)
+            .shown_by(server.event.into_iter().chain(acks.map(|(_, ack)| ack.event)))
+            .err()
+    }
+
+    /// Describes the answers that a leader may have counted for `index`, although only `who` has acknowledged it.
+    fn miscounted(
+        &self,
+        (leader, term): (usize, u64),
+        index: u64,
+        members: ServerSet,
+        who: &[usize],
+    ) -> String {
+        let reign = &self.reigns[&(leader, term)];
         // Servers that acknowledged the index to the same leader in an earlier term.
         let earlier = self.reigns.range((leader, 0)..(leader, term)).rev().find_map(|((_, then), reign)| {
             let acks = reign.acknowledged.iter().enumerate().filter(|(_, ack)| ack.index >= index);
@@ -295,14 +408,15 @@ impl CommitRule {
         let twice = twice.filter(|(_, (ack, again))| ack.index < index && index <= ack.index + **again);
         let twice: Vec<usize> = twice.map(|(server, _)| server).collect();
         // The indexes of the followers that lack the entry. Those that have it may be the largest group without being a majority.
-        let behind =
-            reign.acknowledged.iter().enumerate().filter(|(server, ack)| {
-                self.members.contains(server) && *server != leader && ack.index < index
-            });
+        let behind = reign
+            .acknowledged
+            .iter()
+            .enumerate()
+            .filter(|(server, ack)| members.contains(*server) && *server != leader && ack.index < index);
         let behind: Vec<u64> = behind.map(|(_, ack)| ack.index).collect();
         let is_rarer = |one: &u64| behind.iter().filter(|other| *other == one).count() <= who.len();
         let is_most_common = behind.len() > who.len() + 1 && behind.iter().all(is_rarer);
-        let earlier = earlier.unwrap_or_else(|| match &twice[..] {
+        earlier.unwrap_or_else(|| match &twice[..] {
             _ if is_most_common => format!(
                 " The rest are at indexes {}. Does the leader commit the most common match_index, instead of the highest that a majority \
                  has reached?",
@@ -314,50 +428,7 @@ impl CommitRule {
                  message, and never add up replies.",
                 servers(&twice)
             ),
-        });
-        // A leader that applies an old entry may have committed a later one of its own term, with too few copies.
-        let own = acks.clone().filter(|(_, ack)| {
-            ack.term == term && matches!(what, Claim::AppliedEntry | Claim::AppliedSnapshot)
-        });
-        let own: Vec<usize> = own.map(|(server, _)| server).collect();
-        let is_old = majority.index >= index && majority.term < term;
-        let why = if is_old && !own.is_empty() {
-            format!(
-                "the entry is from an earlier term, so it is committed only with an entry of term {term}. Only {} acknowledged \
-                 one, but {} of the {others} other servers must. Does the leader find the highest index that a majority has, and \
-                 check the term of that entry?",
-                servers(&own),
-                self.members.len() / 2
-            )
-        } else if is_old {
-            format!(
-                "the entry is from term {}{}, but server {leader} leads term {term}. Counting copies commits only entries of \
-                 the leader's own term.",
-                majority.term,
-                if majority.index > index { " or earlier" } else { "" }
-            )
-        } else if who.is_empty() {
-            format!(
-                "no other server has acknowledged entry {index} in term {term}. The commit index can be at most {}.{earlier}",
-                server.bound
-            )
-        } else {
-            format!(
-                "only {} acknowledged entry {index} in term {term}, but {} of the {others} other servers must. The commit \
-                 index can be at most {}.{earlier}",
-                servers(&who),
-                self.members.len() / 2,
-                server.bound
-            )
-        };
-        COMMIT
-            .broken(format!("server {leader} {what} {index} too early: {why}"))
-            .server(leader)
-            .servers(who)
-            .index(index)
-            .term(term)
-            .shown_by(server.event.into_iter().chain(acks.map(|(_, ack)| ack.event)))
-            .err()
+        })
     }
 }
 

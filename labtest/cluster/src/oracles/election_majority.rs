@@ -3,24 +3,21 @@
 //!
 //! Why it never accuses a correct solution: a leader has counted votes that were given before. Each reply that grants a
 //! vote in that term counts from the moment it is sent, whether or not it arrives and even if the voter or the
-//! candidate has crashed since. The candidate's own vote always counts. A server that leads a term in which it sent no
+//! candidate has crashed since. Votes count if they are from members of the configuration in the candidate's log, and its own vote always does if it is one. A server that leads a term in which it sent no
 //! RequestVote may have collected its votes with custom messages, so the oracle does not judge it if it received any.
 //! *Assumed:* a candidate that asks for votes with RequestVote counts only the answers to RequestVote.
 
 use std::collections::BTreeMap;
-use std::ops::Range;
 
 use litemap::LiteMap;
 
 use super::Judged;
 use super::rules::ELECTION_MAJORITY as RULE;
-use crate::events::{Content, Life, Number, Seen, What};
+use crate::events::{Configurations, Content, Life, Number, Seen, ServerSet, What};
 use crate::sort;
 use crate::text;
 
 pub(crate) struct ElectionMajority {
-    /// Number of servers in the group.
-    servers: usize,
     /// Elections by candidate and term.
     elections: BTreeMap<(usize, u64), Election>,
     /// Whether each server has been sent a custom message.
@@ -39,13 +36,18 @@ struct Election {
     won: bool,
 }
 
+impl Election {
+    fn is_won(&self, candidate: usize, members: ServerSet) -> bool {
+        self.voters.keys().filter(|&&voter| members.contains(voter)).count() >= members.needed_by(candidate)
+    }
+}
+
 impl ElectionMajority {
-    pub(crate) fn new(members: Range<usize>) -> ElectionMajority {
-        let told_otherwise = vec![false; members.end];
-        ElectionMajority { servers: members.len(), elections: BTreeMap::new(), told_otherwise }
+    pub(crate) fn new(servers: usize) -> ElectionMajority {
+        ElectionMajority { elections: BTreeMap::new(), told_otherwise: vec![false; servers] }
     }
 
-    pub(crate) fn see(&mut self, seen: &Seen<'_>) -> Judged {
+    pub(crate) fn see(&mut self, seen: &Seen<'_>, configurations: &Configurations) -> Judged {
         match seen.sent {
             Some((from, _, Content::RequestVote(asked))) => {
                 self.elections.entry((from.server, asked.term)).or_default();
@@ -73,16 +75,18 @@ impl ElectionMajority {
             }
         }
         match seen.leads {
-            Some((life, term)) => self.leads(life, term, seen.what),
+            Some((life, term)) => self.leads(life, term, seen.what, configurations),
             None => Ok(()),
         }
     }
 
-    fn leads(&mut self, life: Life, term: u64, shown_by: &What) -> Judged {
+    fn leads(&mut self, life: Life, term: u64, shown_by: &What, configurations: &Configurations) -> Judged {
         let server = life.server;
         // The server read its term first and its role a while later.
         let mut later = self.elections.range((server, term + 1)..(server + 1, 0));
-        let led = later.find(|(_, election)| election.voters.len() + 1 > self.servers / 2);
+        let led = later.find(|((_, term), election)| {
+            configurations.of_candidate(server, *term).is_some_and(|members| election.is_won(server, members))
+        });
         let torn = led.filter(|_| matches!(shown_by, What::State { .. })).map(|((_, led), _)| {
             RULE.broken(format!(
                 "`state` says that server {server} leads term {term}, but that server was elected in term {led}. Read the term \
@@ -92,7 +96,7 @@ impl ElectionMajority {
             .term(term)
         });
         let Some(election) = self.elections.get_mut(&(server, term)) else {
-            if self.servers == 1 || self.told_otherwise[server] {
+            if configurations.last_alone(server).is_some() || self.told_otherwise[server] {
                 return Ok(());
             }
             if let Some(torn) = torn {
@@ -122,23 +126,39 @@ impl ElectionMajority {
                 .term(term)
                 .err();
         };
-        if election.won {
+        let Some(members) = configurations.of_candidate(server, term).filter(|_| !election.won) else {
             return Ok(());
-        }
-        let votes = election.voters.len() + 1;
-        if votes > self.servers / 2 {
+        };
+        if election.is_won(server, members) {
             election.won = true;
             return Ok(());
         }
         if let Some(torn) = torn {
             return torn.err();
         }
-        let voters: Vec<usize> = election.voters.keys().copied().collect();
-        let others = if voters.is_empty() {
-            "itself".to_string()
-        } else {
-            format!("itself and {}", text::servers(&voters))
+        self.too_few_votes(server, term, shown_by, members, configurations.can_change())
+    }
+
+    /// The objection to a leader that has asked for votes, but has no majority of `members`.
+    fn too_few_votes(
+        &self,
+        server: usize,
+        term: u64,
+        shown_by: &What,
+        members: ServerSet,
+        can_change: bool,
+    ) -> Judged {
+        let election = &self.elections[&(server, term)];
+        let (voters, outsiders): (Vec<usize>, Vec<usize>) =
+            election.voters.keys().partition(|&&voter| members.contains(voter));
+        let votes = voters.len() + usize::from(members.contains(server));
+        let others = match (members.contains(server), voters.is_empty()) {
+            (true, true) => "itself".to_string(),
+            (true, false) => format!("itself and {}", text::servers(&voters)),
+            (false, _) => text::servers(&voters),
         };
+        let configuration =
+            if can_change { text::configuration(members, server, outsiders) } else { String::new() };
         // Votes for the server in earlier terms.
         let earlier = self.elections.range((server, 0)..(server, term)).rev();
         let stale = earlier.filter_map(|((_, then), election)| {
@@ -151,15 +171,14 @@ impl ElectionMajority {
                 )
             })
         });
-        let stale = stale.take(1).collect::<String>();
-        let election = &self.elections[&(server, term)];
+        let stale = stale.take(usize::from(!can_change)).collect::<String>();
         // The candidate may count its votes correctly, but call itself leader too early.
         let (said, candidate) = match shown_by {
             What::State { .. } => ("`state` says that ", " Is the server still a candidate?"),
             _ => ("", ""),
         };
         let refused = match &election.refused[..] {
-            refused if !refused.is_empty() && votes + refused.len() > self.servers / 2 => {
+            refused if !refused.is_empty() && !can_change && votes + refused.len() >= members.majority() => {
                 let mut refused = refused.to_vec();
                 sort::sort_by_key(&mut refused, |it| *it);
                 let or = if candidate.is_empty() { "" } else { "if it does lead, " };
@@ -174,8 +193,8 @@ impl ElectionMajority {
             format!(" Server {voter} granted its vote more than once: does each voter count only once?")
         });
         RULE.broken(format!(
-            "{said}server {server} leads term {term}, but it has only {votes} of {} votes, from {others}.{repeated}{stale}{candidate}{refused}",
-            self.servers
+            "{said}server {server} leads term {term}, but it has only {votes} of {} votes, from {others}.{configuration}{repeated}{stale}{candidate}{refused}",
+            members.count()
         ))
         .server(server)
         .servers(voters)

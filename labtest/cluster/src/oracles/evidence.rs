@@ -13,11 +13,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use labcodec::Limits;
+use labnode::membership::Refused;
 use labrpc::{CallId, MessageId, Step};
 use serde::{Deserialize, Serialize};
 
 use super::{DisabledRules, Oracles, PerGroup};
-use crate::events::{Answered, Command, Content, Death, Event, Groups, Life, Number, Party, Passage, What};
+use crate::events::{
+    Answered, Command, Content, Death, Event, Groups, Life, Number, Party, Passage, Request, ServerSet, What,
+};
 use crate::rule;
 
 /// The largest cluster that oracles watch.
@@ -52,6 +55,9 @@ enum Shown {
     State(Life, Number, u64, bool),
     Accept(Life, Number, u64, u64, Command),
     Snapshot(Life, u64),
+    Members(ServerSet),
+    Ask(Life, Request),
+    Refuse(Life),
     Message {
         from: Life,
         to: Life,
@@ -129,6 +135,9 @@ impl Shown {
                 Shown::Accept(*life, *asked, *index, *term, *command)
             }
             What::Snapshot { life, index } => Shown::Snapshot(*life, *index),
+            What::Members { initial } => Shown::Members(*initial),
+            What::Ask { life, request } => Shown::Ask(*life, *request),
+            What::Refuse { life, .. } => Shown::Refuse(*life),
             What::Message(Passage { from, to, sender_lives, content, answers, step, .. }) => {
                 let (Party::Server(from), Party::Server(to)) = (*from, *to) else { return None };
                 let arrives = *step == Step::Delivered && answers.is_none();
@@ -166,6 +175,9 @@ impl Shown {
                 What::Accept { life: is_there(life)?, asked, index, term, command }
             }
             Shown::Snapshot(life, index) => What::Snapshot { life: is_there(life)?, index },
+            Shown::Members(initial) => What::Members { initial },
+            Shown::Ask(life, request) => What::Ask { life: is_there(life)?, request },
+            Shown::Refuse(life) => What::Refuse { life: is_there(life)?, why: Refused::Invalid },
             Shown::Message { from, to, sender_lives, content, answers, arrives } => {
                 let answered = |(request, begun): (usize, Number)| {
                     Some(Answered { request: contents.get(request)?.clone(), begun })

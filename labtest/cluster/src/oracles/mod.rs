@@ -19,6 +19,7 @@
 //!   make every vote impossible to judge. The starter files say so beside the messages.
 //! - *A message between two servers is not delivered if its sender crashed*, except a reply that was already on its
 //!   way.
+//! - *A majority is one of the configuration in the server's log* ([`Configurations`]). Only lab 2E changes it.
 //! - *Each Raft group has its own oracles* (`per_group`). They see no message between two groups.
 //!
 //! To add an oracle, add a line to the table `Oracles` below, and its rule to `labtest/record/src/rules.rs`.
@@ -33,6 +34,7 @@ mod election_majority;
 pub mod evidence;
 mod leader_completeness;
 mod log_matching;
+mod one_change;
 mod one_leader;
 mod one_vote;
 mod per_group;
@@ -51,7 +53,7 @@ use per_group::PerGroup;
 pub use rules::RULES;
 
 pub use crate::compat::oracles::*;
-use crate::events::{Content, Event, Groups, Life, Seen, Watcher};
+use crate::events::{Configurations, Content, Event, Groups, Life, Seen, Watcher};
 pub(crate) use crate::rule::{Judged, Rule};
 
 /// The watcher for a cluster with these groups, or `None` if every rule is off.
@@ -63,7 +65,7 @@ pub(crate) fn watcher(groups: &Groups, uneven: timing::Uneven) -> Option<Watcher
     let mut oracles = PerGroup::new(groups, |members| Oracles::new(members, off.clone()));
     // Timing is judged only in virtual time, because real time depends on the machine.
     let mut timing = labsim::is_simulated()
-        .then(|| PerGroup::new(groups, |members| timing::Timing::new(members.end, uneven.clone())));
+        .then(|| PerGroup::new(groups, |members| timing::Timing::new(members, uneven.clone())));
     Some(Box::new(move |event| {
         oracles.show(event, Oracles::see)?;
         timing.as_mut().map_or(Ok(()), |timing| timing.show(event, timing::Timing::see))
@@ -77,6 +79,7 @@ macro_rules! oracles {
         /// All oracles that watch one group.
         pub(crate) struct Oracles {
             $($($name: $oracle,)?)*
+            configurations: Configurations,
             /// The last term that each server showed to lead.
             leading: Vec<Option<u64>>,
             off: DisabledRules,
@@ -88,7 +91,8 @@ macro_rules! oracles {
                 // The length of a table that is indexed by server.
                 let $servers = $members.end;
                 assert!($servers <= 64, "the oracles watch clusters of at most 64 servers");
-                Oracles { $($($name: $new,)?)* leading: vec![None; $servers], off }
+                let configurations = Configurations::new($members);
+                Oracles { $($($name: $new,)?)* configurations, leading: vec![None; $servers], off }
             }
 
             /// Shows the event to each oracle, in the order of the table.
@@ -106,15 +110,17 @@ oracles! { members, servers, all, seen:
     => stale_term::see(seen, &all.terms);
     one_vote: one_vote::OneVote = Default::default() => all.one_vote.see(seen);
     terms: terms::Terms = terms::Terms::new(servers) => all.terms.see(seen);
-    election_majority: election_majority::ElectionMajority = election_majority::ElectionMajority::new(members.clone())
-        => all.election_majority.see(seen);
+    election_majority: election_majority::ElectionMajority = election_majority::ElectionMajority::new(servers)
+        => all.election_majority.see(seen, &all.configurations);
     one_leader: one_leader::OneLeader = Default::default() => all.one_leader.see(seen);
     acknowledged: AcknowledgedEntries = AcknowledgedEntries::new(servers) => all.acknowledged.see(seen);
     consistency_check: consistency_check::ConsistencyCheck = consistency_check::ConsistencyCheck::new(servers)
         => all.consistency_check.see(seen, &all.log_matching);
     log_matching: log_matching::LogMatching = Default::default() => all.log_matching.see(seen);
     append_only: append_only::AppendOnly = Default::default() => all.append_only.see(seen);
-    commit_rule: commit_rule::CommitRule = commit_rule::CommitRule::new(members) => all.commit_rule.see(seen);
+    commit_rule: commit_rule::CommitRule = commit_rule::CommitRule::new(servers)
+        => all.commit_rule.see(seen, &all.configurations);
+    => one_change::see(seen, &all.configurations, &all.commit_rule);
     leader_completeness: leader_completeness::LeaderCompleteness = Default::default()
         => all.leader_completeness.see(seen, &all.log_matching, &all.append_only);
     => state_machine::see(seen, &all.log_matching, &all.leader_completeness);
@@ -129,10 +135,11 @@ impl Oracles {
         if !seen.tells_something() {
             return Ok(());
         }
+        self.configurations.see(event);
         if let (Some((_, _, Content::AppendEntries(_))), None) = (seen.sent, &seen.answer) {
             // An AppendEntries that has not arrived yet matters only to the commit rule. This shortcut pays, because
             // there are many of them.
-            return self.off.pass(self.commit_rule.see(&seen));
+            return self.off.pass(self.commit_rule.see(&seen, &self.configurations));
         }
         // Show the oracles only the first of many events by which a server leads the same term.
         seen.leads = seen.leads.filter(|&leads| self.is_news(leads));

@@ -48,6 +48,8 @@ impl<T> PerGroup<T> {
             | What::ApplySnapshot { life, .. }
             | What::State { life, .. }
             | What::Accept { life, .. }
+            | What::Ask { life, .. }
+            | What::Refuse { life, .. }
             | What::Snapshot { life, .. } => *life,
             _ => return self.observers.iter_mut().try_for_each(|observer| see(observer, event)),
         };

@@ -11,10 +11,12 @@
 //! - A leader may wait for the answer to a call before it makes the next one, and a call that is lost without notice
 //!   takes `CALL_TIMEOUT` to fail. The leader's silence counts only after that. It must be longer than a second, and
 //!   three times as long as this solution's usual pause between heartbeats.
+//! - A leader owes heartbeats only to its members. The target of a transfer may start an election at any later time.
 //! - A server is not judged if its threads stall, its clock is wrong or its machine stood still. In real time no server
 //!   is judged.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -24,7 +26,8 @@ use labrpc::{CallId, Step};
 use super::Judged;
 use super::rules::{ELECTION_TIMEOUT, HEARTBEATS};
 use crate::events::{
-    AppendEntriesReply, Content, Event, Life, Number, Party, Passage, RequestVoteReply, What,
+    AppendEntriesReply, Configurations, Content, Event, Life, Number, Party, Passage, Request,
+    RequestVoteReply, What,
 };
 
 /// The longest election timeout that we demand, even if heartbeats are less frequent.
@@ -68,6 +71,7 @@ pub(crate) struct Timing {
     arrivals: [(Number, Duration); ARRIVALS],
     arrived: usize,
     pauses: Pauses,
+    configurations: Configurations,
     uneven: Uneven,
 }
 
@@ -112,6 +116,8 @@ struct Server {
     heard: Option<Heard>,
     /// The latest term in which it asked for votes.
     stood_in: u64,
+    /// Whether a leader was ever asked to hand over to it.
+    is_successor: bool,
     /// When the server last sent a custom message, which may be a pre-vote.
     opaque_at: Option<Duration>,
     /// When the server last accepted a command.
@@ -148,13 +154,15 @@ struct Calls {
 }
 
 impl Timing {
-    pub(crate) fn new(servers: usize, uneven: Uneven) -> Timing {
+    pub(crate) fn new(group: Range<usize>, uneven: Uneven) -> Timing {
+        let servers = group.end;
         let server = |_| Server {
             life: None,
             group: None,
             runs_since: Duration::ZERO,
             heard: None,
             stood_in: 0,
+            is_successor: false,
             opaque_at: None,
             accepted_at: Duration::ZERO,
             leads: (0, Duration::ZERO),
@@ -165,11 +173,13 @@ impl Timing {
             arrivals: [(0, Duration::ZERO); ARRIVALS],
             arrived: 0,
             pauses: Pauses([0; 300]),
+            configurations: Configurations::new(group),
             uneven,
         }
     }
 
     pub(crate) fn see(&mut self, event: &Event) -> Judged {
+        self.configurations.see(event);
         match &event.what {
             What::Message(passage) => return self.message(passage, event),
             What::State { life, term, is_leader: true, .. } => return self.leads(*life, *term, event.at),
@@ -189,6 +199,16 @@ impl Timing {
                 (server.life, server.heard, server.runs_since) = (Some(*life), None, event.at);
             }
             What::Links { groups } => self.link(groups, event.at),
+            What::Ask { life, request: Request::Add(other) } => {
+                self.servers[life.server]
+                    .calls
+                    .get_mut(*other)
+                    .into_iter()
+                    .for_each(|it| it.open_since = event.at);
+            }
+            What::Ask { request: Request::Transfer(target), .. } => {
+                self.servers.get_mut(*target).into_iter().for_each(|it| it.is_successor = true);
+            }
             _ => {}
         }
         Ok(())
@@ -290,6 +310,7 @@ impl Timing {
             && at < heard.begun + self.pauses.median().map_or(Duration::ZERO, |pause| pause.min(TIMEOUT_MIN));
         let may_know_more = server.opaque_at.is_some_and(|asked| at < asked + SILENCE_MAX)
             || at < server.runs_since + SILENCE_MAX
+            || server.is_successor
             || server.life != Some(life)
             || self.uneven.has(life.server);
         if !is_early || may_know_more {
@@ -323,7 +344,10 @@ impl Timing {
             return Ok(());
         }
         let silence_max = self.pauses.median().map_or(FIRST_SILENCE_MAX, |pause| SILENCE_MAX.max(3 * pause));
-        for (other, calls) in server.calls.iter().enumerate().filter(|(other, _)| *other != one) {
+        let members = self.configurations.of_leader(term).unwrap_or_default();
+        for (other, calls) in
+            server.calls.iter().enumerate().filter(|(it, _)| *it != one && members.contains(*it))
+        {
             let its = &self.servers[other];
             let is_reached = its.life.is_some() && its.group.is_some() && its.group == server.group;
             let silent_since = since.max(calls.open_since).max(calls.last).max(its.runs_since);
@@ -361,7 +385,7 @@ mod tests {
 
     fn judge_with(uneven: Uneven, history: &str) -> Judged {
         let script = Script::of(&format!("servers 3\nlinks 0,1,2\n{history}"));
-        let mut timing = Timing::new(3, uneven);
+        let mut timing = Timing::new(0..3, uneven);
         script.events.iter().try_for_each(|event| timing.see(event))
     }
 

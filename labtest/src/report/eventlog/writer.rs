@@ -245,6 +245,7 @@ impl Writer<'_> {
                 .plain("term", term)
                 .text("command", &command.to_string())
                 .end(),
+            What::Members { .. } | What::Ask { .. } | What::Refuse { .. } => {}
             What::Phase { title } => self.object("phase").text("title", title).end(),
             What::Call { id, client, op, key, value } => {
                 let object =

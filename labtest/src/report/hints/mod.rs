@@ -122,8 +122,24 @@ const HINTS: &[Hint] = &[
 /// The most specific cause that the history shows: the name of its hint, and a sentence.
 pub(super) fn cause(case: &Case<'_>) -> Option<(&'static str, String)> {
     let mut hints: Vec<&Hint> = HINTS.iter().filter(|hint| hint.0.explains(case)).collect();
+    if case.history.now.members_can_change() {
+        hints.retain(|hint| !hint.assumes_fixed_members());
+    }
     sort::sort_by_key(&mut hints, |hint| hint.1);
     hints.into_iter().find_map(|hint| Some((hint.3, hint.2(case)?)))
+}
+
+impl Hint {
+    /// Whether the hint counts majorities, or expects each server to stand and to vote.
+    fn assumes_fixed_members(&self) -> bool {
+        match self.0 {
+            Of::Waiting => self.1 != Names::Code,
+            Of::Rule(rule) => {
+                [&rules::ELECTION_MAJORITY, &rules::COMMIT, &rules::ELECTION_TIMEOUT].contains(&rule)
+            }
+            _ => false,
+        }
+    }
 }
 
 impl Of {

@@ -1,0 +1,42 @@
+//! **One change at a time.** A leader appends a configuration only if it differs from its latest one by one server, if
+//! that one is committed (thesis, section 4.1), and if the leader has committed an entry of its own term (the
+//! correction of 2015). Otherwise two configurations may be in use whose majorities do not overlap.
+//!
+//! Why it never accuses a correct solution: it asks the oracle of the commit rule what the leader can know to be
+//! committed, and that is generous. It is judged when `change` returns, and commits never go back.
+
+use super::Judged;
+use super::commit_rule::CommitRule;
+use super::rules::ONE_CHANGE as RULE;
+use crate::events::{Configurations, Seen, What};
+
+pub(crate) fn see(seen: &Seen<'_>, configurations: &Configurations, commits: &CommitRule) -> Judged {
+    let What::Accept { life, index, term, command, .. } = *seen.what else { return Ok(()) };
+    let Some(members) = command.members().filter(|_| configurations.can_change()) else { return Ok(()) };
+    let leader = life.server;
+    let Some((at, Some(before))) = configurations.of_reign(term).take_while(|(at, _)| *at < index).last()
+    else {
+        return Ok(());
+    };
+    let differences = (0..64).filter(|&server| before.contains(server) != members.contains(server)).count();
+    let why = match commits.committed_in(leader, term) {
+        _ if differences != 1 => {
+            format!("the latest configuration in its log is {before}. Does `members` return that one?")
+        }
+        // A single member commits each entry at once, without a message.
+        _ if before.needed_by(leader) == 0 => return Ok(()),
+        Some(0) => format!(
+            "it has not committed an entry of term {term}. Until then, `change` must answer `NotReady`: an earlier leader may \
+             have left another configuration on other servers."
+        ),
+        Some(committed) if committed < at => format!(
+            "the configuration {before} at index {at} is not committed. Until then, `change` must answer `InProgress`."
+        ),
+        _ => return Ok(()),
+    };
+    RULE.broken(format!("server {leader} changed the members to {members} at index {index}, but {why}"))
+        .server(leader)
+        .index(index)
+        .term(term)
+        .err()
+}
