@@ -1,4 +1,7 @@
 //! The suite of the optional lab 2E. `cargo test 2E` runs it.
+//!
+//! The files with tests follow the steps of the guide. `config` is the harness, and `contract` lists the functions that
+//! the tests need besides those of labs 2A to 2D.
 #![forbid(unsafe_code)]
 // Names of test functions end in the name of their lab, which has a capital letter.
 #![allow(non_snake_case)]
@@ -7,9 +10,11 @@
 #[global_allocator]
 static ALLOC: labtest::Alloc = labtest::Alloc;
 
+mod changes;
+mod config;
 mod contract;
-
-#[test]
-fn first_members_2E() {
-    assert!(contract::is_begun());
-}
+mod random;
+mod recovery;
+mod removal;
+mod scenarios;
+mod transfer;

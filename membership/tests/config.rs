@@ -1,0 +1,181 @@
+//! The harness of lab 2E: all possible servers on a network, of which some are members.
+//!
+//! The tests choose their leaders with [`Config::elect`], so each server has the same part in every run.
+
+mod agreement;
+mod links;
+mod requests;
+
+use std::ops::{Deref, Range};
+use std::sync::Arc;
+use std::time::Duration;
+
+use labnode::membership::Members;
+use labrpc::{Faults, Network, NetworkOptions};
+use labtest::events::raft_decoder;
+use labtest::{Applier, Cluster, Node, Run, Seat, TestName};
+use parking_lot::Mutex;
+use raft::{Raft, RaftClient, RaftService, State};
+
+#[allow(unused_imports, reason = "a solution with all four functions needs no stand-in")]
+use crate::contract::{self, NotWritten};
+use links::Links;
+
+/// Time for a few heartbeats, in which a leader's news reaches its followers.
+pub(crate) const HEARTBEATS: Duration = Duration::from_millis(300);
+
+/// Time for several elections.
+pub(crate) const ELECTIONS: Duration = Duration::from_secs(3);
+
+/// Runs a test with `peers` servers, all running and connected. The first `members` of them are the initial configuration.
+pub(crate) fn members_test<F: Fn(&Config) + Send + Sync + 'static>(members: usize, peers: usize, body: F) {
+    run(TestName::of::<F>(), (0..members).collect(), peers, Box::new(body));
+}
+
+/// The body is boxed so that this function is compiled once, and not for each test.
+fn run(name: TestName, initial: Members, peers: usize, body: Box<dyn Fn(&Config) + Send + Sync>) {
+    if !labtest::skips_optional(name, contract::is_begun()) {
+        labtest::run_named(name, move |run| body(&Config::new(run, initial.clone(), peers)));
+    }
+}
+
+/// A cluster under test.
+pub(crate) struct Config {
+    run: Run,
+    cluster: Cluster<Server>,
+    initial: Members,
+    /// Each configuration that a leader has accepted, with its index. Not all of them are committed.
+    accepted: Mutex<Vec<(u64, Members)>>,
+    pub(crate) links: Links,
+}
+
+/// Tests use the run directly for their phases, checks and time.
+impl Deref for Config {
+    type Target = Run;
+
+    fn deref(&self) -> &Run {
+        &self.run
+    }
+}
+
+/// A living server: the peer, and the service that takes the peer's applied commands.
+#[derive(Clone)]
+struct Server {
+    raft: Raft,
+    applier: Arc<Applier>,
+}
+
+impl Node for Server {
+    fn services(&self) -> Vec<labrpc::Service> {
+        vec![self.raft.clone().into_service()]
+    }
+
+    fn state(&self) -> State {
+        self.raft.state()
+    }
+
+    fn kill(&self) {
+        self.raft.kill();
+        self.applier.stop();
+    }
+}
+
+impl Server {
+    fn new(seat: Seat, initial: Members) -> Server {
+        let Seat { me, peers, disk, incarnation, applied } = seat;
+        let (apply, messages) = crossbeam_channel::bounded(0);
+        let snapshot = disk.snapshot();
+        let raft =
+            Raft::with_members(peers.into_iter().map(RaftClient::new).collect(), me, initial, disk, apply);
+        Server { raft, applier: Arc::new(Applier::start(&incarnation, applied, &snapshot, messages, |_| ())) }
+    }
+}
+
+impl Config {
+    fn new(run: &Run, initial: Members, peers: usize) -> Config {
+        let options = NetworkOptions {
+            seed: run.seed(),
+            clock: Cluster::<Server>::clock(),
+            ..NetworkOptions::default()
+        };
+        let first = initial.clone();
+        let cluster =
+            Cluster::new(run, Network::new(options), peers, move |seat| Server::new(seat, first.clone()));
+        cluster.watch(raft_decoder!(raft));
+        cluster.set_initial_members(&initial);
+        let links = Links::of(cluster.network());
+        (0..peers).for_each(|server| cluster.start(server));
+        (0..peers).for_each(|server| cluster.connect(server));
+        Config { run: run.clone(), cluster, initial, accepted: Mutex::default(), links }
+    }
+
+    /// All possible servers.
+    pub(crate) fn all(&self) -> Range<usize> {
+        0..self.cluster.servers()
+    }
+
+    pub(crate) fn is_alive(&self, server: usize) -> bool {
+        self.cluster.node(server).is_some()
+    }
+
+    /// The term of a server, if it says that it leads.
+    pub(crate) fn leads(&self, server: usize) -> Option<u64> {
+        self.cluster.state(server).filter(|state| state.is_leader).map(|state| state.term)
+    }
+
+    /// Connects the servers of each side with each other only. A server on no side is cut off.
+    pub(crate) fn partition(&self, sides: &[&[usize]]) {
+        self.cluster.partition(sides);
+    }
+
+    /// Connects all running servers, and ends all rules for single links.
+    pub(crate) fn heal(&self) {
+        self.links.calm();
+        self.partition(&[&Vec::from_iter(self.all().filter(|&server| self.is_alive(server)))]);
+    }
+
+    /// Crashes servers. Their disks stay.
+    pub(crate) fn crash(&self, servers: &[usize]) {
+        servers.iter().for_each(|&server| self.cluster.crash(server));
+    }
+
+    /// Starts servers from their disks, and connects them. Those that are alive crash first.
+    pub(crate) fn restart(&self, servers: &[usize]) {
+        self.crash(servers);
+        for &server in servers {
+            self.cluster.start(server);
+            self.check_configuration(server);
+        }
+        servers.iter().for_each(|&server| self.cluster.connect(server));
+    }
+
+    /// Gives a running server a snapshot of all that it has applied.
+    pub(crate) fn snapshot(&self, server: usize) {
+        let Some((node, incarnation)) = self.cluster.node(server) else { return };
+        let Some(index) = self.last_applied(server).filter(|&index| index > 0) else { return };
+        let data = self.cluster.applied().lock().snapshot(index).encode();
+        incarnation.note_snapshot(index);
+        self.run.calling(&incarnation, "snapshot()", || node.raft.snapshot(index, data));
+    }
+
+    /// The last index that a server has applied since its start; `None` if it is crashed.
+    pub(crate) fn last_applied(&self, server: usize) -> Option<u64> {
+        self.cluster.applied().lock().last(server)
+    }
+
+    pub(crate) fn set_faults(&self, faults: Faults) {
+        self.cluster.network().set_faults(faults);
+    }
+
+    /// Calls `ready` every 10 ms until it returns a value, for at most `limit`. A change of role causes no event that
+    /// the test could wait for.
+    pub(crate) fn poll<T>(&self, limit: Duration, mut ready: impl FnMut() -> Option<T>) -> Option<T> {
+        let end = self.elapsed() + limit;
+        loop {
+            match ready() {
+                None if self.elapsed() < end => self.sleep(Duration::from_millis(10)),
+                answer => return answer,
+            }
+        }
+    }
+}

@@ -1,0 +1,140 @@
+//! Elections and agreement among the members.
+
+use std::time::Duration;
+
+use labnode::membership::{self, Members};
+use labtest::{Objection, Rule, rules, seconds, servers, show};
+use raft::Start;
+
+use super::Config;
+
+/// Time limit for an election that the test steers. The other servers' clocks are slow meanwhile.
+const ELECT_LIMIT: Duration = Duration::from_secs(30);
+
+/// The error of those clocks, in parts per million: they run at a quarter of the normal speed.
+const SLOW_PPM: i64 = -750_000;
+
+/// Time limit for [`Config::agree`]. It allows for a lost call, which may take 7 s to fail.
+const AGREE_LIMIT: Duration = Duration::from_secs(20);
+
+/// Time limit for an entry that a leader has accepted.
+const APPLY_LIMIT: Duration = Duration::from_secs(2);
+
+impl Config {
+    /// Lets `server` win an election, and returns at once when it leads. No other server's requests arrive meanwhile.
+    #[track_caller]
+    pub(crate) fn elect(&self, server: usize) -> u64 {
+        let set_clocks =
+            |ppm| self.all().filter(|&it| it != server).for_each(|it| self.cluster.set_drift(it, ppm));
+        self.links.set_speaker(Some(server));
+        set_clocks(SLOW_PPM);
+        let term = self.poll(ELECT_LIMIT, || self.leads(server));
+        set_clocks(0);
+        self.links.set_speaker(None);
+        let Some(term) = term else {
+            let text = format!(
+                "server {server} was not elected within {}, although it is the only candidate, its log is up to date, and it \
+                 reaches a majority of the latest configuration in that log. Its `members` returns {:?}.",
+                seconds(ELECT_LIMIT),
+                self.members(server)
+            );
+            self.fail_under(&rules::NO_AGREEMENT, Objection::new(text).server(server))
+        };
+        term
+    }
+
+    /// The usual beginning: server 0 is elected, and commits a command, so that it is ready for a change.
+    #[track_caller]
+    pub(crate) fn begin(&self) {
+        self.phase("elect server 0, and commit a command in its term");
+        self.elect(0);
+        self.agree("first");
+    }
+
+    /// Gives a command to a server. Returns `None` if it refuses or is crashed.
+    pub(crate) fn start(&self, server: usize, command: &str) -> Option<Start> {
+        let (node, incarnation) = self.cluster.node(server)?;
+        self.cluster.offer(&incarnation, command.as_bytes(), || node.raft.start(command.into())).ok()
+    }
+
+    /// Gives a command to the leader until all running and connected members have applied it. Returns the leader.
+    #[track_caller]
+    pub(crate) fn agree(&self, command: &str) -> usize {
+        self.agree_among(
+            &Vec::from_iter(self.all().filter(|&server| self.cluster.is_connected(server))),
+            command,
+        )
+    }
+
+    /// Like [`agree`](Config::agree), for the servers on one side of a partition.
+    #[track_caller]
+    pub(crate) fn agree_among(&self, side: &[usize], command: &str) -> usize {
+        self.agree_under(&rules::NO_AGREEMENT, side, command)
+    }
+
+    /// Like [`agree_among`](Config::agree_among), and names `rule` if there is no agreement.
+    #[track_caller]
+    pub(crate) fn agree_under(&self, rule: &'static Rule, side: &[usize], command: &str) -> usize {
+        let mut last = "no server accepted it".to_string();
+        let agreed = self.poll(AGREE_LIMIT, || {
+            let leader =
+                *side.iter().filter(|&&it| self.leads(it).is_some()).max_by_key(|&&it| self.leads(it))?;
+            let Start { index, term } = self.start(leader, command)?;
+            let applied = self.wait_applied(side, index, command.as_bytes());
+            applied
+                .map_err(|why| {
+                    last = format!("server {leader} accepted it at index {index} in term {term}, but {why}")
+                })
+                .ok()?;
+            Some(leader)
+        });
+        let Some(leader) = agreed else {
+            let (command, limit, side) = (show(command.as_bytes()), seconds(AGREE_LIMIT), servers(side));
+            self.fail_under(rule, format!("{side} did not agree on {command} within {limit}: {last}"))
+        };
+        self.all().for_each(|server| self.check_configuration(server));
+        leader
+    }
+
+    /// Waits until the running members in `side` have applied `command` at `index`. The error says what happened instead.
+    pub(super) fn wait_applied(&self, side: &[usize], index: u64, command: &[u8]) -> Result<(), String> {
+        let outcome = || {
+            let applied = self.cluster.applied().lock().command(index).map(<[u8]>::to_vec);
+            match applied {
+                None => Err("no server has applied that index".to_string()),
+                Some(other) if other != command => Err(format!("{} was applied there", show(&other))),
+                Some(_) => {
+                    let members = self.committed_members(index);
+                    let lags = |it: &usize| {
+                        members.contains(it) && self.last_applied(*it).is_some_and(|last| last < index)
+                    };
+                    match &Vec::from_iter(side.iter().copied().filter(lags))[..] {
+                        [] => Ok(()),
+                        lagging => Err(format!(
+                            "it was not applied by {} of the members {members:?}",
+                            servers(lagging)
+                        )),
+                    }
+                }
+            }
+        };
+        self.wait_until(APPLY_LIMIT, || outcome().ok()).map_or_else(outcome, Ok)
+    }
+
+    /// The configuration as of an index that some server has applied.
+    pub(super) fn committed_members(&self, index: u64) -> Members {
+        let applied = self.cluster.applied().lock();
+        let latest = (1..=index).rev().find_map(|index| membership::decode(applied.command(index)?));
+        latest.unwrap_or_else(|| self.initial.clone())
+    }
+
+    /// Fails if any server applies `index` within the next second. `why` says why none may.
+    #[track_caller]
+    pub(crate) fn check_not_committed(&self, index: u64, why: &str) {
+        self.sleep(Duration::from_secs(1));
+        let appliers = self.cluster.applied().lock().ever(index);
+        self.check_under(&rules::COMMIT, appliers.is_empty(), || {
+            Objection::new(format!("{} applied index {index}, but {why}", servers(&appliers))).index(index)
+        });
+    }
+}

@@ -1,0 +1,110 @@
+//! Leadership transfer.
+
+use labnode::membership::MemberChange::Add;
+use labnode::membership::Refused::{InProgress, Invalid, NotLeader};
+use labtest::{Objection, rules};
+
+use crate::config::{HEARTBEATS, members_test};
+use crate::removal::check_stays_leader;
+
+#[test]
+fn transfer_2E() {
+    members_test(3, 3, |cfg| {
+        cfg.begin();
+        for (leader, target) in [(0, 1), (1, 2), (2, 0), (0, 2)] {
+            cfg.phase(format!("server {leader} hands over to server {target}"));
+            cfg.transfer(leader, target);
+            cfg.agree_under(&rules::TRANSFER_ENDS, &[0, 1, 2], &format!("by server {target}"));
+        }
+    });
+}
+
+#[test]
+fn transfer_to_lagging_server_2E() {
+    members_test(3, 3, |cfg| {
+        cfg.begin();
+        cfg.phase("server 1 misses twenty commands");
+        cfg.partition(&[&[0, 2]]);
+        for n in 0..20 {
+            cfg.start(0, &format!("missed {n}"));
+        }
+        cfg.sleep(HEARTBEATS / 10);
+        cfg.phase("hand over to it as soon as it is connected: it needs those entries to win");
+        cfg.heal();
+        cfg.transfer(0, 1);
+        cfg.agree("last");
+    });
+}
+
+#[test]
+fn transfer_to_dead_server_2E() {
+    members_test(3, 4, |cfg| {
+        cfg.begin();
+        cfg.check_answer(1, "transfer(2)", cfg.try_transfer(1, 2), NotLeader, "it is a follower");
+        cfg.check_answer(0, "transfer(0)", cfg.try_transfer(0, 0), Invalid, "it leads already");
+        cfg.check_answer(0, "transfer(3)", cfg.try_transfer(0, 3), Invalid, "server 3 is not a member");
+        cfg.check_answer(0, "transfer(4)", cfg.try_transfer(0, 4), Invalid, "there are only four peers");
+
+        cfg.phase("hand over to a crashed server: the leader takes nothing else meanwhile");
+        cfg.crash(&[1]);
+        cfg.begin_transfer(0, 1);
+        cfg.check_under(&rules::TRANSFER_ENDS, cfg.start(0, "too early").is_none(), || {
+            Objection::new("server 0 accepted a command during a transfer, but must answer `NotLeader`")
+                .server(0)
+        });
+        cfg.check_answer(
+            0,
+            "transfer(2)",
+            cfg.try_transfer(0, 2),
+            InProgress,
+            "it is handing over to server 1",
+        );
+        cfg.check_refuses(0, Add(3), InProgress, "it is handing over to server 1");
+
+        cfg.phase("the leader gives up, and takes commands again");
+        cfg.agree_under(&rules::TRANSFER_ENDS, &[0, 2], "after the transfer");
+    });
+}
+
+#[test]
+fn deposed_during_transfer_2E() {
+    members_test(3, 3, |cfg| {
+        cfg.begin();
+        cfg.phase("the leader is cut off as it begins a transfer");
+        cfg.partition(&[&[0], &[1, 2]]);
+        cfg.begin_transfer(0, 1);
+        cfg.agree_among(&[1, 2], "without server 0");
+        cfg.phase("it leads again, and that transfer is forgotten");
+        cfg.heal();
+        let leader = cfg.agree_under(&rules::TRANSFER_ENDS, &[0, 1, 2], "with server 0");
+        if leader != 0 {
+            cfg.transfer(leader, 0);
+        }
+        check_stays_leader(cfg, 0, &rules::TRANSFER_ENDS, "it was elected again", || ());
+        cfg.agree_under(&rules::TRANSFER_ENDS, &[0, 1, 2], "last");
+    });
+}
+
+#[test]
+fn late_timeout_now_2E() {
+    members_test(3, 3, |cfg| {
+        cfg.begin();
+        cfg.phase("hand over to server 1, and keep copies of the messages to it");
+        cfg.links.keep_copies(0, 1);
+        cfg.transfer(0, 1);
+        cfg.links.calm();
+        cfg.agree("by server 1");
+        cfg.transfer(1, 2);
+        cfg.agree("by server 2");
+        cfg.phase("the copies arrive two terms later");
+        check_stays_leader(
+            cfg,
+            2,
+            &rules::TRANSFER_ENDS,
+            "server 1 got the messages of an old transfer again",
+            || {
+                cfg.release_copies();
+            },
+        );
+    });
+}
