@@ -73,11 +73,24 @@ impl KvServer {
         max_raft_state: Option<usize>,
         reads: Reads,
     ) -> KvServer {
+        let disk = persister.clone();
+        let start = |apply_ch| Raft::new(servers, me, disk, apply_ch);
+        KvServer { reads, ..KvServer::with_raft(me, persister, max_raft_state, start) }
+    }
+
+    /// Like [`new`](KvServer::new), on the Raft peer that `start` creates with the apply channel. With this optional
+    /// function and lab 2E, `cargo lab serve` can replace a server.
+    pub fn with_raft(
+        me: usize,
+        persister: Persister,
+        max_raft_state: Option<usize>,
+        start: impl FnOnce(crossbeam_channel::Sender<ApplyMsg>) -> Raft,
+    ) -> KvServer {
         // Read the snapshot before Raft starts, because Raft may replace it with a newer one.
         let machine = restore(me, &persister.snapshot());
         let state = Arc::new(Mutex::new(State { machine, ..State::default() }));
         let (apply_ch, messages) = bounded(APPLY_CAPACITY);
-        let raft = Raft::new(servers, me, persister.clone(), apply_ch);
+        let (raft, reads) = (start(apply_ch), Reads::default());
         let given_up = Arc::clone(&state);
         raft.on_deposed(move || given_up.lock().waiters.clear());
         let server = KvServer { raft, state, reads };
@@ -204,6 +217,10 @@ impl State {
 
     /// Executes the command at `index`.
     fn execute(&mut self, index: u64, command: &[u8]) {
+        // A configuration of lab 2E concerns only Raft.
+        if labnode::membership::decode(command).is_some() {
+            return;
+        }
         let request: Request = match labcodec::decode(command) {
             Ok(request) => request,
             // The command is not from this service. All servers ignore it, so their states stay equal.
