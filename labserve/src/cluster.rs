@@ -1,5 +1,5 @@
 //! [`Cluster`]: three servers on this machine, each a process with its own directory. They can be killed,
-//! paused and cut off.
+//! paused, cut off and replaced.
 
 use std::collections::BTreeMap;
 use std::io::{self, BufRead as _, BufReader, Write as _};
@@ -13,6 +13,7 @@ use parking_lot::Mutex;
 use crate::directory;
 use crate::ports::{self, Ports, SERVERS};
 use crate::redis::client::Client;
+use crate::replacement::contract;
 use crate::secret::Secret;
 use crate::server::READY;
 
@@ -88,6 +89,26 @@ impl Cluster {
 
     /// Starts a server if it is not running.
     pub(crate) fn restart(&mut self, server: usize) -> io::Result<()> {
+        self.launch(server, &[])
+    }
+
+    /// Kills a server, and starts a new member without data in its place. Does not wait for the others to admit it.
+    /// Returns an error, and changes nothing, if they cannot.
+    pub(crate) fn replace(&mut self, server: usize) -> io::Result<()> {
+        contract::check(SERVERS)?;
+        let is_member = |other| self.info(other).is_some_and(|info| info.get("is_member") == Some(&1));
+        if let Some(other) = (0..SERVERS).find(|other| *other != server && !is_member(*other)) {
+            return Err(io::Error::other(format!(
+                "that needs a majority, so server {other} must run as a member"
+            )));
+        } else if (0..SERVERS).any(|server| self.is_cut(server)) {
+            return Err(io::Error::other("heal the network first"));
+        }
+        self.kill(server);
+        self.launch(server, &["--replace"])
+    }
+
+    fn launch(&mut self, server: usize, options: &[&str]) -> io::Result<()> {
         let member = &mut self.members[server];
         if member.process.is_some() {
             return Ok(());
@@ -96,12 +117,13 @@ impl Cluster {
         let mut command = Command::new(std::env::current_exe()?);
         command.args([
             "--supervised",
+            "--discard",
             "--peers",
             &self.peers.map(address).join(","),
             "--me",
             &server.to_string(),
         ]);
-        command.args(["--redis", &address(member.port)]).args(&self.options);
+        command.args(["--redis", &address(member.port)]).args(&self.options).args(options);
         command.arg("--secret-file").arg(self.directory.join("secret"));
         command.arg("--directory").arg(self.directory.join(format!("server-{server}")));
         // Each server has its own process group, because the system sends SIGHUP to a group with a paused

@@ -16,10 +16,11 @@
 //! | `disk`, `directory` | the file behind a `Persister`, and its place |
 //! | `peers` | authenticated connections between servers, and the calls over them |
 //! | `store` | the pool of clerks, and the limit of the store's size |
+//! | `replacement` | a new member in place of a server whose disk is lost, with lab 2E |
 //! | `redis` | the protocol of Redis, and the connections of clients |
 //! | `server` | one server, made of the parts above |
 //! | `ports`, `cluster`, `screen` | three servers on this machine; their status on the terminal |
-//! | `torture` | clients whose history is checked, while servers are killed, paused and cut off |
+//! | `torture` | clients whose history is checked, while servers are killed, paused, cut off and replaced |
 //!
 //! This is a library only so that tests and fuzzers can reach the three parsers.
 #![forbid(unsafe_code)]
@@ -32,6 +33,7 @@ mod options;
 mod peers;
 mod ports;
 mod redis;
+mod replacement;
 mod screen;
 mod secret;
 mod server;
@@ -48,7 +50,7 @@ use clap::Parser as _;
 
 use cluster::Cluster;
 pub use disk::format as journal;
-pub use disk::identity::Identity;
+pub use disk::identity::{Identity, Label};
 use options::Args;
 pub use peers::greeting;
 pub use redis::request;

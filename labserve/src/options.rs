@@ -57,13 +57,20 @@ pub(crate) struct Args {
     /// secret. Read "Replace a journal" in docs/show-it.md first
     #[arg(long)]
     pub(crate) adopt: bool,
-    /// Kills, pauses and cuts off three new servers for this time while clients use them, and checks the
-    /// clients' history
+    /// Joins the other servers as a new member, in place of this server, whose journal is lost or damaged. Needs
+    /// lab 2E: see "Replace a server" in docs/show-it.md
+    #[arg(long, requires = "peers", conflicts_with = "torture")]
+    pub(crate) replace: bool,
+    /// Kills, pauses, cuts off and replaces three new servers for this time while clients use them, and checks
+    /// the clients' history
     #[arg(long, value_name = "SECONDS", conflicts_with_all = ["peers", "timeout", "adopt"])]
     pub(crate) torture: Option<u64>,
     /// Set by a process that starts this one and controls it through standard input
     #[arg(long, hide = true)]
     pub(crate) supervised: bool,
+    /// Set by the supervisor of three servers, whose replacements also discard an intact journal
+    #[arg(long, hide = true)]
+    pub(crate) discard: bool,
     /// Set by a server that wants to know whether its store fits into a snapshot
     #[arg(long, hide = true, value_name = "SERVERS")]
     pub(crate) rehearse: Option<usize>,

@@ -159,6 +159,10 @@ impl View {
                     self.cluster.cut(chosen, &[(chosen + 1) % SERVERS, (chosen + 2) % SERVERS]);
                     format!("server {chosen} was cut off from the others")
                 }
+                KeyCode::Char('n') => match self.cluster.replace(chosen) {
+                    Ok(()) => format!("server {chosen} is being replaced by a new one with an empty disk"),
+                    Err(why) => format!("cannot replace server {chosen}: {why}"),
+                },
                 KeyCode::Char('h') => {
                     self.cluster.heal();
                     "the network was healed".to_owned()
@@ -186,6 +190,7 @@ impl View {
                 // A leader that is cut off does not know yet that there is a new one.
                 (Some(1), _) if self.leader.is_some_and(|(_, leader)| leader == server) => "leader",
                 (Some(1), _) => "old leader",
+                _ if number("is_member") == Some(0) => "joining",
                 _ => "follower",
             };
             let role = if self.cluster.is_cut(server) { format!("{role}, cut") } else { role.to_owned() };
@@ -205,7 +210,8 @@ impl View {
                 self.rates[server],
             );
         }
-        text += "\n  0 1 2  choose a server   k  kill it   r  restart it   c  cut it off   h  heal the network   q  end\n\n";
+        text += "\n  0 1 2  choose a server   k  kill it   r  restart it   c  cut it off   h  heal the network   q  end\n";
+        text += "                           n  replace it by a new server with an empty disk\n\n";
         let events = &self.events[self.events.len().saturating_sub(EVENTS)..];
         events.iter().for_each(|event| text += &format!("  {event}\n"));
         text

@@ -1,5 +1,6 @@
-//! One server: the student's [`KvServer`] with a real disk, real peers and clients of Redis.
+//! One server: the student's [`KvServer`](kvraft::KvServer) with a real disk, real peers and clients of Redis.
 
+use std::fmt::Display;
 use std::io::{self, BufRead as _, Write as _};
 use std::net::TcpListener;
 use std::path::Path;
@@ -8,19 +9,21 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use kvraft::{KvServer, KvService as _};
+use kvraft::KvService as _;
 use labnode::Persister;
 use labrpc::{LocalServer, Network, NetworkOptions, Server, Spawn};
 use raft::{RaftClient, RaftService as _};
 
 use crate::directory;
-use crate::disk::identity::Owner;
+use crate::disk::identity::{GENERATIONS, Owner};
+use crate::disk::renewal::{self, Renewal};
 use crate::disk::{Disk, SAFE_REPAIR};
 use crate::limits::Limits;
 use crate::options::Args;
 use crate::peers::Peers;
 use crate::redis::frontend::Frontend;
 use crate::redis::info::Status;
+use crate::replacement::{self, contract, newcomer};
 use crate::secret::Secret;
 use crate::store::Store;
 use crate::store::capacity::{Capacity, CapacityService as _, snapshot_threshold, stored_bytes};
@@ -31,8 +34,15 @@ use crate::threads::{FAILED, Node, fail, spawn};
 pub(crate) fn run(me: usize, secret: Secret, directory: &Path, args: &Args) -> io::Result<()> {
     let servers = args.peers.len();
     let limits = Limits::of_process(servers)?;
-    let (for_peers, for_clients) = (listen(&args.own_address(me)?)?, listen(&args.redis)?);
+    let ports = || io::Result::Ok((listen(&args.own_address(me)?)?, listen(&args.redis)?));
     let owner = Owner { me, servers, cluster: secret.fingerprint(), adopts: args.adopt };
+    if args.replace || renewal::is_unfinished(directory) {
+        // The ports must be free. They stay closed meanwhile, so that no caller waits for an answer.
+        drop(ports()?);
+        renew_disk(directory, owner, &secret, args)
+            .map_err(|error| io::Error::other(format!("cannot replace server {me}: {error}")))?;
+    }
+    let (for_peers, for_clients) = ports()?;
     let (disk, persister) = open_disk(directory, owner)?;
     report_errors(directory, stored_bytes(&persister) > 0);
 
@@ -41,13 +51,14 @@ pub(crate) fn run(me: usize, secret: Secret, directory: &Path, args: &Args) -> i
     let network = Arc::new(Network::new(NetworkOptions { latency, ..NetworkOptions::default() }));
     let threads = Node::new()?;
     let node: Arc<dyn Spawn> = Arc::new(threads.clone());
-    for peer in (0..servers).filter(|&peer| peer != me) {
-        network.add_server(peers.stand_in(peer, Arc::clone(&node))?);
-    }
-    let clients = (0..servers).map(|to| network.client("here", &to.to_string(), Arc::clone(&node)));
-    let clients = clients.inspect(|client| network.enable(client, true)).map(RaftClient::new).collect();
+    add_stand_ins(&network, &peers, &node)?;
+    let client = |id| {
+        let client = network.client("here", &raft_name(id), Arc::clone(&node));
+        network.enable(&client, true);
+        RaftClient::new(client)
+    };
     let threshold = snapshot_threshold(&persister, args.max_log);
-    let kv = KvServer::new(clients, me, persister.clone(), Some(threshold));
+    let kv = contract::start_service(servers, peers.id, client, persister.clone(), threshold);
 
     let connector = Connector::new(Arc::clone(&network), threads, me, servers);
     let capacity = Capacity {
@@ -58,24 +69,50 @@ pub(crate) fn run(me: usize, secret: Secret, directory: &Path, args: &Args) -> i
         threshold,
         gauge: Arc::default(),
     };
-    let server = || {
-        let mut server = Server::new(&me.to_string(), Arc::clone(&node));
+    let server = |name: &str| {
+        let mut server = Server::new(name, Arc::clone(&node));
         server.add(kv.raft().into_service());
         server.add(kv.clone().into_service());
         server.add(capacity.clone().into_service());
         server
     };
-    network.add_server(server());
-    peers.serve(for_peers, LocalServer::new(server()))?;
+    network.add_server(server(&me.to_string()));
+    network.add_server(server(&raft_name(peers.id)));
+    let reception = replacement::start(kv.raft(), Arc::clone(&peers), connector.clone())?;
+    peers.serve(for_peers, LocalServer::new(server(&me.to_string())), reception)?;
 
     let store = Store::start(Arc::clone(&peers), persister.clone(), connector, limits)?;
     let port = for_clients.local_addr()?.port();
-    let status = Status { me, servers, port, started: Instant::now(), raft: kv.raft(), persister };
+    let status = Status {
+        me,
+        servers,
+        port,
+        started: Instant::now(),
+        raft: kv.raft(),
+        persister,
+        disk: peers.disk.clone(),
+    };
     let frontend = Frontend::new(for_clients, store, status, limits, Duration::from_secs(args.timeout))?;
     if args.supervised {
         obey(peers)?;
     }
     frontend.run()
+}
+
+/// Clerks call a server by its position. Raft calls it by this name, which is another for each generation.
+fn raft_name(id: usize) -> String {
+    format!("raft-{id}")
+}
+
+fn add_stand_ins(network: &Network, peers: &Arc<Peers>, node: &Arc<dyn Spawn>) -> io::Result<()> {
+    for peer in (0..peers.servers()).filter(|&peer| peer != peers.me) {
+        peers.connect(peer)?;
+        network.add_server(peers.stand_in(&peer.to_string(), peer, None, Arc::clone(node)));
+        for id in (peer..).step_by(peers.servers()).take(GENERATIONS) {
+            network.add_server(peers.stand_in(&raft_name(id), peer, Some(id), Arc::clone(node)));
+        }
+    }
+    Ok(())
 }
 
 fn listen(address: &str) -> io::Result<TcpListener> {
@@ -87,12 +124,25 @@ fn listen(address: &str) -> io::Result<TcpListener> {
     Ok(listener)
 }
 
+fn unusable(directory: &Path, error: impl Display) -> io::Error {
+    io::Error::other(format!("cannot use the directory {}: {error}", directory.display()))
+}
+
+/// Gives the directory a journal with a new id, which the other servers grant.
+fn renew_disk(directory: &Path, owner: Owner, secret: &Secret, args: &Args) -> io::Result<()> {
+    contract::check(owner.servers)?;
+    if !args.replace {
+        eprintln!("note: continuing the replacement that has begun in {}", directory.display());
+    }
+    directory::create(directory).map_err(|error| unusable(directory, error))?;
+    let renewal = Renewal::begin(directory, owner).map_err(|error| unusable(directory, error))?;
+    let journals = newcomer::ask_for_id(owner.me, renewal.found, secret, args)?;
+    renewal.finish(journals).map_err(|error| unusable(directory, error))
+}
+
 fn open_disk(directory: &Path, owner: Owner) -> io::Result<(Disk, Persister)> {
     let place = directory.display().to_string();
-    let unusable = |error: &dyn std::error::Error| {
-        io::Error::other(format!("cannot use the directory {}: {error}", directory.display()))
-    };
-    directory::create(directory).map_err(|error| unusable(&error))?;
+    directory::create(directory).map_err(|error| unusable(directory, error))?;
     let failed = move |error: io::Error| match error.kind() {
         io::ErrorKind::NotFound => {
             fail(format_args!("the journal in {place} has been deleted. {SAFE_REPAIR}"))
@@ -101,7 +151,15 @@ fn open_disk(directory: &Path, owner: Owner) -> io::Result<(Disk, Persister)> {
             "cannot write to {place}: {error}; this server ends, and has lost nothing that it acknowledged"
         )),
     };
-    Disk::open(directory, owner, failed).map_err(|error| unusable(&error))
+    let (disk, persister) =
+        Disk::open(directory, owner, failed).map_err(|error| unusable(directory, error))?;
+    if disk.journals().iter().any(|label| label.generation > 0) {
+        // A Raft with fixed members would count the wrong votes.
+        contract::check(owner.servers).map_err(|why| {
+            unusable(directory, format_args!("its cluster has replaced a server, and {why}"))
+        })?;
+    }
+    Ok((disk, persister))
 }
 
 /// Ends the whole server if a thread panics, and shows the errors that the student's code logs.

@@ -1,5 +1,5 @@
-//! `--torture`: clients use real servers, which are killed, paused and cut off in the meantime. The history
-//! of the clients must be linearizable, as in Jepsen's tests.
+//! `--torture`: clients use real servers, which are killed, paused, cut off and replaced in the meantime. The
+//! history of the clients must be linearizable, as in Jepsen's tests.
 
 use std::fs;
 use std::io;
@@ -11,9 +11,11 @@ use std::time::{Duration, Instant};
 use linearizability::models::{KvInput, KvRecorder, KvStore};
 use linearizability::{History, Mark, Options, Text, Verdict, check, page, report};
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, Info};
+use crate::disk::identity::GENERATIONS;
 use crate::ports::{self, SERVERS};
 use crate::redis::client::Client;
+use crate::replacement::contract;
 
 const CLIENTS: usize = 8;
 const KEYS: usize = 4;
@@ -25,6 +27,8 @@ const MAX_LOG_BYTES: usize = 5_000;
 const RECOVERY_MAX: Duration = Duration::from_secs(30);
 /// The number of faults shown before a violation. They also determine which test the report suggests.
 const FAULTS_SHOWN: usize = 6;
+/// The description of a replacement.
+const REPLACED: &str = "is being replaced";
 
 /// A fault of a server: its description and the function that causes it.
 type Fault = (&'static str, fn(&mut Cluster, usize));
@@ -41,6 +45,9 @@ const FAULTS: [Fault; 5] = [
 /// The test in virtual time that causes the same kinds of faults.
 fn similar_test(faults: &[Mark]) -> &'static str {
     let any = |kind| faults.iter().any(|fault| fault.text.contains(kind));
+    if any(REPLACED) {
+        return "2E";
+    }
     match (any("killed"), any("paused"), any("cut off")) {
         (false, false, false) => "concurrent_3A",
         (false, true, false) => "stalled_leader_3A",
@@ -134,7 +141,11 @@ fn judge(
     text += &report(&KvStore, history, verdict);
     if outcome == TortureResult::Passed {
         // A fault has two marks: one when it begins and one when it ends.
-        return (outcome, text + &format!("passed, with {} faults", history.marks().len() / 2));
+        text += &format!("passed, with {} faults", history.marks().len() / 2);
+        return match history.marks().iter().filter(|mark| mark.text.contains(REPLACED)).count() {
+            0 => (outcome, text),
+            count => (outcome, format!("{text}, {count} of them replacements")),
+        };
     }
     let before = before(history, verdict);
     text += "\nBefore that:\n";
@@ -201,8 +212,20 @@ fn cause_faults(cluster: &mut Cluster, time: Duration, recorder: &KvRecorder) ->
     let start = Instant::now();
     let wait = |ms: std::ops::Range<u64>| thread::sleep(Duration::from_millis(rand::random_range(ms)));
     let mark = |text: &str| recorder.mark(format!("{:.1} s: {text}", start.elapsed().as_secs_f64()));
+    let mut replacements = [0; SERVERS];
     while start.elapsed() < time {
         wait(200..1500);
+        // The first fault, and a quarter of the others, come during a replacement.
+        let old = rand::random_range(0..SERVERS);
+        let is_due = replacements == [0; SERVERS] || rand::random_ratio(1, 4);
+        let replaces = is_due && replacements[old] < GENERATIONS - 1 && contract::check(SERVERS).is_ok();
+        if replaces {
+            await_members(cluster)?;
+            mark(&format!("server {old} {REPLACED}"));
+            cluster.replace(old).map_err(|why| format!("cannot replace server {old}: {why}"))?;
+            replacements[old] += 1;
+            wait(0..600);
+        }
         let leads = |server: &usize| cluster.info(*server).is_some_and(|info| info.get("leads") == Some(&1));
         // A fault on the leader has the most effect.
         let leader = if rand::random() { (0..SERVERS).find(leads) } else { None };
@@ -218,6 +241,25 @@ fn cause_faults(cluster: &mut Cluster, time: Duration, recorder: &KvRecorder) ->
         cluster.heal();
         (0..SERVERS).try_for_each(|server| cluster.restart(server)).map_err(|error| error.to_string())?;
         mark("the fault is over");
+        if replaces {
+            await_members(cluster)?;
+            mark("all servers are members");
+        }
+    }
+    Ok(())
+}
+
+/// Blocks until each server has all three among its members. Returns an error if that takes too long.
+fn await_members(cluster: &mut Cluster) -> Result<(), String> {
+    let start = Instant::now();
+    let has_all = |info: Info| info.get("members") == Some(&(SERVERS as u64));
+    while let Some(late) = (0..SERVERS).find(|server| !cluster.info(*server).is_some_and(has_all)) {
+        if let Some((server, why)) = cluster.ended() {
+            return Err(format!("server {server} has ended: {why}"));
+        } else if start.elapsed() > RECOVERY_MAX {
+            return Err(format!("server {late} lacks a member, {RECOVERY_MAX:?} after the last fault"));
+        }
+        thread::sleep(10 * PAUSE);
     }
     Ok(())
 }

@@ -2,10 +2,48 @@
 //!
 //! Raft is safe only if a server never forgets its votes and entries. So each new journal gets a random
 //! number, and servers tell each other the numbers that they know when they connect. A journal that was
-//! deleted, or that comes from another cluster, has another number than the peers remember.
+//! deleted, or that comes from another cluster, has another number than the peers remember. A server that is
+//! [replaced](crate::replacement) gets a journal of a later *generation*, and its peers forget the earlier one.
+
+use serde::{Deserialize, Serialize};
 
 /// The number of a journal that this server has not met.
 pub(crate) const NOT_MET: u64 = 0;
+/// The number of generations of each server. Raft must know all possible ids from its start, and may have a
+/// thread for each.
+pub(crate) const GENERATIONS: usize = 8;
+/// Set in the first word of an identity that has generations. It has none until a server is replaced.
+const HAS_GENERATIONS: u64 = 1 << 63;
+
+/// Tells one journal of a server from another.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Label {
+    /// 0 for the server's first journal.
+    pub generation: usize,
+    pub number: u64,
+}
+
+impl Label {
+    /// Whether both can be the same journal.
+    pub(crate) fn matches(self, other: Label) -> bool {
+        let is_unknown = self.number == NOT_MET || other.number == NOT_MET;
+        self.generation == other.generation && (is_unknown || self.number == other.number)
+    }
+
+    /// Whether a server that remembers `known` may work with this journal.
+    pub(crate) fn continues(self, known: Label) -> bool {
+        self.generation > known.generation || self.matches(known)
+    }
+}
+
+/// The id of each server in Raft. Of three servers, server 1 has the ids 1, 4, 7 and so on.
+pub(crate) fn ids(journals: &[Label]) -> Vec<usize> {
+    journals.iter().enumerate().map(|(server, label)| server + journals.len() * label.generation).collect()
+}
+
+pub(crate) fn new_number() -> u64 {
+    rand::random_range(NOT_MET + 1..=u64::MAX)
+}
 
 /// The owner of a journal.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -14,8 +52,8 @@ pub struct Identity {
     pub me: usize,
     /// A fingerprint of the cluster's secret.
     pub cluster: u64,
-    /// The number of each server's journal.
-    pub journals: Vec<u64>,
+    /// The latest journal of each server.
+    pub journals: Vec<Label>,
 }
 
 /// The server that wants to use a journal.
@@ -47,7 +85,7 @@ impl Owner {
     pub(crate) fn claim(self, found: Option<Identity>) -> Result<Identity, Foreign> {
         let Owner { me, servers, cluster, adopts } = self;
         let mut journals = match found {
-            None => vec![NOT_MET; servers],
+            None => vec![Label::default(); servers],
             Some(found) if found.journals.len() != servers => {
                 return Err(Foreign::Size(found.journals.len(), servers));
             }
@@ -55,8 +93,8 @@ impl Owner {
             Some(found) if found.me != me && !adopts => return Err(Foreign::Server(found.me, me)),
             Some(found) => found.journals,
         };
-        if journals[me] == NOT_MET {
-            journals[me] = rand::random_range(NOT_MET + 1..=u64::MAX);
+        if journals[me].number == NOT_MET {
+            journals[me].number = new_number();
         }
         Ok(Identity { me, cluster, journals })
     }
@@ -64,14 +102,26 @@ impl Owner {
 
 impl Identity {
     pub fn to_bytes(&self) -> Vec<u8> {
-        [self.me as u64, self.cluster].iter().chain(&self.journals).flat_map(|it| it.to_le_bytes()).collect()
+        let mut words = vec![self.me as u64, self.cluster];
+        words.extend(self.journals.iter().map(|label| label.number));
+        if self.journals.iter().any(|label| label.generation > 0) {
+            words[0] |= HAS_GENERATIONS;
+            words.extend(self.journals.iter().map(|label| label.generation as u64));
+        }
+        words.into_iter().flat_map(u64::to_le_bytes).collect()
     }
 
     pub(crate) fn from_bytes(bytes: &[u8]) -> Option<Identity> {
         let numbers = bytes.chunks(8).map(|number| number.try_into().ok().map(u64::from_le_bytes));
         let numbers: Vec<u64> = numbers.collect::<Option<_>>()?;
-        let ([me, cluster], journals) = numbers.split_first_chunk()?;
-        let me = usize::try_from(*me).ok().filter(|me| *me < journals.len())?;
-        Some(Identity { me, cluster: *cluster, journals: journals.to_vec() })
+        let ([me, cluster], rest) = numbers.split_first_chunk()?;
+        let servers = if me & HAS_GENERATIONS == 0 { rest.len() } else { rest.len() / 2 };
+        let below = |word: u64, end: usize| usize::try_from(word).ok().filter(|word| *word < end);
+        let label = |server: usize| {
+            let generation = below(rest.get(servers + server).copied().unwrap_or(0), GENERATIONS)?;
+            Some(Label { generation, number: rest[server] })
+        };
+        let journals = (0..servers).map(label).collect::<Option<_>>()?;
+        Some(Identity { me: below(me & !HAS_GENERATIONS, servers)?, cluster: *cluster, journals })
     }
 }

@@ -10,6 +10,7 @@
 pub(crate) mod files;
 pub mod format;
 pub(crate) mod identity;
+pub(crate) mod renewal;
 mod writer;
 
 use std::io;
@@ -23,7 +24,7 @@ use parking_lot::{Condvar, Mutex, MutexGuard};
 
 use files::{Directory, JOURNAL, JournalFile};
 use format::{Contents, FormatError, Kind, add};
-use identity::{Foreign, Identity, NOT_MET, Owner};
+use identity::{Foreign, Identity, Label, NOT_MET, Owner};
 use writer::Writer;
 
 /// The journal is replaced only if it has more outdated bytes than this.
@@ -33,9 +34,9 @@ const MARK_WHEN_IDLE: Duration = Duration::from_millis(100);
 const MARK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Advice for the operator of a server without a usable journal.
-pub(crate) const SAFE_REPAIR: &str = "Leave this server off. Do not start it with an empty directory or an older \
-    copy, because a server must not forget its votes and entries. \"Replace a journal\" in docs/show-it.md has \
-    the safe way.";
+pub(crate) const SAFE_REPAIR: &str = "Do not start it with an empty directory or an older copy, because a \
+    server must not forget its votes and entries. Replace it: with the key n on the screen, or with --replace. \
+    \"Replace a server\" in docs/show-it.md explains that, and the way for a solution without lab 2E.";
 
 /// Why a server cannot use its directory.
 #[derive(Debug, thiserror::Error)]
@@ -118,6 +119,7 @@ impl Disk {
         };
         let Contents { identity, state, snapshot, unfinished_bytes } = contents;
         let disk = Disk::new(file, owner.claim(identity)?, [&state, &snapshot], fail)?;
+        renewal::clear_mark(directory)?;
         if unfinished_bytes > 0 {
             let path = directory.join(JOURNAL);
             eprintln!(
@@ -201,17 +203,25 @@ impl Disk {
         self.shared.has_work.notify_one();
     }
 
-    /// The number of each server's journal, as far as this server knows them.
-    pub(crate) fn journals(&self) -> Vec<u64> {
+    /// The latest journal of each server, as far as this server knows them.
+    pub(crate) fn journals(&self) -> Vec<Label> {
         self.shared.journal.lock().identity.journals.clone()
     }
 
-    /// Records the numbers of journals that this server did not know, and blocks until they are in the file.
-    pub(crate) fn remember(&self, numbers: &[u64]) {
+    /// Whether this server knows of a later generation of `server` than `label`.
+    pub(crate) fn knows_successor(&self, server: usize, label: Label) -> bool {
+        self.shared.journal.lock().identity.journals[server].generation > label.generation
+    }
+
+    /// Records the journals that this server did not know, and blocks until they are in the file.
+    pub(crate) fn remember(&self, labels: &[Label]) {
         let mut journal = self.shared.journal.lock();
         let before = journal.identity.clone();
-        let unknown = journal.identity.journals.iter_mut().zip(numbers).filter(|(ours, _)| **ours == NOT_MET);
-        unknown.for_each(|(ours, number)| *ours = *number);
+        for (ours, theirs) in journal.identity.journals.iter_mut().zip(labels) {
+            if theirs.generation > ours.generation || ours.number == NOT_MET {
+                *ours = *theirs;
+            }
+        }
         if journal.identity != before {
             let identity = journal.identity.to_bytes();
             journal.add(Kind::Identity, &identity);
@@ -377,7 +387,7 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         fs::write(directory.path().join(JOURNAL), journal).unwrap();
         let (disk, persister) = Disk::open(directory.path(), owner, drop)?;
-        Ok((persister.state(), disk.journals()[owner.me]))
+        Ok((persister.state(), disk.journals()[owner.me].number))
     }
 
     #[test]
@@ -385,11 +395,11 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let (disk, persister) = Disk::open(directory.path(), OWNER, drop).unwrap();
         persister.append(b"state");
-        disk.remember(&[NOT_MET, 11, 22]);
+        disk.remember(&[NOT_MET, 11, 22].map(|number| Label { generation: 0, number }));
         assert!(matches!(Disk::open(directory.path(), OWNER, drop), Err(DiskError::InUse)));
 
         let journal = fs::read(directory.path().join(JOURNAL)).unwrap();
-        assert_eq!(open(&journal, OWNER).unwrap(), (b"state".to_vec(), disk.journals()[1]));
+        assert_eq!(open(&journal, OWNER).unwrap(), (b"state".to_vec(), disk.journals()[1].number));
         for (owner, why) in [
             (Owner { me: 2, ..OWNER }, Foreign::Server(1, 2)),
             (Owner { cluster: 8, ..OWNER }, Foreign::Cluster),

@@ -205,7 +205,7 @@ mod tests {
         let address = server();
         for (request, expected) in [
             (&b"*1\r\n$4\r\nPING\r\n"[..], "-ERR this port is for the other servers"),
-            (b"raft-labs 1 2 0 3\n", "-ERR this server speaks version 2 of the protocol, not 1"),
+            (b"raft-labs 1 2 0 3\n", "-ERR this server speaks version 3 of the protocol, not 1"),
             (&[0xFF; 300], "-ERR this port"),
             ((greeting::greet(ENDS, 7) + "no proof\n").as_bytes(), "-ERR it has another secret"),
         ] {

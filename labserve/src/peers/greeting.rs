@@ -13,7 +13,7 @@
 use crate::secret::Secret;
 
 /// The version of the protocol between servers. Increase it with every change to the messages.
-const VERSION: u32 = 2;
+const VERSION: u32 = 3;
 /// Maximum length of a line, in bytes.
 pub const MAX_LINE_BYTES: usize = 200;
 

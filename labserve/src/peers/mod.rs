@@ -23,10 +23,11 @@ use std::time::{Duration, Instant};
 use labcodec::Limits;
 use labrpc::{LocalServer, RawCall, RpcError, Server, Spawn};
 use parking_lot::Mutex;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_bytes::{ByteBuf, Bytes};
 
-use crate::disk::identity::NOT_MET;
+use crate::disk::identity::{Label, ids};
 use crate::disk::{Disk, SAFE_REPAIR};
 use crate::secret::Secret;
 use crate::threads::{fail, spawn};
@@ -48,29 +49,43 @@ const RECONNECT_PAUSE: Duration = Duration::from_millis(50);
 /// A peer that cannot be reached is reported after this time, so that servers can start one after the other.
 const REPORT_AFTER: Duration = Duration::from_secs(2);
 
+/// The first message in each direction.
+#[derive(Debug, Serialize, Deserialize)]
+enum Hello {
+    /// The journals that the sender remembers.
+    Journals(Vec<Label>),
+    /// The request of a server that has no journal yet. It gets one answer, and takes no part in anything else.
+    Newcomer(ByteBuf),
+}
+
+/// Answers the request of a newcomer, whose position it gets too. May block.
+pub(crate) type Reception = dyn Fn(usize, &[u8]) -> io::Result<Vec<u8>> + Send + Sync;
+
 #[derive(Debug, Serialize, Deserialize)]
 enum Message<'a> {
     Call {
         id: u64,
+        /// The id in Raft that the called server must have. A successor must not answer for its predecessor.
+        to: Option<usize>,
         service: Cow<'a, str>,
         method: Cow<'a, str>,
         args: Cow<'a, Bytes>,
     },
     /// `None` if the handler gave no answer.
-    Reply {
-        id: u64,
-        reply: Option<ByteBuf>,
-    },
+    Reply { id: u64, reply: Option<ByteBuf> },
 }
 
 /// The connections of this server to the others.
 pub(crate) struct Peers {
     pub(crate) me: usize,
+    /// This server's id in Raft.
+    pub(crate) id: usize,
     pub(crate) disk: Disk,
     secret: Secret,
     peers: Vec<Peer>,
     /// The number of writes when this server sent the latest AppendEntries that a follower has answered.
     answered: AtomicU64,
+    next_call: AtomicU64,
     /// Whether to report peers that do not answer. A supervisor reports them itself.
     reports_silence: bool,
 }
@@ -106,7 +121,8 @@ impl Peers {
     ) -> Peers {
         let peers =
             addresses.iter().map(|address| Peer { address: address.clone(), ..Peer::default() }).collect();
-        Peers { me, disk, secret, peers, answered: AtomicU64::new(0), reports_silence: !supervised }
+        let (id, answered, next_call) = (ids(&disk.journals())[me], AtomicU64::new(0), AtomicU64::new(0));
+        Peers { me, id, disk, secret, peers, answered, next_call, reports_silence: !supervised }
     }
 
     /// The number of servers, including this one.
@@ -136,14 +152,26 @@ impl Peers {
         if self.servers() == 1 { self.disk.written() } else { self.answered.load(Ordering::Acquire) }
     }
 
-    /// Creates a server for the local network that represents server `peer`.
-    pub(crate) fn stand_in(self: &Arc<Self>, peer: usize, node: Arc<dyn Spawn>) -> io::Result<Server> {
+    /// Starts the threads that connect to server `peer`.
+    pub(crate) fn connect(self: &Arc<Self>, peer: usize) -> io::Result<()> {
         for link in [&self.peers[peer].calls, &self.peers[peer].snapshots] {
             let (peers, link) = (Arc::clone(self), Arc::clone(link));
             spawn("calls", move || peers.keep_connected(peer, &link))?;
         }
-        let (peers, next_id) = (Arc::clone(self), AtomicU64::new(0));
-        Ok(Server::forwarding(&peer.to_string(), node, move |call| {
+        Ok(())
+    }
+
+    /// Creates a server for the local network that represents server `peer`. With `to`, it represents only the
+    /// generation that has this id in Raft.
+    pub(crate) fn stand_in(
+        self: &Arc<Self>,
+        name: &str,
+        peer: usize,
+        to: Option<usize>,
+        node: Arc<dyn Spawn>,
+    ) -> Server {
+        let peers = Arc::clone(self);
+        Server::forwarding(name, node, move |call| {
             let (service, method, written) =
                 (call.method().service, call.method().method, peers.disk.written());
             // In general, a call of Raft waits for all earlier writes. But "the leader can write to its disk
@@ -156,8 +184,9 @@ impl Peers {
                 _ => 0,
             };
             let (id, args) =
-                (next_id.fetch_add(1, Ordering::Relaxed), Cow::Borrowed(Bytes::new(call.args())));
-            let bytes = encode(&Message::Call { id, service: service.into(), method: method.into(), args });
+                (peers.next_call.fetch_add(1, Ordering::Relaxed), Cow::Borrowed(Bytes::new(call.args())));
+            let bytes =
+                encode(&Message::Call { id, to, service: service.into(), method: method.into(), args });
             let Peer { calls, snapshots, .. } = &peers.peers[peer];
             let Link { queue, waiting, .. } = &**if method == INSTALL_SNAPSHOT { snapshots } else { calls };
             waiting.lock().insert(id, (call, written));
@@ -167,7 +196,7 @@ impl Peers {
             if method == APPEND_ENTRIES {
                 peers.disk.start_sync();
             }
-        }))
+        })
     }
 
     /// Returns false if the message is lost. Raft's messages are few and urgent, so they leave at once if they
@@ -221,7 +250,8 @@ impl Peers {
         }
         let ends = Ends { from: self.me, to: peer, servers: self.servers() };
         let (mut sender, mut receiver) = channel::connect(&self.peers[peer].address, &self.secret, ends)?;
-        self.compare_journals(peer, &mut sender, &mut receiver)?;
+        sender.send(&encode(&Hello::Journals(self.disk.journals())))?;
+        self.compare_journals(peer, &receive_journals(&mut receiver)?)?;
         let (peers, its_link) = (Arc::clone(self), Arc::clone(link));
         let replies = spawn("replies", move || {
             its_link.is_connected.store(true, Ordering::Relaxed);
@@ -234,38 +264,38 @@ impl Peers {
         Ok(())
     }
 
-    /// The first message in each direction: both servers check that they remember the same journal for every
-    /// server. Ends this server if its own journal is the wrong one.
-    fn compare_journals(&self, peer: usize, sender: &mut Sender, receiver: &mut Receiver) -> io::Result<()> {
-        let ours = self.disk.journals();
-        sender.send(&encode(&ours))?;
-        let theirs: Vec<u64> = LIMITS.decode(&receiver.receive()?).map_err(io::Error::other)?;
-        let agree_on = |server: usize| {
-            theirs
-                .get(server)
-                .is_some_and(|theirs| [NOT_MET, ours[server]].contains(theirs) || ours[server] == NOT_MET)
-        };
-        let (are_we_known, is_known) = (agree_on(self.me), agree_on(peer));
-        self.peers[peer].is_foreign.store(!are_we_known && !is_known, Ordering::Relaxed);
+    /// Checks that this server and `peer` remember the same journal for every server, or that one of them knows a
+    /// later generation. Returns the peer's own. Ends this server if its journal is the wrong one.
+    fn compare_journals(&self, peer: usize, theirs: &[Label]) -> io::Result<Label> {
+        let (me, ours) = (self.me, self.disk.journals());
+        if theirs.len() != ours.len() {
+            return Err(channel::refused("it has another number of servers"));
+        }
+        let (are_we_known, is_familiar) = (ours[me].continues(theirs[me]), theirs[peer].matches(ours[peer]));
+        self.peers[peer].is_foreign.store(!are_we_known && !is_familiar, Ordering::Relaxed);
         let foreign = self.peers.iter().filter(|peer| peer.is_foreign.load(Ordering::Relaxed)).count();
-        if !are_we_known && (is_known || foreign > self.servers() / 2) {
+        if !are_we_known && (is_familiar || foreign > self.servers() / 2) {
+            let why = if theirs[me].generation > ours[me].generation {
+                "the server has been replaced. Leave this process off, unless its successor has lost its journal too"
+            } else {
+                "this one is new, or one of the two is from another cluster"
+            };
             fail(format_args!(
-                "server {peer} remembers another journal for server {}: this one is new, or one of the two is from \
-                 another cluster. {SAFE_REPAIR}",
-                self.me
+                "server {peer} remembers another journal for server {me}: {why}. {SAFE_REPAIR}"
             ));
         }
-        if !is_known {
-            return Err(channel::refused("its journal was deleted, or is from another cluster"));
+        if !are_we_known || !theirs[peer].continues(ours[peer]) {
+            return Err(channel::refused("its journal was deleted or replaced, or is from another cluster"));
         }
-        if let Some(third) = (0..self.servers()).find(|server| !agree_on(*server)) {
+        let differ = |(ours, theirs): (&Label, &Label)| !ours.continues(*theirs) && !theirs.continues(*ours);
+        if let Some(third) = ours.iter().zip(theirs).position(differ) {
             return Err(channel::refused(format_args!(
                 "the two have worked with different journals of server {third}, so each may have acknowledged writes \
                  that the other lacks. See \"Replace a journal\" in docs/show-it.md"
             )));
         }
-        self.disk.remember(&theirs);
-        Ok(())
+        self.disk.remember(theirs);
+        Ok(theirs[peer])
     }
 
     fn receive_replies(&self, link: &Link, mut receiver: Receiver) {
@@ -296,7 +326,12 @@ impl Peers {
     }
 
     /// Starts to execute the calls of the other servers that connect, on `server`.
-    pub(crate) fn serve(self: &Arc<Self>, listener: TcpListener, server: LocalServer) -> io::Result<()> {
+    pub(crate) fn serve(
+        self: &Arc<Self>,
+        listener: TcpListener,
+        server: LocalServer,
+        reception: Arc<Reception>,
+    ) -> io::Result<()> {
         let listener = Listener::new(listener, self.secret.clone(), self.me, self.servers())?;
         let (peers, server) = (Arc::clone(self), Arc::new(server));
         let mut connections: HashMap<usize, VecDeque<TcpStream>> = HashMap::new();
@@ -307,8 +342,9 @@ impl Peers {
             if open.len() > MAX_CONNECTIONS {
                 let _ = open.pop_front().map(|oldest| oldest.shutdown(Shutdown::Both));
             }
-            let (peers, server) = (Arc::clone(&peers), Arc::clone(&server));
-            let _ = spawn("peer", move || drop(peers.execute(from, stream, keys, &server)));
+            let (peers, server, reception) =
+                (Arc::clone(&peers), Arc::clone(&server), Arc::clone(&reception));
+            let _ = spawn("peer", move || drop(peers.execute(from, stream, keys, &server, &*reception)));
         };
         spawn("listener", move || listener.run(serve)).map(drop)
     }
@@ -319,22 +355,32 @@ impl Peers {
         stream: TcpStream,
         keys: Keys,
         server: &LocalServer,
+        reception: &Reception,
     ) -> io::Result<()> {
         let (mut sender, mut receiver) = channel::accepted(stream, keys)?;
         if self.is_cut(from) {
             return Ok(());
         }
-        self.compare_journals(from, &mut sender, &mut receiver)?;
+        sender.send(&encode(&Hello::Journals(self.disk.journals())))?;
+        let label = match decode(&receiver.receive()?)? {
+            Hello::Journals(theirs) => self.compare_journals(from, &theirs)?,
+            Hello::Newcomer(request) => return sender.send(&reception(from, &request)?),
+        };
         let replies = Queue::default();
         let (peers, queue) = (Arc::clone(self), replies.clone());
         spawn("answers", move || peers.send_all(from, sender, &queue))?;
         loop {
             let messages = receiver.receive()?;
-            if self.is_cut(from) {
+            // A process that still runs after its replacement learns of it when it connects again.
+            if self.is_cut(from) || self.disk.knows_successor(from, label) {
                 return Ok(());
             }
             for message in LIMITS.decode_stream(&messages) {
-                let Ok(Message::Call { id, service, method, args }) = message else { return Ok(()) };
+                let Ok(Message::Call { id, to, service, method, args }) = message else { return Ok(()) };
+                if to.is_some_and(|to| to != self.id) {
+                    replies.push(Batch { bytes: encode(&Message::Reply { id, reply: None }), after: 0 });
+                    continue;
+                }
                 let (replies, peers) = (replies.clone(), Arc::clone(self));
                 let kind = if service == RAFT { RAFT } else { "" };
                 server.call(&service, &method, args.into_owned().into_vec(), move |reply| {
@@ -353,6 +399,29 @@ impl Peers {
     }
 }
 
-fn encode(message: &impl Serialize) -> Vec<u8> {
+/// Sends the request of a newcomer to one server. Returns the journals that this server remembers, and its answer.
+pub(crate) fn ask(
+    address: &str,
+    secret: &Secret,
+    ends: Ends,
+    request: Vec<u8>,
+) -> io::Result<(Vec<Label>, Vec<u8>)> {
+    let (mut sender, mut receiver) = channel::connect(address, secret, ends)?;
+    sender.send(&encode(&Hello::Newcomer(request.into())))?;
+    Ok((receive_journals(&mut receiver)?, receiver.receive()?))
+}
+
+fn receive_journals(receiver: &mut Receiver) -> io::Result<Vec<Label>> {
+    match decode(&receiver.receive()?)? {
+        Hello::Journals(journals) => Ok(journals),
+        Hello::Newcomer(_) => Err(io::ErrorKind::InvalidData.into()),
+    }
+}
+
+pub(crate) fn encode(message: &impl Serialize) -> Vec<u8> {
     LIMITS.encode(message).expect("labrpc limits the length of messages")
+}
+
+pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> io::Result<T> {
+    LIMITS.decode(bytes).map_err(io::Error::other)
 }

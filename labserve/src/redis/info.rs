@@ -7,6 +7,9 @@ use labnode::Persister;
 use raft::Raft;
 
 use super::session::{REDIS_VERSION, Settings};
+use crate::disk::Disk;
+use crate::disk::identity::ids;
+use crate::replacement::contract;
 use crate::store::capacity::stored_bytes;
 
 /// The parts of a server that `INFO` describes.
@@ -17,6 +20,7 @@ pub(crate) struct Status {
     pub(crate) started: Instant,
     pub(crate) raft: Raft,
     pub(crate) persister: Persister,
+    pub(crate) disk: Disk,
 }
 
 /// The connections of clients now, and events since the start.
@@ -93,6 +97,12 @@ impl Status {
         for (name, index) in indexes {
             // Writing to a string cannot fail.
             let _ = index.map(|index| write!(fields, " {name}:{index}"));
+        }
+        if contract::check(self.servers).is_ok() {
+            let (ids, members) = (ids(&self.disk.journals()), contract::members(&self.raft));
+            // A member does not count if it has a successor.
+            let (id, count) = (ids[self.me], ids.iter().filter(|id| members.contains(id)).count());
+            fields += &format!(" id:{id} is_member:{} members:{count}", u8::from(members.contains(&id)));
         }
         let (log, snapshot) = (self.persister.state_size(), self.persister.snapshot_size());
         format!("{fields} log_bytes:{log} snapshot_bytes:{snapshot} operations:{operations}")

@@ -7,6 +7,7 @@ use wildmatch::WildMatch;
 
 use super::reply::{OK, Protocol, Reply};
 use super::request::{MAX_WORDS, Request, integer};
+use crate::replacement::REGISTER_KEY;
 use crate::store::capacity::PADDING_KEY;
 use crate::store::{Command, MAX_WRITE_BYTES};
 
@@ -249,7 +250,7 @@ fn for_store(name: &str, mut arguments: Vec<String>) -> Result<Command, Reply> {
         return Err(too_large());
     }
     let value = if is_write { arguments.remove(1) } else { String::new() };
-    if arguments.iter().any(|key| key == PADDING_KEY) {
+    if arguments.iter().any(|key| key == PADDING_KEY || key == REGISTER_KEY) {
         return Err(Reply::error("ERR this key is reserved"));
     }
     Ok(match name {

@@ -136,7 +136,7 @@ impl Connector {
     }
 
     /// New clients for all servers, beginning with this one.
-    pub(super) fn clients(&self) -> Vec<Client> {
+    pub(crate) fn clients(&self) -> Vec<Client> {
         let clients = self.servers.iter().map(|to| self.network.client("clerk", to, Arc::clone(&self.node)));
         clients.inspect(|client| self.network.enable(client, true)).collect()
     }

@@ -67,7 +67,7 @@ pub(crate) fn greetings(input: &[u8]) {
     let secret = Secret::new(b"the secret");
     if let Ok(from) = greeting::caller(input, 1, 3) {
         assert!(from == 0 || from == 2);
-        assert!(input.starts_with(format!("raft-labs 2 {from} 1 3 ").as_bytes()) && input.len() == 51);
+        assert!(input.starts_with(format!("raft-labs 3 {from} 1 3 ").as_bytes()) && input.len() == 51);
     }
     // The random numbers depend on the input, so a fuzzer cannot learn a proof from comparisons.
     let random =

@@ -24,6 +24,7 @@ fn what_people_type_first_works_or_says_what_does() {
         ("GET", "-ERR wrong number of arguments for 'get' command"),
         (r#"SET q "\xff""#, "-ERR this store keeps text"),
         (r#"SET "\x00labserve padding" 1"#, "-ERR this key is reserved"),
+        (r#"DEL "\x00labserve ids""#, "-ERR this key is reserved"),
         ("INFO server", r"# Server\r\nredis_version:7.0.0\r\n"),
         ("INFO nothing", ""),
         ("CLIENT SETNAME ann", "+OK"),

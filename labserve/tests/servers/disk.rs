@@ -14,14 +14,14 @@ fn used_cluster(servers: usize) -> Cluster {
     assert_eq!(cluster.client(0).call(&["SET", "k", &"v".repeat(100_000)]), "+OK");
     let has_met_all = |server| {
         let identity = Contents::read(&fs::read(cluster.journal(server)).ok()?).ok()?.identity?;
-        (!identity.journals.contains(&0)).then_some(())
+        identity.journals.iter().all(|label| label.number != 0).then_some(())
     };
     (0..servers).for_each(|server| harness::until("the servers have met", || has_met_all(server)));
     cluster.kill_all();
     cluster
 }
 
-fn refuses(cluster: &mut Cluster, server: usize, why: &str) -> String {
+pub(crate) fn refuses(cluster: &mut Cluster, server: usize, why: &str) -> String {
     let (code, said) = cluster.start(server).ends();
     assert!(matches!(code, Some(1 | 2)) && said.contains(why), "{code:?}: {said}");
     said
@@ -125,7 +125,7 @@ fn data_of_another_solution_gets_advice() {
 }
 
 /// Writes the journals of the release with format 1, as it left them after a kill.
-fn write_format_1(directory: &Path) {
+pub(crate) fn write_format_1(directory: &Path) {
     for server in 0..3 {
         let kept = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/journal-1");
         let mut bytes = fs::read(harness::journal(&kept, server)).unwrap();

@@ -9,9 +9,9 @@ fn insist(client: &mut Client, line: &str) -> String {
     until(line, || Some(client.ask(line)).filter(|answer| !answer.starts_with('-')))
 }
 
-fn cluster() -> Cluster {
-    let cluster = Cluster::new(3, &["--timeout=1"]).started();
-    (0..3).for_each(|server| _ = insist(&mut cluster.client(server), "SET started yes"));
+fn cluster(servers: usize) -> Cluster {
+    let cluster = Cluster::new(servers, &["--timeout=1"]).started();
+    (0..servers).for_each(|server| _ = insist(&mut cluster.client(server), "SET started yes"));
     cluster
 }
 
@@ -19,7 +19,7 @@ fn cluster() -> Cluster {
 /// network had healed.
 #[test]
 fn without_a_majority_commands_are_refused_and_never_executed() {
-    let mut cluster = cluster();
+    let mut cluster = cluster(3);
     cluster.cut(1, "0 2");
     let mut client = cluster.client(1);
     until("the cut takes effect", || client.ask("GET once").starts_with("-CLUSTERDOWN").then_some(()));
@@ -37,19 +37,19 @@ fn without_a_majority_commands_are_refused_and_never_executed() {
     assert_eq!(insist(&mut client, "GET once"), "$-1");
 }
 
-/// The followers stop in the middle of writes, so the leader cannot know what will become of them.
+/// The follower stops in the middle of writes, so the leader cannot know what will become of them. Two servers
+/// have fixed members, so their leader does not step down, and its log shows each command that is sent again.
 #[cfg(unix)]
 #[test]
 fn a_write_without_an_answer_has_an_unknown_outcome_and_is_not_sent_again() {
     use rustix::process::{Pid, Signal, kill_process};
-    let mut cluster = cluster();
+    let mut cluster = cluster(2);
     let signal = |cluster: &mut Cluster, leader: usize, signal| {
-        let mut pid = |server: usize| Pid::from_child(&cluster.server(server % 3).child);
-        [pid(leader + 1), pid(leader + 2)].into_iter().for_each(|pid| kill_process(pid, signal).unwrap());
+        kill_process(Pid::from_child(&cluster.server(1 - leader).child), signal).unwrap();
     };
     // The stop may also come between two writes, or during an election. Then the test begins again.
     let leader = until("a write is interrupted", || {
-        let leader = (0..3).find(|server| cluster.client(*server).info("leads") == 1)?;
+        let leader = (0..2).find(|server| cluster.client(*server).info("leads") == 1)?;
         let mut client = cluster.client(leader);
         let first = client.send("SET k unknown\r\n".repeat(1000)).answer();
         signal(&mut cluster, leader, Signal::STOP);
@@ -65,7 +65,7 @@ fn a_write_without_an_answer_has_an_unknown_outcome_and_is_not_sent_again() {
     // A clerk that went on would add its command to the leader's log every half second.
     let mut client = cluster.client(leader);
     let mut log_after_a_timeout = || (client.ask("SET k refused"), client.info("log_bytes")).1;
-    until("the followers count as lost", || {
+    until("the follower counts as lost", || {
         cluster.client(leader).ask("GET k").contains("DOWN").then_some(())
     });
     assert_eq!(log_after_a_timeout(), (log_after_a_timeout(), log_after_a_timeout()).1);
@@ -95,5 +95,8 @@ fn a_short_torture_is_passed() {
     let mut command = Command::new(PROGRAM);
     let (code, text) =
         Process::start(command.args(["--torture", "5", "--directory"]).arg(directory.path())).ends();
-    assert!(code == Some(0) && text.contains("linearizable"), "{text}");
+    assert!(
+        code == Some(0) && text.contains("linearizable") && text.contains("of them replacements"),
+        "{text}"
+    );
 }

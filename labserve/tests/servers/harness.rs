@@ -154,6 +154,14 @@ impl Cluster {
         self.servers[server].insert(Process::start(&mut command))
     }
 
+    /// Starts a server with `--replace`.
+    pub(crate) fn replace(&mut self, server: usize) -> &mut Process {
+        self.options.push("--replace");
+        self.start(server);
+        self.options.pop();
+        self.server(server)
+    }
+
     pub(crate) fn kill(&mut self, server: usize) {
         self.servers[server] = None;
     }

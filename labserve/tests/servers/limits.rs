@@ -106,7 +106,7 @@ fn idle_clients_and_strangers_cost_no_threads() {
     let mut clients: Vec<Client> = (0..400).map(|_| store.client(0)).collect();
     let mut strangers: Vec<Client> = (0..100).map(|_| Client::connect(store.ports[0])).collect();
     // A stranger used to get threads and memory after this line, whatever followed.
-    strangers[99].send(format!("raft-labs 2 1 0 2 {:032x}\n", 7));
+    strangers[99].send(format!("raft-labs 3 1 0 2 {:032x}\n", 7));
     assert_eq!(clients[399].ask("SET k 1"), "+OK");
     assert!(fs::read_dir(tasks).unwrap().count() < 40);
     strangers[..99].iter_mut().for_each(|stranger| assert_eq!(stranger.answer(), "closed"));

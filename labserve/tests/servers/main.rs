@@ -5,4 +5,5 @@ mod disk;
 mod faults;
 mod harness;
 mod limits;
+mod replacement;
 mod starts;
