@@ -11,9 +11,13 @@ use crate::removal::check_stays_leader;
 fn transfer_2E() {
     members_test(3, 3, |cfg| {
         cfg.begin();
-        for (leader, target) in [(0, 1), (1, 2), (2, 0), (0, 2)] {
+        for (leader, target) in [(0, 1), (1, 0), (0, 2), (2, 1)] {
             cfg.phase(format!("server {leader} hands over to server {target}"));
             cfg.transfer(leader, target);
+            cfg.check_under(&rules::TRANSFER_ENDS, cfg.start(target, "at once").is_some(), || {
+                Objection::new(format!("server {target} was just elected, but refuses a command"))
+                    .server(target)
+            });
             cfg.agree_under(&rules::TRANSFER_ENDS, &[0, 1, 2], &format!("by server {target}"));
         }
     });

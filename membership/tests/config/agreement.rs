@@ -75,10 +75,10 @@ impl Config {
     /// Like [`agree_among`](Config::agree_among), and names `rule` if there is no agreement.
     #[track_caller]
     pub(crate) fn agree_under(&self, rule: &'static Rule, side: &[usize], command: &str) -> usize {
-        let mut last = "no server accepted it".to_string();
+        let mut last = "none of them was elected".to_string();
         let agreed = self.poll(AGREE_LIMIT, || {
-            let leader =
-                *side.iter().filter(|&&it| self.leads(it).is_some()).max_by_key(|&&it| self.leads(it))?;
+            let (_, leader) = side.iter().filter_map(|&it| Some((self.leads(it)?, it))).max()?;
+            last = format!("server {leader} led, but refused it");
             let Start { index, term } = self.start(leader, command)?;
             let applied = self.wait_applied(side, index, command.as_bytes());
             applied

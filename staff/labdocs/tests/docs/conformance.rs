@@ -32,7 +32,11 @@ fn known() -> Known {
     };
     let mutant = |name: &str, text: &str| {
         let number = name.split('-').next().unwrap().to_string();
-        (number, header(text, "Kind:"), header(text, "Labs:").starts_with('2'))
+        (
+            number,
+            header(text, "Kind:"),
+            matches!(header(text, "Labs:").get(..2), Some("2A" | "2B" | "2C" | "2D")),
+        )
     };
     let at = root().join("staff/mutants");
     // Skip the mutants of other solutions, which are in subdirectories.
