@@ -4,6 +4,7 @@ import * as address from "./address.ts";
 import { Axis, usualFlight } from "./axis.ts";
 import { type Filter, everything, shown, stops } from "./filter.ts";
 import { Flights } from "./lanes.ts";
+import { memberEvents } from "./members.ts";
 import type { Message, Run } from "./model.ts";
 import { above } from "./changes.ts";
 import { type View, all, fit, pan, reveal, zoom } from "./view.ts";
@@ -141,6 +142,8 @@ export class App {
   }
   /** Moves to the next or previous change of a server's role or term. */
   toChange(direction: 1 | -1): void { this.moveAmong(this.changes, direction); }
+  /** Moves to the next or previous request, or change of a server's configuration. */
+  toMemberEvent(direction: 1 | -1): void { this.moveAmong(memberEvents(this.run).map(event => event.step), direction); }
   private moveAmong(steps: readonly number[], direction: 1 | -1): void {
     const step = direction > 0 ? steps.find(s => s > this.step) : steps.findLast(s => s < this.step);
     if (step !== undefined) this.moveTo(step);

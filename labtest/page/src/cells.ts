@@ -16,6 +16,7 @@ export interface CellView {
   kind: "entry" | "unknown" | "snapshot";
   term: Numeral;
   command: string | null;
+  configuration: boolean;
   committed: boolean;
   applied: boolean;
   /** Whether the step at the cursor wrote this entry. */
@@ -30,7 +31,7 @@ export interface RowView {
   next?: number;
   match?: number;
 }
-export interface CellsView { first: number; count: number; rows: RowView[]; leader: ServerNow | undefined; applies: boolean }
+export interface CellsView { first: number; count: number; rows: RowView[]; leader: ServerNow | undefined; applies: boolean; membership: boolean }
 
 /**
  * Lays out as many indexes as fit. The last one is a little beyond the end of the leader's log, where most changes
@@ -54,14 +55,14 @@ export function cellsOf(run: Run, step: number, width: number, wanted: number | 
       if (cell === null || !server.known) continue;
       cells.push({
         index, kind: cell === undefined ? "snapshot" : cell.term === 0 ? "unknown" : "entry",
-        term: cell?.term ?? 0, command: cell?.command ?? null,
+        term: cell?.term ?? 0, command: cell?.command ?? null, configuration: cell?.members !== undefined,
         committed: index <= Number(server.commit), applied: index <= Number(server.applied ?? 0),
         fresh: cell !== undefined && (run.servers[server.number]!.cells.get(index)?.changedAt(step) ?? false),
       });
     }
     return { server, cells, beyond: server.known && server.last >= first + count ? server.last : undefined, ...(progress && { next: Number(progress.next), match: Number(progress.match) }) };
   });
-  return { first, count, rows, leader, applies: run.applies };
+  return { first, count, rows, leader, applies: run.applies, membership: run.membership };
 }
 
 export interface CellHit { row: RowView; cell: CellView }

@@ -62,4 +62,5 @@ export function stops(run: Run, filter: Filter): number[] {
 
 const OF_ITS_OWN = new Set([
   "start", "crash", "freeze", "thaw", "links", "accept", "apply", "apply-snapshot", "says", "phase", "op", "op-end", "failure", "end",
+  "initial", "ask", "refuse",
 ]);

@@ -7,8 +7,8 @@
 export type Party = number | string;
 /** A number, or its digits as a string if JavaScript would round it. */
 export type Numeral = number | string;
-/** Index, term, and command as text. The command is `null` if only the term of the entry is known. */
-export type Entry = [index: Numeral, term: Numeral, command: string | null];
+/** Index, term, and command as text. The command is `null` if only the term is known. A configuration also has its members. */
+export type Entry = [index: Numeral, term: Numeral, command: string | null, members?: number[]];
 export type Role = "follower" | "candidate" | "leader" | "dead";
 
 export interface Head {
@@ -36,7 +36,11 @@ export type Line = Common & (
   | { kind: "progress"; server: number; follower: number; next: Numeral; match: Numeral }
   | { kind: "apply"; server: number; index: Numeral; command: string }
   | { kind: "apply-snapshot"; server: number; index: Numeral; term: Numeral }
-  | { kind: "accept"; server: number; index: Numeral; term: Numeral; command: string }
+  | { kind: "accept"; server: number; index: Numeral; term: Numeral; command: string; members?: number[] }
+  | { kind: "initial"; members: number[] }
+  | { kind: "members"; server: number; members: number[] | null }
+  | { kind: "ask"; server: number; request: string; target: number }
+  | { kind: "refuse"; server: number; why: string }
   | { kind: "says"; server: number; term: Numeral; is_leader: boolean }
   | { kind: "phase"; title: string }
   | { kind: "op"; id: number; client: string; op: string; key: string; value?: string }
@@ -82,7 +86,8 @@ const truth: Check = v => typeof v === "boolean";
 const list: Check = Array.isArray;
 const numbers: Check = v => Array.isArray(v) && v.every(number);
 const party: Check = v => number(v) || text(v);
-const entries: Check = v => Array.isArray(v) && v.every(e => Array.isArray(e) && numeral(e[0]) && numeral(e[1]));
+const entries: Check = v => Array.isArray(v) && v.every(e => Array.isArray(e) && numeral(e[0]) && numeral(e[1]) && (e[3] === undefined || numbers(e[3])));
+const members: Check = v => v === null || numbers(v);
 const groups: Check = v => Array.isArray(v) && v.every(numbers);
 
 /** The required fields of each kind of line. All other fields are optional. */
@@ -108,6 +113,10 @@ const MUST: Record<Line["kind"], Record<string, Check>> = {
   apply: { server: number, index: numeral, command: text },
   "apply-snapshot": { server: number, index: numeral, term: numeral },
   accept: { server: number, index: numeral, term: numeral, command: text },
+  initial: { members: numbers },
+  members: { server: number, members },
+  ask: { server: number, request: text, target: number },
+  refuse: { server: number, why: text },
   says: { server: number, term: numeral, is_leader: truth },
   phase: { title: text },
   op: { id: number, client: text, op: text, key: text },
@@ -119,7 +128,7 @@ const MUST: Record<Line["kind"], Record<string, Check>> = {
 /** The types of optional fields. */
 const MAY: Record<string, Check> = {
   entries, place: text, thread: text, stuck: v => Array.isArray(v) && v.every(text), evidence: numbers, core: numbers, servers: v => number(v) || list(v), count: number, term: numeral, index: numeral,
-  first: numeral, last: numeral, commit: numeral, applied: v => v === null || numeral(v),
+  members, first: numeral, last: numeral, commit: numeral, applied: v => v === null || numeral(v),
 };
 
 function readable(line: unknown): line is Line {

@@ -41,7 +41,7 @@ class Page {
   constructor(private readonly app: App) {
     head(byId("head"), app);
     document.body.classList.toggle("plain", !app.run.raft);
-    const openHelp = help(byId<HTMLDialogElement>("help"));
+    const openHelp = help(byId<HTMLDialogElement>("help"), app.run.membership);
     this.list = new List(byId("list"), app);
     this.updateTools = tools(byId("tools"), app, openHelp, () => this.list.refill());
     keyboard(app, openHelp, this.list);

@@ -39,7 +39,7 @@ export interface State {
   role: Role; term: Numeral; voted_for: number | null | undefined; leader: number | null | undefined;
   commit: Numeral; applied: Numeral | null; first: number; last: number;
 }
-export interface Cell { term: Numeral; command: string | null }
+export interface Cell { term: Numeral; command: string | null; members?: number[] }
 export interface Progress { next: Numeral; match: Numeral; term: Numeral }
 /** A period in which a server's role and term stay the same. */
 export interface Band { step: number; from: number; to: number; role: Role; term: Numeral }
@@ -54,12 +54,21 @@ export interface Server {
   progress: Map<number, Changes<Progress>>;
   /** The entry that the failure shows to be missing, although the server has acknowledged it. */
   lacks: Changes<Numeral>;
+  /** The latest configuration in its log; `null` if it is unknown. Without changes if the members are fixed. */
+  members: Changes<number[] | null>;
+  /** The steps in which it gets another configuration. A time in which the configuration is unknown is no change. */
+  reconfigured: number[];
+  /** The periods in which it is not a member of that configuration. */
+  outside: Span[];
   bands: Band[];
   dead: (Span & { how: string })[];
   still: Span[];
 }
 
 export interface Operation { line: LineOf<"op">; from: Moment; to?: Moment; value?: string | null }
+
+/** A call of `change` or `transfer`. `moment` is that of the answer, if there is one. */
+export interface Request { line: LineOf<"ask">; moment: Moment; answer?: LineOf<"accept" | "refuse"> }
 
 export interface Run {
   log: Log;
@@ -78,6 +87,7 @@ export interface Run {
   /** The groups of servers that can reach each other. */
   links: Changes<number[][]>;
   phases: { title: string; moment: Moment }[];
+  requests: Request[];
   operations: Map<number, Operation>;
   /** The operations of each client, in order. A client begins an operation only when the previous one is over. */
   operationsOf: Map<string, Operation[]>;
@@ -96,6 +106,8 @@ export interface Run {
   applies: boolean;
   /** Whether the run uses Raft. Lab 0 has no terms, leaders or logs. */
   raft: boolean;
+  /** Whether the members can change, as in lab 2E. */
+  membership: boolean;
 }
 
 export function linesOf(run: Run, step: number): Line[] {
@@ -118,6 +130,7 @@ class Builder {
     this.run = {
       log, servers: [], clients: [], messages: [], calls: new Map(), numbers: [], times: [], starts: [], links: new Changes(),
       phases: [], operations: new Map(), operationsOf: new Map(), lines: [], lineTimes: [], about: new Map(), duration: 0, applies: false, raft: false,
+      requests: [], membership: false,
     };
     for (let i = 0; i < Math.min(log.head.servers, SERVERS_MAX); i++) this.server(i);
   }
@@ -155,7 +168,7 @@ class Builder {
     for (let i = servers.length; i <= number; i++) {
       servers.push({
         number: i, state: new Changes(), alive: new Changes(), frozen: new Changes(), cells: new Map(), progress: new Map(),
-        lacks: new Changes(), bands: [], dead: [], still: [],
+        lacks: new Changes(), members: new Changes(), reconfigured: [], outside: [], bands: [], dead: [], still: [],
       });
     }
     return servers[number];
@@ -180,6 +193,10 @@ class Builder {
       case "log": this.entries(line.server, line.from, line.entries); break;
       case "lacks": this.server(line.server)?.lacks.set(now.step, line.index); break;
       case "progress": this.progress(line); break;
+      case "members": this.members(line); break;
+      case "ask": run.requests.push({ line, moment: now }); break;
+      case "refuse": this.answer(line); break;
+      case "accept": if (line.members) this.answer(line); break;
       case "phase": run.phases.push({ title: line.title, moment: now }); break;
       case "op": { const op: Operation = { line, from: now }; run.operations.set(line.id, op); this.operationsOf(line.client).push(op); break; }
       case "op-end": { const op = run.operations.get(line.id); if (op) { op.to = now; op.value = line.value ?? null; } break; }
@@ -187,13 +204,29 @@ class Builder {
       case "failure": run.failure = { line, moment: now, evidence: [], core: [] }; break;
       case "end": run.end = line; break;
       case "says": if (Number(line.term) > 0) run.raft = true; break;
-      case "save": case "compact": case "apply": case "apply-snapshot": case "accept": break;
+      case "save": case "compact": case "apply": case "apply-snapshot": case "initial": break;
     }
   }
 
   private closeSpan(spans: Span[] | undefined): void {
     const last = spans?.at(-1);
     if (last && last.to === Infinity) last.to = this.now.t;
+  }
+
+  private members({ server: number, members }: LineOf<"members">): void {
+    const server = this.server(number);
+    if (!server) return;
+    this.run.membership = true;
+    const before = server.members.values.findLast(known => known !== null);
+    if (before && members && before.join() !== members.join()) server.reconfigured.push(this.now.step);
+    server.members.set(this.now.step, members);
+    if (!members || members.includes(number)) this.closeSpan(server.outside);
+    else if (server.outside.at(-1)?.to !== Infinity) server.outside.push({ from: this.now.t, to: Infinity });
+  }
+
+  private answer(line: LineOf<"accept" | "refuse">): void {
+    const request = this.run.requests.findLast(request => request.line.server === line.server);
+    if (request && !request.answer) { request.answer = line; request.moment = this.now; }
   }
 
   private operationsOf(client: string): Operation[] {
@@ -270,11 +303,11 @@ class Builder {
     const server = this.server(number);
     if (!server) return;
     let index = Number(from);
-    for (const [at, term, command] of entries) {
+    for (const [at, term, command, members] of entries) {
       index = Number(at);
       let cell = server.cells.get(index);
       if (!cell) server.cells.set(index, cell = new Changes());
-      cell.set(this.now.step, { term, command });
+      cell.set(this.now.step, { term, command, ...(members && { members }) });
       index++;
     }
     this.cut(server, index, Infinity);
@@ -298,7 +331,7 @@ class Builder {
   }
 
   private finish(server: Server): void {
-    for (const span of [...server.bands, ...server.dead, ...server.still]) span.to = Math.min(span.to, this.run.duration);
+    for (const span of [...server.bands, ...server.dead, ...server.still, ...server.outside]) span.to = Math.min(span.to, this.run.duration);
   }
 }
 

@@ -1,5 +1,6 @@
 // The state of a run at one moment, and the changes that a step made.
 import type { Line, LineOf, Numeral } from "./log.ts";
+import { setOf } from "./members.ts";
 import { type Cell, type Message, type Operation, type Progress, type Run, type Server, type State, linesOf } from "./model.ts";
 
 export interface ServerNow extends State {
@@ -12,6 +13,8 @@ export interface ServerNow extends State {
   known: boolean;
   /** Whether this step changed the server. */
   changed: boolean;
+  /** The latest configuration in its log; `null` if it is unknown, `undefined` if the members are fixed. */
+  members: number[] | null | undefined;
 }
 
 export function serverAt(run: Run, server: Server, step: number): ServerNow {
@@ -21,7 +24,7 @@ export function serverAt(run: Run, server: Server, step: number): ServerNow {
     ...(state ?? { role: "dead", term: 0, voted_for: undefined, leader: undefined, commit: 0, applied: null, first: 1, last: 0 }),
     ...(alive ? {} : { role: "dead" as const }),
     number: server.number, alive, frozen: server.frozen.at(step) ?? false, group: groupOf(run, server.number, step),
-    known: state !== undefined, changed: server.state.changedAt(step),
+    known: state !== undefined, changed: server.state.changedAt(step), members: server.members.at(step),
   };
 }
 
@@ -102,6 +105,11 @@ function effect(server: Server, step: number, line: Line, out: string[]): void {
       if (server.lacks.changedAt(step) && line.entries.length === 0) break;
       if (from <= had) out.push(`log: removes ${range(from, had)}`);
       if (last >= from) out.push(`log: appends ${range(from, last)}`);
+      break;
+    }
+    case "members": {
+      const was = server.members.at(step - 1);
+      out.push(`members ${was === undefined ? "" : `${setOf(was)} \u2192 `}${setOf(line.members)}`);
       break;
     }
     case "lacks": out.push(`shows that it lacks entry ${line.index}: its log is unknown from there on`); break;

@@ -1,5 +1,6 @@
 // Describes the run in words: times, messages and events.
 import type { Entry, Line, Numeral, Party } from "./log.ts";
+import { outcome, requested, setOf } from "./members.ts";
 import { type Message, type Run, linesOf } from "./model.ts";
 
 /** Formats a time of the run in seconds: `1.234 567 s`. */
@@ -103,6 +104,11 @@ const WHY: Record<string, string> = {
   NetworkStopped: "the network was gone",
 };
 
+const REFUSED: Record<string, string> = {
+  NotLeader: "it does not lead", NotReady: "it has not committed an entry of its term",
+  InProgress: "another change or a transfer is in progress", Invalid: "the request does not fit its members",
+};
+
 /** The word for a dropped message. */
 function lost(why: string | undefined): string {
   return why === "CallOver" ? "ignored" : why === "Unanswered" || why === "Panicked" ? "NO ANSWER" : "LOST";
@@ -143,6 +149,12 @@ export function sentence(run: Run, step: number, line: Line): string | undefined
     case "apply": return `server ${line.server} applies ${line.command} at index ${line.index}`;
     case "apply-snapshot": return `server ${line.server} hands its service a snapshot up to ${line.index} of term ${line.term}`;
     case "accept": return `server ${line.server} accepts ${line.command} at index ${line.index} in term ${line.term}`;
+    case "initial": return `the first members are ${setOf(line.members)}`;
+    case "ask": return `server ${line.server} is asked to ${requested(line)}`;
+    case "refuse": {
+      const request = run.requests.find(request => request.answer === line);
+      return `${request ? outcome(request) : `server ${line.server} refuses: ${line.why}`}${Object.hasOwn(REFUSED, line.why) ? ` (${REFUSED[line.why]})` : ""}`;
+    }
     case "says": return `server ${line.server} says that it ${line.is_leader ? "leads" : "does not lead"} term ${line.term}`;
     case "phase": return `the test: ${line.title}`;
     case "op": return `${line.client}: ${line.op}(${line.key}${line.value === undefined ? "" : `, ${line.value}`}) begins`;

@@ -7,6 +7,7 @@ import { after, before, describe, test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { type Browser, type Page, chromium } from "playwright-core";
 import type { Timeline } from "../src/hooks.ts";
+import { parse } from "../src/log.ts";
 import { HOSTILE, Script, large, pageOf, replication, votedTwice } from "./script.ts";
 
 const program = process.env["CHROMIUM"];
@@ -250,7 +251,7 @@ describe("in a browser", { skip }, () => {
     await close();
   });
 
-  test("logs of real runs open, at the failure if there is one", async () => {
+  test("logs of real runs open, at the failure or before the first message", async () => {
     for (const name of readdirSync("tests/logs")) {
       const log = gunzipSync(readFileSync(join("tests/logs", name))).toString();
       const { page, complaints, close } = await open(log);
@@ -259,10 +260,34 @@ describe("in a browser", { skip }, () => {
       const failure = log.split("\n").find(line => line.startsWith('{"kind":"failure"'));
       assert.equal(failure === undefined, name.startsWith("passed"), name);
       if (failure !== undefined) assert.equal(state.cursor.n, JSON.parse(failure).n, name);
-      else assert.equal(state.cursor.t, 0, name);
+      else {
+        const { lines } = parse(log), sent = lines.find(line => line.kind === "send")!;
+        assert.equal(state.cursor.n, lines.findLast(line => line.n < sent.n)!.n, name);
+      }
       assert.deepEqual(complaints, [], name);
       await close();
     }
+  });
+
+  test("the key m leads through a case of 2015", async () => {
+    const { page, complaints, close } = await open(gunzipSync(readFileSync("tests/logs/passed-2015.ndjson.gz")).toString());
+    const table = async () => (await page.locator("#members tr").allInnerTexts()).slice(1);
+    assert.deepEqual(await table(), ["{0, 1, 2, 3}\t3 of 4\tS0, S1, S2, S3, S4 (not a member)"]);
+    const refused = await press(page, "m", "m", "m");
+    assert.match(await page.locator("#detail").innerText(), /server 1 refuses to remove server 0: NotReady/);
+    assert.deepEqual(await table(), ["{0, 1, 2, 3, 4}\t3 of 5\tS0, S4", "{0, 1, 2, 3}\t3 of 4\tS1, S2, S3"]);
+    assert.match(await page.locator("#progress").innerText(), /leader 1 .*needs 3 of 4 .*not a member.*leader 0 .*needs 3 of 5/s);
+    assert.equal(refused.rows.visible.filter(row => row.includes("refuses")).length, 1);
+    assert.deepEqual((await press(page, "M", "M")).servers.map(server => server.members?.length), [5, 4, 4, 4, 4]);
+    assert.deepEqual(complaints, []);
+    await close();
+  });
+
+  test("a run with fixed members does not speak of them", async () => {
+    const { page, close } = await open(replication().text);
+    await press(page, "End", "?");
+    assert.doesNotMatch(await page.locator("body").innerText(), /member|majority/);
+    await close();
   });
 
   test("as much as a log may hold opens and moves", async t => {

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parse } from "../src/log.ts";
+import { configurationsAt, memberEvents } from "../src/members.ts";
 import { modelOf } from "../src/model.ts";
 import { cellAt, consequences, effects, groupOf, leaderAt, leadersAt, progressAt, savesOf, serverAt } from "../src/moment.ts";
 import { fate, kindOf } from "../src/words.ts";
@@ -165,4 +166,41 @@ test("an entry that the failure shows to be missing is not drawn", () => {
   assert.deepEqual([server.lacks.at(last - 1), server.lacks.at(last)], [undefined, 2]);
   assert.equal(cellAt(server, serverAt(run, server, last), 2, last), null);
   assert.deepEqual(effects(run, last, 1), ["shows that it lacks entry 2: its log is unknown from there on"]);
+});
+
+/** Server 0 removes itself. Server 1 gets that entry, and server 2 joins later. */
+function changing(): Script {
+  const s = new Script(3), members = (server: number, members: number[] | null) => s.also("members", { server, members });
+  for (const server of [0, 1, 2]) members(server, [0, 1]);
+  s.wait(100).line("ask", { server: 0, request: "remove", target: 0 });
+  s.line("log", { server: 0, from: 1, entries: [[1, 1, "`members {0}`"], [2, 1, "x", [1]]] }).state(0, { last: 2 });
+  members(0, [1]).line("accept", { server: 0, index: 2, term: 1, command: "x", members: [1] });
+  s.wait(100).line("ask", { server: 0, request: "transfer", target: 1 }).line("accept", { server: 0, index: 3, term: 1, command: "y" });
+  s.line("ask", { server: 1, request: "add", target: 2 }).line("refuse", { server: 1, why: "NotLeader" });
+  for (const [server, now] of [[1, null], [1, [0, 1]], [1, [1]], [2, [1, 2]]] as const) s.wait(100).line("members", { server, members: now });
+  return s.wait(100).end();
+}
+
+test("each server has the configuration of its own log", () => {
+  const run = runOf(changing()), accepted = run.requests[0]!.moment.step, leader = run.servers[0]!;
+  assert.deepEqual(configurationsAt(run, accepted), [{ members: [1], holders: [0] }, { members: [0, 1], holders: [1, 2] }]);
+  assert.deepEqual(run.servers.map(server => server.outside), [[{ from: 100, to: 700 }], [], [{ from: 0, to: 600 }]]);
+  assert.ok(effects(run, accepted - 1, 0).includes("members {0, 1} \u2192 {1}"));
+  // The text of a command does not make it a configuration.
+  assert.deepEqual([1, 2].map(index => cellAt(leader, serverAt(run, leader, accepted), index, accepted)?.members), [undefined, [1]]);
+});
+
+test("requests and changes of the members are listed once each", () => {
+  assert.deepEqual(memberEvents(runOf(changing())).map(event => event.text), [
+    "server 0 agrees to remove server 0: entry 2 is {1}", "server 0 is asked to hand over to server 1", "server 1 refuses to add server 2: NotLeader",
+    "members of server 1: {1}", "members of server 2: {1, 2}",
+  ]);
+  const fixed = runOf(replication());
+  assert.deepEqual([fixed.membership, memberEvents(fixed), configurationsAt(fixed, fixed.times.length - 1)], [false, [], []]);
+});
+
+test("members that are not a list of servers are counted as unreadable", () => {
+  const s = new Script(1).line("members", { server: 0, members: "0" }).line("members", { server: 0 });
+  s.line("log", { server: 0, from: 1, entries: [[1, 1, "x", 7]] }).line("accept", { server: 0, index: 1, term: 1, command: "x", members: {} });
+  assert.match(parse(s.end().text).notes.join(), /^4 lines of the log could not be read/);
 });

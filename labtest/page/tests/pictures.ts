@@ -8,6 +8,7 @@
 //   commit-by-counting        staff/mutants/19, figure8_2C
 //   commit-to-own-last-index  staff/mutants/24, commit_bound_2B
 //   passed                    the solution, basic_agree_2B
+//   passed-2015               the solution, add_and_remove_of_2015_2E with seed 1
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -55,6 +56,7 @@ const PICTURES: Picture[] = [
   { name: "figure-8-logs", log: "commit-by-counting", height: 1000, only: "#logs" },
   { name: "own-last-index", log: "commit-to-own-last-index", dark: true, height: 900, downTo: "#overview" },
   { name: "own-last-index-logs", log: "commit-to-own-last-index", dark: true, height: 1000, only: "#logs" },
+  { name: "members-2015", log: "passed-2015", at: "#n=370&from=600000&to=2450000&kinds=vote+append", height: 864 },
   {
     name: "hover", log: "passed", height: 660,
     act: async page => {
@@ -67,12 +69,13 @@ const PICTURES: Picture[] = [
 ];
 
 const WIDTH = 1180;
-const program = process.env["CHROMIUM"], target = process.argv[2];
-if (!program || !target) throw new Error("usage: CHROMIUM=program node build/pictures.mjs DIRECTORY");
+const program = process.env["CHROMIUM"], [target, ...names] = process.argv.slice(2);
+if (!program || !target) throw new Error("usage: CHROMIUM=program node build/pictures.mjs DIRECTORY [NAME...]");
 const folder = mkdtempSync(join(tmpdir(), "pictures-"));
 const browser = await chromium.launch({ executablePath: program, args: ["--no-sandbox", "--disable-lcd-text", "--font-render-hinting=none"] });
 try {
   for (const { name, log, dark, at, act, downTo, only, height, width = WIDTH, scale = 1 } of PICTURES) {
+    if (names.length > 0 && !names.includes(name)) continue;
     const file = join(folder, `${name}.html`);
     const recorded = log === "rejoin_2B" ? readFileSync(`../../docs/runs/${log}.ndjson`) : gunzipSync(readFileSync(`tests/logs/${log}.ndjson.gz`));
     writeFileSync(file, pageOf(recorded.toString()));

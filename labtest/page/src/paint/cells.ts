@@ -1,9 +1,10 @@
 // Draws the logs at the cursor: cells coloured by term, the committed and applied parts, and the leader's progress with
 // each follower.
 import { CELL, type CellsView, HEAD, LABEL, ROW } from "../cells.ts";
+import { diamond } from "./pen.ts";
 import { BOLD, FONT, SMALL, type Theme } from "./theme.ts";
 
-export const cellsHeight = (view: CellsView): number => HEAD + view.rows.length * ROW + 34;
+export const cellsHeight = (view: CellsView): number => HEAD + view.rows.length * ROW + (view.membership ? 49 : 34);
 
 export function paintCells(g: CanvasRenderingContext2D, view: CellsView, look: Theme, width: number, wrong: number | undefined): void {
   g.fillStyle = look.paper;
@@ -65,6 +66,7 @@ export function paintCells(g: CanvasRenderingContext2D, view: CellsView, look: T
       g.setLineDash([]);
       if (cell.committed) { g.fillStyle = look.ink; g.fillRect(left + 1, top + tall - 3, CELL - 2, 3); }
       if (cell.applied) { g.fillStyle = look.ink; g.beginPath(); g.arc(left + CELL - 6, top + 5, 2.2, 0, 7); g.fill(); }
+      if (cell.configuration) diamond(g, left + 5, top + 1, look.ink, look.paper);
     }
     g.globalAlpha = 1;
     if (row.beyond !== undefined) {
@@ -106,4 +108,5 @@ function legend(g: CanvasRenderingContext2D, view: CellsView, look: Theme, width
   const leader = view.leader ? `next, match: what leader ${view.leader.number} knows of each follower` : "no leader";
   g.fillText("Inferred logs. In a cell: its term. Solid with a bar: committed; a dot: applied; dashed: not committed;", 4, y, width - 8);
   g.fillText(`thick: written by this event; hatched: in a snapshot. ${leader}.`, 4, y + 15, width - 8);
+  if (view.membership) g.fillText("\u25c6: a configuration. Each server follows the latest one in its own log.", 4, y + 30, width - 8);
 }

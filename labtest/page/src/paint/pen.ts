@@ -7,6 +7,18 @@ import { SMALL, type Theme } from "./theme.ts";
 /** The layout of the picture. */
 export interface Frame { app: App; lanes: Lanes; scale: Scale; width: number; height: number }
 
+/** Draws the sign of a configuration. It is filled with `colour`, and its outline is in `ink`. */
+export function diamond(g: CanvasRenderingContext2D, x: number, y: number, colour: string, ink: string): void {
+  g.beginPath();
+  g.moveTo(x - 5, y); g.lineTo(x, y - 5); g.lineTo(x + 5, y); g.lineTo(x, y + 5);
+  g.closePath();
+  g.fillStyle = colour;
+  g.fill();
+  g.strokeStyle = ink;
+  g.lineWidth = 1.2;
+  g.stroke();
+}
+
 export class Pen {
   protected readonly app: App;
   protected readonly lanes: Lanes;

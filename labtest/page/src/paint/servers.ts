@@ -1,7 +1,8 @@
-// Draws the servers' lanes: roles and terms as bands, crashes, freezes and partitions as shading.
+// Draws the servers' lanes: roles and terms as bands, crashes, freezes and partitions as shading, and a dashed frame
+// while a server is not a member.
 import { above } from "../changes.ts";
 import { GUTTER } from "../lanes.ts";
-import type { Server } from "../model.ts";
+import type { Server, Span } from "../model.ts";
 import { whole } from "../moment.ts";
 import { Pen } from "./pen.ts";
 import { BOLD, SMALL } from "./theme.ts";
@@ -52,6 +53,27 @@ export class ServerPen extends Pen {
       g.textAlign = "center";
       if (x > GUTTER - 6 && x < width + 6) g.fillText("\u2716", x, top - 1);
     }
+    for (const span of server.outside) this.outside(span, top, height);
+  }
+
+  /** The role stays visible, because a leader that removes itself leads until that change is committed. */
+  private outside({ from, to }: Span, top: number, height: number): void {
+    const { g, look, scale, width } = this;
+    const a = Math.max(scale.x(from), GUTTER - 2), b = Math.min(scale.x(to), width + 2);
+    if (b <= a) return;
+    g.fillStyle = look.paper;
+    g.globalAlpha = 0.45;
+    g.fillRect(a, top, b - a, height);
+    g.globalAlpha = 1;
+    g.strokeStyle = look.ink;
+    g.lineWidth = 1;
+    g.setLineDash([5, 4]);
+    g.strokeRect(a + 0.5, top + 0.5, b - a - 1, height - 1);
+    g.setLineDash([]);
+    // The label is in the middle, since the left end names the role or the crash.
+    g.font = SMALL;
+    const text = "not a member", wide = g.measureText(text).width;
+    if (b - a > wide + 130) this.plate(text, (a + b - wide) / 2, top + height / 2, wide);
   }
 
   private shade(from: number, to: number, top: number, height: number, colour: string, kind: "/" | "\\" | ".", text: string): void {

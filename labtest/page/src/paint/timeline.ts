@@ -6,7 +6,7 @@ import { inView, serverAt } from "../moment.ts";
 import { Scale, ticks } from "../view.ts";
 import { duration, seconds } from "../words.ts";
 import { ArrowPen } from "./arrows.ts";
-import { type Frame, Pen } from "./pen.ts";
+import { type Frame, Pen, diamond } from "./pen.ts";
 import { ServerPen } from "./servers.ts";
 import { BOLD, FONT, SMALL, type Theme } from "./theme.ts";
 
@@ -41,6 +41,8 @@ export function paintTimeline(g: CanvasRenderingContext2D, app: App, look: Theme
   for (const arrow of arrows) pen.arrow(arrow, !singly);
   pen.emphasised(arrows);
   picture.marks();
+  // A crowded view has no room for these marks.
+  if (singly) picture.members();
   picture.failure();
   picture.cursor();
   g.restore();
@@ -121,6 +123,23 @@ class Picture extends Pen {
     }
   }
 
+  /** Marks the changes of each server's configuration, and the requests to it. */
+  members(): void {
+    const { g, look, scale, app: { run } } = this;
+    for (const { number, reconfigured } of run.servers) {
+      const lane = this.lanes.of.get(number)!, y = lane.top + lane.height + 6;
+      const requests = run.requests.filter(request => request.line.server === number);
+      requests.forEach(({ line, moment, answer }, i) => {
+        const x = scale.x(moment.t), next = requests[i + 1];
+        if (x < GUTTER || x > this.width) return;
+        const text = `${line.request === "transfer" ? "transfer to" : line.request} ${line.target}${answer?.kind === "refuse" ? `: ${answer.why}` : ""}`;
+        this.plate(text, x + 9, y + 2, Math.min(next ? scale.x(next.moment.t) - x - 18 : Infinity, 190));
+        diamond(g, x, y, look.paper, look.ink);
+      });
+      for (const step of reconfigured) diamond(g, scale.x(run.times[step]!), y, look.ink, look.ink);
+    }
+  }
+
   failure(): void {
     const { g, look, scale, app } = this, { failure } = app.run;
     if (!failure) return;
@@ -198,6 +217,9 @@ class Picture extends Pen {
       g.fillText(`server ${party}`, 8, top + 7);
       const role = !now.alive ? (now.known ? "\u2716 crashed" : "not started") : now.frozen ? "frozen" : app.run.raft ? now.role : "running";
       this.label(app.run.raft ? `${role}, term ${now.term}` : role, 8, top + 21, GUTTER - 12, now.role === "leader" ? look.ink : look.soft, SMALL);
+      if (now.members === undefined) continue;
+      const members = now.members ? `${now.members.includes(party) ? "in" : "not in"} {${now.members.join(",")}}` : "members not known";
+      this.label(members, 8, top + 34, GUTTER - 12, look.other, SMALL);
     }
   }
 }

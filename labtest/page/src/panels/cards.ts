@@ -1,6 +1,7 @@
 // The cards that appear when the pointer is on a server, an operation or a log entry.
 import type { CellHit } from "../cells.ts";
 import { h } from "../dom.ts";
+import { majority, setOf } from "../members.ts";
 import type { Operation } from "../model.ts";
 import type { ServerNow } from "../moment.ts";
 import { seconds } from "../words.ts";
@@ -9,6 +10,9 @@ export function serverCard(server: ServerNow, t: number): HTMLElement {
   const rows: [string, unknown][] = [["current_term", server.term], ["voted_for", server.voted_for ?? "not known"], ["leader", server.leader ?? "not known"],
     ["log", server.last < server.first ? `empty${server.first > 1 ? `, snapshot up to ${server.first - 1}` : ""}` : `${server.first} to ${server.last}`],
     ["commit_index", server.commit], ["last_applied", server.applied ?? "not seen from outside"]];
+  const { members } = server;
+  if (members !== undefined) rows.push(["members", `${setOf(members)}${members?.includes(server.number) === false ? ", without itself" : ""}`]);
+  if (members) rows.push(["majority", majority(members)]);
   const role = !server.known ? "not started" : !server.alive ? "crashed" : server.frozen ? `${server.role}, frozen` : server.role;
   return h("div", { class: "card" }, h("h2", {}, `server ${server.number} at ${seconds(t)}: ${role}`),
     h("table", {}, ...rows.map(([name, value]) => h("tr", {}, h("th", {}, name), h("td", {}, String(value))))),

@@ -32,13 +32,21 @@ const PICTURES: [what: string, meaning: string][] = [
   ["cells", "the logs at the cursor, inferred from what servers said and sent. A wrong server may have another log; cargo lab debug shows the real one"],
 ];
 
-export function help(dialog: HTMLDialogElement): () => void {
+/** Only for runs whose members can change. */
+const MEMBER_KEYS: typeof KEYS = [["m M", "the next and the previous change of the members, transfer or refusal"]];
+const MEMBER_PICTURES: typeof PICTURES = [
+  ["in, not in {0,1,2}", "under a server's name: the latest configuration in its own log, committed or not"],
+  ["pale lane, dashed frame", "the server is not a member of that configuration"],
+  ["\u25c6 \u25c7", "under a lane: the server's configuration changes; it refuses a request, or is asked to hand over. On a cell: the entry is a configuration"],
+];
+
+export function help(dialog: HTMLDialogElement, membership: boolean): () => void {
   const table = (rows: [string, string][], keys: boolean) => h("table", {}, ...rows.map(([a, b]) => h("tr", {}, h("th", {}, ...(keys ? a.split(" ").flatMap((k, i) => i > 0 ? [" ", k === "to" ? k : h("kbd", {}, k)] : [h("kbd", {}, k)]) : [a])), h("td", {}, b))));
   dialog.replaceChildren(
     h("p", {}, h("button", { click: () => dialog.close() }, "close")),
-    h("h2", {}, "Keys"), table(KEYS, true),
+    h("h2", {}, "Keys"), table(membership ? [...MEMBER_KEYS, ...KEYS] : KEYS, true),
     h("h2", {}, "Pointer"), h("p", {}, "Click sets the cursor, or selects a message; drag moves; the wheel zooms, with Shift it moves. The strip below the lanes is the whole run. The address of the page always names what is in view: copy it to show somebody else this moment of the same file."),
-    h("h2", {}, "Pictures"), table(PICTURES, false),
+    h("h2", {}, "Pictures"), table(membership ? [...PICTURES, ...MEMBER_PICTURES] : PICTURES, false),
   );
   return () => { if (dialog.open) dialog.close(); else dialog.showModal(); };
 }

@@ -1,8 +1,9 @@
-// A list of log lines, notes and phases, and on request of all events. It follows the cursor.
+// A list of log lines, notes, phases and changes of the members, and on request of all events. It follows the cursor.
 import { LEVELS, type LinesWanted } from "../address.ts";
 import type { App } from "../app.ts";
 import { above } from "../changes.ts";
 import { h } from "../dom.ts";
+import { memberEvents } from "../members.ts";
 import type { Run } from "../model.ts";
 import { seconds, stepSentence } from "../words.ts";
 
@@ -25,12 +26,16 @@ export function rowsOf(run: Run, wanted: Wanted, steps: readonly number[]): Row[
     add({ step: moment.step, t: moment.t, server: line.server, look: note ? "note" : LEVELS[level] ?? "info", text: `${who} ${note ? "\u270e" : line.level.toLowerCase()} ${line.text.replaceAll("\n", " \u21b5 ")}` });
   }
   if (wanted.server === undefined) for (const { title, moment } of run.phases) add({ step: moment.step, t: moment.t, server: undefined, look: "phase", text: `\u25b8 ${title}` });
+  for (const { step, server, text } of memberEvents(run)) {
+    if (wanted.server === undefined || server === wanted.server) add({ step, t: run.times[step]!, server, look: "members", text: `\u25c6 ${text}` });
+  }
   if (run.failure) add({ step: run.failure.moment.step, t: run.failure.moment.t, server: undefined, look: "failure", text: `\u2716 ${run.failure.line.text.split("\n", 1)[0]}` });
   if (wanted.events) {
     const concerned = new RegExp(`\\b(S|server )${wanted.server}\\b`);
+    const listed = new Set(run.requests.map(request => request.moment.step));
     for (const step of steps) {
       const text = stepSentence(run, step);
-      if (text === "" || text.startsWith("the test:") || text.startsWith("FAILURE")) continue;
+      if (listed.has(step) || text === "" || text.startsWith("the test:") || text.startsWith("FAILURE")) continue;
       if (wanted.server !== undefined && !concerned.test(text)) continue;
       add({ step, t: run.times[step]!, server: undefined, look: "event", text });
     }

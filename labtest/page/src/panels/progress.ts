@@ -1,7 +1,14 @@
 // The table of each leader's progress with its followers, at the cursor.
 import type { App } from "../app.ts";
 import { h } from "../dom.ts";
+import { majority, setOf } from "../members.ts";
 import { type ServerNow, leadersAt, progressAt, serverAt } from "../moment.ts";
+import { members } from "./members.ts";
+
+/** Says which servers count for a leader's majority, if the members can change. */
+function quorum({ number, members }: ServerNow): string {
+  return members ? `; it needs ${majority(members)} members, ${setOf(members)}${members.includes(number) ? "" : ", and does not count itself"}` : "";
+}
 
 export function progress(element: HTMLElement, app: App): void {
   const { run, step } = app;
@@ -13,13 +20,14 @@ export function progress(element: HTMLElement, app: App): void {
       const known = progressAt(run, leader, server.number, step), now = serverAt(run, server, step);
       const behind = known ? leader.last - Number(known.match) : undefined;
       const lacks = server.lacks.at(step);
-      const how = lacks !== undefined ? `lacks entry ${lacks}` : !now.alive ? "crashed" : now.frozen ? "frozen" : now.group !== leader.group || now.group < 0 ? "cut off from it"
+      const how = lacks !== undefined ? `lacks entry ${lacks}` : leader.members?.includes(server.number) === false ? "not a member"
+        : !now.alive ? "crashed" : now.frozen ? "frozen" : now.group !== leader.group || now.group < 0 ? "cut off from it"
         : behind === undefined ? "" : behind <= 0 ? "up to date" : `${behind} unconfirmed`;
       const cells = [`server ${server.number}`, known?.next ?? "?", known?.match ?? "?", lacks === undefined ? now.last : "?", now.commit, how];
       return h("tr", {}, ...cells.map(text => h("td", {}, String(text))));
     }));
-  element.replaceChildren(...leaders.flatMap(leader => [
+  element.replaceChildren(...members(run, step), ...leaders.flatMap(leader => [
     h("h3", {}, `What leader ${leader.number} knows of its followers, in term ${leader.term}`),
-    h("div", { class: "soft" }, `inferred from messages: its own log ends at ${leader.last}, commit_index ${leader.commit}`), table(leader),
+    h("div", { class: "soft" }, `inferred from messages: its own log ends at ${leader.last}, commit_index ${leader.commit}${quorum(leader)}`), table(leader),
   ]), leaders.length === 0 ? h("p", { class: "soft" }, "No server leads at this moment.") : "");
 }

@@ -114,8 +114,9 @@ fn stop<'a>(
         | What::Apply { life, .. }
         | What::ApplySnapshot { life, .. }
         | What::Accept { life, .. }
+        | What::Refuse { life, .. }
         | What::Snapshot { life, .. } => of(line, Party::Server(life), true),
-        What::State { life, .. } | What::Freeze { life } | What::Thaw { life } => {
+        What::State { life, .. } | What::Ask { life, .. } | What::Freeze { life } | What::Thaw { life } => {
             of(line, Party::Server(life), false)
         }
         _ => line,

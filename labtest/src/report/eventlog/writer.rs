@@ -5,11 +5,14 @@ use std::time::Duration;
 
 use labrpc::{MessageId, Step};
 use labsim::ThreadDump;
+use litemap::LiteMap;
 
 use super::json::{Object, array, number, quote};
 use crate::events::cluster_state::{Changes, ClusterState, FollowerProgress, Peer, Standing};
 use crate::events::seen_log::Cell;
-use crate::events::{Content, Entry, Event, Events, Number, Origins, Party, Passage, Save, What};
+use crate::events::{
+    Command, Content, Entry, Event, Events, Number, Origins, Party, Passage, Request, Save, ServerSet, What,
+};
 use crate::report::failure_scope::About;
 use crate::report::relevant_events::line_of;
 use crate::rule::Objection;
@@ -53,6 +56,7 @@ pub(crate) fn render(
         applies: events.before().applies || events.kept().any(|event| is_application(&event.what)),
         shown: Vec::new(),
         said: Vec::new(),
+        members: LiteMap::new(),
         evidence: failure.map_or(&[], |failure| &failure.objection.evidence),
         origins: events.origins(),
         at: Duration::ZERO,
@@ -111,6 +115,8 @@ struct Writer<'a> {
     shown: Vec<Option<(Standing, [u64; 2])>>,
     /// The term and role that each server last reported about itself.
     said: Vec<Option<(u64, bool)>>,
+    /// The configuration last written for each server; `None` if it was unknown.
+    members: LiteMap<usize, Option<ServerSet>>,
     evidence: &'a [Number],
     origins: &'a Origins,
     /// The time of the next line.
@@ -165,6 +171,7 @@ impl Writer<'_> {
                 self.progress(server, follower);
             }
         }
+        self.configurations();
     }
 
     fn event(&mut self, event: &Event) {
@@ -191,6 +198,7 @@ impl Writer<'_> {
         for (leader, follower) in changes.progress {
             self.progress(leader, follower);
         }
+        self.configurations();
     }
 
     /// Writes the event itself, without its effects.
@@ -238,14 +246,14 @@ impl Writer<'_> {
                         .end();
                 }
             }
-            What::Accept { life, index, term, command, .. } => self
-                .object("accept")
-                .plain("server", life.server)
-                .plain("index", index)
-                .plain("term", term)
-                .text("command", &command.to_string())
-                .end(),
-            What::Members { .. } | What::Ask { .. } | What::Refuse { .. } => {}
+            What::Accept { life, index, term, command, .. } => {
+                self.accept(life.server, *index, *term, command)
+            }
+            What::Members { initial } => self.object("initial").list("members", initial.iter(), number).end(),
+            What::Ask { life, request } => self.ask(life.server, *request),
+            What::Refuse { life, why } => {
+                self.object("refuse").plain("server", life.server).text("why", &format!("{why:?}")).end();
+            }
             What::Phase { title } => self.object("phase").text("title", title).end(),
             What::Call { id, client, op, key, value } => {
                 let object =
@@ -257,6 +265,43 @@ impl Writer<'_> {
             }
             What::Return { id, value } => {
                 self.object("op-end").plain("id", id).maybe("value", value.as_deref()).end();
+            }
+        }
+    }
+
+    fn accept(&mut self, server: usize, index: u64, term: u64, command: &Command) {
+        let object = self.object("accept").plain("server", server).plain("index", index).plain("term", term);
+        let object = object.text("command", &command.to_string());
+        match command.members() {
+            Some(members) => object.list("members", members.iter(), number).end(),
+            None => object.end(),
+        }
+    }
+
+    fn ask(&mut self, server: usize, request: Request) {
+        let (request, target) = match request {
+            Request::Add(target) => ("add", target),
+            Request::Remove(target) => ("remove", target),
+            Request::Transfer(target) => ("transfer", target),
+        };
+        self.object("ask").plain("server", server).text("request", request).plain("target", target).end();
+    }
+
+    /// Writes each server's latest configuration, if it has changed. It looks at all servers, because a message of one
+    /// server can reveal what another one's log contains.
+    fn configurations(&mut self) {
+        if !self.picture.members_can_change() {
+            return;
+        }
+        for server in 0..self.picture.servers.len() {
+            let now = self.picture.members_of(server);
+            if self.picture.servers[server].life.is_none() || self.members.insert(server, now) == Some(now) {
+                continue;
+            }
+            let object = self.object("members").plain("server", server);
+            match now {
+                Some(members) => object.list("members", members.iter(), number).end(),
+                None => object.plain("members", "null").end(),
             }
         }
     }
@@ -309,6 +354,7 @@ impl Writer<'_> {
         self.picture.disprove(server, index);
         self.cells(server, index);
         self.state(server);
+        self.configurations();
         self.object("lacks").plain("server", server).plain("index", index).end();
     }
 
@@ -453,11 +499,15 @@ fn party<'a>(object: Object<'a>, name: &str, party: &Party, stranger: &str) -> O
     }
 }
 
-fn entry(out: &mut String, index: u64, term: u64, command: Option<&crate::events::Command>) {
+fn entry(out: &mut String, index: u64, term: u64, command: Option<&Command>) {
     let _ = write!(out, "[{index},{term},");
     match command {
         Some(command) => quote(out, &command.to_string()),
         None => out.push_str("null"),
+    }
+    if let Some(members) = command.and_then(Command::members) {
+        out.push(',');
+        array(out, members.iter(), number);
     }
     out.push(']');
 }
@@ -494,5 +544,33 @@ fn fields<'a>(object: Object<'a>, content: &Content) -> Object<'a> {
             object.plain("term", term).plain("more_fields", true)
         }
         Content::Other => object,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::script;
+
+    /// A question names the kinds of lines that it wants to see.
+    #[test]
+    fn the_log_follows_the_members() {
+        script::check("eventlog.txt", |script, kinds| {
+            let header = Header {
+                test: String::new(),
+                seed: 1,
+                build: String::new(),
+                simulated: true,
+                servers: script.recorder.servers(),
+                replay: String::new(),
+                debug: None,
+                written: 0,
+            };
+            let log = render(&header, &script.recorder, &LogBuffer::default(), None, &[]);
+            let is_wanted = |line: &&str| {
+                kinds.split(' ').any(|kind| line.starts_with(&format!("{{\"kind\":\"{kind}\",")))
+            };
+            log.split_inclusive('\n').filter(is_wanted).collect()
+        });
     }
 }
