@@ -701,7 +701,7 @@ mod tests {
             let parts = [&format!("# {}\n", rule.id), "\n## Usual causes\n", "\n## What to look at\n"];
             let missing = parts.iter().find(|part| !rule.page.contains(**part));
             assert_eq!(missing, None, "{}", rule.id);
-            let is_in_paper = rule.paper.starts_with(['s', 'f']);
+            let is_in_paper = !rule.paper.starts_with("the contract");
             assert_eq!(rule.page.contains("\nPaper: "), is_in_paper, "{}: {}", rule.id, rule.paper);
             named.push(format!("{}.md", rule.id));
         }

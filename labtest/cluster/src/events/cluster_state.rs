@@ -179,7 +179,8 @@ impl ClusterState {
         }
     }
 
-    /// The index and term of the last entry that a majority has, as far as the answers have told the leader.
+    /// The index and term of the last entry that a majority has, as far as the answers have told the leader. It
+    /// assumes that the members are fixed.
     pub fn of_majority(&self, leader: usize) -> (u64, u64) {
         let mut matched = vec![0; self.servers.len()];
         matched.iter_mut().zip(&self.servers[leader].progress).for_each(|(it, known)| *it = known.matched);

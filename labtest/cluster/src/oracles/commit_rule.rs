@@ -104,8 +104,6 @@ struct Reign {
     again: Vec<u64>,
     /// The last entry that a majority has, the leader included. It may be of any term.
     majority: Ack,
-    /// The last index that the leader can have committed in this term; 0 if none.
-    committed: u64,
 }
 
 /// A follower's acknowledgement that it has the leader's log up to this entry.
@@ -122,10 +120,18 @@ impl CommitRule {
         CommitRule { servers, reigns: BTreeMap::new(), highest: 0 }
     }
 
-    /// The last index that a leader can have committed in its term; 0 if none. `None` if custom messages may have told it more.
-    pub(crate) fn committed_in(&self, leader: usize, term: u64) -> Option<u64> {
-        let committed = self.reigns.get(&(leader, term)).map_or(0, |reign| reign.committed);
-        (!self.servers[leader].told_otherwise).then_some(committed)
+    /// Whether a leader can have committed an entry of its term, at `index` or later, with a majority of `members`.
+    pub(crate) fn can_have_committed(
+        &self,
+        (leader, term): (usize, u64),
+        index: u64,
+        members: ServerSet,
+    ) -> bool {
+        let held =
+            self.reigns.get(&(leader, term)).and_then(|reign| reign.held_by_majority(leader, Some(members)));
+        held.is_some_and(|held| held.term == term && held.index >= index)
+            || members.needed_by(leader) == 0
+            || self.servers[leader].told_otherwise
     }
 
     pub(crate) fn see(&mut self, seen: &Seen<'_>, configurations: &Configurations) -> Judged {
@@ -257,21 +263,11 @@ impl CommitRule {
         let mut all = configurations.of_reign(term).peekable();
         while let Some((from, members)) = all.next() {
             let reign = self.reign(leader, term);
-            let others = reign.acknowledged.iter().enumerate();
-            let others =
-                others.filter(|(it, _)| *it != leader && members.is_none_or(|members| members.contains(*it)));
-            let mut acks: Vec<Ack> = others.map(|(_, ack)| *ack).collect();
-            acks.sort_unstable();
-            // Of an unknown configuration, any other server may complete the majority.
-            let needed = members.map_or(1, |members| members.needed_by(leader));
-            let Some(&majority) = acks.len().checked_sub(needed).and_then(|at| acks.get(at)) else {
-                continue;
-            };
+            let Some(majority) = reign.held_by_majority(leader, members) else { continue };
             reign.majority = majority;
             if majority.term == term {
                 let index =
                     all.peek().map_or(majority.index, |(next, _)| majority.index.min(next.saturating_sub(1)));
-                reign.committed = reign.committed.max(index);
                 let server = &mut self.servers[leader];
                 server.raise(index, event);
                 if index >= from && members.is_some() {
@@ -287,7 +283,6 @@ impl CommitRule {
             acknowledged: vec![Ack::default(); servers],
             again: vec![0; servers],
             majority: Ack::default(),
-            committed: 0,
         })
     }
 
@@ -429,6 +424,20 @@ impl CommitRule {
                 servers(&twice)
             ),
         })
+    }
+}
+
+impl Reign {
+    /// The last entry that enough other members have acknowledged. `None` if the leader is a majority by itself.
+    fn held_by_majority(&self, leader: usize, members: Option<ServerSet>) -> Option<Ack> {
+        let counts =
+            |server: usize| server != leader && members.is_none_or(|members| members.contains(server));
+        let acks = self.acknowledged.iter().enumerate().filter(|(server, _)| counts(*server));
+        let mut acks: Vec<Ack> = acks.map(|(_, ack)| *ack).collect();
+        acks.sort_unstable();
+        // Of an unknown configuration, any other server may complete the majority.
+        let needed = members.map_or(1, |members| members.needed_by(leader));
+        acks.get(acks.len().checked_sub(needed)?).copied()
     }
 }
 

@@ -3,7 +3,7 @@
 //! correction of 2015). Otherwise two configurations may be in use whose majorities do not overlap.
 //!
 //! Why it never accuses a correct solution: it asks the oracle of the commit rule what the leader can know to be
-//! committed, and that is generous. It is judged when `change` returns, and commits never go back.
+//! committed, and that is generous. It is judged when `change` returns, by the configuration before the change.
 
 use super::Judged;
 use super::commit_rule::CommitRule;
@@ -19,20 +19,19 @@ pub(crate) fn see(seen: &Seen<'_>, configurations: &Configurations, commits: &Co
         return Ok(());
     };
     let differences = (0..64).filter(|&server| before.contains(server) != members.contains(server)).count();
-    let why = match commits.committed_in(leader, term) {
-        _ if differences != 1 => {
-            format!("the latest configuration in its log is {before}. Does `members` return that one?")
-        }
-        // A single member commits each entry at once, without a message.
-        _ if before.needed_by(leader) == 0 => return Ok(()),
-        Some(0) => format!(
+    let why = if differences != 1 {
+        format!("the latest configuration in its log is {before}. Does `members` return that one?")
+    } else if commits.can_have_committed((leader, term), at, before) {
+        return Ok(());
+    } else if at == 0 {
+        format!(
             "it has not committed an entry of term {term}. Until then, `change` must answer `NotReady`: an earlier leader may \
              have left another configuration on other servers."
-        ),
-        Some(committed) if committed < at => format!(
+        )
+    } else {
+        format!(
             "the configuration {before} at index {at} is not committed. Until then, `change` must answer `InProgress`."
-        ),
-        _ => return Ok(()),
+        )
     };
     RULE.broken(format!("server {leader} changed the members to {members} at index {index}, but {why}"))
         .server(leader)
