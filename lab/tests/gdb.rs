@@ -11,8 +11,12 @@ use std::{env, fs};
 
 const TEST: &str = "earlier_reign_2B";
 const STALLS: &str = "stalled_threads_2A";
-/// The line of the plain solution that resets a follower, and the example's mistake.
-const RIGHT: &str = "*follower = Follower { next_index: self.log.last_index() + 1, ..Follower::default() };";
+/// The statement of the plain solution that resets a follower, and the example's mistake.
+const RIGHT: &str = "*follower = Follower {
+                next_index: self.log.last_index() + 1,
+                answered: Some(Instant::now()),
+                ..Follower::default()
+            };";
 const WRONG: &str = "follower.next_index = self.log.last_index() + 1;";
 
 fn repository() -> &'static Path {
@@ -60,8 +64,12 @@ fn make_tree() -> PathBuf {
     let manifest = Path::new("raft/Cargo.toml");
     copy(manifest, manifest, "\nversion.workspace = true", "\nversion = \"0.0.0\"");
     let plain = Path::new("staff/mutants/correct/plain/raft/src");
-    for name in names(&repository().join(plain)) {
-        copy(&plain.join(&name), &Path::new("raft/src").join(name), RIGHT, WRONG);
+    for folder in ["", "raft"] {
+        let (from, to) = (plain.join(folder), Path::new("raft/src").join(folder));
+        fs::create_dir_all(tree.join(&to)).unwrap();
+        for name in names(&repository().join(&from)).filter(|name| name != "raft") {
+            copy(&from.join(&name), &to.join(name), RIGHT, WRONG);
+        }
     }
     assert!(fs::read_to_string(tree.join("raft/src/raft.rs")).unwrap().contains(WRONG));
     tree
