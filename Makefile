@@ -15,7 +15,7 @@ with = @if command -v $(1) >/dev/null; then $(MAKE) --no-print-directory $(2); \
     else echo 'SKIPPED: `make $(2)` needs $(1)' >&2; [ -z "$(NO_SKIP)" ]; fi
 
 .PHONY: lint generate costs check_browser check_debugger check_workflows lint_python type_check_python
-.PHONY: help test test_fresh test_real seeds mutants check_patches check_mutants page check_page screenshots measure_page check_docs sentences steps check_steps recording recording_serve mdbook book site starter check check_layout check_handout check_attacks check_class check_packages check_aarch64 check_targets fix bench bench_growth bench_labs bench_peers bench_stores check_store fuzz_store bench_first_result bench_recording package check_update
+.PHONY: help test test_fresh test_real seeds mutants check_patches check_mutants page check_page screenshots measure_page check_docs sentences steps check_steps recording recording_serve mdbook book site starter check check_layout check_handout check_attacks check_class check_packages check_aarch64 check_targets fix bench bench_growth bench_labs bench_peers bench_stores check_store fuzz_store bench_first_result bench_edit_and_test bench_recording package check_update
 
 help: ## this list
 	@grep -hE '^[a-z_.$$()%]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([^:]+):.*## /  make \1\t/' | expand -t 30
@@ -204,6 +204,9 @@ fuzz_store: ## N=60: fuzzes each of the three parsers of `cargo lab serve` for N
 
 bench_first_result: ## time from `cargo install` to a new student's first result, compared with an earlier release: some minutes
 	lab/benches/first_result $(COMMIT)
+
+bench_edit_and_test: ## `cargo test 2B` in a fresh clone and after an edit, compared with an earlier release: some minutes
+	lab/benches/edit_and_test $(COMMIT)
 
 bench_recording: ## CPU time that recording adds to a run, as JSON lines
 	labtest/benches/recording $(N)
