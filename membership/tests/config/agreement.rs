@@ -6,7 +6,7 @@ use labnode::membership::{self, Members};
 use labtest::{Objection, Rule, rules, seconds, servers, show};
 use raft::Start;
 
-use super::Config;
+use super::{Config, ELECTIONS};
 
 /// Time limit for an election that the test steers. The other servers' clocks are slow meanwhile.
 const ELECT_LIMIT: Duration = Duration::from_secs(30);
@@ -14,8 +14,8 @@ const ELECT_LIMIT: Duration = Duration::from_secs(30);
 /// The error of those clocks, in parts per million: they run at a quarter of the normal speed.
 const SLOW_PPM: i64 = -750_000;
 
-/// Time limit for [`Config::agree`]. It allows for a lost call, which may take 7 s to fail.
-const AGREE_LIMIT: Duration = Duration::from_secs(20);
+/// Time limit for [`Config::agree`]. It gives each of six servers two turns in [`Config::wait_for_leader`].
+const AGREE_LIMIT: Duration = Duration::from_secs(40);
 
 /// Time limit for an entry that a leader has accepted.
 const APPLY_LIMIT: Duration = Duration::from_secs(2);
@@ -24,12 +24,10 @@ impl Config {
     /// Lets `server` win an election, and returns at once when it leads. No other server's requests arrive meanwhile.
     #[track_caller]
     pub(crate) fn elect(&self, server: usize) -> u64 {
-        let set_clocks =
-            |ppm| self.all().filter(|&it| it != server).for_each(|it| self.cluster.set_drift(it, ppm));
         self.links.set_speaker(Some(server));
-        set_clocks(SLOW_PPM);
+        self.favour(Some(server));
         let term = self.poll(ELECT_LIMIT, || self.leads(server));
-        set_clocks(0);
+        self.favour(None);
         self.links.set_speaker(None);
         let Some(term) = term else {
             let text = format!(
@@ -41,6 +39,31 @@ impl Config {
             self.fail_under(&rules::NO_AGREEMENT, Objection::new(text).server(server))
         };
         term
+    }
+
+    /// Slows down the clocks of all other servers, so that `server` is the first to time out. `None` ends this.
+    fn favour(&self, server: Option<usize>) {
+        for other in self.all() {
+            self.cluster.set_drift(other, if server.is_some_and(|it| it != other) { SLOW_PPM } else { 0 });
+        }
+    }
+
+    /// Waits for a leader among `side`, until the time `end`.
+    ///
+    /// With changing members, chance alone can take very long. A voter with an old configuration starts elections that it
+    /// cannot win, and does not ask the only candidate that can. That candidate learns each new term too late. So after a few
+    /// elections, each server in turn is favoured.
+    fn wait_for_leader(&self, side: &[usize], end: Duration) -> Option<usize> {
+        let leader = || Some(side.iter().filter_map(|&it| Some((self.leads(it)?, it))).max()?.1);
+        let mut turns = side.iter().cycle().take_while(|_| self.elapsed() < end);
+        self.poll(ELECTIONS, leader).or_else(|| {
+            let leader = turns.find_map(|&server| {
+                self.favour(Some(server));
+                self.poll(ELECTIONS, leader)
+            });
+            self.favour(None);
+            leader
+        })
     }
 
     /// The usual beginning: server 0 is elected, and commits a command, so that it is ready for a change.
@@ -76,8 +99,9 @@ impl Config {
     #[track_caller]
     pub(crate) fn agree_under(&self, rule: &'static Rule, side: &[usize], command: &str) -> usize {
         let mut last = "none of them was elected".to_string();
+        let end = self.elapsed() + AGREE_LIMIT;
         let agreed = self.poll(AGREE_LIMIT, || {
-            let (_, leader) = side.iter().filter_map(|&it| Some((self.leads(it)?, it))).max()?;
+            let leader = self.wait_for_leader(side, end)?;
             last = format!("server {leader} led, but refused it");
             let Start { index, term } = self.start(leader, command)?;
             let applied = self.wait_applied(side, index, command.as_bytes());
