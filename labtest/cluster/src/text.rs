@@ -79,7 +79,7 @@ pub fn seconds(time: Duration) -> String {
     format!("{:.3} s", time.as_secs_f64())
 }
 
-/// The sentences that name a server's configuration, and those among `counted` and itself that are no members.
+/// Describes a server's configuration, and names the non-members among the server itself and `counted`.
 pub(crate) fn configuration(members: ServerSet, server: usize, counted: Vec<usize>) -> String {
     let outsiders: ServerSet =
         counted.into_iter().chain([server]).filter(|&it| !members.contains(it)).collect();
