@@ -131,6 +131,7 @@ fn unusable(directory: &Path, error: impl Display) -> io::Error {
 /// Gives the directory a journal with a new id, which the other servers grant.
 fn renew_disk(directory: &Path, owner: Owner, secret: &Secret, args: &Args) -> io::Result<()> {
     contract::check(owner.servers)?;
+    newcomer::check_vacant(owner.me, secret, args)?;
     if !args.replace {
         eprintln!("note: continuing the replacement that has begun in {}", directory.display());
     }

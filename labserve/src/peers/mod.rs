@@ -48,6 +48,9 @@ const MAX_CONNECTIONS: usize = 4;
 const RECONNECT_PAUSE: Duration = Duration::from_millis(50);
 /// A peer that cannot be reached is reported after this time, so that servers can start one after the other.
 const REPORT_AFTER: Duration = Duration::from_secs(2);
+/// Advice for the operator of a server whose journal is from before a replacement.
+const USE_SUCCESSOR: &str = "Run it only with its successor's journal. If that is lost too, see \"Replace a \
+    server\" in docs/show-it.md";
 
 /// The first message in each direction.
 #[derive(Debug, Serialize, Deserialize)]
@@ -138,12 +141,15 @@ impl Peers {
         self.peers[peer].is_cut.load(Ordering::Relaxed)
     }
 
+    /// Whether `server` is this one, or this one is connected to it.
+    pub(crate) fn reaches(&self, server: usize) -> bool {
+        server == self.me
+            || self.peers[server].calls.is_connected.load(Ordering::Relaxed) && !self.is_cut(server)
+    }
+
     /// Whether this server and those that it is connected to are a majority.
     pub(crate) fn reaches_majority(&self) -> bool {
-        let reaches = |peer: &usize| {
-            self.peers[*peer].calls.is_connected.load(Ordering::Relaxed) && !self.is_cut(*peer)
-        };
-        1 + (0..self.servers()).filter(reaches).count() > self.servers() / 2
+        (0..self.servers()).filter(|server| self.reaches(*server)).count() > self.servers() / 2
     }
 
     /// The number of writes that include all committed entries. Answers to clients wait for these. A follower
@@ -275,14 +281,12 @@ impl Peers {
         self.peers[peer].is_foreign.store(!are_we_known && !is_familiar, Ordering::Relaxed);
         let foreign = self.peers.iter().filter(|peer| peer.is_foreign.load(Ordering::Relaxed)).count();
         if !are_we_known && (is_familiar || foreign > self.servers() / 2) {
-            let why = if theirs[me].generation > ours[me].generation {
-                "the server has been replaced. Leave this process off, unless its successor has lost its journal too"
+            let (why, advice) = if theirs[me].generation > ours[me].generation {
+                ("the server has been replaced", USE_SUCCESSOR)
             } else {
-                "this one is new, or one of the two is from another cluster"
+                ("this one is new, or one of the two is from another cluster", SAFE_REPAIR)
             };
-            fail(format_args!(
-                "server {peer} remembers another journal for server {me}: {why}. {SAFE_REPAIR}"
-            ));
+            fail(format_args!("server {peer} remembers another journal for server {me}: {why}. {advice}"));
         }
         if !are_we_known || !theirs[peer].continues(ours[peer]) {
             return Err(channel::refused("its journal was deleted or replaced, or is from another cluster"));
@@ -397,6 +401,12 @@ impl Peers {
             }
         }
     }
+}
+
+/// Whether server `to` of this cluster answers at `address`.
+pub(crate) fn answers(address: &str, secret: &Secret, to: usize, servers: usize) -> bool {
+    // A server accepts no greeting from its own position.
+    channel::connect(address, secret, Ends { from: (to + 1) % servers, to, servers }).is_ok()
 }
 
 /// Sends the request of a newcomer to one server. Returns the journals that this server remembers, and its answer.

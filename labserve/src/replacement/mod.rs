@@ -4,7 +4,7 @@
 //! entries, so Raft must take it for another server: each generation of a position has its own id.
 //!
 //! 1. The *newcomer* asks the others for an id. They grant one by a write to the store, so that no two journals
-//!    get the same, and only if a majority is left.
+//!    get the same, and only if the old server is gone and a majority of the members is left.
 //! 2. It writes a journal with this id, and starts. Each server that it meets records the new generation, and
 //!    refuses the earlier ones from then on.
 //! 3. The leader sees that the members differ from the journals that it knows. It removes the old id, and then adds
@@ -46,10 +46,12 @@ struct Request {
     found: Option<Label>,
 }
 
-/// Why a server grants no id. After the first two, the newcomer asks again.
+/// Why a server grants no id. After the first three, the newcomer asks again.
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 enum Refusal {
-    #[error("it does not reach a majority")]
+    #[error("a running server has this position. Check --me, or stop that server first")]
+    Running,
+    #[error("it does not reach a majority of the members")]
     NoMajority,
     #[error("it waits for a leader")]
     Busy,
@@ -96,10 +98,17 @@ impl Host {
     /// Step 1. Blocks until the store has answered.
     fn grant(&self, server: usize, request: &Request) -> Result<usize, Refusal> {
         let journals = self.peers.disk.journals();
-        let (servers, known) = (journals.len(), ids(&journals)[server]);
-        if request.found == Some(journals[server]) && contract::members(&self.raft).contains(&known) {
+        let (latest, members) = (ids(&journals), contract::members(&self.raft));
+        let (servers, known) = (journals.len(), latest[server]);
+        // A newcomer that has not been added yet has no vote.
+        let can_vote = |other: &usize| {
+            *other != server && self.peers.reaches(*other) && members.contains(&latest[*other])
+        };
+        if request.found == Some(journals[server]) && members.contains(&known) {
             return Err(Refusal::Intact);
-        } else if !self.peers.reaches_majority() {
+        } else if self.peers.reaches(server) {
+            return Err(Refusal::Running);
+        } else if (0..servers).filter(can_vote).count() <= members.len() / 2 {
             return Err(Refusal::NoMajority);
         }
         let grant = |register: &mut Register<'_>| loop {

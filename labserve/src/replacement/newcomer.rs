@@ -15,6 +15,12 @@ use crate::secret::Secret;
 /// How long a newcomer waits for servers that are a majority, but have no leader.
 const LEADER_TIME: Duration = Duration::from_secs(60);
 
+/// Returns an error if server `me` runs already. The others check that too, in case only they can reach it.
+pub(crate) fn check_vacant(me: usize, secret: &Secret, args: &Args) -> io::Result<()> {
+    let is_running = peers::answers(&args.peers[me], secret, me, args.peers.len());
+    if is_running { Err(io::Error::other(Refusal::Running)) } else { Ok(()) }
+}
+
 /// Blocks until server `me` has a new id. Returns the journals that it must remember, among them its own. `found`
 /// is the journal that it has now.
 pub(crate) fn ask_for_id(
@@ -26,9 +32,17 @@ pub(crate) fn ask_for_id(
     let request = Request { number: new_number(), found: found.filter(|_| !args.discard) };
     // A supervisor has seen a majority, and a torture may take it away for a while.
     let patience = if args.discard { LEADER_TIME } else { Duration::from_secs(args.timeout) };
+    let limit = patience.max(LEADER_TIME);
+    if !args.discard {
+        eprintln!(
+            "note: waiting for the other servers to grant a new id: up to {patience:?} for a majority \
+             (--timeout), and {limit:?} for its leader"
+        );
+    }
     let (servers, start) = (args.peers.len(), Instant::now());
-    let (mut had_majority, mut reasons) = (start, BTreeMap::new());
-    while had_majority.elapsed() < patience && start.elapsed() < patience.max(LEADER_TIME) {
+    let (mut had_majority, mut is_running, mut reasons) = (start, false, BTreeMap::new());
+    while had_majority.elapsed() < patience && start.elapsed() < limit {
+        is_running = false;
         for (to, address) in args.peers.iter().enumerate().filter(|(to, _)| *to != me) {
             let answer = peers::ask(address, secret, Ends { from: me, to, servers }, encode(&request));
             let why = match answer
@@ -37,6 +51,11 @@ pub(crate) fn ask_for_id(
                 Ok((mut journals, Ok(id))) => {
                     journals[me] = Label { generation: id / servers, number: request.number };
                     return Ok(journals);
+                }
+                // The connection to a server that has just died may not have ended yet.
+                Ok((_, Err(Refusal::Running))) => {
+                    is_running = true;
+                    break;
                 }
                 Ok((_, Err(Refusal::NoMajority))) => Refusal::NoMajority.to_string(),
                 Ok((_, Err(Refusal::Busy))) => {
@@ -50,9 +69,17 @@ pub(crate) fn ask_for_id(
         }
         thread::sleep(PAUSE);
     }
+    if is_running {
+        return Err(io::Error::other(Refusal::Running));
+    }
+    let advice = if request.found.is_some() {
+        "But its journal is intact, so start it without --replace, unless the journal is an older copy"
+    } else {
+        "Start them, and repeat the command. If their journals are lost too, see \"Replace a journal\" in \
+         docs/show-it.md"
+    };
     Err(io::Error::other(format!(
-        "that needs a majority of the servers, without this one. Start them, and repeat the command. If their \
-         journals are lost too, see \"Replace a journal\" in docs/show-it.md{}",
+        "that needs a majority of the servers, without this one. {advice}{}",
         reasons.into_values().collect::<String>()
     )))
 }

@@ -1,6 +1,7 @@
 //! Servers that lose their disk and are replaced by new members.
 
 use std::fs;
+use std::process::Command;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread;
 use std::time::Duration;
@@ -8,7 +9,7 @@ use std::time::Duration;
 use labnode::membership;
 
 use crate::disk::{refuses, write_format_1};
-use crate::harness::{Client, Cluster, PATIENT, Process, until};
+use crate::harness::{Client, Cluster, PATIENT, PROGRAM, Process, free_ports, until};
 
 const COMPLETE: &str = "the replacement is complete";
 
@@ -104,7 +105,8 @@ fn no_id_is_used_twice_and_an_earlier_journal_is_refused() {
     is_refused(cluster.replace(1), "its journal is intact");
 
     fs::write(cluster.journal(1), first).unwrap();
-    refuses(&mut cluster, 1, "the server has been replaced");
+    let said = refuses(&mut cluster, 1, "the server has been replaced");
+    assert!(said.contains("its successor's journal") && !said.contains("--replace"), "{said}");
     lose_disk(&mut cluster, 1);
     refuses(&mut cluster, 1, "the server has been replaced");
 
@@ -128,6 +130,27 @@ fn no_id_is_used_twice_and_an_earlier_journal_is_refused() {
     assert_eq!((cluster.client(1).info("id"), cluster.client(1).ask("GET k")), (7, "12".into()));
 }
 
+/// With a wrong `--me`, a newcomer used to evict a healthy server, whose own vote made the majority for that.
+#[test]
+fn a_running_server_is_not_replaced() {
+    let mut cluster = Cluster::new(3, &[PATIENT]).started();
+    lose_disk(&mut cluster, 1);
+    assert_eq!(cluster.client(0).ask("SET k 1"), "+OK");
+    let first = cluster.ports[0];
+    // With the second address, only server 0 can tell that server 2 runs.
+    for (port, is_reachable) in [(first + 2, true), (free_ports(), false)] {
+        let mut command = Command::new(PROGRAM);
+        command.args(["--replace", "--me=2", "--directory=server-1", "--secret-file=secret", "--timeout=1"]);
+        command.arg(format!("--peers=localhost:{first},localhost:{},localhost:{port}", first + 1));
+        command.arg(format!("--listen=127.0.0.1:{}", first + 1));
+        command.arg(format!("--redis=127.0.0.1:{}", cluster.port(1))).current_dir(cluster.directory.path());
+        is_refused(&mut Process::start(&mut command), "Check --me, or stop that server first");
+        assert!(!is_reachable || !cluster.directory.path().join("server-1").exists());
+    }
+    assert_eq!((cluster.client(2).ask("APPEND k 2"), cluster.client(2).info("id")), (":2".into(), 2));
+    cluster.replace(1).prints("with the id 4");
+}
+
 /// The journals of format 1 remember no other journals, so only the newcomer can know that it is not the old server.
 #[test]
 fn a_replacement_needs_a_majority_and_goes_on_in_a_cluster_of_format_1() {
@@ -136,7 +159,9 @@ fn a_replacement_needs_a_majority_and_goes_on_in_a_cluster_of_format_1() {
     lose_disk(&mut cluster, 0);
     cluster.start(1).prints("ready");
     is_refused(cluster.replace(0), "that needs a majority");
+    cluster.server(0).prints("waiting for the other servers to grant a new id: up to 1s");
     is_refused(cluster.start(0), "continuing the replacement");
+    is_refused(cluster.replace(2), "start it without --replace");
 
     cluster.options = vec![PATIENT];
     cluster.start(2);
