@@ -1,7 +1,10 @@
 //! Lab 2A: leader election (section 5.2), on a reliable network.
 
-use crate::config::{ELECTION, Net, raft_test};
 use std::time::Duration;
+
+use labtest::{Objection, rules};
+
+use crate::config::{ELECTION, Net, raft_test};
 
 /// A leader is elected, and stays the leader if nothing fails.
 ///
@@ -64,6 +67,21 @@ fn re_election_2A() {
         cfg.phase("the last server reconnects: there is still one leader");
         cfg.connect(second);
         cfg.check_one_leader();
+
+        // MIT's test ends here. Its elections may all be won by servers that have never led.
+        cfg.phase("only the first leader still runs: it has an election timer again");
+        cfg.all().filter(|&server| server != first).for_each(|server| cfg.kill(server));
+        cfg.sleep(ELECTION);
+        let before = cfg.calls();
+        // A call to a dead server takes up to 7 s to fail, and a solution may wait for that.
+        let calls = cfg.wait_until_asked(10 * ELECTION, || (cfg.calls() > before).then_some(()));
+        cfg.check_under(&rules::ELECTION_TIMEOUT, calls.is_some(), || {
+            let text = format!(
+                "server {first} has heard from no leader for 10 s, but starts no election: a leader that steps down must run \
+                 its election timer again (figure 2, rules for followers)"
+            );
+            Objection::new(text).server(first)
+        });
     });
 }
 
