@@ -187,7 +187,7 @@ fn a_session_goes_back_and_forth_in_a_simplified_run() {
             "RequestVote term #, last entry # of term #: delivered",
             "self.shared.state.voted_for = None",
             "self.is_dead()",
-            "peer.request_vote(&args).on_reply(",
+            ".request_vote(&args).on_reply(",
             "candidate",
             "inferred from messages",
             "No variable or field here is called `nonsense`",
