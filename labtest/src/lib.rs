@@ -78,7 +78,7 @@ mod runner;
 mod script;
 
 pub use labcluster::events;
-use labcluster::{cluster, name, oracles, rule, run, sort, text};
+use labcluster::{cluster, name, oracles, rule, run, text};
 
 pub use cluster::{Applied, Applier, Cluster, FreshCluster, Node, Question, Seat, ServiceSnapshot, Shadow};
 pub use compat::*;

@@ -1,6 +1,19 @@
 //! Earlier public names. Each module here is re-exported from the module of the same name.
 
-pub use crate::sort as order;
+/// Former replacements for the standard library's functions.
+pub mod order {
+    use std::collections::BTreeSet;
+
+    /// Like `sort_by_key` of slices.
+    pub fn sort_by_key<T, K: Ord>(items: &mut [T], key: impl Fn(&T) -> K) {
+        items.sort_by_key(key);
+    }
+
+    /// Like `collect` into a set.
+    pub fn set_of<T: Ord>(items: impl IntoIterator<Item = T>) -> BTreeSet<T> {
+        items.into_iter().collect()
+    }
+}
 
 pub(crate) mod cluster {
     pub use crate::cluster::FreshCluster as Beside;

@@ -27,7 +27,6 @@ pub mod name;
 pub mod oracles;
 pub mod rule;
 pub mod run;
-pub mod sort;
 pub mod text;
 
 pub use compat::order;

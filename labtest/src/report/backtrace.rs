@@ -6,7 +6,6 @@ use std::path::Path;
 use labsim::{Frame, RunFailure, ThreadDump};
 
 use crate::run::threads;
-use crate::sort;
 
 /// Source folders of the harness. In a backtrace, everything below the harness function that calls the code under test
 /// belongs to the harness.
@@ -104,7 +103,7 @@ pub(super) fn of_failure(failure: &RunFailure) -> RunFailure {
                 (!thread.waits_for(thread), !threads.iter().any(|it| waits_for_it(&it)))
             };
             let mut threads = all(threads);
-            sort::sort_by_key(&mut threads, blocks);
+            threads.sort_by_key(blocks);
             RunFailure::Deadlock(threads)
         }
         RunFailure::Livelock(threads) => RunFailure::Livelock(all(threads)),

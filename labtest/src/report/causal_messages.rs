@@ -8,7 +8,6 @@ use labrpc::Step;
 use litemap::LiteMap;
 
 use crate::events::{AppendEntries, Content, Event, Events, Number, Party, What};
-use crate::sort;
 
 /// The subject of a failure, and the events that are already `known` to show it.
 pub(super) struct Subject<'a> {
@@ -96,7 +95,7 @@ pub(super) fn carriers<'a>(
     }
     let mut found = decisive.split_off(decisive.len().saturating_sub(most));
     found.extend(others.split_off((others.len() + found.len()).saturating_sub(most).min(others.len())));
-    sort::sort_by_key(&mut found, |it| *it);
+    found.sort_unstable();
     found
 }
 

@@ -5,7 +5,6 @@ use super::history::{History, Operation};
 use crate::events::{Events, Number, Party, What};
 use crate::rule::Objection;
 use crate::run::Failure;
-use crate::sort;
 
 /// The subject of a failure.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -55,7 +54,7 @@ impl About {
         }
         let answers = answers(core, events);
         servers.extend(answers.iter().map(|answer| answer.server));
-        sort::sort_by_key(&mut servers, |it| *it);
+        servers.sort_unstable();
         servers.dedup();
         About { servers, index: *index, term: *term, answers }
     }
@@ -73,6 +72,6 @@ fn answers(core: &[Number], events: &Events) -> Vec<Answer> {
         Some(Answer { asked, returned, server: operation.answer()?.server })
     };
     let mut answers: Vec<Answer> = judged.filter_map(answer).collect();
-    sort::sort_by_key(&mut answers, |answer| answer.returned);
+    answers.sort_by_key(|answer| answer.returned);
     answers
 }

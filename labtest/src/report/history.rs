@@ -11,7 +11,6 @@ use crate::events::cluster_state::{Changes, ClusterState};
 use crate::events::{
     AppendEntries, AppendEntriesReply, Content, Event, Groups, Number, Party, RequestVote, What,
 };
-use crate::sort;
 use crate::text::show;
 
 pub(super) struct History<'a> {
@@ -344,7 +343,7 @@ impl Operation<'_> {
     pub(super) fn arrivals(&self) -> Vec<(&Request, Moment)> {
         let mut all = Vec::new();
         self.requests.iter().for_each(|it| all.extend(it.arrived.iter().map(|&moment| (it, moment))));
-        sort::sort_by_key(&mut all, |(_, moment)| moment.number);
+        all.sort_by_key(|(_, moment)| moment.number);
         all
     }
 

@@ -29,7 +29,6 @@ use crate::events::{Endpoint, Events};
 use crate::oracles::rules;
 use crate::rule::{Objection, Rule};
 use crate::run::{Call, Failure, Phase, Run};
-use crate::sort;
 use crate::text::seconds;
 use causal_messages::{Subject, carriers, damage};
 use failure_scope::About;
@@ -183,7 +182,7 @@ pub(crate) fn explain(run: &Run) {
         found.into_iter().for_each(|cause| failure.explain(cause));
         let evidence = &mut failure.objection.evidence;
         evidence.extend(events.disproved().and_then(|(server, index)| damage(server, index, &events)));
-        sort::sort_by_key(evidence, |it| *it);
+        evidence.sort_unstable();
         evidence.dedup();
         if run.trim().is_some() {
             // A shortened run is small enough to be followed message by message.
@@ -197,7 +196,7 @@ pub(crate) fn explain(run: &Run) {
             let about = Subject { servers: &about, index, term, known: evidence };
             let carriers = carriers(&about, most, events.kept());
             evidence.extend(carriers);
-            sort::sort_by_key(evidence, |it| *it);
+            evidence.sort_unstable();
             evidence.dedup();
         }
     });

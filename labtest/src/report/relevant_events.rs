@@ -2,6 +2,7 @@
 //! index and the term of the failure.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use labrpc::{Reason, Step};
@@ -13,7 +14,6 @@ use crate::events::cluster_state::{Changes, ClusterState, Role, Standing};
 use crate::events::seen_log::Cell;
 use crate::events::{Content, Event, Events, Number, Party, Passage, Place, Request, Save, What};
 use crate::run::Failure;
-use crate::sort;
 use crate::text::{count, seconds, servers};
 
 /// A server and a term in which it is leader or candidate.
@@ -94,7 +94,7 @@ pub(super) fn events_of(failure: &Failure, about: &About, events: &Events) -> Ve
         };
         beats.push(Beat { number, at, text, servers: Vec::new(), kind: Kind::Proof });
     }
-    sort::sort_by_key(&mut beats, |beat| beat.number);
+    beats.sort_by_key(|beat| beat.number);
     let mut beats = shorter(beats);
     // The last restart is always shown, because the server may have read wrong data from its disk.
     let has_failed =
@@ -401,7 +401,7 @@ fn elected_by((server, term): Reign, until: Number, history: &History<'_>) -> St
         let heard = call.from == server && call.heard.is_some_and(|heard| heard.number <= until);
         heard && call.asked_vote().is_some_and(|(asked, granted)| granted && asked.term == term)
     };
-    let voters = sort::set_of(history.calls.iter().filter(has_voted).map(|call| call.to));
+    let voters = BTreeSet::from_iter(history.calls.iter().filter(has_voted).map(|call| call.to));
     match voters.len() {
         0 => ", with no vote but its own".to_owned(),
         1 => format!(", with the vote of {}", servers(&Vec::from_iter(voters))),
@@ -450,10 +450,10 @@ pub(super) fn traffic(failure: &Failure, events: &Events) -> Vec<String> {
     }
     let mut told: Vec<_> = pairs.into_iter().collect();
     // If there are too many pairs, a leader's messages are more informative than requests for votes.
-    sort::sort_by_key(&mut told, |((.., name), counts)| (*name == "RequestVote", Reverse(counts[0])));
+    told.sort_by_key(|((.., name), counts)| (*name == "RequestVote", Reverse(counts[0])));
     let more = told.len().saturating_sub(PAIRS);
     told.truncate(PAIRS);
-    sort::sort_by_key(&mut told, |(pair, _)| *pair);
+    told.sort_by_key(|(pair, _)| *pair);
     let line = |((from, to, name), counts): &((usize, usize, &str), [usize; FATES.len()])| {
         let counts = FATES.iter().zip(counts).filter(|(_, n)| **n > 0);
         let counts: Vec<String> = counts.map(|(fate, n)| format!("{n} {fate}")).collect();

@@ -10,7 +10,6 @@ use labsim::Preemption;
 
 use super::backtrace;
 use crate::events::{Event, Passage, What};
-use crate::sort;
 use crate::text::{seconds, servers};
 
 /// How many faults are described. Further ones are only counted.
@@ -52,8 +51,8 @@ pub(super) fn needed<'a>(
             What::Links { groups } if begun => {
                 let most = groups.iter().max_by_key(|group| group.len());
                 let others = groups.iter().filter(|group| Some(*group) != most).flatten();
-                let reached = sort::set_of(groups.iter().flatten().copied());
-                let now = sort::set_of(others.chain(there.difference(&reached)).copied());
+                let reached = BTreeSet::from_iter(groups.iter().flatten().copied());
+                let now = BTreeSet::from_iter(others.chain(there.difference(&reached)).copied());
                 let cut: Vec<usize> =
                     now.difference(&apart).copied().filter(|it| !crashed.contains(it)).collect();
                 if !cut.is_empty() {

@@ -14,7 +14,6 @@ use litemap::LiteMap;
 use super::Judged;
 use super::rules::ELECTION_MAJORITY as RULE;
 use crate::events::{Configurations, Content, Life, Number, Seen, ServerSet, What};
-use crate::sort;
 use crate::text;
 
 pub(crate) struct ElectionMajority {
@@ -180,7 +179,7 @@ impl ElectionMajority {
         let refused = match &election.refused[..] {
             refused if !refused.is_empty() && !can_change && votes + refused.len() >= members.majority() => {
                 let mut refused = refused.to_vec();
-                sort::sort_by_key(&mut refused, |it| *it);
+                refused.sort_unstable();
                 let or = if candidate.is_empty() { "" } else { "if it does lead, " };
                 format!(
                     " It was refused by {}: {or}does it count a refusal as a vote?",

@@ -4,7 +4,6 @@ use std::path::{Path, PathBuf};
 use std::{fs, io, process};
 
 use super::Run;
-use crate::sort;
 
 /// How many files of each kind are kept from earlier runs.
 const KEPT: usize = 32;
@@ -53,7 +52,7 @@ fn prune(directory: &Path, ending: &str, kept: usize) -> io::Result<()> {
             files.push((written, path));
         }
     }
-    sort::sort_by_key(&mut files, |(written, _)| *written);
+    files.sort_by_key(|(written, _)| *written);
     let excess = files.len().saturating_sub(kept);
     for (_, path) in &files[..excess] {
         match fs::remove_file(path) {

@@ -7,7 +7,6 @@ use crate::events::cluster_state::{Changes, ClusterState};
 use crate::report::history::{Call, Election, History, Operation};
 use crate::rule::Objection;
 use crate::run::{Busy, Failure, SlowCall};
-use crate::sort;
 
 /// How far back a hint looks for the reason why a run makes no progress.
 pub(super) const RECENT: Duration = Duration::from_secs(10);
@@ -53,7 +52,7 @@ impl<'a> Case<'a> {
         let core = &self.objection.core;
         let is_in = |op: &&Operation<'_>| op.returned.is_some() && core.contains(&op.asked.number);
         let mut operations: Vec<_> = self.history.operations.iter().filter(is_in).collect();
-        sort::sort_by_key(&mut operations, |op| op.returned.map(|returned| returned.number));
+        operations.sort_by_key(|op| op.returned.map(|returned| returned.number));
         operations
     }
 

@@ -1,9 +1,10 @@
 //! Hints for a client that gets no answer although the servers have a leader.
 
+use std::collections::BTreeSet;
+
 use super::case::{Case, OFTEN, SETTLED};
 use crate::events::cluster_state::Role;
 use crate::report::history::{Operation, Request};
-use crate::sort;
 use crate::text::{count, seconds, servers};
 
 /// The operation that has waited longest, with the latest leader and its term.
@@ -27,7 +28,7 @@ fn longest<'a>(case: &Case<'a>) -> Option<(&'a Operation<'a>, usize, u64)> {
 /// A client that asks every server except the leader, or does not wait for the leader's answers.
 pub(super) fn misses_leader(case: &Case<'_>) -> Option<String> {
     let (Operation { client, requests, asked, .. }, leader, term) = longest(case)?;
-    let whom = sort::set_of(requests.iter().map(|request| request.server));
+    let whom = BTreeSet::from_iter(requests.iter().map(|request| request.server));
     if requests.len() >= OFTEN && !whom.contains(&leader) {
         let is_silent = requests.iter().all(|request| request.heard.is_none());
         let also = if is_silent { ", also when a call fails or times out" } else { "" };

@@ -22,7 +22,6 @@ mod writes;
 
 use crate::oracles::rules;
 use crate::rule::Rule;
-use crate::sort;
 pub(super) use case::Case;
 
 /// The kind of failure that a hint may explain.
@@ -125,7 +124,7 @@ pub(super) fn cause(case: &Case<'_>) -> Option<(&'static str, String)> {
     if case.history.now.members_can_change() {
         hints.retain(|hint| !hint.assumes_fixed_members());
     }
-    sort::sort_by_key(&mut hints, |hint| hint.1);
+    hints.sort_by_key(|hint| hint.1);
     hints.into_iter().find_map(|hint| Some((hint.3, hint.2(case)?)))
 }
 

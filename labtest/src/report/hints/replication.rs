@@ -1,6 +1,7 @@
 //! Hints for an entry of the leader that some servers do not execute.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use litemap::LiteMap;
@@ -9,7 +10,6 @@ use super::case::{Case, OFTEN, SETTLED};
 use crate::events::cluster_state::{Peer, Role};
 use crate::events::{AppendEntries, Content, What};
 use crate::report::history::Call;
-use crate::sort;
 use crate::text::{count, seconds};
 
 /// Messages that did not fit a follower's log, each with its call.
@@ -156,7 +156,7 @@ pub(super) fn slow_search(case: &Case<'_>) -> Option<String> {
             searches.remove(&(call.from, call.to, asked.term));
         }
     }
-    let places = |tries: &[(u64, Duration)]| sort::set_of(tries.iter().map(|(index, _)| *index));
+    let places = |tries: &[(u64, Duration)]| BTreeSet::from_iter(tries.iter().map(|(index, _)| *index));
     let ((leader, follower, term), tries) =
         searches.into_iter().max_by_key(|(_, tries)| places(tries).len())?;
     let (places, took) = (places(&tries), tries.last()?.1 - tries.first()?.1);
@@ -207,7 +207,7 @@ pub(super) fn not_repeated(case: &Case<'_>) -> Option<String> {
         }
     }
     let mut beats: Vec<_> = beats.into_iter().filter(|(_, times)| *times >= 2 * OFTEN).collect();
-    sort::sort_by_key(&mut beats, |(_, times)| Reverse(*times));
+    beats.sort_by_key(|(_, times)| Reverse(*times));
     beats.into_iter().find_map(|((leader, follower, term), times)| {
         let server = case.history.now.servers.get(leader)?;
         let matched = server.progress.get(follower)?.matched;
@@ -237,7 +237,7 @@ pub(super) fn unsent_entries_counted(case: &Case<'_>) -> Option<String> {
     });
     let heard: Vec<(usize, u64, u64)> = heard.collect();
     let since = || heard.iter().filter(|it| it.2 >= appended);
-    let followers = sort::set_of(since().map(|(follower, ..)| *follower));
+    let followers = BTreeSet::from_iter(since().map(|(follower, ..)| *follower));
     let last = since().map(|it| it.1).max()?;
     let is_unsent = last < index;
     (is_unsent && followers.len() >= case.history.now.servers.len() / 2).then(|| {

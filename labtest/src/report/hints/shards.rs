@@ -1,15 +1,18 @@
 //! Hints for stores in which several Raft groups share the shards. These hints see no content of messages.
 
+use std::collections::BTreeSet;
+
 use super::case::{Case, OFTEN, RECENT};
 use crate::events::What;
 use crate::report::history::Call;
-use crate::sort;
 use crate::text::{count, seconds};
 
 /// A group whose servers keep asking each other for votes, and in which none has led recently.
 pub(super) fn no_leader(case: &Case<'_>) -> Option<String> {
     let are_peers = |one, other| case.history.are_peers(one, other);
-    let led = sort::set_of(case.calls().filter(|call| call.method == "append_entries").map(|call| call.from));
+    let led = BTreeSet::from_iter(
+        case.calls().filter(|call| call.method == "append_entries").map(|call| call.from),
+    );
     let is_vain = |call: &&Call<'_>| {
         call.method == "request_vote"
             && call.arrived.is_some()
@@ -62,7 +65,7 @@ pub(super) fn out_of_step(case: &Case<'_>) -> Option<String> {
     // The groups that answer clerks have shards. The others are the shard controller.
     let answers =
         case.history.operations.iter().filter(|op| op.returned.is_some()).filter_map(|op| op.answer());
-    let answering = sort::set_of(answers.map(|reply| reply.server));
+    let answering = BTreeSet::from_iter(answers.map(|reply| reply.server));
     let has_shards = |server| answering.iter().any(|other| are_peers(*other, server));
     let is_between =
         |call: &&Call<'_>| !are_peers(call.from, call.to) && has_shards(call.from) && has_shards(call.to);

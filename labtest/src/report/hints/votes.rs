@@ -5,7 +5,6 @@ use labrpc::Step;
 use super::case::Case;
 use crate::events::cluster_state::Role;
 use crate::events::{Content, Event, Number, Party, What};
-use crate::sort;
 use crate::text::count;
 
 /// A server that votes twice in a term. The hint lists what happened to it between the votes.
@@ -22,7 +21,7 @@ pub(super) fn vote_forgotten(case: &Case<'_>) -> Option<String> {
         (call.to == voter && asked.term == term && is_granted && vote.1 <= until).then_some(vote)
     });
     let mut votes: Vec<_> = given.chain(own.map(|begun| (begun, begun))).collect();
-    sort::sort_by_key(&mut votes, |(_, shown)| *shown);
+    votes.sort_by_key(|(_, shown)| *shown);
     let (&(begun, first), &(next, _)) = (votes.first()?, votes.last().filter(|_| votes.len() > 1)?);
     let between = || case.history.events.iter().filter(|it| first < it.number && it.number < until);
     let disk = between().find_map(|event| match event.what {

@@ -1,10 +1,11 @@
 //! Hints for a write that was executed twice, or that a later read lacks.
 
+use std::collections::BTreeSet;
+
 use super::case::Case;
 use crate::events::{Content, Event, Number, What};
 use crate::oracles::rules;
 use crate::report::history::{History, Operation};
-use crate::sort;
 use crate::text::{count, is_shortened, seconds, servers};
 
 /// The rule that makes a repeated request harmless.
@@ -27,7 +28,7 @@ pub(super) fn executed_twice(case: &Case<'_>) -> Option<String> {
     let method = write.answer().map(|reply| reply.method);
     let mut came = write.arrivals();
     came.retain(|(it, _)| method.is_none_or(|method| it.method == method));
-    let to = servers(&Vec::from_iter(sort::set_of(came.iter().map(|(it, _)| it.server))));
+    let to = servers(&Vec::from_iter(BTreeSet::from_iter(came.iter().map(|(it, _)| it.server))));
     let (first, last) = (*came.first()?, *came.last()?);
     if came.len() == 1 {
         return Some(format!("{write} arrived only once, at {to}, but was executed twice"));
