@@ -220,6 +220,8 @@ fn hand_over_of_before_4B() {
             cfg.decide_for(Fate::Keep, |letter| letter.is_between_groups() && letter.kind == Kind::Request);
             for id in [101, 100] {
                 cfg.move_shard(shard, id);
+                // A group serves a shard until it hears of the change.
+                cfg.sleep_ms(300);
                 clerk.append(KEY, &appends::text(0, count));
                 count += 1;
             }
@@ -380,8 +382,10 @@ fn leads_again_4B() {
             (End::Clerk(_), End::Member(100, server)) if server == old => Fate::Drop(Notice::AtOnce),
             _ => Fate::Default,
         });
-        cfg.move_shard(shard, 101);
+        // Otherwise the next leader may put the same command at the same index, and nothing is lost.
         clerk.append(KEY, &appends::text(0, 1));
+        cfg.move_shard(shard, 101);
+        clerk.append(KEY, &appends::text(0, 2));
         cfg.sleep_ms(1000);
         cfg.join_with_group(old);
         cfg.decide(|_| Fate::Default);
@@ -390,8 +394,8 @@ fn leads_again_4B() {
         cfg.phase(format!("server {old} leads again, and the shard comes back"));
         cfg.move_shard(shard, 100);
         let append = cfg.spawn("a clerk", move |_| {
-            clerk.append(KEY, &appends::text(0, 2));
-            clerk.check_appends(KEY, 0, 3);
+            clerk.append(KEY, &appends::text(0, 3));
+            clerk.check_appends(KEY, 0, 4);
         });
         cfg.check_under(&rules::SHARDS_SERVED, append.is_done_within(Duration::from_secs(10)), || {
             format!(
