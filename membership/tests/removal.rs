@@ -89,13 +89,9 @@ fn removed_server_runs_on_2E() {
         // A leader may send to a removed server until it has committed the removal. Those calls must have ended.
         cfg.sleep(ELECTIONS);
         cfg.phase("connect server 3: its vote requests change nothing");
-        check_stays_leader(
-            cfg,
-            leader,
-            &rules::NO_DISRUPTION,
-            "server 3, which is no member, was connected",
-            || cfg.heal(),
-        );
+        check_stays_leader(cfg, leader, &rules::NO_DISRUPTION, "the removed server 3 was connected", || {
+            cfg.heal()
+        });
         cfg.phase("add it again, although its term is higher");
         cfg.begin_change(leader, Add(3));
         cfg.agree("last");
