@@ -95,7 +95,7 @@ impl Config {
         self.agree_under(&rules::NO_AGREEMENT, side, command)
     }
 
-    /// Like [`agree_among`](Config::agree_among), and names `rule` if there is no agreement.
+    /// Like [`agree_among`](Config::agree_among), but its failure names `rule`.
     #[track_caller]
     pub(crate) fn agree_under(&self, rule: &'static Rule, side: &[usize], command: &str) -> usize {
         let mut last = "none of them was elected".to_string();
