@@ -10,16 +10,19 @@ use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::process::{Child, Command, ExitStatus, Stdio};
+use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
 use super::build_id::executable;
 use super::child_messages::{Finished, Task};
 use super::debugger::leave_script;
-use super::result_file::is_judged;
+use super::result_file::{is_judged, standard_input};
 use crate::platform::{self, give_up};
 
-/// Passes the test, the seed and the descriptors for the results to the child process.
+/// Passes the task to the child process, and the id of its parent.
 const VARIABLE: &str = "LABSIM_CHILD";
+/// The id of the parent if a debugger starts the child.
+const NO_PARENT: libc::pid_t = 0;
 /// Keeps address randomisation on, for tests that results do not depend on it.
 const KEEP_RANDOMIZATION: &str = "LABSIM_KEEP_RANDOMIZATION";
 /// Output kept of one child, in bytes, from its beginning and from its end.
@@ -56,46 +59,65 @@ pub(crate) enum ExitKind {
     NotStarted,
 }
 
-/// The task of this process, if it is a child, and the descriptors for the results.
+/// The socket on which this process answers, if it is a child.
+static RESULT: OnceLock<File> = OnceLock::new();
+
+// SAFETY: the system calls the functions in this section before `main`. This one needs no arguments.
+#[used]
+#[unsafe(link_section = ".init_array")]
+static BEFORE_MAIN: extern "C" fn() = begin_as_child;
+
+/// Ties a child to its parent, and takes the socket for the result away from standard input. Otherwise the code
+/// under test, or a process that it starts, could answer in our place.
+///
+/// The parent could do this between `fork` and `exec`. But `fork` copies its page tables, which `posix_spawn` does not.
+extern "C" fn begin_as_child() {
+    let Some((parent, _)) = read_variable() else { return };
+    // SAFETY: plain system calls on this process, which has no other thread yet.
+    unsafe {
+        if parent != NO_PARENT {
+            libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL);
+            if libc::getppid() != parent {
+                // The parent has ended already, or this process has only inherited the variable.
+                libc::prctl(libc::PR_SET_PDEATHSIG, 0);
+                return;
+            }
+        }
+        if let (Ok(result), Ok(nothing)) = (standard_input(), File::open("/dev/null")) {
+            libc::dup2(nothing.as_raw_fd(), libc::STDIN_FILENO);
+            RESULT.get_or_init(|| result);
+        }
+    }
+}
+
+/// The task of this process, if it is a child.
 #[derive(Debug)]
 pub(crate) struct Assignment {
     pub(crate) task: Task,
-    output: RawFd,
-    result: RawFd,
+    result: &'static File,
 }
 
 impl Assignment {
-    /// The task that this process was started for; `None` if it is not a child.
+    /// The task that this process was started for; `None` if it is not a child. Ends the process if nobody waits
+    /// for its answer.
     pub(crate) fn received() -> Option<Assignment> {
-        let text = std::env::var(VARIABLE).ok()?;
-        let mut parts = text.splitn(6, ' ');
-        let mut number = || parts.next()?.parse::<u64>().ok();
-        let [output, result, seed, record] = [number()?, number()?, number()?, number()?];
-        let locks =
-            parts.next()?.split_terminator(',').map(|lock| lock.parse().ok()).collect::<Option<_>>()?;
-        let test = parts.next()?.to_owned();
+        let (_, task) = read_variable()?;
+        let Some(result) = RESULT.get() else {
+            eprintln!("{VARIABLE} is set, but the process that it names has not started this one");
+            std::process::exit(1);
+        };
         is_judged();
-        // Processes that the test starts must not inherit these descriptors, or they could answer in our
-        // place.
-        for fd in [output, result] {
-            // SAFETY: changes a flag of a descriptor.
-            unsafe { libc::fcntl(fd as RawFd, libc::F_SETFD, libc::FD_CLOEXEC) };
-        }
-        let task = Task { test, seed, record: record != 0, locks };
         give_up::allow();
-        Some(Assignment { task, output: output as RawFd, result: result as RawFd })
+        Some(Assignment { task, result })
     }
 
-    /// Redirects all further output to the parent. Earlier output of the test harness stays out.
+    /// Sends standard output to the parent too. Earlier output of the test harness stays out.
     pub(crate) fn take_output(&self) {
         let _ = io::stdout().flush();
-        // SAFETY: both descriptors are open: the parent created one, and every process starts with the other.
-        unsafe {
-            libc::dup2(self.output, libc::STDOUT_FILENO);
-            libc::dup2(self.output, libc::STDERR_FILENO);
-            libc::close(self.output);
-        }
-        if let Err(error) = leave_script((VARIABLE, assignment(&self.task, [3, 4])), &arguments(&self.task)) {
+        // SAFETY: every process starts with both descriptors.
+        unsafe { libc::dup2(libc::STDERR_FILENO, libc::STDOUT_FILENO) };
+        if let Err(error) = leave_script((VARIABLE, variable(NO_PARENT, &self.task)), &arguments(&self.task))
+        {
             eprintln!("note: the script that starts this run for a debugger was not written: {error}");
         }
         if statics_are_randomised() {
@@ -108,10 +130,8 @@ impl Assignment {
 
     /// Reports the result and ends the process at once, because other threads may still be running. If one of
     /// them was stopped while printing, an unfinished last line of output is lost.
-    pub(crate) fn answer(self, finished: &Finished) -> ! {
-        // SAFETY: the parent created this descriptor for this process only.
-        let mut result = unsafe { File::from_raw_fd(self.result) };
-        let written = result.write_all(&finished.encode());
+    pub(crate) fn answer(mut self, finished: &Finished) -> ! {
+        let written = self.result.write_all(&finished.encode());
         if finished.simulated {
             platform::end_rather_than_wait();
         }
@@ -154,24 +174,18 @@ fn run_watched(task: &Task, wall_max: Duration, variables: &[(&'static str, Stri
 fn run_once(task: &Task, wall_max: Duration, variables: &[(&'static str, String)]) -> io::Result<Ended> {
     let (output, output_of_child) = pipe()?;
     let (result, result_of_child) = socket_pair()?;
-    let inherited = [output_of_child.as_raw_fd(), result_of_child.as_raw_fd()];
-    let randomize = std::env::var_os(KEEP_RANDOMIZATION).is_some();
-    // SAFETY: no arguments.
-    let parent = unsafe { libc::getpid() };
     let mut command = Command::new(executable()?);
     command
         .args(arguments(task))
-        .env(VARIABLE, assignment(task, inherited))
+        .env(VARIABLE, variable(std::process::id() as libc::pid_t, task))
         .envs(variables.iter().map(|(name, value)| (name, value)))
         // Otherwise the test runner reads the description of a terminal that this process does not use.
         .env_remove("TERM")
-        .stdin(Stdio::null())
+        .process_group(0)
+        .stdin(result_of_child)
         .stdout(Stdio::null())
-        .stderr(output_of_child.try_clone()?);
-    // SAFETY: `prepare` makes only system calls between fork and exec.
-    unsafe { command.pre_exec(move || prepare(parent, inherited, randomize)) };
-    let mut child = command.spawn()?;
-    drop((output_of_child, result_of_child));
+        .stderr(output_of_child);
+    let mut child = spawn(command)?;
     let collected = collect(&child, output, result, Instant::now() + wall_max.min(LONGEST) + GRACE);
     kill_group(&child);
     let status = child.wait()?;
@@ -194,10 +208,19 @@ fn arguments(task: &Task) -> [&str; 5] {
     ["--exact", &task.test, "--nocapture", "--test-threads=1", "--include-ignored"]
 }
 
-/// The value of [`VARIABLE`] for a child that writes to these descriptors.
-fn assignment(task: &Task, [output, result]: [RawFd; 2]) -> String {
+/// The value of [`VARIABLE`].
+fn variable(parent: libc::pid_t, task: &Task) -> String {
     let locks = task.locks.iter().map(u64::to_string).collect::<Vec<_>>().join(",");
-    format!("{output} {result} {} {} {locks} {}", task.seed, u8::from(task.record), task.test)
+    format!("{parent} {} {} {locks} {}", u8::from(task.record), task.seed, task.test)
+}
+
+fn read_variable() -> Option<(libc::pid_t, Task)> {
+    let text = std::env::var(VARIABLE).ok()?;
+    let mut parts = text.splitn(5, ' ');
+    let (parent, record) = (parts.next()?.parse().ok()?, parts.next()? == "1");
+    let seed = parts.next()?.parse().ok()?;
+    let locks = parts.next()?.split_terminator(',').map(|lock| lock.parse().ok()).collect::<Option<_>>()?;
+    Some((parent, Task { test: parts.next()?.to_owned(), seed, record, locks }))
 }
 
 /// Whether the executable is loaded at a different address in each process.
@@ -210,25 +233,20 @@ fn statics_are_randomised() -> bool {
     &raw const HERE as usize >= FIXED_BELOW && personality & libc::ADDR_NO_RANDOMIZE == 0
 }
 
-/// Prepares the child process after `fork` and before `exec`.
-fn prepare(parent: libc::pid_t, inherited: [RawFd; 2], randomize: bool) -> io::Result<()> {
-    // SAFETY: plain system calls on this process.
-    unsafe {
-        libc::setpgid(0, 0);
-        libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL);
-        if libc::getppid() != parent {
-            // The parent ended before PR_SET_PDEATHSIG took effect.
-            return Err(io::ErrorKind::BrokenPipe.into());
-        }
-        if !randomize {
-            // The system may refuse this. The heap and the stacks of run threads have fixed addresses anyway.
-            libc::personality(libc::ADDR_NO_RANDOMIZE as libc::c_ulong);
-        }
-        for fd in inherited {
-            libc::fcntl(fd, libc::F_SETFD, 0);
-        }
+/// Starts a child without address randomisation, and closes this process's copies of its descriptors.
+fn spawn(mut command: Command) -> io::Result<Child> {
+    if std::env::var_os(KEEP_RANDOMIZATION).is_some() {
+        return command.spawn();
     }
-    Ok(())
+    // The system may refuse this. The heap and the stacks of run threads have fixed addresses anyway.
+    // SAFETY: changes a setting of this thread, which the child inherits.
+    let before = unsafe { libc::personality(libc::ADDR_NO_RANDOMIZE as libc::c_ulong) };
+    let child = command.spawn();
+    if let Ok(before) = libc::c_ulong::try_from(before) {
+        // SAFETY: restores the setting.
+        unsafe { libc::personality(before) };
+    }
+    child
 }
 
 /// A pipe: its reading end and its writing end, both closed by `exec`.

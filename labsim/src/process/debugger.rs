@@ -36,8 +36,7 @@ pub fn mark() -> Option<Mark> {
     platform::mark().map(|(trace, thread)| Mark { trace, thread })
 }
 
-/// Writes the script `start`, if it is wanted. `child` is the variable with the child's task, for descriptors 3
-/// and 4.
+/// Writes the script `start`, if it is wanted. `child` is the variable with the child's task.
 #[cfg(target_os = "linux")]
 pub(super) fn leave_script(child: (&str, String), arguments: &[&str]) -> std::io::Result<()> {
     use labsim_protocol::variable::JUDGE;
@@ -58,6 +57,6 @@ pub(super) fn leave_script(child: (&str, String), arguments: &[&str]) -> std::io
         script += &format!("export {name}={}\n", quoted(&value));
     }
     let arguments: Vec<String> = arguments.iter().map(|argument| quoted(argument)).collect();
-    script += &format!("exec \"$1\" {} </dev/null >/dev/null 3>/dev/null 4>/dev/null\n", arguments.join(" "));
+    script += &format!("exec \"$1\" {} <>/dev/null >/dev/null 2>&1\n", arguments.join(" "));
     std::fs::write(directory.join("start"), script)
 }
