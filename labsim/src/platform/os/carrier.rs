@@ -183,6 +183,11 @@ pub(crate) struct Stack {
 static NEXT: AtomicUsize = AtomicUsize::new(BASE);
 
 impl Stack {
+    /// Whether an address lies among the stacks, which includes the unmapped page below each.
+    pub(crate) fn is_among_all(address: usize) -> bool {
+        (BASE..NEXT.load(Ordering::Relaxed)).contains(&address)
+    }
+
     fn map(size: usize) -> io::Result<Stack> {
         let size = size.next_multiple_of(PAGE);
         let start = NEXT.fetch_add(PAGE + size, Ordering::Relaxed) + PAGE;

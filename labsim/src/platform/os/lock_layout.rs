@@ -27,20 +27,21 @@ mod parking_lot_rw {
 /// A word that counts more readers is not a lock.
 const READERS_MAX: usize = 1024;
 
-/// Reads the memory of the process, at any address. That takes a system call, except in the run's heap and on
-/// one stack, where the thread-locals are too.
+/// Reads the memory of the process, at any address. That takes a system call, except in the run's heap and in one
+/// page of a stack.
 #[derive(Default)]
-pub(crate) struct Memory(Range<usize>);
+struct Memory(Range<usize>);
 
 impl Memory {
-    /// `stack` is that of a thread of the run.
-    pub(crate) fn with(stack: Stack) -> Memory {
-        Memory(stack.start..stack.start + stack.size)
+    /// For a look at the surroundings of a futex. Those of `parking_lot` are thread-locals, at the top of a stack.
+    fn around(futex: usize) -> Memory {
+        let page = futex & !(raw::PAGE - 1);
+        if Stack::is_among_all(futex) { Memory(page..page + raw::PAGE) } else { Memory::default() }
     }
 
     fn read<const N: usize>(&self, address: usize) -> Option<[u8; N]> {
         let last = address.checked_add(N - 1)?;
-        // SAFETY: only the holder of the baton looks at locks. The stacks of a run stay mapped.
+        // SAFETY: only the holder of the baton looks at locks. A page of a stack that has held a futex stays mapped.
         unsafe {
             if self.0.contains(&address) && self.0.contains(&last) {
                 Some((address as *const [u8; N]).read_volatile())
@@ -63,8 +64,11 @@ impl Memory {
     /// The four words before the futex word in `parking_lot`'s record of a waiting thread. One is the address
     /// of the lock, and one is a token that says how the thread wants to hold it.
     fn record(&self, futex: usize) -> [usize; 4] {
-        let bytes = self.read::<32>((futex & !7).saturating_sub(32)).unwrap_or_default();
-        std::array::from_fn(|at| usize::from_ne_bytes(std::array::from_fn(|byte| bytes[8 * at + byte])))
+        if !Stack::is_among_all(futex) {
+            return [0; 4];
+        }
+        let start = (futex & !7) - 32;
+        std::array::from_fn(|at| self.usize(start + 8 * at).unwrap_or(0))
     }
 
     /// The words of that record that may be the address of the lock.
@@ -140,7 +144,8 @@ impl Lock {
     }
 
     /// Whether a wake at `futex` is for a thread that waits for this lock.
-    pub(crate) fn is_woken_at(self, memory: &Memory, futex: usize) -> bool {
+    pub(crate) fn is_woken_at(self, futex: usize) -> bool {
+        let memory = Memory::around(futex);
         match self.kind {
             LockKind::StdMutex => futex == self.address,
             LockKind::StdRwLock => futex == self.address || futex == self.address + 4,
@@ -151,7 +156,7 @@ impl Lock {
 
     /// Whether a wake at `futex` may pass this lock to the woken thread without freeing it in between.
     pub(crate) fn may_pass_at(self, futex: usize) -> bool {
-        !self.is_of_std() && Memory::default().keys(futex).any(|key| key == self.address)
+        !self.is_of_std() && Memory::around(futex).keys(futex).any(|key| key == self.address)
     }
 }
 
@@ -175,7 +180,8 @@ pub(crate) struct LockWait {
 
 impl LockWait {
     /// The wait of a thread at `futex`, on this slow path.
-    pub(crate) fn on_path(memory: &Memory, futex: usize, path: SlowPath) -> Option<LockWait> {
+    pub(crate) fn on_path(futex: usize, path: SlowPath) -> Option<LockWait> {
+        let memory = Memory::around(futex);
         let wait = |address, kind| LockWait { lock: Lock { address, kind }, for_readers: false };
         match path {
             SlowPath::StdMutex => Some(wait(futex, LockKind::StdMutex)),
@@ -199,15 +205,16 @@ impl LockWait {
 
     /// The wait for a lock in which a thread at `futex` seems to be, judged without its stack. A thread that
     /// waits for a signal is rarely mistaken for one that waits for a lock.
-    pub(crate) fn at_futex(memory: &Memory, futex: usize) -> Option<LockWait> {
+    pub(crate) fn at_futex(futex: usize) -> Option<LockWait> {
+        let memory = Memory::around(futex);
         let word = memory.u32(futex)?;
         // The futex word is 1 in `parking_lot`'s record of a waiting thread.
         let of_parking_lot = (word == 1).then(|| {
             let has_token = memory.record(futex).iter().any(|word| parking_lot_rw::TOKENS.contains(word));
             if has_token { SlowPath::ParkingLotRwLock } else { SlowPath::ParkingLotMutex }
         });
-        let on_path = |path| LockWait::on_path(memory, futex, path);
-        of_parking_lot.and_then(on_path).or_else(|| on_path(std_path(memory, futex, word)?))
+        let on_path = |path| LockWait::on_path(futex, path);
+        of_parking_lot.and_then(on_path).or_else(|| on_path(std_path(&memory, futex, word)?))
     }
 }
 
@@ -253,7 +260,7 @@ pub(crate) fn is_counter_like_mutex(futex: usize) -> Option<bool> {
 /// Whether the record of the thread that waits at `futex` points to a mutex of `parking_lot` that has
 /// waiters. If not, the record has another layout than this file expects.
 pub(crate) fn is_known_record(futex: usize) -> bool {
-    let memory = Memory::default();
+    let memory = Memory::around(futex);
     memory.keys(futex).any(|key| matches!(memory.read(key), Some([2 | 3])))
 }
 

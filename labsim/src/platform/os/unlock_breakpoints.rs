@@ -13,7 +13,7 @@ use std::mem::MaybeUninit;
 use std::os::unix::fs::FileExt;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU8, Ordering};
-use std::{ptr, slice};
+use std::{iter, ptr, slice};
 
 use super::raw::{self, PAGE};
 
@@ -217,17 +217,25 @@ fn is_unoptimised(code: &[u8]) -> bool {
     matches!(code, [0xf0, 0x0f, 0xb0, _, 0x88, 0xc0..=0xc7, 0x0f, 0x94, ..])
 }
 
+/// The positions of a byte in `code`. Each run with stalls searches megabytes, which `memchr` does fastest.
+fn positions(code: &[u8], byte: u8) -> impl Iterator<Item = usize> {
+    let first_from = move |start: usize| {
+        let rest = &code[start..];
+        // SAFETY: reads only the bytes of `rest`.
+        let found = unsafe { libc::memchr(rest.as_ptr().cast(), byte.into(), rest.len()) };
+        (!found.is_null()).then(|| found.addr() - code.as_ptr().addr())
+    };
+    iter::successors(first_from(0), move |at| first_from(at + 1))
+}
+
 /// Searches `code`, which begins at address `start`.
 fn search(code: &[u8], start: usize) -> Found {
     /// Unoptimised code has a compare-and-swap for each pair of orderings.
     const ORDERINGS: usize = 15;
-    let begins = |byte: &u8| matches!(byte, 0xf0 | 0x87);
-    // Without an early exit, the compiler compares many bytes at once.
-    let has_any = |block: &[u8]| block.iter().fold(false, |any, byte| any | begins(byte));
-    let blocks = code.chunks(32).zip((0..).step_by(32)).filter(|(block, _)| has_any(block));
     let (mut jumps, mut unoptimised) = (Vec::new(), 0);
     let (mut of_parking_lot, mut of_std) = (false, false);
-    for at in blocks.flat_map(|(block, at)| at..at + block.len()).filter(|at| begins(&code[*at])) {
+    // Each release begins with the prefix `lock` or with `xchg`.
+    for at in positions(code, 0xf0).chain(positions(code, 0x87)) {
         unoptimised += usize::from(is_unoptimised(&code[at..]));
         let Some((at, released)) = release(code, at) else { continue };
         if let Some(jump) = Jump::decode(code.get(at..).unwrap_or_default(), start + at) {

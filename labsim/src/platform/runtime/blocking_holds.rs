@@ -18,9 +18,7 @@ use rustc_hash::FxHashSet;
 
 use crate::platform::os::backtrace::{at_bucket_lock, at_lock, user_frames};
 use crate::platform::os::carrier::Carrier;
-use crate::platform::os::lock_layout::{
-    Holds, Lock, LockKind, LockWait, Memory, is_counter_like_mutex, is_parked,
-};
+use crate::platform::os::lock_layout::{Holds, Lock, LockKind, LockWait, is_counter_like_mutex, is_parked};
 use crate::sim::ids::{Nanos, NodeId, ThreadId};
 use crate::sim::report::{Awaited, BlockingHold, ThreadDump};
 use crate::sim::scheduler::{Scheduler, Waiting};
@@ -44,7 +42,6 @@ pub(crate) struct Caller {
 /// The other threads of the run, as far as a wake needs them.
 pub(crate) struct Threads<'a> {
     pub(crate) scheduler: &'a RefCell<Scheduler>,
-    pub(crate) carrier_of: &'a dyn Fn(ThreadId) -> &'static Carrier,
     /// Records the stack of a thread that waits.
     pub(crate) stack_of: &'a dyn Fn(ThreadId) -> Option<Backtrace>,
 }
@@ -110,7 +107,7 @@ impl BlockingHolds {
         if unsafe { is_parked(futex) } {
             return;
         }
-        let Some(LockWait { lock, .. }) = LockWait::at_futex(&Memory::with(me.carrier.stack), futex) else {
+        let Some(LockWait { lock, .. }) = LockWait::at_futex(futex) else {
             return;
         };
         if lock.kind != LockKind::StdMutex || !self.counters.borrow().contains(&futex) {
@@ -179,13 +176,9 @@ impl BlockingHolds {
     }
 
     fn release(&self, me: ThreadId, futex: usize, threads: &Threads<'_>) {
-        let (idle, woken) = {
-            let scheduler = threads.scheduler.borrow();
-            (scheduler.idle(), scheduler.waiter_at(futex))
-        };
-        let memory = woken.map_or_else(Memory::default, |id| Memory::with((threads.carrier_of)(id).stack));
+        let idle = threads.scheduler.borrow().idle();
         let mut waiters = self.waiters.borrow_mut();
-        for waiter in waiters.iter_mut().filter(|it| it.since < idle && it.lock.is_woken_at(&memory, futex)) {
+        for waiter in waiters.iter_mut().filter(|it| it.since < idle && it.lock.is_woken_at(futex)) {
             waiter.since = idle;
             let mine = waiter.suspects.drain(..).find(|suspect| suspect.thread == me);
             // The standard library frees a lock before the wake, so anything else is no lock.

@@ -13,7 +13,7 @@ use std::cell::Cell;
 use rustc_hash::FxHashMap;
 
 use super::lock_holders::LockHolders;
-use crate::platform::os::lock_layout::{Lock, LockWait, Memory};
+use crate::platform::os::lock_layout::{Lock, LockWait};
 use crate::sim::ids::{Nanos, ThreadId};
 use crate::sim::scheduler::Scheduler;
 
@@ -53,7 +53,7 @@ impl DeadlockSearch {
         if holders.is_empty() {
             // Checks each wait only once, because this takes system calls. Most waits are for messages and
             // signals.
-            let lock_at = |futex| LockWait::at_futex(&Memory::default(), futex).map(|wait| wait.lock);
+            let lock_at = |futex| LockWait::at_futex(futex).map(|wait| wait.lock);
             long.find(|(id, futex)| long_since(*id) > last && lock_at(*futex).is_some())?;
             let locks = scheduler.endless_waits().filter_map(|(_, futex)| lock_at(futex));
             return Some(Suspicion::LongWait(locks.collect()));

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::state::{Runtime, Waits};
 use crate::platform::os::backtrace::{at_bucket_lock, at_lock, user_frames};
-use crate::platform::os::lock_layout::{LockWait, Memory, SlowPath, is_known_record};
+use crate::platform::os::lock_layout::{LockWait, SlowPath, is_known_record};
 use crate::sim::ids::{Nanos, ThreadId};
 use crate::sim::report::ThreadDump;
 use crate::sim::scheduler::{Scheduler, State, Waiting};
@@ -14,7 +14,7 @@ use crate::sim::scheduler::{Scheduler, State, Waiting};
 /// The thread that holds the lock that the thread with this stack waits for. Of several readers, it is the
 /// thread itself if possible, or else one that waits for a lock too.
 fn holder(runtime: &Runtime, id: ThreadId, stack: &Backtrace) -> Option<ThreadId> {
-    let wait = LockWait::on_path(&Memory::default(), futex_of(runtime, id)?, at_lock(stack)?)?;
+    let wait = LockWait::on_path(futex_of(runtime, id)?, at_lock(stack)?)?;
     let holders = &runtime.lock_holders;
     if holders.reads(id, wait.lock) {
         return Some(id);
@@ -44,7 +44,7 @@ pub(crate) fn waits(runtime: &Runtime, stacks: &[(ThreadId, Backtrace)]) -> Wait
         };
         waits.at_lock.push(dump);
         let Some(futex) = futex_of(runtime, *id) else { continue };
-        waits.locks.extend(LockWait::on_path(&Memory::default(), futex, path).map(|wait| wait.lock));
+        waits.locks.extend(LockWait::on_path(futex, path).map(|wait| wait.lock));
         waits.unknown_layout |=
             path == SlowPath::ParkingLotMutex && !is_known_record(futex) && !at_bucket_lock(stack);
     }

@@ -11,7 +11,7 @@
 
 use std::cell::RefCell;
 
-use crate::platform::os::lock_layout::{Holds, Lock, LockKind, LockWait, Memory};
+use crate::platform::os::lock_layout::{Holds, Lock, LockKind, LockWait};
 use crate::sim::ids::ThreadId;
 use crate::sim::scheduler::Scheduler;
 
@@ -137,6 +137,6 @@ impl LockHolders {
         // A reader of the standard library may look like a parked thread.
         let as_reader =
             LockWait { lock: Lock { address: futex, kind: LockKind::StdRwLock }, for_readers: false };
-        self.blockers(LockWait::at_futex(&Memory::default(), futex).unwrap_or(as_reader))
+        self.blockers(LockWait::at_futex(futex).unwrap_or(as_reader))
     }
 }

@@ -111,11 +111,7 @@ impl Inside {
         runtime.lock_holders.update_at_wake(&runtime.scheduler, self.thread.id, futex);
         // In a copy of the run, the waiting threads cannot be resumed.
         if runtime.end_of_copy.get().is_none() {
-            let threads = Threads {
-                scheduler: &runtime.scheduler,
-                carrier_of: &|id| runtime.thread(id).carrier,
-                stack_of: &|id| self.stack_of(id),
-            };
+            let threads = Threads { scheduler: &runtime.scheduler, stack_of: &|id| self.stack_of(id) };
             runtime.blocking_holds.wake(self.thread.id, futex, &threads);
         }
     }
