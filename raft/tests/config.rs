@@ -289,8 +289,10 @@ impl Config {
 
     /// A random command of `len` letters.
     pub(crate) fn random_text(&self, len: usize) -> String {
-        let mut random = self.random.lock();
-        (0..len).map(|_| char::from(random.random_range(b'a'..=b'z'))).collect()
+        let mut bytes = vec![0_u8; len];
+        self.random.lock().fill(&mut bytes[..]);
+        bytes.iter_mut().for_each(|byte| *byte = b'a' + *byte % 26);
+        String::from_utf8(bytes).expect("they are letters")
     }
 
     // The servers.
