@@ -39,6 +39,8 @@ pub mod grading;
 pub mod outcome;
 mod serve;
 mod sources;
+#[doc(hidden)]
+pub mod stand_in;
 pub mod starter;
 pub mod system;
 mod terminal;

@@ -32,6 +32,8 @@ mod limits;
 mod options;
 mod peers;
 mod ports;
+#[doc(hidden)]
+pub mod properties;
 mod redis;
 mod replacement;
 mod screen;

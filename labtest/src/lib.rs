@@ -73,9 +73,6 @@ mod clusters;
 mod compat;
 mod report;
 mod runner;
-#[cfg(test)]
-#[path = "../tests/unit/script.rs"]
-mod script;
 
 pub use labcluster::events;
 use labcluster::{cluster, name, oracles, rule, run, text};

@@ -10,16 +10,13 @@
 //! `cargo bench -p kvraft -- [seconds per round]`
 #![forbid(unsafe_code)]
 
-#[path = "../../../labrpc/benches/rpc/measure.rs"]
-mod measure;
-
 use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
 use kvraft::{Clerk, KvClient, KvServer, KvService, Persister, RaftClient, Reads};
+use labbench::{Rate, ping_pong, rate};
 use labrpc::{Network, NetworkOptions, Server, Spawn, Threads};
-use measure::{Rate, ping_pong, rate};
 use raft::RaftService;
 
 const SERVERS: usize = 3;

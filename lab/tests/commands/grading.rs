@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::Path;
 
-use crate::stand_in::{GOOD, put};
 use crate::{assert_says, lab, tree};
+use lab::stand_in::{GOOD, put};
 
 const POLICY: &str = "labs = [\"2A\"]\n[seeds]\npublished = { first = 1, count = 4 }\nderived = 0\n";
 

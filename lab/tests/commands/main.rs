@@ -3,8 +3,6 @@
 
 mod costs;
 mod grading;
-#[path = "../stand_in/mod.rs"]
-mod stand_in;
 mod students;
 mod tree;
 mod warnings;
@@ -13,7 +11,7 @@ mod watch;
 use std::path::Path;
 use std::process::{Command, Output};
 
-use stand_in::{GOOD, put, suite};
+use lab::stand_in::{GOOD, put, suite};
 
 /// A tree of two tiny crates. Their suites use the same messages as the labs' suites.
 fn tree(raft: &str) -> tempfile::TempDir {

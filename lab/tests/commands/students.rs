@@ -5,8 +5,8 @@ use std::io::{BufRead as _, BufReader};
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
-use crate::stand_in::{GOOD, put};
 use crate::{assert_says, command, lab, lab_with, tree};
+use lab::stand_in::{GOOD, put};
 
 /// `b_2B` fails with every seed from 5 upwards, for one of two reasons.
 const BAD: &str = r#"

@@ -3,8 +3,8 @@
 use std::io::{BufRead as _, BufReader};
 use std::process::Stdio;
 
-use crate::stand_in::{GOOD, LACKS_2E, put, put_optional_lab};
 use crate::{assert_says, command, lab, tree};
+use lab::stand_in::{GOOD, LACKS_2E, put, put_optional_lab};
 
 /// `b_2B` fails with every seed.
 const BAD: &str = "pub fn behave(test: &str, _: u64) -> (u64, String) {

@@ -7,16 +7,14 @@
 //!
 //! `cargo bench -p labrpc -- [seconds per round]`
 
-mod measure;
-
 use std::collections::VecDeque;
 use std::iter;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use labbench::{Rate, ping_pong, rate};
 use labrpc::{Network, NetworkOptions, Result, Server, Threads};
-use measure::{Rate, ping_pong, rate};
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Serialize, Deserialize)]

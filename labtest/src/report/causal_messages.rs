@@ -146,7 +146,7 @@ pub(super) fn damage(server: usize, index: u64, events: &Events) -> Option<Numbe
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::script::{self, value};
+    use crate::events::script::{self, value};
 
     #[test]
     fn the_message_that_cost_an_entry_is_found_if_there_is_only_one() {

@@ -437,11 +437,11 @@ mod tests {
     use linearizability::{Options, Verdict, check};
 
     use super::*;
+    use crate::events::script::{self, Script, value};
     use crate::events::{Event, What};
     use crate::name::TestName;
     use crate::run::{Limits, Subject, TimelineSetting};
     use crate::runner::tests::{alone, report_of};
-    use crate::script::{self, Script, value};
 
     /// Height of a terminal, in lines.
     const LINES: usize = 46;

@@ -467,8 +467,8 @@ pub(super) fn traffic(failure: &Failure, events: &Events) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::events::script::{self, Script};
     use crate::rule::Objection;
-    use crate::script::{self, Script};
 
     /// Regression test: a report about a wrong snapshot from server 1 did not show which snapshot the server had been
     /// sent.

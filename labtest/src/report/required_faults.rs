@@ -122,7 +122,7 @@ mod tests {
     use labsim::ThreadDump;
 
     use super::*;
-    use crate::script::{self, Script};
+    use crate::events::script::{self, Script};
 
     /// The question is `? TRIM`, or `? -` for a run that leaves nothing out.
     #[test]

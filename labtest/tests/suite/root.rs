@@ -1,20 +1,16 @@
-//! Tests of `cargo test` at the root of a tree. They test the parts of the program `other_labs`, and the whole program
+//! Tests of `cargo test` at the root of a tree. They test `labindex`, and the program `other_labs`
 //! in a tree of tiny crates, with both layouts of Cargo's build directory.
-
-#[path = "../../root/tests/other_labs/request.rs"]
-mod request;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{env, fs, process};
 
 use labindex::Sources;
-use request::Request;
 
 const MANIFEST: &str = r#"
 [workspace]
 resolver = "3"
-members = ["kvraft", "labtest/root", "more", "ping", "raft"]
+members = ["kvraft", "labtest/index", "labtest/root", "more", "ping", "raft"]
 default-members = ["raft", "labtest/root"]
 [workspace.package]
 version = "0.1.0"
@@ -22,6 +18,9 @@ edition = "2024"
 rust-version = "1.85"
 license = "MIT"
 publish = false
+[workspace.dependencies]
+labindex = { path = "labtest/index" }
+[workspace.lints]
 [profile.fancy]
 inherits = "dev"
 "#;
@@ -65,16 +64,15 @@ fn tree(name: &str) -> Place {
         put(&format!("{package}/tests/suite.rs"), &format!("#![allow(non_snake_case)]\n{suite}"));
     }
     put("more/lab.toml", "# extends = \"ping\"\r\nextends = \"raft\"\r\nbegun_by='again' # First.\r\n");
-    let program = Path::new("root");
-    let manifest = fs::read_to_string(program.join("Cargo.toml")).unwrap();
-    put("labtest/root/Cargo.toml", &manifest.replace("[lints]\nworkspace = true\n", ""));
     for file in [
-        "src/profile.rs",
-        "tests/other_labs/main.rs",
-        "tests/other_labs/request.rs",
-        "tests/other_labs/sources.rs",
+        "index/Cargo.toml",
+        "index/src/lib.rs",
+        "root/Cargo.toml",
+        "root/src/profile.rs",
+        "root/tests/other_labs/main.rs",
+        "root/tests/other_labs/request.rs",
     ] {
-        put(&format!("labtest/root/{file}"), &fs::read_to_string(program.join(file)).unwrap());
+        put(&format!("labtest/{file}"), &fs::read_to_string(file).unwrap());
     }
     place
 }
@@ -125,6 +123,9 @@ fn the_tests_that_are_asked_for_run_or_their_absence_is_an_error() {
         assert_runs("-- --exact elects_2A", Ok(&["elects_2A"]));
         assert_runs("-- --skip 3", Ok(&["of_a_student", "elects_2A", "by_macro", "answers_L0"]));
         assert_runs("nonsense -- --list", Ok(&[]));
+        assert_runs("nonsense -- --help", Ok(&[]));
+        // The values of options are no filters.
+        assert_runs("3A -- --skip speed --test-threads 1 --color=never --format pretty", Ok(&["puts_3A"]));
 
         assert_runs("3B", Err("test fails_3B ... FAILED"));
         assert_runs("nonsense", Err("error: no test matches `nonsense`"));
@@ -150,17 +151,6 @@ fn the_tests_that_are_asked_for_run_or_their_absence_is_an_error() {
         fs::rename(root, &moved.0).unwrap();
         self::assert_runs(&moved.0, new_layout, "L0", Ok(&["answers_L0"]));
     }
-}
-
-#[test]
-fn filters_are_the_words_that_are_no_options_and_no_values() {
-    let words = |text: &str| text.split(' ').map(str::to_owned).collect::<Vec<_>>();
-    let mixed = words("3A --skip speed --nocapture --test-threads=1 --format terse churn --exact");
-    let request = Request::new(&mixed);
-    assert_eq!(request.filters, ["3A", "churn"]);
-    assert_eq!(request.options, ["--skip", "speed", "--exact"]);
-    assert!(!request.is_question && Request::new(&mixed[3..7]) == Request::default());
-    assert!(Request::new(&words("2A --list")).is_question && Request::new(&words("--help")).is_question);
 }
 
 #[test]

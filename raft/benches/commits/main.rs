@@ -9,10 +9,6 @@
 //! `cargo bench -p raft -- [seconds per round]`
 #![forbid(unsafe_code)]
 
-#[path = "../../../labrpc/benches/rpc/measure.rs"]
-#[allow(dead_code)] // The module also contains the yardstick of the other benchmark.
-mod measure;
-
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -21,8 +17,8 @@ use crossbeam_channel::{Receiver, unbounded};
 use futures::channel::oneshot;
 use futures::executor::LocalPool;
 use futures::future::join_all;
+use labbench::{Rate, rate};
 use labrpc::{Network, NetworkOptions, Server, Spawn, Threads};
-use measure::{Rate, rate};
 use parking_lot::{Condvar, Mutex};
 use raft::{ApplyMsg, Persister, Raft, RaftClient, RaftService};
 

@@ -24,8 +24,7 @@ mod in_flight;
 mod origins;
 mod recent_events;
 mod recorder;
-#[cfg(test)]
-#[path = "../../../tests/unit/script.rs"]
+#[doc(hidden)]
 pub mod script;
 pub mod seen_log;
 mod undecoded;

@@ -11,16 +11,14 @@
 #![forbid(unsafe_code)]
 
 mod request;
-#[allow(dead_code, unreachable_pub, reason = "it is also the crate `labindex`")]
-mod sources;
 
 use std::env;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 
+use labindex::{CourseFile, Sources};
 use request::Request;
-use sources::{CourseFile, Sources};
 
 /// The crate whose suite `cargo test` at the root has run before this program.
 const DONE: &str = "raft";
@@ -53,8 +51,8 @@ fn run(arguments: &[String], request: &Request<'_>) -> Result<(), Option<String>
     let root = Path::new(&package).join("../..");
     let cargo = Cargo { root: &root, build: build_options() };
     let members =
-        sources::members(&root).map_err(|error| format!("the workspace cannot be read: {error}"))?;
-    let labs = members.iter().filter(|member| sources::is_lab(&root, member));
+        labindex::members(&root).map_err(|error| format!("the workspace cannot be read: {error}"))?;
+    let labs = members.iter().filter(|member| labindex::is_lab(&root, member));
     let crates: Vec<_> = labs.map(|directory| Package::read(&root, directory)).collect();
     let (mut asked, mut left): (Vec<_>, Vec<_>) = crates.iter().partition(|package| package.name == DONE);
     left.retain(|package| package.is_wanted(&crates, &request.filters));
@@ -67,7 +65,8 @@ fn run(arguments: &[String], request: &Request<'_>) -> Result<(), Option<String>
     }
 
     let names: Vec<&str> = crates.iter().flat_map(|package| package.sources.tests()).collect();
-    if let Some((filter, lab)) = request.filters.iter().find_map(|filter| sources::miswritten(filter, &names))
+    if let Some((filter, lab)) =
+        request.filters.iter().find_map(|filter| labindex::miswritten(filter, &names))
     {
         return Err(Some(format!("there is no lab `{filter}`; did you mean `{lab}`?")));
     }
@@ -95,7 +94,7 @@ fn run(arguments: &[String], request: &Request<'_>) -> Result<(), Option<String>
             return Ok(());
         }
     }
-    let meant = sources::nearest(missing[0], &names).map(|name| format!("; did you mean `{name}`?"));
+    let meant = labindex::nearest(missing[0], &names).map(|name| format!("; did you mean `{name}`?"));
     let hint = meant.unwrap_or_else(|| ": give a lab, such as `2A`, or a part of a test's name".to_owned());
     Err(Some(format!("no test matches `{}`{hint}", missing[0])))
 }
@@ -113,7 +112,7 @@ impl Package {
     fn read(root: &Path, directory: &str) -> Package {
         let name = directory.rsplit('/').next().unwrap_or(directory).to_owned();
         let path = root.join(directory);
-        let extends = sources::declared(&path, "extends").zip(sources::declared(&path, "begun_by"));
+        let extends = labindex::declared(&path, "extends").zip(labindex::declared(&path, "begun_by"));
         Package { name, sources: Sources::read(&path), extends }
     }
 
@@ -122,7 +121,7 @@ impl Package {
     fn is_wanted(&self, crates: &[Package], filters: &[&str]) -> bool {
         let Some((extended, function)) = &self.extends else { return true };
         let is_named = |lab: &str| filters.iter().any(|filter| filter.to_ascii_uppercase().contains(lab));
-        self.sources.tests().filter_map(sources::lab_of).any(is_named)
+        self.sources.tests().filter_map(labindex::lab_of).any(is_named)
             || crates.iter().any(|package| package.name == *extended && package.sources.defines(function))
     }
 }

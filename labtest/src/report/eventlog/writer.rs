@@ -550,7 +550,7 @@ fn fields<'a>(object: Object<'a>, content: &Content) -> Object<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::script;
+    use crate::events::script;
 
     /// A question names the kinds of lines that it wants to see.
     #[test]

@@ -162,9 +162,9 @@ mod tests {
     use super::*;
     use crate::events::Groups;
     use crate::events::cluster_state::ClusterState;
+    use crate::events::script::{self, Script};
     use crate::report::history::History;
     use crate::run::Failure;
-    use crate::script::{self, Script};
 
     /// The question has the form `? RULE [server 1] [peer 0] [index 2] [term 3] [since 9] [until 12] [core [last 2]]
     /// [stalls] [groups]`, and the answer is the cause of a failure under this rule. `panic` and `limit` stand for failures without

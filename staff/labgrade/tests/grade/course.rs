@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use crate::stand_in::suite;
-pub(crate) use crate::stand_in::{GOOD, put};
+use lab::stand_in::suite;
+pub(crate) use lab::stand_in::{GOOD, put};
 
 /// Writes a workspace and makes it a repository. Each crate has a name, its code, and the tests of its suite.
 /// The crates are sorted by name.

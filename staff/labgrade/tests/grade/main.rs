@@ -8,5 +8,3 @@ mod one;
 #[path = "../packing/mod.rs"]
 mod packing;
 mod rosters;
-#[path = "../../../../lab/tests/stand_in/mod.rs"]
-mod stand_in;

@@ -1,4 +1,5 @@
 //! Finds labs and tests by reading the sources. This takes a few milliseconds, while building a suite takes up to a minute.
+#![forbid(unsafe_code)]
 
 use std::path::Path;
 use std::{fmt, fs, io};

@@ -1,5 +1,6 @@
 //! Measures wall and CPU time of repeated work, and a reference: two threads that pass a token back and
 //! forth.
+#![forbid(unsafe_code)]
 
 use std::fs;
 use std::sync::{Arc, Condvar, Mutex};
@@ -9,14 +10,14 @@ use std::time::{Duration, Instant};
 const ROUNDS: usize = 5;
 
 /// Units of work per second, and the CPU time per unit in all threads.
-pub(crate) struct Rate {
-    pub(crate) per_second: f64,
-    pub(crate) cpu_us: f64,
+pub struct Rate {
+    pub per_second: f64,
+    pub cpu_us: f64,
 }
 
 /// Runs `work` several times. Each time, it repeats its task until the given time and returns the number of
 /// repetitions.
-pub(crate) fn rate(round: Duration, mut work: impl FnMut(Instant) -> u64) -> Rate {
+pub fn rate(round: Duration, mut work: impl FnMut(Instant) -> u64) -> Rate {
     work(Instant::now() + round / 4); // Warms up: threads, allocator, caches.
     let (mut total, mut rates) = (0, Vec::new());
     let cpu = cpu_time();
@@ -44,7 +45,7 @@ fn cpu_time() -> Duration {
 
 /// How often per second two threads pass a token back and forth. Each blocks on a condition variable until it
 /// has the token.
-pub(crate) fn ping_pong(round: Duration) -> Rate {
+pub fn ping_pong(round: Duration) -> Rate {
     let shared = Arc::new((Mutex::new(Token::Main), Condvar::new()));
     let echo = {
         let shared = Arc::clone(&shared);

@@ -1,13 +1,13 @@
 //! Properties that must hold for any input to the three parsers. The seeded tests and the fuzzers in `staff/stores/fuzz`
 //! both call these functions.
 
-use labserve::Secret;
-use labserve::greeting::{self, Ends};
-use labserve::journal::{self, Contents};
-use labserve::request::{MAX_LINE_BYTES, MAX_REQUEST_BYTES, MAX_WORDS, Parser, ProtocolError, Request};
+use crate::Secret;
+use crate::greeting::{self, Ends};
+use crate::journal::{self, Contents};
+use crate::request::{MAX_LINE_BYTES, MAX_REQUEST_BYTES, MAX_WORDS, Parser, ProtocolError, Request};
 
 /// The requests in `input` if it arrives in pieces of `piece` bytes, and the error that ends them.
-pub(crate) fn parse(input: &[u8], piece: usize) -> (Vec<Request>, Option<ProtocolError>) {
+pub fn parse(input: &[u8], piece: usize) -> (Vec<Request>, Option<ProtocolError>) {
     let (mut parser, mut requests) = (Parser::default(), Vec::new());
     for mut piece in input.chunks(piece) {
         while !piece.is_empty() {
@@ -21,13 +21,13 @@ pub(crate) fn parse(input: &[u8], piece: usize) -> (Vec<Request>, Option<Protoco
     (requests, None)
 }
 
-pub(crate) fn encode(words: &[Vec<u8>]) -> Vec<u8> {
+pub fn encode(words: &[Vec<u8>]) -> Vec<u8> {
     let bulk = |word: &Vec<u8>| [format!("${}\r\n", word.len()).as_bytes(), word, b"\r\n"].concat();
     format!("*{}\r\n", words.len()).bytes().chain(words.iter().flat_map(bulk)).collect()
 }
 
 /// The result does not depend on how the input is split, and each request can be sent again.
-pub(crate) fn requests(input: &[u8]) {
+pub fn requests(input: &[u8]) {
     let whole = parse(input, usize::MAX);
     for piece in [1, 2 + input.len() % 7] {
         assert_eq!(parse(input, piece), whole);
@@ -41,7 +41,7 @@ pub(crate) fn requests(input: &[u8]) {
 }
 
 /// The reader survives the input as a file, and at each place of one. A synced frame is never dropped.
-pub(crate) fn journals(input: &[u8]) {
+pub fn journals(input: &[u8]) {
     let mut changes = Vec::new();
     journal::add(&mut changes, journal::Kind::State, b"synced");
     let first = journal::frame(&changes);
@@ -63,7 +63,7 @@ pub(crate) fn journals(input: &[u8]) {
 }
 
 /// A first line is accepted only in its one form, and no line made without the secret is a proof.
-pub(crate) fn greetings(input: &[u8]) {
+pub fn greetings(input: &[u8]) {
     let secret = Secret::new(b"the secret");
     if let Ok(from) = greeting::caller(input, 1, 3) {
         assert!(from == 0 || from == 2);

@@ -1,16 +1,13 @@
 //! Property tests of the parsers, with fixed seeds: valid inputs come back as they were, and damaged ones are
 //! noticed.
 
-mod properties;
-
 use labserve::greeting::{self, Ends};
 use labserve::journal::{self, Contents, FormatError, Kind};
+use labserve::properties::{self, encode, parse};
 use labserve::request::{ProtocolError, Request};
 use labserve::{Identity, Label, Secret};
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
-
-use properties::{encode, parse};
 
 fn seeds(count: u64) -> impl Iterator<Item = StdRng> {
     (0..count).map(StdRng::seed_from_u64)
@@ -122,7 +119,7 @@ fn only_a_last_frame_that_is_not_marked_can_be_unfinished() {
 
 #[test]
 fn damage_to_a_journal_of_format_1_is_noticed() {
-    let frames = include_bytes!("../data/journal-1/server-0/journal");
+    let frames = include_bytes!("data/journal-1/server-0/journal");
     let mut file = [&frames[..], &[0; 2000]].concat();
     assert!(Contents::read(&file).is_ok_and(|contents| !contents.snapshot.is_empty()));
     assert!(matches!(Contents::read(&file[..frames.len() / 2]), Err(FormatError::Truncated(_))));

@@ -1,4 +1,4 @@
-//! Parts of the small workspaces that these tests run and grade.
+//! Parts of the small workspaces that the tests of this crate and of the grader run and grade.
 
 use std::fs;
 use std::path::Path;
@@ -6,22 +6,22 @@ use std::path::Path;
 const SUITE: &str = include_str!("suite.rs");
 
 /// Code that passes every seed of every test.
-pub(crate) const GOOD: &str = "pub fn behave(_test: &str, _seed: u64) -> (u64, &'static str) { (0, \"\") }\n";
+pub const GOOD: &str = "pub fn behave(_test: &str, _seed: u64) -> (u64, &'static str) { (0, \"\") }\n";
 
 /// Code that passes every seed. `a_2A` warns with every second seed, and no run of `b_2B` reaches its situation.
-pub(crate) const WARNS: &str = r#"pub fn behave(test: &str, seed: u64) -> (u64, &'static str) {
+pub const WARNS: &str = r#"pub fn behave(test: &str, seed: u64) -> (u64, &'static str) {
     (0, if test.ends_with("b_2B") { "warns 1 no luck" } else if seed % 2 == 0 { "warns 0 it is odd" } else { "" })
 }
 "#;
 
 /// Code that passes every test except those of the optional lab.
-pub(crate) const LACKS_2E: &str = r#"pub fn behave(test: &str, _: u64) -> (u64, &'static str) {
+pub const LACKS_2E: &str = r#"pub fn behave(test: &str, _: u64) -> (u64, &'static str) {
     if test.ends_with("_2E") { (1, "not yet implemented: 2E") } else { (0, "") }
 }
 "#;
 
 /// The source of a suite for a package, with these tests.
-pub(crate) fn suite(package: &str, tests: &[&str]) -> String {
+pub fn suite(package: &str, tests: &[&str]) -> String {
     // The command reads test names from these functions before it builds anything.
     let functions = tests.iter().map(|test| test.rsplit("::").next().unwrap());
     let functions = functions.map(|name| format!("#[allow(dead_code, non_snake_case)]\nfn {name}() {{}}\n"));
@@ -29,7 +29,7 @@ pub(crate) fn suite(package: &str, tests: &[&str]) -> String {
 }
 
 /// Adds the optional lab 2E to a workspace that has `raft`. Its one test is `e_2E`.
-pub(crate) fn put_optional_lab(root: &Path) {
+pub fn put_optional_lab(root: &Path) {
     let manifest = "[package]\nname = \"membership\"\nversion = \"0.1.0\"\nedition = \"2024\"\n\
                     [dev-dependencies]\nraft.path = \"../raft\"\n[[test]]\nname = \"suite\"\nharness = false\n";
     put(root, "membership/Cargo.toml", manifest);
@@ -45,7 +45,7 @@ pub(crate) fn put_optional_lab(root: &Path) {
 }
 
 /// Writes a file under `root`.
-pub(crate) fn put(root: &Path, name: &str, text: &str) {
+pub fn put(root: &Path, name: &str, text: &str) {
     let path = root.join(name);
     fs::create_dir_all(path.parent().unwrap()).unwrap();
     fs::write(path, text).unwrap();

@@ -50,14 +50,14 @@ fn neutral(_: &Method, message: &dyn AnyMessage) -> Content {
 }
 
 #[derive(Default)]
-pub(crate) struct Script {
-    pub(crate) recorder: Events,
+pub struct Script {
+    pub recorder: Events,
     /// All events so far.
-    pub(crate) events: Vec<Event>,
+    pub events: Vec<Event>,
     /// The promises that servers have made by their answers.
-    pub(crate) promises: Vec<Promise>,
+    pub promises: Vec<Promise>,
     /// The objection of the recorder's watcher, if it has one.
-    pub(crate) objection: Option<Box<Objection>>,
+    pub objection: Option<Box<Objection>>,
     now: Duration,
     requests: Vec<Request>,
     /// Each client with the number of its latest operation.
@@ -75,7 +75,7 @@ struct Request {
 
 /// Compares the expected answers in a file of histories with those of `answer`, or overwrites them.
 #[track_caller]
-pub(crate) fn check(file: &str, answer: impl Fn(&Script, &str) -> String) {
+pub fn check(file: &str, answer: impl Fn(&Script, &str) -> String) {
     let path = Path::new("tests/histories").join(file);
     let written = fs::read_to_string(&path).expect("the histories are there");
     let mut script = Script::default();
@@ -123,8 +123,7 @@ pub(crate) fn check(file: &str, answer: impl Fn(&Script, &str) -> String) {
 }
 
 /// The number that follows the word `name` in a question.
-#[allow(dead_code, reason = "only the tests of `labtest` need it")]
-pub(crate) fn value(question: &str, name: &str) -> Option<u64> {
+pub fn value(question: &str, name: &str) -> Option<u64> {
     let mut words = question.split_whitespace().skip_while(|word| *word != name);
     words.nth(1)?.parse().ok()
 }
@@ -150,7 +149,7 @@ fn entry(word: &str) -> (u64, u64) {
 
 impl Script {
     /// Parses a history without questions.
-    pub(crate) fn of(text: &str) -> Script {
+    pub fn of(text: &str) -> Script {
         let mut script = Script::default();
         text.lines().for_each(|line| script.line(line));
         script
@@ -173,7 +172,7 @@ impl Script {
         self.record(|events, at| events.of_living(at, number(server), what));
     }
 
-    pub(crate) fn line(&mut self, line: &str) {
+    pub fn line(&mut self, line: &str) {
         let words: Vec<&str> = line.split_whitespace().collect();
         let next = self.recorder.next();
         match words[..] {
