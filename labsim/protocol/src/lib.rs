@@ -28,14 +28,16 @@
 //!
 //! The test contains the code under test, so readers treat all input as hostile: every length is bounded.
 //!
-//! The encoding does not use serde. Trees and commands of earlier releases need these exact bytes, and a derived
-//! format has others: here three lengths come before their three parts, and one number holds version, status and
-//! flags. Custom implementations of serde's traits would be longer than this code. And `labsim` would have to wait for
-//! serde's macros in every first build.
+//! These are the bytes of `bincode`. Trees and commands of earlier releases need exactly them, so a [`Message`] does
+//! not derive its format: three lengths come before their three parts, and one number holds version, status and flags.
 #![warn(missing_docs)]
 
 use std::io::{self, Read};
 use std::time::Duration;
+
+use bincode::Options;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 
 /// The version of the messages and of the records in them.
 pub const VERSION: u64 = 2;
@@ -64,7 +66,7 @@ pub mod variable {
 }
 
 /// The maximum number of seeds in a request.
-const SEEDS_MAX: u64 = 1 << 20;
+const SEEDS_MAX: usize = 1 << 20;
 /// The maximum length of a run's text, record or output, in bytes.
 const PART_MAX: usize = 4 << 20;
 /// The maximum number of different warnings of a run.
@@ -82,7 +84,7 @@ const WITH_NOTES: u64 = 16;
 pub type Nonce = [u8; 16];
 
 /// A program's request to try seeds.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Request {
     /// Each answer repeats it.
     pub nonce: Nonce,
@@ -136,7 +138,7 @@ pub enum Status {
 }
 
 /// A harness's findings about a run, beyond its status.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Notes {
     /// The warnings, each once, in the order in which they arose.
     pub warnings: Vec<Warning>,
@@ -147,7 +149,7 @@ pub struct Notes {
 }
 
 /// A figure about the code under test, such as a latency.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Measurement {
     /// What was measured. Leading spaces mark a part of the figure before it.
     pub name: String,
@@ -165,7 +167,7 @@ impl Measurement {
 }
 
 /// Something that the user should know about a run, although it is no failure.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Warning {
     /// Its meaning for the result.
     pub kind: WarningKind,
@@ -174,7 +176,7 @@ pub struct Warning {
 }
 
 /// The meaning of a warning for the result of its run.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum WarningKind {
     /// The code under test did something that is probably a mistake.
     Suspicious = 0,
@@ -187,36 +189,41 @@ pub enum WarningKind {
 impl Request {
     /// The bytes to send.
     pub fn encode(&self) -> Vec<u8> {
-        let mut bytes = self.nonce.to_vec();
-        put_numbers(&mut bytes, &[self.seeds.len() as u64]);
-        put_numbers(&mut bytes, &self.seeds);
+        let mut bytes = Vec::new();
+        put(&mut bytes, self);
         bytes
     }
 
     /// Blocks until the request is complete. Returns an error if it is cut short or has too many seeds.
     pub fn read(from: &mut dyn Read) -> io::Result<Request> {
-        let nonce = array(from)?;
-        let count = number(from)?;
-        if count > SEEDS_MAX {
-            return Err(io::Error::other(format!("{count} seeds are too many")));
-        }
-        Ok(Request { nonce, seeds: (0..count).map(|_| number(from)).collect::<io::Result<_>>()? })
+        take(from, size_of::<Nonce>() + 8 + 8 * SEEDS_MAX)
     }
+}
+
+/// The fixed part of a message, after its nonce and its kind.
+#[derive(Default, Serialize, Deserialize)]
+struct Header {
+    /// The seed of a result, or the number of results at the end.
+    number: u64,
+    elapsed_ns: u64,
+    /// The lengths of text, record and output.
+    lengths: [u64; 3],
 }
 
 impl Message {
     /// The bytes to send. Texts are cut, and a record is left out, if a reader would refuse their length.
     pub fn encode(&self, nonce: Nonce) -> Vec<u8> {
-        let mut bytes = nonce.to_vec();
+        let mut bytes = Vec::new();
+        let mut begin = |code: u64, header| put(&mut bytes, &(nonce, (VERSION << 8) | code, header));
         match self {
-            Message::Waiting => put_numbers(&mut bytes, &[(VERSION << 8) | WAITING, 0, 0, 0, 0, 0]),
-            Message::End(count) => put_numbers(&mut bytes, &[(VERSION << 8) | END, *count, 0, 0, 0, 0]),
+            Message::Waiting => begin(WAITING, Header::default()),
+            Message::End(count) => begin(END, Header { number: *count, ..Header::default() }),
             Message::Result(SeedResult { seed, status, elapsed, text, record, output, notes }) => {
                 let code = *status as u64 | if notes.is_some() { WITH_NOTES } else { 0 };
                 let record = if record.len() > PART_MAX { &[] } else { &record[..] };
                 let parts = [cut(text, PART_MAX).as_bytes(), record, cut(output, PART_MAX).as_bytes()];
-                put_numbers(&mut bytes, &[(VERSION << 8) | code, *seed, elapsed.as_nanos() as u64]);
-                put_numbers(&mut bytes, &parts.map(|part| part.len() as u64));
+                let lengths = parts.map(|part| part.len() as u64);
+                begin(code, Header { number: *seed, elapsed_ns: elapsed.as_nanos() as u64, lengths });
                 parts.iter().for_each(|part| bytes.extend_from_slice(part));
                 notes.iter().for_each(|notes| notes.write(&mut bytes));
             }
@@ -227,17 +234,16 @@ impl Message {
     /// Blocks until a message is complete. Returns an error if it is cut short, is malformed, or has another
     /// nonce or version.
     pub fn read(from: &mut dyn Read, nonce: Nonce) -> io::Result<Message> {
-        if array(from)? != nonce {
+        if fixed::<Nonce>(from)? != nonce {
             return Err(io::Error::other("its answer belongs to another request"));
         }
-        let kind = number(from)?;
+        let kind: u64 = fixed(from)?;
         if kind >> 8 != VERSION {
             return Err(io::Error::other(MISMATCH));
         }
-        let (seed, elapsed) = (number(from)?, Duration::from_nanos(number(from)?));
-        let [text, record, output] = [number(from)?, number(from)?, number(from)?];
+        let Header { number, elapsed_ns, lengths: [text, record, output] } = fixed(from)?;
         let code = match kind & 0xff {
-            END => return Ok(Message::End(seed)),
+            END => return Ok(Message::End(number)),
             WAITING => return Ok(Message::Waiting),
             code => code,
         };
@@ -245,10 +251,11 @@ impl Message {
             .into_iter()
             .find(|status| *status as u64 == code & !WITH_NOTES)
             .ok_or_else(|| io::Error::other(format!("it sent an unknown message: {code}")))?;
-        let text = lossy(&part(from, text, PART_MAX)?);
-        let record = part(from, record, PART_MAX)?;
-        let output = lossy(&part(from, output, PART_MAX)?);
+        let text = lossy(&part(from, text)?);
+        let record = part(from, record)?;
+        let output = lossy(&part(from, output)?);
         let notes = (code & WITH_NOTES != 0).then(|| Notes::read(from)).transpose()?;
+        let (seed, elapsed) = (number, Duration::from_nanos(elapsed_ns));
         Ok(Message::Result(SeedResult { seed, status, elapsed, text, record, output, notes }))
     }
 }
@@ -284,26 +291,21 @@ impl Notes {
         is_set(variable::NOTES).then(|| Notes { measurements, ..self.clone() })
     }
 
-    /// Appends the notes to `bytes`.
-    pub fn write(&self, bytes: &mut Vec<u8>) {
+    fn write(&self, bytes: &mut Vec<u8>) {
         let warnings = &self.warnings[..self.warnings.len().min(WARNINGS_MAX)];
         let measurements = &self.measurements[..self.measurements.len().min(MEASUREMENTS_MAX)];
-        put_numbers(bytes, &[(measurements.len() << 8 | warnings.len()) as u64]);
-        for warning in warnings {
-            put_numbers(bytes, &[warning.kind as u64]);
-            put_note(bytes, &warning.text);
+        put(bytes, &((measurements.len() << 8 | warnings.len()) as u64));
+        for Warning { kind, text } in warnings {
+            put(bytes, &(*kind as u64, cut(text, NOTE_MAX)));
         }
-        put_note(bytes, self.diagnosis.as_deref().unwrap_or_default());
+        put(bytes, cut(self.diagnosis.as_deref().unwrap_or_default(), NOTE_MAX));
         for Measurement { name, unit, thousandths } in measurements {
-            put_note(bytes, name);
-            put_note(bytes, unit);
-            put_numbers(bytes, &[*thousandths]);
+            put(bytes, &(cut(name, NOTE_MAX), cut(unit, NOTE_MAX), thousandths));
         }
     }
 
-    /// Blocks until the notes are complete. Returns an error if they are cut short or malformed.
-    pub fn read(from: &mut dyn Read) -> io::Result<Notes> {
-        let (count, measurements) = number(from).map(|counts| (counts & 0xff, counts >> 8))?;
+    fn read(from: &mut dyn Read) -> io::Result<Notes> {
+        let (count, measurements) = fixed(from).map(|counts: u64| (counts & 0xff, counts >> 8))?;
         if count > WARNINGS_MAX as u64 {
             return Err(io::Error::other(format!("it sent {count} warnings at once")));
         }
@@ -312,7 +314,7 @@ impl Notes {
         }
         let mut warnings = Vec::new();
         for _ in 0..count {
-            let code = number(from)?;
+            let code: u64 = fixed(from)?;
             let kind = [WarningKind::Suspicious, WarningKind::NotExercised, WarningKind::Skipped]
                 .into_iter()
                 .find(|kind| *kind as u64 == code)
@@ -321,7 +323,7 @@ impl Notes {
         }
         let diagnosis = Some(note(from)?).filter(|name| !name.is_empty());
         let measurement =
-            |_| Ok(Measurement { name: note(from)?, unit: note(from)?, thousandths: number(from)? });
+            |_| Ok(Measurement { name: note(from)?, unit: note(from)?, thousandths: fixed(from)? });
         Ok(Notes {
             warnings,
             diagnosis,
@@ -330,14 +332,27 @@ impl Notes {
     }
 }
 
-fn put_numbers(bytes: &mut Vec<u8>, numbers: &[u64]) {
-    numbers.iter().for_each(|number| bytes.extend_from_slice(&number.to_le_bytes()));
+fn put(bytes: &mut Vec<u8>, value: &(impl Serialize + ?Sized)) {
+    bincode::serialize_into(bytes, value).expect("numbers and texts can be written to memory");
 }
 
-fn put_note(bytes: &mut Vec<u8>, text: &str) {
-    let text = cut(text, NOTE_MAX);
-    put_numbers(bytes, &[text.len() as u64]);
-    bytes.extend_from_slice(text.as_bytes());
+/// Reads a value. Refuses one of more than `max` bytes before it allocates that much.
+fn take<T: DeserializeOwned>(from: &mut dyn Read, max: usize) -> io::Result<T> {
+    let format = bincode::options().with_fixint_encoding().with_limit(max as u64);
+    format.deserialize_from(from).map_err(|error| match *error {
+        bincode::ErrorKind::Io(error) => error,
+        bincode::ErrorKind::SizeLimit => io::Error::other(format!("it sent more than {max} bytes at once")),
+        other => io::Error::other(other),
+    })
+}
+
+/// Reads a value that consists of numbers.
+fn fixed<T: DeserializeOwned>(from: &mut dyn Read) -> io::Result<T> {
+    take(from, size_of::<T>())
+}
+
+fn note(from: &mut dyn Read) -> io::Result<String> {
+    take(from, 8 + NOTE_MAX)
 }
 
 /// The first `max` bytes of a text, up to a whole character.
@@ -345,26 +360,12 @@ fn cut(text: &str, max: usize) -> &str {
     (0..=max.min(text.len())).rev().find_map(|end| text.get(..end)).unwrap_or_default()
 }
 
-fn array<const N: usize>(from: &mut dyn Read) -> io::Result<[u8; N]> {
-    let mut bytes = [0; N];
-    from.read_exact(&mut bytes).map(|()| bytes)
-}
-
-fn number(from: &mut dyn Read) -> io::Result<u64> {
-    array(from).map(u64::from_le_bytes)
-}
-
-fn part(from: &mut dyn Read, length: u64, max: usize) -> io::Result<Vec<u8>> {
-    if length > max as u64 {
+fn part(from: &mut dyn Read, length: u64) -> io::Result<Vec<u8>> {
+    if length > PART_MAX as u64 {
         return Err(io::Error::other(format!("it sent {length} bytes at once")));
     }
     let mut bytes = vec![0; length as usize];
     from.read_exact(&mut bytes).map(|()| bytes)
-}
-
-fn note(from: &mut dyn Read) -> io::Result<String> {
-    let length = number(from)?;
-    Ok(lossy(&part(from, length, NOTE_MAX)?))
 }
 
 fn lossy(bytes: &[u8]) -> String {
@@ -447,7 +448,7 @@ mod tests {
             (&[0x210, 9, 3, 0, 0, 0, 17], "17 warnings at once"),
             (&[0x210, 9, 3, 0, 0, 0, 65 << 8], "65 measurements at once"),
             (&[0x210, 9, 3, 0, 0, 0, 1, 3], "unknown kind of warning: 3"),
-            (&[0x210, 9, 3, 0, 0, 0, 1, 0, 1001], "1001 bytes at once"),
+            (&[0x210, 9, 3, 0, 0, 0, 1, 0, 1001], "more than 1008 bytes at once"),
         ] {
             let error = read(&bytes(numbers, "")).unwrap_err();
             assert!(error.contains(why), "{error}");
