@@ -46,6 +46,7 @@ pub struct Test {
     review: Option<Review>,
 }
 
+type Body = Box<dyn FnOnce(RunInfo) -> String + Send>;
 type After = Box<dyn FnOnce(&mut RunReport<String>)>;
 
 /// Information for the body about its run.
@@ -145,7 +146,12 @@ impl Test {
     }
 
     /// As [`run`](Self::run), but returns the failure text, to test that a test fails.
-    pub fn try_run(mut self, body: impl FnOnce(RunInfo) -> String + Send + 'static) -> Result<(), String> {
+    pub fn try_run(self, body: impl FnOnce(RunInfo) -> String + Send + 'static) -> Result<(), String> {
+        self.try_run_boxed(Box::new(body))
+    }
+
+    /// This function is not generic, so it is compiled once and not again for each test.
+    fn try_run_boxed(mut self, body: Body) -> Result<(), String> {
         let (vars, mut notes) = match EnvVars::read(self.known) {
             Ok(read) => read,
             Err(error) => fail(&error.to_string()),
@@ -219,12 +225,7 @@ impl Test {
     }
 
     /// Runs the body in this process. Also returns whether one of its threads would have ended the process.
-    fn run_here(
-        self,
-        real: bool,
-        locks: Option<&[u64]>,
-        body: impl FnOnce(RunInfo) -> String + Send + 'static,
-    ) -> (Finished, bool) {
+    fn run_here(self, real: bool, locks: Option<&[u64]>, body: Body) -> (Finished, bool) {
         let options = self.options;
         let run = RunInfo { seed: options.seed, simulated: !real };
         let mut report = if real {

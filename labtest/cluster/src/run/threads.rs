@@ -40,7 +40,7 @@ pub fn spawn(
     f: impl FnOnce() + Send + 'static,
 ) {
     let node = incarnation.as_ref().map(|incarnation| incarnation.node().clone());
-    spawn_on(node.as_ref(), name, Owner { run, incarnation }, f);
+    spawn_on(node.as_ref(), name, Owner { run, incarnation }, Box::new(f));
 }
 
 impl Incarnation {
@@ -65,10 +65,11 @@ impl Spawn for NodeThreads {
 
 /// Starts a thread of the harness on `node`.
 pub(crate) fn spawn_at(node: &Node, name: String, run: Run, f: impl FnOnce() + Send + 'static) {
-    spawn_on(Some(node), name, Owner { run, incarnation: None }, f);
+    spawn_on(Some(node), name, Owner { run, incarnation: None }, Box::new(f));
 }
 
-fn spawn_on(node: Option<&Node>, name: String, owner: Owner, f: impl FnOnce() + Send + 'static) {
+/// This function is not generic, so a suite does not compile the start of a thread again for each closure.
+fn spawn_on(node: Option<&Node>, name: String, owner: Owner, f: Box<dyn FnOnce() + Send>) {
     let thread = move || {
         OWNER.set(Some(owner));
         f();
