@@ -7,6 +7,7 @@ use std::thread;
 use std::time::Duration;
 
 use labnode::membership;
+use labserve::journal::Contents;
 
 use crate::disk::{refuses, write_format_1};
 use crate::harness::{Client, Cluster, PATIENT, PROGRAM, Process, free_ports, until};
@@ -111,11 +112,12 @@ fn no_id_is_used_twice_and_an_earlier_journal_is_refused() {
     refuses(&mut cluster, 1, "the server has been replaced");
 
     // All servers end when the old id is removed. On an idle machine, the new one has not been added by then.
-    cluster.replace(1);
+    cluster.replace(1).prints("ready");
     let removal = membership::encode(&[0, 2].into());
     until("the second removal is in a journal", || {
-        let journal = fs::read(cluster.journal(0)).unwrap();
-        (journal.windows(removal.len()).filter(|bytes| *bytes == removal).count() >= 2).then_some(())
+        // The file may hold the whole log several times, and the server may be writing it.
+        let state = Contents::read(&fs::read(cluster.journal(0)).unwrap()).ok()?.state;
+        (state.windows(removal.len()).filter(|bytes| *bytes == removal).count() >= 2).then_some(())
     });
     cluster.kill_all();
     cluster.start_all();
