@@ -289,7 +289,8 @@ fn a_process_started_by_a_run_cannot_keep_the_test_waiting() {
 fn talks() {
     Test::new("talks").run(|_| {
         println!("to standard output");
-        eprintln!("to standard error");
+        // Regression test: the verdict continued an unfinished line.
+        eprint!("to standard error");
         String::from("said two things")
     });
 }

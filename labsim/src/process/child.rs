@@ -1,7 +1,7 @@
 //! Runs one seed in a new process: starts the same test binary with this one test, and collects the result.
 //!
-//! No process outlives the test: the child ends with the thread that started it, and its process group with
-//! the child. Address randomisation is off in the child if the system allows that.
+//! The child ends with the thread that started it. Processes that it has started end with the run, unless the
+//! test's own process is killed first. Address randomisation is off in the child if the system allows that.
 
 use std::collections::VecDeque;
 use std::fs::File;

@@ -282,7 +282,8 @@ fn in_children(test: &Test, vars: &EnvVars, real: bool) -> Result<(), String> {
     let chosen = results.iter().min_by_key(|(seed, ended)| (ended.finished.ok, seed.wrapping_sub(first)));
     let Some((seed, Ended { finished, output, .. })) = chosen else { return Ok(()) };
     write_result_file(*seed, finished);
-    print!("{output}");
+    // The verdict needs a line of its own.
+    print!("{output}{}", if output.is_empty() || output.ends_with('\n') { "" } else { "\n" });
     let text = shown(&seeds, *seed, runs, finished);
     if !finished.ok {
         return Err(text);
