@@ -110,8 +110,11 @@ pub fn check(file: &str, answer: impl Fn(&Script, &str) -> String) {
     }
     if env::var_os(ANEW).is_some() {
         fs::write(&path, out).expect("the file can be written");
-    } else if let Some((old, new)) = written.lines().zip(out.lines()).find(|(old, new)| old != new) {
-        panic!("{}:\n  expected: {old}\n  said:     {new}\n({ANEW}=1 updates the file)", path.display());
+    } else if let Some((line, (old, new))) =
+        (1..).zip(written.lines().zip(out.lines())).find(|(_, (old, new))| old != new)
+    {
+        let advice = format!("If the new answer is right, {ANEW}=1 writes it into the file.");
+        panic!("{}:{line}:\n  expected: {old}\n  said:     {new}\n{advice}", path.display());
     } else {
         assert_eq!(
             written.lines().count(),

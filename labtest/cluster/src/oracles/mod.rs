@@ -23,6 +23,7 @@
 //! - *Each Raft group has its own oracles* (`per_group`). They see no message between two groups.
 //!
 //! To add an oracle, add a line to the table `Oracles` below, and its rule to `labtest/record/src/rules.rs`.
+//! It sees an AppendEntries when it arrives, in `seen.arrival`, and not when it is sent.
 
 mod acknowledged_entries;
 mod append_only;
