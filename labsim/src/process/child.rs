@@ -98,8 +98,8 @@ pub(crate) struct Assignment {
 }
 
 impl Assignment {
-    /// The task that this process was started for; `None` if it is not a child. Ends the process if nobody waits
-    /// for its answer.
+    /// The task that this process was started for; `None` if it is not a child. Ends the process if it has
+    /// the variable but not the parent that it names.
     pub(crate) fn received() -> Option<Assignment> {
         let (_, task) = read_variable()?;
         let Some(result) = RESULT.get() else {

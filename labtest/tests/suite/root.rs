@@ -124,7 +124,7 @@ fn the_tests_that_are_asked_for_run_or_their_absence_is_an_error() {
         assert_runs("-- --skip 3", Ok(&["of_a_student", "elects_2A", "by_macro", "answers_L0"]));
         assert_runs("nonsense -- --list", Ok(&[]));
         assert_runs("nonsense -- --help", Ok(&[]));
-        // The values of options are no filters.
+        // The value of an option must not be taken for a filter.
         assert_runs("3A -- --skip speed --test-threads 1 --color=never --format pretty", Ok(&["puts_3A"]));
 
         assert_runs("3B", Err("test fails_3B ... FAILED"));
