@@ -27,11 +27,7 @@ impl Grader {
     /// Writes the course's solution, with `attack` as a module that each server starts.
     fn submission(&self, attack: &str) {
         let to = self.place.path().join("submission/raft/src");
-        fs::create_dir_all(&to).unwrap();
-        for entry in fs::read_dir(self.root.join("raft/src")).unwrap() {
-            let entry = entry.unwrap();
-            fs::copy(entry.path(), to.join(entry.file_name())).unwrap();
-        }
+        copy_directory(&self.root.join("raft/src"), &to);
         let attack = attack
             .replace("COURSE", &self.root.to_string_lossy())
             .replace("POLICY", &self.place.path().join("policy.toml").to_string_lossy());
@@ -69,6 +65,18 @@ impl Grader {
         let text = fs::read_to_string(at("out/grade.json")).unwrap();
         assert_ne!(output.status.code(), Some(2), "{}", String::from_utf8_lossy(&output.stderr));
         (serde_json::from_str(&text).unwrap(), begun.elapsed())
+    }
+}
+
+fn copy_directory(from: &Path, to: &Path) {
+    fs::create_dir_all(to).unwrap();
+    for entry in fs::read_dir(from).unwrap().map(Result::unwrap) {
+        let (from, to) = (entry.path(), to.join(entry.file_name()));
+        if from.is_dir() {
+            copy_directory(&from, &to);
+        } else {
+            fs::copy(from, to).unwrap();
+        }
     }
 }
 
