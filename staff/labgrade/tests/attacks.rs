@@ -146,10 +146,10 @@ fn every_attack_ends_in_the_right_verdict() {
 #[test]
 fn verdicts_are_safe_without_namespaces() {
     let is_root = rustix::process::geteuid().is_root();
-    if is_root && !others_can_read_the_toolchain() {
-        println!("not tried: the toolchain lies where only root can read it");
-        return;
-    }
+    assert!(
+        !is_root || others_can_read_the_toolchain(),
+        "only root can read the toolchain: run this test as another user, or set RUSTUP_HOME to a copy that all can read"
+    );
     let grader = Grader::new(true);
     grader.submission(&ATTACK.replace("PORT", "9"));
     let (results, _) = grader.grade(100, 3);
