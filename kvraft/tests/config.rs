@@ -19,7 +19,7 @@ use labkit::{Clerks, Setup, Testbed, kv, raft_decoder};
 pub(crate) use labkit::{ELECTION, End, MessageControl, NO_SNAPSHOTS, Net};
 use labnode::{Persister, State};
 use labrpc::Client;
-use labtest::{Node, Run, Seat, Task, TestName};
+use labtest::{Node, NodeContext, Run, Task, TestName};
 use linearizability::models::KvStore;
 use raft::{Raft, RaftClient, RaftService};
 
@@ -142,7 +142,9 @@ impl Server {
 impl Config {
     fn new(run: &Run, name: TestName, setting: Setting) -> Config {
         let setup = Setup { decoder: raft_decoder!(raft), ..Setup::new(setting.servers, setting.net) };
-        let make = move |seat: Seat| Server::new(seat.me, seat.peers, seat.disk, setting.max_raft_state);
+        let make = move |context: NodeContext| {
+            Server::new(context.me, context.peers, context.disk, setting.max_raft_state)
+        };
         let testbed = Testbed::new(run, setup, make);
         let clerks = Clerks::new(&testbed, name);
         testbed.start_all();

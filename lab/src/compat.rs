@@ -4,14 +4,13 @@ pub use crate::commands::{container, doctor, simplify, staff, status};
 pub use crate::course::{labs, steps};
 pub use crate::engine::{builder, recorded_run as record, seed, time, workspace};
 pub use crate::grading::policy;
-pub use crate::outcome::verdict;
 pub use crate::system::{exit, files, signals};
 pub use crate::tracking::saved_results as progress;
 
 #[doc(hidden)]
 pub mod judge {
     pub use crate::engine::protocol::*;
-    pub use crate::outcome::run::{Run, RunResult};
+    pub use crate::outcome::run::{FinishedRun as Run, RunResult};
 
     pub type Became = RunResult;
     #[deprecated(note = "renamed to `Answer`")]
@@ -29,6 +28,11 @@ pub mod runner {
 #[doc(hidden)]
 pub mod trials {
     pub use crate::engine::{Engine, News, Over, Plan, Unit, fresh_seed, usual_seeds};
+}
+
+#[doc(hidden)]
+pub mod verdict {
+    pub use crate::outcome::verdict::{FailedSeed as Failure, TestVerdict as Verdict};
 }
 
 use crate::course::labs::Package;

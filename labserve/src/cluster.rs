@@ -137,7 +137,7 @@ impl Cluster {
         let (errors, output) = (process.stderr.take(), Arc::clone(&member.output));
         member.reader = errors.map(|errors| thread::spawn(move || read_output(errors, &output)));
         member.process = Some(process);
-        self.tell(server);
+        self.send_partition(server);
         Ok(())
     }
 
@@ -202,18 +202,18 @@ impl Cluster {
     /// Blocks all messages between a server and `others`, in both directions.
     pub(crate) fn cut(&mut self, server: usize, others: &[usize]) {
         self.members[server].cut = others.to_vec();
-        self.tell(server);
+        self.send_partition(server);
     }
 
     pub(crate) fn heal(&mut self) {
         for server in 0..SERVERS {
             self.members[server].cut.clear();
-            self.tell(server);
+            self.send_partition(server);
         }
     }
 
     /// Sends a server the list of those it is cut off from.
-    fn tell(&mut self, server: usize) {
+    fn send_partition(&mut self, server: usize) {
         let member = &mut self.members[server];
         let others: Vec<_> = member.cut.iter().map(usize::to_string).collect();
         if let Some(orders) = member.process.as_mut().and_then(|process| process.stdin.as_mut()) {

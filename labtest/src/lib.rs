@@ -27,7 +27,7 @@
 //! ```no_run
 //! use labnode::State;
 //! use labrpc::{Network, NetworkOptions, Service};
-//! use labtest::{Cluster, Node, Seat};
+//! use labtest::{Cluster, Node, NodeContext};
 //!
 //! #[derive(Clone)]
 //! struct Idle;
@@ -44,7 +44,7 @@
 //!
 //! labtest::run(|run| {
 //!     let network = Network::new(NetworkOptions { seed: run.seed(), ..NetworkOptions::default() });
-//!     let cluster = Cluster::new(run, network, 3, |_: Seat| Idle);
+//!     let cluster = Cluster::new(run, network, 3, |_: NodeContext| Idle);
 //!     for server in 0..cluster.servers() {
 //!         cluster.start(server);
 //!         cluster.connect(server);
@@ -77,7 +77,9 @@ mod runner;
 pub use labcluster::events;
 use labcluster::{cluster, name, oracles, rule, run, text};
 
-pub use cluster::{Applied, Applier, Cluster, FreshCluster, Node, Question, Seat, ServiceSnapshot, Shadow};
+pub use cluster::{
+    Applied, Applier, Cluster, FreshCluster, Node, NodeContext, Question, ServiceSnapshot, Shadow,
+};
 pub use compat::*;
 /// The allocator that a suite installs, so that in virtual time addresses are the same in every run of a seed.
 pub use labsim::Alloc;

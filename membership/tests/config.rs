@@ -13,7 +13,7 @@ use std::time::Duration;
 use labnode::membership::Members;
 use labrpc::{Faults, Network, NetworkOptions};
 use labtest::events::raft_decoder;
-use labtest::{Applier, Cluster, Node, Run, Seat, TestName};
+use labtest::{Applier, Cluster, Node, NodeContext, Run, TestName};
 use parking_lot::Mutex;
 use raft::{Raft, RaftClient, RaftService, State};
 
@@ -81,8 +81,8 @@ impl Node for Server {
 }
 
 impl Server {
-    fn new(seat: Seat, initial: Members) -> Server {
-        let Seat { me, peers, disk, incarnation, applied } = seat;
+    fn new(context: NodeContext, initial: Members) -> Server {
+        let NodeContext { me, peers, disk, incarnation, applied } = context;
         let (apply, messages) = crossbeam_channel::bounded(0);
         let snapshot = disk.snapshot();
         let raft =
@@ -99,8 +99,9 @@ impl Config {
             ..NetworkOptions::default()
         };
         let first = initial.clone();
-        let cluster =
-            Cluster::new(run, Network::new(options), peers, move |seat| Server::new(seat, first.clone()));
+        let cluster = Cluster::new(run, Network::new(options), peers, move |context| {
+            Server::new(context, first.clone())
+        });
         cluster.watch(raft_decoder!(raft));
         cluster.set_initial_members(&initial);
         let links = Links::of(cluster.network());

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use labrpc::{Faults, Network, NetworkOptions};
 use labtest::events::{Content, Endpoint};
-use labtest::{ClientHost, Cluster, Node, Run, Seat, Task, TestName, no_preempt};
+use labtest::{ClientHost, Cluster, Node, NodeContext, Run, Task, TestName, no_preempt};
 use parking_lot::Mutex;
 use ping::{PingClient, PingServer, PingService, Pinger, TallyReply};
 
@@ -82,7 +82,8 @@ impl Config {
         let latency = Duration::from_millis(1)..=Duration::from_millis(1);
         let network = Network::new(NetworkOptions { seed: run.seed(), latency, ..NetworkOptions::default() });
         network.set_faults(faults);
-        let cluster = Cluster::new(run, network, 1, |seat: Seat| Server(PingServer::new(seat.disk)));
+        let cluster =
+            Cluster::new(run, network, 1, |context: NodeContext| Server(PingServer::new(context.disk)));
         cluster.watch(|_, _| Content::Other);
         cluster.start(SERVER);
         cluster.connect(SERVER);

@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use labrpc::{Faults, Network, NetworkOptions};
-use labtest::{Applier, Cluster, Node, Run, Seat, Task, TestName, rules};
+use labtest::{Applier, Cluster, Node, NodeContext, Run, Task, TestName, rules};
 use parking_lot::Mutex;
 use raft::{Persister, Raft, RaftClient, RaftService, State};
 use rand::RngExt;
@@ -170,8 +170,8 @@ impl Node for Server {
 }
 
 impl Server {
-    fn new(seat: Seat, snapshots: bool, habits: Arc<[Habits]>) -> Server {
-        let Seat { me, peers, disk, incarnation, applied } = seat;
+    fn new(context: NodeContext, snapshots: bool, habits: Arc<[Habits]>) -> Server {
+        let NodeContext { me, peers, disk, incarnation, applied } = context;
         // A rendezvous channel. A peer that holds a lock while it sends keeps the lock until the service
         // takes the message, and the service may just be calling `snapshot`.
         let (apply, messages) = crossbeam_channel::bounded(0);
@@ -216,8 +216,9 @@ impl Config {
         network.set_faults(net.faults());
         let habits: Arc<[Habits]> = (0..servers).map(|_| Habits::default()).collect();
         let theirs = habits.clone();
-        let cluster =
-            Cluster::new(run, network, servers, move |seat| Server::new(seat, snapshots, theirs.clone()));
+        let cluster = Cluster::new(run, network, servers, move |context| {
+            Server::new(context, snapshots, theirs.clone())
+        });
         cluster.watch(wire::neutral);
         (0..servers).for_each(|server| cluster.start(server));
         (0..servers).for_each(|server| cluster.connect(server));

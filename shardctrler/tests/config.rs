@@ -10,7 +10,7 @@ use labkit::shards::{Configurations, Contract};
 use labkit::{Endpoint, HeldMessages, Net, Setup, Testbed, Watchdog, raft_decoder};
 use labnode::State;
 use labrpc::{Envelope, Fate, Faults, Kind};
-use labtest::{Node, Run, Seat, Task, TestName, rules};
+use labtest::{Node, NodeContext, Run, Task, TestName, rules};
 use raft::{Raft, RaftClient, RaftService};
 use shardctrler::{Clerk, Config as Configuration, CtrlerClient, CtrlerService, SHARDS, ShardCtrler};
 
@@ -62,9 +62,9 @@ impl Node for Server {
 }
 
 impl Server {
-    fn new(seat: Seat) -> Server {
-        let peers = seat.peers.into_iter().map(RaftClient::new).collect();
-        let ctrler = ShardCtrler::new(peers, seat.me, seat.disk);
+    fn new(context: NodeContext) -> Server {
+        let peers = context.peers.into_iter().map(RaftClient::new).collect();
+        let ctrler = ShardCtrler::new(peers, context.me, context.disk);
         Server { raft: ctrler.raft(), ctrler }
     }
 }

@@ -21,7 +21,7 @@ use labkit::{ClerkHistory, Endpoint, Groups, Setup, Testbed, Watchdog, kv, raft_
 pub(crate) use labkit::{NO_SNAPSHOTS, Net};
 use labnode::State;
 use labrpc::{Client, Fate, Faults, Notice};
-use labtest::{Node, Rule, Run, Seat, Task, TestName, rules};
+use labtest::{Node, NodeContext, Rule, Run, Task, TestName, rules};
 use linearizability::models::{KvInput, KvStore};
 use parking_lot::Mutex;
 use raft::{Raft, RaftClient, RaftService};
@@ -112,16 +112,16 @@ impl Node for Server {
 }
 
 impl Server {
-    fn new(seat: Seat, limit: Option<usize>) -> Server {
-        let (id, all) = (SERVERS.id_of(seat.me), seat.peers);
+    fn new(context: NodeContext, limit: Option<usize>) -> Server {
+        let (id, all) = (SERVERS.id_of(context.me), context.peers);
         let peers = all[members(id)].iter().cloned().map(RaftClient::new).collect();
-        let me = seat.me - members(id).start;
+        let me = context.me - members(id).start;
         if id == CONTROLLER {
-            let server = ShardCtrler::new(peers, me, seat.disk);
+            let server = ShardCtrler::new(peers, me, context.disk);
             return Server { raft: server.raft(), service: Part::Controller(server) };
         }
         let controllers = controllers(&all);
-        let server = ShardKv::new(peers, me, seat.disk, limit, id, controllers, make_end(all));
+        let server = ShardKv::new(peers, me, context.disk, limit, id, controllers, make_end(all));
         Server { raft: server.raft(), service: Part::Member(server) }
     }
 }
@@ -166,7 +166,7 @@ where
 impl Config {
     fn new(run: &Run, name: TestName, net: Net, limit: Option<usize>) -> Config {
         let setup = Setup { decoder: raft_decoder!(raft), ..Setup::in_groups(SERVERS, net) };
-        let testbed = Testbed::new(run, setup, move |seat| Server::new(seat, limit));
+        let testbed = Testbed::new(run, setup, move |context| Server::new(context, limit));
         testbed.start_all();
         let configurations = Arc::new(Configurations::new(run));
         let watchdog = Watchdog::start(run);

@@ -7,7 +7,7 @@ use crate::commands::env_vars;
 use crate::engine::recorded_run::Recording;
 use crate::engine::seed::Seed;
 use crate::engine::time::Time;
-use crate::outcome::verdict::Verdict;
+use crate::outcome::verdict::TestVerdict;
 use crate::system::exit;
 use crate::tracking::saved_results::run_to_repeat;
 
@@ -48,12 +48,12 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     variables.extend(args.log.iter().map(|spec| ("LAB_LOG", spec.clone())));
     let suite = selection.suite(test);
     let recording = Recording { suite, test: &test.name, seed, variables };
-    let recorded = recording.make_and_tell()?;
+    let recorded = recording.make_with_notice()?;
     println!("{}\n\n{}", recorded.shown, recorded.places().trim_end());
     Ok(match recorded.verdict {
-        Verdict::Passed => ExitCode::SUCCESS,
-        Verdict::Failed(_) => ExitCode::from(exit::FAILED),
-        Verdict::Unknown(why) => {
+        TestVerdict::Passed => ExitCode::SUCCESS,
+        TestVerdict::Failed(_) => ExitCode::from(exit::FAILED),
+        TestVerdict::Unknown(why) => {
             eprintln!("error: {why}");
             ExitCode::from(exit::UNKNOWN)
         }

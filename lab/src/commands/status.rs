@@ -199,10 +199,10 @@ fn advice(course: &Course, at: At, language: Language) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::outcome::verdict::Failure;
+    use crate::outcome::verdict::FailedSeed;
 
     fn failed() -> State {
-        State::Failed(Failure { seed: 7, rule: None, headline: "it is wrong".into() })
+        State::Failed(FailedSeed { seed: 7, rule: None, headline: "it is wrong".into() })
     }
 
     #[test]

@@ -29,7 +29,7 @@ use labsim_protocol::variable;
 use crate::course::labs::Package;
 use crate::engine::time::Time;
 use crate::engine::workspace::Selection;
-use crate::outcome::run::Run;
+use crate::outcome::run::FinishedRun;
 use crate::system::away_from_the_terminal;
 use launch::Running;
 
@@ -83,7 +83,7 @@ pub struct Unit {
 #[derive(Debug)]
 #[allow(clippy::large_enum_variant, reason = "most events are runs, and none is stored")]
 pub enum News {
-    Ran { test: usize, seed: u64, run: Run },
+    Ran { test: usize, seed: u64, run: FinishedRun },
     Ended { test: usize, cpu: Duration },
 }
 
@@ -92,7 +92,7 @@ pub trait Plan {
     /// The next unit to try, or `None` if there is nothing to do now. The engine asks again after each event.
     fn next(&mut self) -> Option<Unit>;
     /// Receives the result of a seed. It is inconclusive only if every attempt was.
-    fn ran(&mut self, test: usize, seed: u64, run: Run) -> io::Result<()> {
+    fn ran(&mut self, test: usize, seed: u64, run: FinishedRun) -> io::Result<()> {
         self.hear(News::Ran { test, seed, run })
     }
     /// Receives the end of a unit, with the user and system time of all its processes. After an interruption,
@@ -136,12 +136,12 @@ pub struct Engine<'a> {
     pub interrupts: &'a Receiver<()>,
 }
 
-/// A report of a unit to the engine.
-#[allow(clippy::large_enum_variant, reason = "most reports are runs")]
-enum Report {
+/// What a unit sends to the engine.
+#[allow(clippy::large_enum_variant, reason = "most events are runs")]
+enum UnitEvent {
     /// It waits for a processor.
     Waits,
-    Ran(u64, Run),
+    Ran(u64, FinishedRun),
     Ended(Duration),
 }
 
@@ -158,7 +158,7 @@ impl Engine<'_> {
             Time::Real => 1,
         };
         let running = Running::default();
-        let (sender, reports) = unbounded();
+        let (sender, events) = unbounded();
         let time_up =
             until.map_or_else(never, |until| after(until.saturating_duration_since(Instant::now())));
         thread::scope(|scope| {
@@ -170,8 +170,8 @@ impl Engine<'_> {
                     let Some(unit) = plan.next() else { break };
                     let (sender, running, number, test) = (sender.clone(), &running, begun, unit.test);
                     // Sending cannot fail, because the receiver lives until all units have ended.
-                    let tell = move |report| drop(sender.send((number, test, report)));
-                    scope.spawn(move || self.try_unit(running, &unit, together, tell));
+                    let send = move |event| drop(sender.send((number, test, event)));
+                    scope.spawn(move || self.try_unit(running, &unit, together, send));
                     (begun, under_way) = (begun + 1, under_way + 1);
                 }
                 if under_way == 0 {
@@ -181,16 +181,16 @@ impl Engine<'_> {
                 let mut end = None;
                 if over.is_none() {
                     select! {
-                        recv(reports) -> report => message = report.ok(),
+                        recv(events) -> event => message = event.ok(),
                         recv(self.interrupts) -> _ => end = Some(Ok(Over::Interrupted)),
                         recv(time_up) -> _ => end = Some(Ok(Over::Enough)),
                     }
                 } else {
-                    message = reports.recv().ok();
+                    message = events.recv().ok();
                 }
-                if let Some((number, test, report)) = message {
-                    let heard = match report {
-                        Report::Waits => {
+                if let Some((number, test, event)) = message {
+                    let heard = match event {
+                        UnitEvent::Waits => {
                             waiting.insert(number);
                             // If some units are running, the others are waiting for those.
                             if waiting.len() == under_way {
@@ -198,8 +198,8 @@ impl Engine<'_> {
                             }
                             continue;
                         }
-                        Report::Ran(seed, run) => plan.ran(test, seed, run),
-                        Report::Ended(cpu) => {
+                        UnitEvent::Ran(seed, run) => plan.ran(test, seed, run),
+                        UnitEvent::Ended(cpu) => {
                             under_way -= 1;
                             plan.ended(test, cpu)
                         }
@@ -219,7 +219,7 @@ impl Engine<'_> {
     }
 
     /// Tries a unit and reports all its events.
-    fn try_unit(&self, running: &Running, unit: &Unit, together: bool, tell: impl Fn(Report) + Sync) {
+    fn try_unit(&self, running: &Running, unit: &Unit, together: bool, send: impl Fn(UnitEvent) + Sync) {
         let test = &self.selection.tests[unit.test];
         let command = || {
             let mut command = self.selection.suite(test).command(&test.name, |name| KEPT.contains(&name));
@@ -236,8 +236,9 @@ impl Engine<'_> {
         let is_bounded = unit.trim.as_ref().is_some_and(|trim| trim.messages_max.is_some());
         let attempts = if is_bounded { 1 } else { protocol::ATTEMPTS };
         let mut cpu = Duration::ZERO;
-        let attempt = |seeds: &[u64], each: &mut dyn FnMut(u64, Run)| {
-            let tried = running.try_seeds(&command, seeds, unit.trim.as_ref(), each, || tell(Report::Waits));
+        let attempt = |seeds: &[u64], each: &mut dyn FnMut(u64, FinishedRun)| {
+            let tried =
+                running.try_seeds(&command, seeds, unit.trim.as_ref(), each, || send(UnitEvent::Waits));
             // If the process could not be started, the only result is the reason.
             let (used, broken) = tried.unwrap_or_else(|error| (Duration::ZERO, Some(error.to_string())));
             cpu += used;
@@ -245,8 +246,8 @@ impl Engine<'_> {
         };
         // The only possible error is the interruption, which the plan knows about.
         let _ = protocol::retry(attempts, &unit.seeds, attempt, |seed, run| {
-            tell(Report::Ran(seed, run));
+            send(UnitEvent::Ran(seed, run));
         });
-        tell(Report::Ended(cpu));
+        send(UnitEvent::Ended(cpu));
     }
 }

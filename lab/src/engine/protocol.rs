@@ -10,7 +10,7 @@ use labrecord::Objection;
 use labsim_protocol::{Message, Notes, Request, SeedResult, Status, Warning, WarningKind, variable};
 
 use crate::course::labs::Lab;
-use crate::outcome::run::{Run, RunResult};
+use crate::outcome::run::{FinishedRun, RunResult};
 
 /// The environment variable that makes a suite listen on the channel.
 pub const ASKS: (&str, &str) = (variable::JUDGE, "2");
@@ -24,7 +24,7 @@ pub const ATTEMPTS: usize = 3;
 #[derive(Debug, Default)]
 pub struct Answer {
     /// Results by seed.
-    pub runs: BTreeMap<u64, Run>,
+    pub runs: BTreeMap<u64, FinishedRun>,
     /// `None` if the answer is complete, otherwise the reason.
     pub broken: Option<String>,
 }
@@ -54,7 +54,7 @@ pub(crate) fn hear_each(
     from: &mut impl Read,
     nonce: [u8; 16],
     seeds: &[u64],
-    mut each: impl FnMut(u64, Run),
+    mut each: impl FnMut(u64, FinishedRun),
     waits: impl Fn(),
 ) -> Option<String> {
     let mut heard = BTreeSet::new();
@@ -90,8 +90,8 @@ pub(crate) fn hear_each(
 pub fn retry(
     attempts: usize,
     seeds: &[u64],
-    mut attempt: impl FnMut(&[u64], &mut dyn FnMut(u64, Run)) -> io::Result<Option<String>>,
-    mut each: impl FnMut(u64, Run),
+    mut attempt: impl FnMut(&[u64], &mut dyn FnMut(u64, FinishedRun)) -> io::Result<Option<String>>,
+    mut each: impl FnMut(u64, FinishedRun),
 ) -> io::Result<()> {
     let mut left = seeds.to_vec();
     for number in 1..=attempts {
@@ -106,7 +106,7 @@ pub fn retry(
             }
         })?;
         let why = broken.unwrap_or_else(|| "the suite reported no result".into());
-        unknown.extend(open.into_iter().map(|seed| (seed, Run::unknown(&why))));
+        unknown.extend(open.into_iter().map(|seed| (seed, FinishedRun::unknown(&why))));
         if number == attempts {
             unknown.into_iter().for_each(|(seed, run)| each(seed, run));
             break;
@@ -122,7 +122,7 @@ pub fn retry(
 /// Reads the result file of a suite that ran one test as for a user and printed `output`. Returns the
 /// seed and the result, or an error that says what is wrong with the file.
 #[cfg(any(test, not(target_os = "linux")))]
-pub(crate) fn witnessed(left: &[u8], output: &[u8]) -> Result<(u64, Run), String> {
+pub(crate) fn witnessed(left: &[u8], output: &[u8]) -> Result<(u64, FinishedRun), String> {
     match Message::read(&mut &left[..], [0; 16]) {
         Ok(Message::Result(result)) => Ok((
             result.seed,
@@ -136,7 +136,7 @@ pub(crate) fn witnessed(left: &[u8], output: &[u8]) -> Result<(u64, Run), String
     }
 }
 
-fn run_of(result: SeedResult) -> Run {
+fn run_of(result: SeedResult) -> FinishedRun {
     let SeedResult { status, elapsed, text, record, output, notes, .. } = result;
     let became = match status {
         Status::Passed => RunResult::Passed,
@@ -148,7 +148,7 @@ fn run_of(result: SeedResult) -> Run {
         Objection::decode_with(&record).unwrap_or_else(|_| (Objection::new(&text), None));
     let Notes { warnings, diagnosis, measurements } =
         notes.unwrap_or_else(|| notes_of_earlier_release(&output));
-    Run {
+    FinishedRun {
         became,
         text,
         objection: Box::new(objection),
@@ -247,12 +247,12 @@ mod tests {
     /// Regression test: one command tried an inconclusive run for ever, and another did not try it again.
     #[test]
     fn inconclusive_runs_are_tried_three_times_and_others_once() {
-        let passed = || Run { became: RunResult::Passed, ..Run::unknown("") };
+        let passed = || FinishedRun { became: RunResult::Passed, ..FinishedRun::unknown("") };
         let (mut tried, mut results) = (Vec::new(), Vec::new());
-        let attempt = |seeds: &[u64], each: &mut dyn FnMut(u64, Run)| {
+        let attempt = |seeds: &[u64], each: &mut dyn FnMut(u64, FinishedRun)| {
             tried.push(seeds.to_vec());
             for seed in seeds.iter().filter(|seed| **seed != 3) {
-                each(*seed, if *seed == 2 { Run::unknown("killed") } else { passed() });
+                each(*seed, if *seed == 2 { FinishedRun::unknown("killed") } else { passed() });
             }
             // The third seed gets its result at the second attempt.
             if tried.len() == 2 {
@@ -266,11 +266,12 @@ mod tests {
         let known = |seed| (seed, RunResult::Passed, String::new());
         assert_eq!(results, [known(1), known(4), known(3), (2, RunResult::Unknown, "killed".into())]);
 
-        let broken = |_: &[u64], _: &mut dyn FnMut(u64, Run)| Ok(Some("it died".to_owned()));
+        let broken = |_: &[u64], _: &mut dyn FnMut(u64, FinishedRun)| Ok(Some("it died".to_owned()));
         let mut results = Vec::new();
         retry(ATTEMPTS, &[5], broken, |seed, run| results.push((seed, run.text))).unwrap();
         assert_eq!(results, [(5, "it died".to_owned())]);
-        let interrupted = |_: &[u64], _: &mut dyn FnMut(u64, Run)| Err(io::ErrorKind::Interrupted.into());
+        let interrupted =
+            |_: &[u64], _: &mut dyn FnMut(u64, FinishedRun)| Err(io::ErrorKind::Interrupted.into());
         retry(ATTEMPTS, &[5], interrupted, |_, _| panic!("it has no result")).unwrap_err();
     }
 

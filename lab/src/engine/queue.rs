@@ -13,9 +13,9 @@ use crate::engine::time::Time;
 use crate::engine::workspace::{Selection, short_name};
 use crate::engine::{Engine, Plan, Unit, unit_size};
 use crate::outcome::cause::Cause;
-use crate::outcome::run::{Run, RunResult};
+use crate::outcome::run::{FinishedRun, RunResult};
 use crate::outcome::tally::{Outcome, Tally};
-use crate::outcome::verdict::{Failure, Verdict};
+use crate::outcome::verdict::{FailedSeed, TestVerdict};
 use crate::terminal::progress_display::Board;
 use crate::terminal::text::folded;
 
@@ -44,7 +44,7 @@ struct QueuedTest {
     /// The seeds that follow when those in `waiting` have their results.
     batches: Batches,
     /// Runs that failed in real time while other runs may have disturbed them. Each is repeated alone.
-    doubtful: BTreeMap<u64, Run>,
+    doubtful: BTreeMap<u64, FinishedRun>,
     /// The number of failed runs for each rule or place.
     symptoms: BTreeMap<String, u32>,
     /// The number of processes that are running this test.
@@ -138,10 +138,12 @@ impl Suite {
         engine.carry_out(None, &mut queue)?;
         let tally = queue.into_tallies().remove(0);
         let (verdict, output) = match tally.outcome() {
-            Outcome::Passed | Outcome::Untested => (Verdict::Passed, String::new()),
-            Outcome::Failed(first) => (Verdict::Failed(first.failure.clone()), first.report.clone()),
-            Outcome::TooSlow(why) | Outcome::Inconclusive { why, .. } => (Verdict::Unknown(why.clone()), why),
-            Outcome::Unfinished => (Verdict::Unknown("not all seeds were tried".into()), String::new()),
+            Outcome::Passed | Outcome::Untested => (TestVerdict::Passed, String::new()),
+            Outcome::Failed(first) => (TestVerdict::Failed(first.failure.clone()), first.report.clone()),
+            Outcome::TooSlow(why) | Outcome::Inconclusive { why, .. } => {
+                (TestVerdict::Unknown(why.clone()), why)
+            }
+            Outcome::Unfinished => (TestVerdict::Unknown("not all seeds were tried".into()), String::new()),
         };
         Ok(TestResult { verdict, cpu: tally.cpu, output, untested_runs: tally.warnings.untested_runs })
     }
@@ -164,7 +166,7 @@ impl Plan for Queue {
         Some(Unit { test, seeds, trim: None })
     }
 
-    fn ran(&mut self, test: usize, seed: u64, run: Run) -> io::Result<()> {
+    fn ran(&mut self, test: usize, seed: u64, run: FinishedRun) -> io::Result<()> {
         let is_doubtful = run.became == RunResult::Failed && self.runs_together();
         let queued = &mut self.tests[test];
         match queued.doubtful.remove(&seed) {
@@ -172,7 +174,7 @@ impl Plan for Queue {
             earlier => {
                 if let (Some(earlier), Some(board)) = (earlier, &mut self.board) {
                     let (name, headline) =
-                        (short_name(&queued.name), Failure::new(seed, &earlier.objection).headline);
+                        (short_name(&queued.name), FailedSeed::new(seed, &earlier.objection).headline);
                     let alone = match run.became {
                         RunResult::Passed => "passed alone",
                         RunResult::Failed => "failed alone too",
@@ -225,7 +227,7 @@ impl QueuedTest {
         self.tally.passed == 0 && self.tally.failed > 0 && self.tally.cpu >= SLOW * self.tally.failed
     }
 
-    fn count(&mut self, seed: u64, run: Run) {
+    fn count(&mut self, seed: u64, run: FinishedRun) {
         if run.became == RunResult::Failed {
             *self.symptoms.entry(run.objection.cause()).or_default() += 1;
         }
@@ -287,8 +289,8 @@ mod tests {
         Queue::new(&selection, seeds, Time::Sim, Stop::AfterSlowFailures, None)
     }
 
-    fn run(became: RunResult) -> Run {
-        Run { became, ..Run::unknown("it is wrong") }
+    fn run(became: RunResult) -> FinishedRun {
+        FinishedRun { became, ..FinishedRun::unknown("it is wrong") }
     }
 
     /// Runs a queue in which `becomes` gives the result for each test and seed. Returns the number of runs.

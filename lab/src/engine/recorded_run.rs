@@ -11,8 +11,8 @@ use crate::engine::launch::Running;
 
 use crate::engine::seed::Seed;
 use crate::engine::suite::Suite;
-use crate::outcome::run::{Run, RunResult};
-use crate::outcome::verdict::Verdict;
+use crate::outcome::run::{FinishedRun, RunResult};
+use crate::outcome::verdict::TestVerdict;
 use crate::system::files::write_whole;
 use crate::terminal::progress_display::WAITING;
 
@@ -32,7 +32,7 @@ pub struct Recording<'a> {
 /// The result of a recorded run.
 #[derive(Clone, Debug)]
 pub struct Recorded {
-    pub verdict: Verdict,
+    pub verdict: TestVerdict,
     /// The output, formatted for the terminal.
     pub shown: String,
     /// The output without colours, in a file. This file, the log and the page are `None` if the run ended
@@ -59,16 +59,16 @@ struct LogLine {
 impl Recording<'_> {
     /// Makes the run. Blocks until it ends.
     pub fn make(&self) -> io::Result<Recorded> {
-        self.make_heeding(|| {})
+        self.make_with(|| {})
     }
 
     /// Like [`make`](Recording::make), but prints a message on standard error if the run has to wait for
     /// other test runs.
-    pub(crate) fn make_and_tell(&self) -> io::Result<Recorded> {
-        self.make_heeding(|| eprintln!("{WAITING}"))
+    pub(crate) fn make_with_notice(&self) -> io::Result<Recorded> {
+        self.make_with(|| eprintln!("{WAITING}"))
     }
 
-    fn make_heeding(&self, waits: impl Fn()) -> io::Result<Recorded> {
+    fn make_with(&self, waits: impl Fn()) -> io::Result<Recorded> {
         let Recording { suite, test, seed, variables } = self;
         // Pass the directory to the run, so that both use the same one.
         let reports = suite.reports();
@@ -101,7 +101,7 @@ impl Recording<'_> {
         let (seeds, trim) = ([seed.number], seed.trim.as_ref());
         let each = |_, its| run = Some(its);
         let (_, broken) = Running::default().try_seeds(&command, &seeds, trim, each, waits)?;
-        let run = run.unwrap_or_else(|| Run::unknown(&broken.unwrap_or_default()));
+        let run = run.unwrap_or_else(|| FinishedRun::unknown(&broken.unwrap_or_default()));
         let there = |path: PathBuf| path.is_file().then_some(path);
         let log = there(log);
         let events = log.as_ref().and_then(|log| fs::read_to_string(log).ok()).unwrap_or_default();
@@ -119,7 +119,7 @@ impl Recording<'_> {
         }
         write_whole(&report, without_colours(&shown))?;
         let (report, page) = (there(report), there(page));
-        Ok(Recorded { verdict: Verdict::of(seed.number, &run), shown, report, log, page, build, stuck })
+        Ok(Recorded { verdict: TestVerdict::of(seed.number, &run), shown, report, log, page, build, stuck })
     }
 }
 

@@ -12,7 +12,7 @@ use std::time::Duration;
 use crate::course::labs::{Lab, Package};
 use crate::engine::builder::target_directory;
 use crate::engine::launch::{path_of, program};
-use crate::outcome::verdict::Verdict;
+use crate::outcome::verdict::TestVerdict;
 
 /// The arguments with which a suite lists its tests.
 pub const LIST_ARGUMENTS: [&str; 3] = ["--list", "--format", "terse"];
@@ -73,7 +73,7 @@ pub struct RunOptions {
 /// The result of one test.
 #[derive(Clone, Debug)]
 pub struct TestResult {
-    pub verdict: Verdict,
+    pub verdict: TestVerdict,
     /// User and system time of the process and all its descendants.
     pub cpu: Duration,
     pub output: String,

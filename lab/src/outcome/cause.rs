@@ -3,7 +3,7 @@
 //! Different bugs break the same rule, and most checks are in helpers that many tests share. So neither the rule
 //! nor the place of a check makes two failures alike.
 
-use super::run::Run;
+use super::run::FinishedRun;
 use crate::starter::parts::in_room;
 
 /// Even equal causes may come from different bugs, so texts say what is equal: see [`Cause::shared`].
@@ -18,7 +18,7 @@ pub enum Cause {
 }
 
 impl Cause {
-    pub fn of(run: &Run) -> Cause {
+    pub fn of(run: &FinishedRun) -> Cause {
         let (rule, diagnosis) = (run.objection.rule.clone(), run.diagnosis.clone());
         match (run.objection.place.clone(), diagnosis) {
             (Some(place), diagnosis) if rule.is_none() && in_room(&place.replace('\\', "/")) => {
@@ -45,7 +45,7 @@ mod tests {
 
     fn cause(text: &str, rule: &str, place: &str, diagnosis: &str) -> Cause {
         let some = |text: &str| (!text.is_empty()).then(|| text.to_owned());
-        let mut run = Run::unknown(text);
+        let mut run = FinishedRun::unknown(text);
         (run.objection.rule, run.objection.place, run.diagnosis) = (some(rule), some(place), some(diagnosis));
         Cause::of(&run)
     }

@@ -1,4 +1,4 @@
-//! Results as data: a [`run::Run`] for each seed, which a [`tally::Tally`] adds up to the [`tally::Outcome`] of a
+//! Results as data: a [`run::FinishedRun`] for each seed, which a [`tally::Tally`] adds up to the [`tally::Outcome`] of a
 //! test. Every command and the grader show these, and none reads a sentence to learn what happened.
 
 pub mod cause;

@@ -1,4 +1,4 @@
-//! [`Run`]: the result of one seed of one test.
+//! [`FinishedRun`]: the result of one seed of one test.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use labsim_protocol::{Measurement, Warning};
 
 /// The result of one run.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Run {
+pub struct FinishedRun {
     pub became: RunResult,
     /// The summary of a run that passed, or the reason of a failure.
     pub text: String,
@@ -35,10 +35,10 @@ pub enum RunResult {
     Unknown,
 }
 
-impl Run {
+impl FinishedRun {
     /// A run without a result, for this reason.
-    pub fn unknown(why: &str) -> Run {
-        Run {
+    pub fn unknown(why: &str) -> FinishedRun {
+        FinishedRun {
             became: RunResult::Unknown,
             text: why.to_owned(),
             objection: Box::new(Objection::new(why)),

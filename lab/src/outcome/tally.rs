@@ -6,8 +6,8 @@ use std::time::Duration;
 use labrecord::Objection;
 
 use super::cause::Cause;
-use super::run::{Run, RunResult};
-use super::verdict::Failure;
+use super::run::{FinishedRun, RunResult};
+use super::verdict::FailedSeed;
 use super::warnings::Warnings;
 
 /// The results of a test so far.
@@ -62,7 +62,7 @@ pub enum Outcome<'a> {
 /// The failure that is shown for a test.
 #[derive(Clone, Debug)]
 pub struct FirstFailure {
-    pub failure: Failure,
+    pub failure: FailedSeed,
     pub cause: Cause,
     /// The rule or the place. Failures with different causes may share it.
     pub symptom: String,
@@ -81,7 +81,7 @@ impl Tally {
     }
 
     /// Adds the result of a seed, unless the seed has one already or does not belong to the test.
-    pub fn count(&mut self, seed: u64, run: Run) {
+    pub fn count(&mut self, seed: u64, run: FinishedRun) {
         let Some(position) = self.open.remove(&seed) else { return };
         match run.became {
             RunResult::Passed => {
@@ -141,9 +141,9 @@ impl Outcome<'_> {
 }
 
 impl FirstFailure {
-    pub fn of(seed: u64, run: Run) -> FirstFailure {
+    pub fn of(seed: u64, run: FinishedRun) -> FirstFailure {
         let (failure, cause, symptom) =
-            (Failure::new(seed, &run.objection), Cause::of(&run), run.objection.cause());
+            (FailedSeed::new(seed, &run.objection), Cause::of(&run), run.objection.cause());
         let Objection { text, place, .. } = *run.objection;
         FirstFailure { failure, cause, symptom, text, place, report: run.text }
     }
@@ -160,8 +160,8 @@ impl FirstFailure {
 mod tests {
     use super::*;
 
-    fn run(became: RunResult) -> Run {
-        Run { became, ..Run::unknown("why") }
+    fn run(became: RunResult) -> FinishedRun {
+        FinishedRun { became, ..FinishedRun::unknown("why") }
     }
 
     /// Published seeds come first, and students can replay those.

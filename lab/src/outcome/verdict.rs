@@ -3,20 +3,20 @@
 use labrecord::Objection;
 use serde::{Deserialize, Serialize};
 
-use crate::outcome::run::{Run, RunResult};
+use crate::outcome::run::{FinishedRun, RunResult};
 
 /// The verdict on one test over some seeds.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum TestVerdict {
     Passed,
-    Failed(Failure),
+    Failed(FailedSeed),
     /// Inconclusive, with the reason.
     Unknown(String),
 }
 
 /// A failure as it is stored: the smallest seed that failed, and the reason.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Failure {
+pub struct FailedSeed {
     pub seed: u64,
     /// The broken rule, if there is one. It is also the name of its page in `docs/rules`.
     pub rule: Option<String>,
@@ -27,25 +27,25 @@ pub struct Failure {
 /// longer.
 const HEADLINE_MAX: usize = 600;
 
-impl Verdict {
+impl TestVerdict {
     /// The verdict of a single run.
-    pub fn of(seed: u64, run: &Run) -> Verdict {
+    pub fn of(seed: u64, run: &FinishedRun) -> TestVerdict {
         match run.became {
-            RunResult::Passed => Verdict::Passed,
-            RunResult::Failed => Verdict::Failed(Failure::new(seed, &run.objection)),
-            RunResult::Unknown => Verdict::Unknown(run.text.clone()),
+            RunResult::Passed => TestVerdict::Passed,
+            RunResult::Failed => TestVerdict::Failed(FailedSeed::new(seed, &run.objection)),
+            RunResult::Unknown => TestVerdict::Unknown(run.text.clone()),
         }
     }
 }
 
-impl Failure {
-    pub fn new(seed: u64, objection: &Objection) -> Failure {
+impl FailedSeed {
+    pub fn new(seed: u64, objection: &Objection) -> FailedSeed {
         let mut headline = objection.headline().to_owned();
         if let Some((end, _)) = headline.char_indices().nth(HEADLINE_MAX) {
             headline.truncate(end);
             headline += "...";
         }
-        Failure { seed, rule: objection.rule.clone(), headline }
+        FailedSeed { seed, rule: objection.rule.clone(), headline }
     }
 }
 
@@ -55,7 +55,7 @@ mod tests {
 
     #[test]
     fn long_headlines_are_cut() {
-        let long = Failure::new(1, &Objection::new("ä".repeat(2 * HEADLINE_MAX))).headline;
+        let long = FailedSeed::new(1, &Objection::new("ä".repeat(2 * HEADLINE_MAX))).headline;
         assert_eq!(long.chars().count(), HEADLINE_MAX + 3);
     }
 }

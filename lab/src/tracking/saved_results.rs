@@ -14,7 +14,7 @@ use crate::course::labs::{Lab, Package};
 use crate::engine::seed::Seed;
 use crate::engine::workspace::{Selection, Workspace};
 use crate::outcome::tally::Tally;
-use crate::outcome::verdict::Failure;
+use crate::outcome::verdict::FailedSeed;
 use crate::outcome::warnings::Warnings;
 use crate::system::files::{fingerprint, read_results, write_whole};
 
@@ -83,7 +83,7 @@ struct Known {
     /// The number of seeds with which it passed.
     passed: u32,
     /// The latest failure.
-    failure: Option<Failure>,
+    failure: Option<FailedSeed>,
     /// Whether the test fails now but passed with earlier sources.
     #[serde(default)]
     had_passed: bool,
@@ -103,7 +103,7 @@ pub enum State {
     },
     /// Passed with earlier sources.
     Stale,
-    Failed(Failure),
+    Failed(FailedSeed),
 }
 
 impl Progress {
@@ -119,7 +119,7 @@ impl Progress {
 
     /// Adds the result of a test, given by its short name, with these `sources`. A failure stays until the
     /// sources change, even if other seeds pass.
-    pub fn note(&mut self, test: &str, sources: u64, passed: u32, failure: Option<Failure>) {
+    pub fn note(&mut self, test: &str, sources: u64, passed: u32, failure: Option<FailedSeed>) {
         let before = self.tests.remove(test);
         let had_passed = before.as_ref().is_some_and(|known| {
             known.had_passed || known.sources != sources && known.passed > 0 && known.failure.is_none()
@@ -217,8 +217,8 @@ fn last_failing_seed(root: &Path, test: &str) -> io::Result<Seed> {
 mod tests {
     use super::*;
 
-    fn failure(seed: u64) -> Failure {
-        Failure { seed, rule: None, headline: "it is wrong".into() }
+    fn failure(seed: u64) -> FailedSeed {
+        FailedSeed { seed, rule: None, headline: "it is wrong".into() }
     }
 
     #[test]
@@ -303,10 +303,10 @@ mod tests {
     /// Regression test: after Ctrl-C, one seed that had passed made a step count as done.
     #[test]
     fn a_test_without_an_outcome_is_not_stored() {
-        use crate::outcome::run::{Run, RunResult};
+        use crate::outcome::run::{FinishedRun, RunResult};
         let (mut progress, mut tally) = (Progress::default(), Tally::new(&[1, 2]));
         for (seed, state) in [(1, State::Open), (2, State::Passed { seeds: 2 })] {
-            tally.count(seed, Run { became: RunResult::Passed, ..Run::unknown("") });
+            tally.count(seed, FinishedRun { became: RunResult::Passed, ..FinishedRun::unknown("") });
             progress.note_tally("a_2A", 1, &tally);
             assert_eq!(progress.of("a_2A", 1), state);
         }

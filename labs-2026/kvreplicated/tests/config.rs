@@ -11,7 +11,7 @@ use labkit::versioned::{TestClerk, TestClerks};
 use labkit::{MessageControl, Setup, Testbed, raft_decoder, versioned_store};
 pub(crate) use labkit::{NO_SNAPSHOTS, Net};
 use labnode::State;
-use labtest::{Node, Run, Seat, TestName};
+use labtest::{Node, NodeContext, Run, TestName};
 use raft::{Raft, RaftClient, RaftService};
 
 /// Number of seeds for each test, unless the environment sets another.
@@ -67,9 +67,9 @@ impl Node for Server {
 
 impl Config {
     fn new(run: &Run, name: TestName, servers: usize, net: Net, max_raft_state: Option<usize>) -> Config {
-        let make = move |seat: Seat| {
-            let peers = seat.peers.into_iter().map(RaftClient::new).collect();
-            let kv = KvServer::new(peers, seat.me, seat.disk, max_raft_state);
+        let make = move |context: NodeContext| {
+            let peers = context.peers.into_iter().map(RaftClient::new).collect();
+            let kv = KvServer::new(peers, context.me, context.disk, max_raft_state);
             Server { raft: kv.raft(), kv }
         };
         let testbed =

@@ -20,7 +20,7 @@ use labkit::{Endpoint, Groups, Setup, Testbed, raft_decoder, versioned_store};
 pub(crate) use labkit::{NO_SNAPSHOTS, Net};
 use labnode::State;
 use labrpc::Client;
-use labtest::{Node, Run, Seat, Task, TestName, rules};
+use labtest::{Node, NodeContext, Run, Task, TestName, rules};
 use raft::{Raft, RaftClient, RaftService};
 
 pub(crate) use controller::Background;
@@ -123,13 +123,13 @@ pub(crate) enum Server {
 }
 
 impl Server {
-    fn new(seat: Seat, limit: Option<usize>) -> Server {
-        if seat.me == STORE {
+    fn new(context: NodeContext, limit: Option<usize>) -> Server {
+        if context.me == STORE {
             return Server::Store(KvServer::new());
         }
-        let gid = group_of(seat.me);
-        let peers = seat.peers[members(gid)].iter().cloned().map(RaftClient::new).collect();
-        let group = Group::new(peers, gid, seat.me - members(gid).start, seat.disk, limit);
+        let gid = group_of(context.me);
+        let peers = context.peers[members(gid)].iter().cloned().map(RaftClient::new).collect();
+        let group = Group::new(peers, gid, context.me - members(gid).start, context.disk, limit);
         let raft = group.raft();
         Server::Member(group, raft)
     }
@@ -161,7 +161,7 @@ impl Config {
     fn new(run: &Run, name: TestName, net: Net, groups: usize, limit: Option<usize>) -> Config {
         let setup =
             Setup { decoder: raft_decoder!(raft), ..Setup::in_groups(Groups::new(&LAYOUT[..=groups]), net) };
-        let testbed = Testbed::new(run, setup, move |seat| Server::new(seat, limit));
+        let testbed = Testbed::new(run, setup, move |context| Server::new(context, limit));
         testbed.start_server(STORE);
         let clerks = TestClerks::new(&testbed, name);
         Config { clerks, controllers: Controllers::new(&testbed), traffic: Traffic::watch(&testbed), testbed }

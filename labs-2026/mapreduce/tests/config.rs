@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use labrpc::{Client, Faults, Network, NetworkOptions};
 use labtest::events::Content;
-use labtest::{Cluster, Node, Run, Seat, TestName};
+use labtest::{Cluster, Node, NodeContext, Run, TestName};
 use mapreduce::{Coordinator, CoordinatorClient, CoordinatorService};
 use rand::rngs::StdRng;
 
@@ -84,9 +84,9 @@ impl Job {
         let inputs: Vec<String> = workload.inputs.iter().map(|(name, _)| name.clone()).collect();
         let n_reduce = workload.n_reduce();
         let network = Network::new(NetworkOptions { seed: run.seed(), ..NetworkOptions::default() });
-        let cluster = Cluster::new(run, network, 1 + workers, move |seat: Seat| match seat.me {
+        let cluster = Cluster::new(run, network, 1 + workers, move |context: NodeContext| match context.me {
             COORDINATOR => Server::Coordinator(Coordinator::new(inputs.clone(), n_reduce)),
-            _ => Server::Worker(seat.peers[COORDINATOR].clone()),
+            _ => Server::Worker(context.peers[COORDINATOR].clone()),
         });
         cluster.watch(|_, _| Content::Other);
         let shared = Arc::new(Shared::new(workload));

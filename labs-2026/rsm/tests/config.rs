@@ -9,7 +9,7 @@ use std::sync::Arc;
 pub(crate) use labkit::{ELECTION, NO_SNAPSHOTS};
 use labkit::{Net, Setup, Testbed, raft_decoder};
 use labnode::State;
-use labtest::{Node, Run, Seat, TestName, rules, servers};
+use labtest::{Node, NodeContext, Run, TestName, rules, servers};
 use raft::{Raft, RaftClient, RaftService};
 use rsm::Rsm;
 
@@ -70,10 +70,15 @@ impl Config {
     fn new(run: &Run, max_raft_state: Option<usize>) -> Config {
         let ledger = Arc::new(Ledger::default());
         let shared = ledger.clone();
-        let make = move |seat: Seat| {
-            let peers = seat.peers.into_iter().map(RaftClient::new).collect();
-            let rsm =
-                Rsm::new(peers, seat.me, seat.disk, max_raft_state, Counter::new(seat.incarnation, &shared));
+        let make = move |context: NodeContext| {
+            let peers = context.peers.into_iter().map(RaftClient::new).collect();
+            let rsm = Rsm::new(
+                peers,
+                context.me,
+                context.disk,
+                max_raft_state,
+                Counter::new(context.incarnation, &shared),
+            );
             Server { raft: rsm.raft(), rsm }
         };
         let setup = Setup { decoder: raft_decoder!(raft), ..Setup::new(ALL.len(), Net::Near) };

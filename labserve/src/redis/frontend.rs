@@ -21,7 +21,7 @@ use super::session::{Action, Session, Settings};
 use crate::limits::Limits;
 use crate::store::Store;
 use crate::store::capacity::max_bytes;
-use crate::store::job::{Failure, Job};
+use crate::store::job::{Job, StoreError};
 use crate::threads::spawn;
 
 const LISTENER: Token = Token(0);
@@ -33,7 +33,7 @@ const TICK: Duration = Duration::from_millis(100);
 const TURN: usize = 256;
 
 /// The result of a client's job.
-type Finished = (Token, Arc<Job>, Result<Reply, Failure>);
+type Finished = (Token, Arc<Job>, Result<Reply, StoreError>);
 
 /// Carries results from other threads to the frontend.
 struct Results {
@@ -60,7 +60,7 @@ struct Client {
     /// The length of its keys and value.
     job_bytes: usize,
     /// The answer to overdue commands.
-    failure: Failure,
+    failure: StoreError,
     /// The connection's share of `Frontend::held_bytes`.
     held_bytes: usize,
 }
@@ -179,7 +179,7 @@ impl Frontend {
                 let connection = Connection::new(stream, Session::new(token.0, self.settings));
                 self.clients.insert(
                     token,
-                    Client { connection, job: None, job_bytes: 0, failure: Failure::Late, held_bytes: 0 },
+                    Client { connection, job: None, job_bytes: 0, failure: StoreError::Late, held_bytes: 0 },
                 );
             }
         }
@@ -263,8 +263,8 @@ impl Frontend {
         if client.job.take_if(|current| Arc::ptr_eq(current, &job)).is_none() {
             return;
         }
-        if let Err(failure @ (Failure::NoMajority | Failure::Late | Failure::Unknown)) = result {
-            client.failure = if failure == Failure::Unknown { Failure::Late } else { failure };
+        if let Err(failure @ (StoreError::NoMajority | StoreError::Late | StoreError::Unknown)) = result {
+            client.failure = if failure == StoreError::Unknown { StoreError::Late } else { failure };
             client.connection.mark_overdue();
         }
         client.connection.reply(&result.unwrap_or_else(Reply::from));

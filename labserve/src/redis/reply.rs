@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 
 use crate::store::Answer;
-use crate::store::job::Failure;
+use crate::store::job::StoreError;
 
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Reply {
@@ -79,13 +79,13 @@ impl From<Answer> for Reply {
 }
 
 /// Clients choose an exception by the first word. None of these makes a client repeat its command by itself.
-impl From<Failure> for Reply {
-    fn from(failure: Failure) -> Reply {
+impl From<StoreError> for Reply {
+    fn from(failure: StoreError) -> Reply {
         Reply::error(match failure {
-            Failure::NoMajority => "CLUSTERDOWN this server cannot reach a majority; nothing was executed",
-            Failure::Late => "TRYAGAIN no leader has answered in time; nothing was executed",
-            Failure::Full => "OOM command not allowed when used memory > 'maxmemory'. DEL makes room",
-            Failure::Unknown => {
+            StoreError::NoMajority => "CLUSTERDOWN this server cannot reach a majority; nothing was executed",
+            StoreError::Late => "TRYAGAIN no leader has answered in time; nothing was executed",
+            StoreError::Full => "OOM command not allowed when used memory > 'maxmemory'. DEL makes room",
+            StoreError::Unknown => {
                 "UNKNOWN the outcome is unknown: no answer came in time, and the write may have been executed or \
                  may be executed later"
             }

@@ -8,7 +8,7 @@ use labrpc::Client;
 use parking_lot::{Condvar, Mutex};
 
 use super::capacity::{CapacityClient, LEASE_BYTES, Room};
-use super::job::{Failure, Job};
+use super::job::{Job, StoreError};
 
 /// How long the leader's answer that there is room stays valid.
 const LEASE_TIME: Duration = Duration::from_millis(100);
@@ -35,10 +35,10 @@ impl Budget {
     }
 
     /// Blocks until `bytes` are free, and returns how many others are free then.
-    fn take(&self, job: &Job, bytes: usize) -> Result<(Permit<'_>, usize), Failure> {
+    fn take(&self, job: &Job, bytes: usize) -> Result<(Permit<'_>, usize), StoreError> {
         let mut free = self.free.lock();
         while *free < bytes {
-            job.waits(Failure::Late)?;
+            job.waits(StoreError::Late)?;
             self.returned.wait_for(&mut free, 10 * PAUSE);
         }
         *free -= bytes;
@@ -80,13 +80,13 @@ impl Admission {
     }
 
     /// Blocks until an operation may start that needs memory for `bytes`, but no room in the store.
-    pub(super) fn read(&self, job: &Job, bytes: usize) -> Result<Permit<'_>, Failure> {
+    pub(super) fn read(&self, job: &Job, bytes: usize) -> Result<Permit<'_>, StoreError> {
         let _first_in_line = self.readers.lock();
         Ok(self.reads.take(job, bytes.min(self.read_bytes / 2))?.0)
     }
 
     /// Blocks until a write that adds up to `bytes` may start.
-    pub(super) fn write(&self, job: &Job, bytes: usize) -> Result<Permit<'_>, Failure> {
+    pub(super) fn write(&self, job: &Job, bytes: usize) -> Result<Permit<'_>, StoreError> {
         let mut lease = self.lease.lock();
         let (permit, free) = self.writes.take(job, bytes)?;
         if lease.bytes < bytes || lease.until < Instant::now() {
@@ -101,16 +101,16 @@ impl Admission {
 }
 
 impl Lease {
-    fn renew(&mut self, job: &Job) -> Result<(), Failure> {
-        job.waits(Failure::Late)?;
+    fn renew(&mut self, job: &Job) -> Result<(), StoreError> {
+        job.waits(StoreError::Late)?;
         loop {
             match self.servers[0].room(&()).timeout(ROOM_TIMEOUT).wait() {
                 Ok(Room::Free) => return Ok(()),
-                Ok(Room::Full) => return Err(Failure::Full),
-                Ok(Room::Measuring) => job.waits(Failure::Full)?,
+                Ok(Room::Full) => return Err(StoreError::Full),
+                Ok(Room::Measuring) => job.waits(StoreError::Full)?,
                 Ok(Room::NotLeader) | Err(_) => {
                     self.servers.rotate_left(1);
-                    job.waits(Failure::Late)?;
+                    job.waits(StoreError::Late)?;
                 }
             }
             thread::sleep(PAUSE);

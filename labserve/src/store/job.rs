@@ -18,7 +18,7 @@ use crate::threads::Node;
 
 /// Why a command has no result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Failure {
+pub(crate) enum StoreError {
     /// This server is not connected to a majority. Nothing was executed.
     NoMajority,
     /// No leader has answered in time. Nothing was executed.
@@ -33,7 +33,7 @@ pub(crate) struct Job(Mutex<State>);
 
 struct State {
     /// The error for the client if the job is abandoned now.
-    failure: Failure,
+    failure: StoreError,
     /// The last time that the store answered.
     progress: Instant,
     is_abandoned: bool,
@@ -47,7 +47,7 @@ impl Job {
     pub(crate) fn new() -> Arc<Job> {
         let progress = Instant::now();
         Arc::new(Job(State {
-            failure: Failure::Late,
+            failure: StoreError::Late,
             progress,
             is_abandoned: false,
             has_left: false,
@@ -66,7 +66,7 @@ impl Job {
     }
 
     /// Stops the job: nothing more is sent for it. Returns what that means for the client.
-    pub(crate) fn abandon(&self) -> Failure {
+    pub(crate) fn abandon(&self) -> StoreError {
         let mut state = self.0.lock();
         state.is_abandoned = true;
         state.links.iter().for_each(|links| links.enable(false));
@@ -74,12 +74,12 @@ impl Job {
     }
 
     /// Records why the job waits. Returns an error if it must stop waiting.
-    pub(super) fn waits(&self, why: Failure) -> Result<(), Failure> {
+    pub(super) fn waits(&self, why: StoreError) -> Result<(), StoreError> {
         let mut state = self.0.lock();
-        if state.failure != Failure::Unknown {
+        if state.failure != StoreError::Unknown {
             state.failure = why;
         }
-        let gives_up = state.is_abandoned || state.has_left && why == Failure::NoMajority;
+        let gives_up = state.is_abandoned || state.has_left && why == StoreError::NoMajority;
         if gives_up { Err(state.failure) } else { Ok(()) }
     }
 }
@@ -159,9 +159,9 @@ impl SharedClerk {
     pub(super) fn run<T>(
         &mut self,
         job: &Arc<Job>,
-        if_abandoned: Failure,
+        if_abandoned: StoreError,
         operation: impl FnOnce(&mut Clerk) -> T,
-    ) -> Result<T, Failure> {
+    ) -> Result<T, StoreError> {
         job.waits(if_abandoned)?;
         let new_links =
             || Links { network: Arc::clone(&self.connector.network), clients: self.connector.clients() };

@@ -17,7 +17,7 @@ use crate::peers::Peers;
 use crate::threads::spawn;
 use admission::{Admission, PAUSE};
 use capacity::{LEASE_BYTES, stored_bytes};
-use job::{Connector, Failure, Job, SharedClerk};
+use job::{Connector, Job, SharedClerk, StoreError};
 
 /// Maximum length of a key and its value together: Raft's limit for a command is 1 MiB, and the service adds
 /// its own fields.
@@ -54,7 +54,7 @@ pub(crate) enum Answer {
     Number(usize),
 }
 
-type Task = (Command, Arc<Job>, Box<dyn FnOnce(Result<Answer, Failure>) + Send>);
+type Task = (Command, Arc<Job>, Box<dyn FnOnce(Result<Answer, StoreError>) + Send>);
 
 pub(crate) struct Store {
     peers: Arc<Peers>,
@@ -96,7 +96,7 @@ impl Store {
         self: &Arc<Self>,
         command: Command,
         job: Arc<Job>,
-        done: impl FnOnce(Result<Answer, Failure>) + Send + 'static,
+        done: impl FnOnce(Result<Answer, StoreError>) + Send + 'static,
     ) {
         let mut pool = self.pool.lock();
         pool.tasks.push_back((command, job, Box::new(done)));
@@ -126,10 +126,10 @@ impl Store {
     }
 
     /// Stops a job, and returns what that means for its client.
-    pub(crate) fn abandon(&self, job: &Arc<Job>) -> Failure {
+    pub(crate) fn abandon(&self, job: &Arc<Job>) -> StoreError {
         self.withdraw(job);
         match job.abandon() {
-            Failure::Late if !self.peers.reaches_majority() => Failure::NoMajority,
+            StoreError::Late if !self.peers.reaches_majority() => StoreError::NoMajority,
             failure => failure,
         }
     }
@@ -179,10 +179,10 @@ struct Execution<'a> {
 }
 
 impl Execution<'_> {
-    fn run(&mut self, command: Command) -> Result<Answer, Failure> {
+    fn run(&mut self, command: Command) -> Result<Answer, StoreError> {
         // Without a majority nothing is sent, so that the client can be told that nothing was executed.
         while !self.store.peers.reaches_majority() {
-            self.job.waits(Failure::NoMajority)?;
+            self.job.waits(StoreError::NoMajority)?;
             thread::sleep(PAUSE);
         }
         match command {
@@ -204,33 +204,33 @@ impl Execution<'_> {
     fn count(
         &mut self,
         keys: &[String],
-        counts: impl Fn(&mut Self, &str) -> Result<bool, Failure>,
-    ) -> Result<Answer, Failure> {
+        counts: impl Fn(&mut Self, &str) -> Result<bool, StoreError>,
+    ) -> Result<Answer, StoreError> {
         keys.iter().map(|key| counts(self, key).map(usize::from)).sum::<Result<_, _>>().map(Answer::Number)
     }
 
-    fn get(&mut self, key: &str) -> Result<String, Failure> {
+    fn get(&mut self, key: &str) -> Result<String, StoreError> {
         // One value can be as long as the whole store.
         let _permit = self.store.admission.read(self.job, key.len() + stored_bytes(&self.store.persister))?;
-        self.clerk.run(self.job, Failure::Late, |clerk| clerk.get(key))
+        self.clerk.run(self.job, StoreError::Late, |clerk| clerk.get(key))
     }
 
-    fn length(&mut self, key: &str) -> Result<Answer, Failure> {
+    fn length(&mut self, key: &str) -> Result<Answer, StoreError> {
         self.get(key).map(|value| Answer::Number(value.len()))
     }
 
-    fn write(&mut self, bytes: usize, write: impl FnOnce(&mut kvraft::Clerk)) -> Result<(), Failure> {
+    fn write(&mut self, bytes: usize, write: impl FnOnce(&mut kvraft::Clerk)) -> Result<(), StoreError> {
         let _permit = self.store.admission.write(self.job, bytes + OVERHEAD_BYTES)?;
-        self.clerk.run(self.job, Failure::Unknown, write)
+        self.clerk.run(self.job, StoreError::Unknown, write)
     }
 
     /// Returns whether the key had a value. A missing key is not written, because that would add it to the
     /// store. So a deletion never needs room.
-    fn delete(&mut self, key: &str) -> Result<bool, Failure> {
+    fn delete(&mut self, key: &str) -> Result<bool, StoreError> {
         let exists = !self.get(key)?.is_empty();
         if exists {
             let _permit = self.store.admission.read(self.job, key.len())?;
-            self.clerk.run(self.job, Failure::Unknown, |clerk| clerk.put(key, ""))?;
+            self.clerk.run(self.job, StoreError::Unknown, |clerk| clerk.put(key, ""))?;
         }
         Ok(exists)
     }

@@ -16,11 +16,12 @@ pub mod order {
 }
 
 pub(crate) mod cluster {
-    pub use crate::cluster::FreshCluster as Beside;
+    pub use crate::cluster::{FreshCluster as Beside, NodeContext as Seat};
 }
 
 pub(crate) mod events {
     use crate::events::Party;
+    pub use crate::events::{EventKind as What, MessageStep as Passage};
 
     #[doc(hidden)]
     pub mod picture {

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use labrpc::{Network, NetworkOptions};
-use labtest::{Cluster, Node, Run, Seat, observe, rules, servers};
+use labtest::{Cluster, Node, NodeContext, Run, observe, rules, servers};
 use parking_lot::Mutex;
 use rand::RngExt;
 use rand::rngs::StdRng;
@@ -52,7 +52,11 @@ impl<N> Deref for Testbed<N> {
 impl<N: Node> Testbed<N> {
     /// Makes the network and the cluster. `make` makes a server, at each start. No server runs before
     /// [`start_all`](Testbed::start_all).
-    pub fn new(run: &Run, setup: Setup, make: impl Fn(Seat) -> N + Send + Sync + 'static) -> Testbed<N> {
+    pub fn new(
+        run: &Run,
+        setup: Setup,
+        make: impl Fn(NodeContext) -> N + Send + Sync + 'static,
+    ) -> Testbed<N> {
         let network = Network::new(NetworkOptions {
             seed: run.seed(),
             clock: Cluster::<N>::clock(),

@@ -9,7 +9,7 @@ use std::time::Duration;
 use labkit::{Clerks, Cloned, End, Groups, MessageControl, Net, Recordable, Request, Round, Setup, Testbed};
 use labnode::Persister;
 use labrpc::{Fate, Kind, RpcError};
-use labtest::{Node, Run, Seat, TestName};
+use labtest::{Node, NodeContext, Run, TestName};
 use linearizability::Model;
 use parking_lot::Mutex;
 
@@ -103,9 +103,9 @@ struct TestClerk {
 
 impl Config {
     fn new(run: &Run, setup: Setup, persists: bool) -> Config {
-        let testbed = Testbed::new(run, setup, move |seat: Seat| Server {
-            counts: Arc::new(Mutex::new(labcodec::decode(&seat.disk.state()).unwrap_or_default())),
-            disk: persists.then_some(seat.disk),
+        let testbed = Testbed::new(run, setup, move |context: NodeContext| Server {
+            counts: Arc::new(Mutex::new(labcodec::decode(&context.disk.state()).unwrap_or_default())),
+            disk: persists.then_some(context.disk),
         });
         let clerks = Clerks::new(&testbed, TestName::of::<Config>());
         testbed.start_all();

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use labrpc::Step;
 use litemap::LiteMap;
 
-use crate::events::{AppendEntries, Content, Event, Events, Number, Party, What};
+use crate::events::{AppendEntries, Content, Event, EventKind, Events, Number, Party};
 
 /// The subject of a failure, and the events that are already `known` to show it.
 pub(super) struct Subject<'a> {
@@ -31,28 +31,28 @@ pub(super) fn carriers<'a>(
     let (mut restart, mut last) = (None, None);
     let is_about = |server| about.servers.contains(&server);
     for event in events {
-        let passage = match &event.what {
-            What::Message(passage) => passage,
-            What::Start { life, .. } if life.incarnation > 0 && is_about(life.server) => {
+        let message = match &event.what {
+            EventKind::Message(message) => message,
+            EventKind::Start { life, .. } if life.incarnation > 0 && is_about(life.server) => {
                 restart = Some(event.number).filter(|number| !about.known.contains(number));
                 continue;
             }
             _ => continue,
         };
-        let message = (passage.call, passage.is_reply);
+        let id = (message.call, message.is_reply);
         if about.known.contains(&event.number) {
-            known_messages.insert(message);
+            known_messages.insert(id);
         }
         let (Party::Server(from), Party::Server(to), Step::Delivered) =
-            (passage.from, passage.to, passage.step)
+            (message.from, message.to, message.step)
         else {
             continue;
         };
         let carries = |append: &AppendEntries| {
             about.index.is_some_and(|index| append.prev_log_index < index && index <= append.last_index())
         };
-        let request = passage.answers.as_ref().map(|answered| &*answered.request);
-        let (is_new, decides) = match (&*passage.content, request) {
+        let request = message.answers.as_ref().map(|answered| &*answered.request);
+        let (is_new, decides) = match (&*message.content, request) {
             (Content::AppendEntries(append), _) => {
                 let now = (append.term, append.leader_commit);
                 let before = told.insert(to.server, now);
@@ -76,8 +76,8 @@ pub(super) fn carriers<'a>(
             _ => (true, false),
         };
         // Messages to the servers concerned, and their own replies.
-        let concerns = is_about(to.server) || passage.is_reply && is_about(from.server);
-        let is_known = known_messages.contains(&message);
+        let concerns = is_about(to.server) || message.is_reply && is_about(from.server);
+        let is_known = known_messages.contains(&id);
         if is_about(to.server) {
             last = (!is_known).then_some(event.number);
         }
@@ -105,7 +105,7 @@ pub(super) fn carriers<'a>(
 pub(super) fn damage(server: usize, index: u64, events: &Events) -> Option<Number> {
     let (mut acknowledged, mut shorter) = (false, Vec::new());
     for event in events.kept() {
-        if matches!(event.what, What::Start { life, .. } if life.server == server) {
+        if matches!(event.what, EventKind::Start { life, .. } if life.server == server) {
             // The restart itself may have lost the entry.
             (acknowledged, shorter) = (false, Vec::new());
         }

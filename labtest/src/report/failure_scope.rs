@@ -2,7 +2,7 @@
 //! have to do with them.
 
 use super::history::{History, Operation};
-use crate::events::{Events, Number, Party, What};
+use crate::events::{EventKind, Events, Number, Party};
 use crate::rule::Objection;
 use crate::run::Failure;
 
@@ -38,17 +38,17 @@ impl About {
         servers.extend(failure.server);
         for event in evidence.iter().filter_map(|&number| events.get(number)) {
             match &event.what {
-                What::Message(passage) => {
+                EventKind::Message(message) => {
                     let server = |party| match party {
                         Party::Server(life) => Some(life.server),
                         Party::Client => None,
                     };
-                    servers.extend([passage.from, passage.to].into_iter().filter_map(server));
+                    servers.extend([message.from, message.to].into_iter().filter_map(server));
                 }
-                What::Apply { life, .. }
-                | What::ApplySnapshot { life, .. }
-                | What::State { life, .. }
-                | What::Accept { life, .. } => servers.push(life.server),
+                EventKind::Apply { life, .. }
+                | EventKind::ApplySnapshot { life, .. }
+                | EventKind::State { life, .. }
+                | EventKind::Accept { life, .. } => servers.push(life.server),
                 _ => {}
             }
         }

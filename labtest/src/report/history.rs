@@ -9,7 +9,7 @@ use litemap::LiteMap;
 
 use crate::events::cluster_state::{Changes, ClusterState};
 use crate::events::{
-    AppendEntries, AppendEntriesReply, Content, Event, Groups, Number, Party, RequestVote, What,
+    AppendEntries, AppendEntriesReply, Content, Event, EventKind, Groups, Number, Party, RequestVote,
 };
 use crate::text::show;
 
@@ -116,15 +116,15 @@ impl<'a> History<'a> {
     /// that of the request within the operation.
     fn see(&mut self, event: &'a Event, places: &mut LiteMap<CallId, (usize, usize)>) {
         let now = Moment { number: event.number, at: event.at };
-        let passage = match &event.what {
-            What::Message(passage) => passage,
-            What::Call { client, op, key, value, .. } => {
+        let message = match &event.what {
+            EventKind::Message(message) => message,
+            EventKind::Call { client, op, key, value, .. } => {
                 let value = value.as_deref();
                 let (returned, result, requests) = (None, None, Vec::new());
                 let operation = Operation { client, op, key, value, asked: now, returned, result, requests };
                 return self.operations.push(operation);
             }
-            What::Return { id, value } => {
+            EventKind::Return { id, value } => {
                 if let Some(it) = self.operations.iter_mut().rfind(|it| it.asked.number == *id) {
                     (it.returned, it.result) = (Some(now), value.as_deref());
                 }
@@ -132,13 +132,13 @@ impl<'a> History<'a> {
             }
             _ => return,
         };
-        let place = places.get(&passage.call).copied();
-        match (passage.from, passage.to) {
-            (Party::Server(from), Party::Server(to)) => match (passage.step, passage.is_reply) {
+        let place = places.get(&message.call).copied();
+        match (message.from, message.to) {
+            (Party::Server(from), Party::Server(to)) => match (message.step, message.is_reply) {
                 (Step::Sent, false) => {
-                    places.insert(passage.call, (self.calls.len(), 0));
-                    let (from, to, request) = (from.server, to.server, &*passage.content);
-                    let (method, arrived, reply, heard, lost) = (passage.method, None, None, None, None);
+                    places.insert(message.call, (self.calls.len(), 0));
+                    let (from, to, request) = (from.server, to.server, &*message.content);
+                    let (method, arrived, reply, heard, lost) = (message.method, None, None, None, None);
                     self.calls.push(Call {
                         from,
                         to,
@@ -156,28 +156,28 @@ impl<'a> History<'a> {
                     let Some(call) = place.and_then(|(place, _)| self.calls.get_mut(place)) else { return };
                     match (step, is_reply) {
                         (Step::Delivered, false) => _ = call.arrived.get_or_insert(now),
-                        (Step::Sent, true) => call.reply = Some((&*passage.content, now)),
+                        (Step::Sent, true) => call.reply = Some((&*message.content, now)),
                         (Step::Delivered, true) => call.heard = Some(now),
                         (Step::Dropped(reason), _) => call.lost = Some(reason),
                         _ => {}
                     }
                 }
             },
-            (Party::Client, Party::Server(to)) if passage.step == Step::Sent => {
-                let client = passage.stranger.as_deref();
+            (Party::Client, Party::Server(to)) if message.step == Step::Sent => {
+                let client = message.stranger.as_deref();
                 let Some(at) = self.operations.iter().rposition(|it| Some(it.client) == client) else {
                     return;
                 };
                 let requests = &mut self.operations[at].requests;
-                places.insert(passage.call, (at, requests.len()));
-                let (method, server) = (passage.method, to.server);
+                places.insert(message.call, (at, requests.len()));
+                let (method, server) = (message.method, to.server);
                 let (arrived, answered, heard) = (Vec::new(), None, None);
                 requests.push(Request { method, server, sent: now, arrived, answered, heard });
             }
             (Party::Client, _) | (_, Party::Client) => {
                 let operation = place.and_then(|(at, _)| self.operations.get_mut(at));
                 let request = operation.and_then(|it| it.requests.get_mut(place?.1));
-                match (request, passage.step, passage.is_reply) {
+                match (request, message.step, message.is_reply) {
                     (Some(request), Step::Delivered, false) => request.arrived.push(now),
                     (Some(request), Step::Sent, true) => request.answered = Some(now),
                     (Some(request), Step::Delivered, true) => _ = request.heard.get_or_insert(now),
@@ -229,8 +229,7 @@ impl<'a> History<'a> {
 
     /// The events in which a server starts or restarts, the earliest first.
     pub(super) fn starts(&self, server: usize) -> impl DoubleEndedIterator<Item = &'a Event> {
-        let is_it =
-            move |event: &&Event| matches!(event.what, What::Start { life, .. } if life.server == server);
+        let is_it = move |event: &&Event| matches!(event.what, EventKind::Start { life, .. } if life.server == server);
         self.events.iter().copied().filter(is_it)
     }
 
@@ -246,7 +245,7 @@ impl<'a> History<'a> {
         let (mut applied, mut sent) = (0, None);
         for event in &self.events {
             match &event.what {
-                What::Apply { life, index, .. } | What::ApplySnapshot { life, index, .. }
+                EventKind::Apply { life, index, .. } | EventKind::ApplySnapshot { life, index, .. }
                     if life.server == server && Some(*index) != except =>
                 {
                     applied = *index;
@@ -254,7 +253,7 @@ impl<'a> History<'a> {
                     // older entries after the snapshot arrived.
                     sent = sent.filter(|(upto, _)| upto >= index);
                 }
-                What::Start { life, .. } if life.server == server => (applied, sent) = (0, None),
+                EventKind::Start { life, .. } if life.server == server => (applied, sent) = (0, None),
                 _ => {}
             }
             let beyond = |upto: &u64| *upto > applied && except.is_none_or(|index| *upto < index);
@@ -285,7 +284,7 @@ pub(super) fn snapshot_for(server: usize, event: &Event) -> Option<u64> {
 
 /// The last index of the snapshot that the service of this server makes in the event.
 fn snapshot_by(server: usize, event: &Event) -> Option<u64> {
-    let What::Snapshot { life, index } = event.what else { return None };
+    let EventKind::Snapshot { life, index } = event.what else { return None };
     (life.server == server).then_some(index)
 }
 

@@ -438,7 +438,7 @@ mod tests {
 
     use super::*;
     use crate::events::script::{self, Script, value};
-    use crate::events::{Event, What};
+    use crate::events::{Event, EventKind};
     use crate::name::TestName;
     use crate::run::{Limits, Subject, TimelineSetting};
     use crate::runner::tests::{alone, report_of};
@@ -466,7 +466,7 @@ mod tests {
         for Event { at, what, .. } in events {
             run.sleep(at.saturating_sub(run.elapsed()));
             match what {
-                What::Phase { title } => run.phase(title),
+                EventKind::Phase { title } => run.phase(title),
                 what => _ = run.note(|events, at| events.beside(at, what)),
             }
         }
@@ -477,7 +477,7 @@ mod tests {
     fn judge(events: &[Event]) -> Result<(), Objection> {
         let (recorder, mut numbers) = (KvRecorder::new(), Vec::new());
         for event in events {
-            let What::Call { id, client, op, key, value } = &event.what else { continue };
+            let EventKind::Call { id, client, op, key, value } = &event.what else { continue };
             let (key, value) = (key.as_str(), value.clone().unwrap_or_default());
             let input = match *op {
                 "get" => KvInput::get(key),
@@ -488,7 +488,7 @@ mod tests {
             let call = log.call(input).note(format!("from {}", seconds(event.at)));
             // The clients in these histories take turns.
             let returned = events.iter().find_map(|event| match &event.what {
-                What::Return { id: its, value } if its == id => Some(value.as_deref()),
+                EventKind::Return { id: its, value } if its == id => Some(value.as_deref()),
                 _ => None,
             });
             match returned.expect("it returns") {

@@ -12,7 +12,7 @@ use super::failure_scope::About;
 use super::history::{Call, History};
 use crate::events::cluster_state::{Changes, ClusterState, Role, Standing};
 use crate::events::seen_log::Cell;
-use crate::events::{Content, Event, Events, Number, Party, Passage, Place, Request, Save, What};
+use crate::events::{Content, Event, EventKind, Events, MessageStep, Number, Party, Place, Request, Save};
 use crate::run::Failure;
 use crate::text::{count, seconds, servers};
 
@@ -136,8 +136,8 @@ pub(super) fn line_of(place: Place) -> String {
 /// The line that made the call, if the event is a message. For a reply, also the lines at which its server saved while
 /// the handler ran. A reply itself has no line, because the handler returns it.
 fn origin(event: &Event, events: &Events) -> String {
-    let What::Message(passage) = &event.what else { return String::new() };
-    let Some(called) = events.origins().of_call(passage.call) else { return String::new() };
+    let EventKind::Message(message) = &event.what else { return String::new() };
+    let Some(called) = events.origins().of_call(message.call) else { return String::new() };
     let mut text = format!(" (called at {}", line_of(called));
     if let Some(answer) = event.seen().answer {
         let during = |save: &&Save| {
@@ -192,8 +192,8 @@ fn shorter(beats: Vec<Beat>) -> Vec<Beat> {
 /// The last message that reached a server. It may have caused the failure of the server's thread.
 fn last_heard(server: usize, events: &Events) -> Option<Beat> {
     let event = events.kept().rev().find(|event| match &event.what {
-        What::Message(passage) => {
-            matches!((passage.to, passage.step), (Party::Server(to), Step::Delivered) if to.server == server)
+        EventKind::Message(message) => {
+            matches!((message.to, message.step), (Party::Server(to), Step::Delivered) if to.server == server)
         }
         _ => false,
     })?;
@@ -222,41 +222,43 @@ fn beats(about: &About, events: &Events) -> Beats {
     for event in events.kept() {
         let before = Before::of(&picture, about.index);
         picture.see(event, &mut changes);
-        let mut tell = |kind: Kind, text: String, servers: Vec<usize>| {
+        let mut add = |kind: Kind, text: String, servers: Vec<usize>| {
             beats.push(Beat { number: event.number, at: event.at, text, servers, kind });
         };
         match &event.what {
-            What::Message(passage) => {
+            EventKind::Message(message) => {
                 begun = true;
                 let decisive =
-                    about.index.and_then(|index| decisive(passage, index, &before.cells, &picture));
+                    about.index.and_then(|index| decisive(message, index, &before.cells, &picture));
                 if let Some(server) = decisive {
-                    tell(Kind::Other, event.what.to_string(), vec![server]);
+                    add(Kind::Other, event.what.to_string(), vec![server]);
                 }
             }
-            What::Start { life, .. } if life.incarnation > 0 => {
-                tell(Kind::Start, event.what.to_string(), vec![life.server])
+            EventKind::Start { life, .. } if life.incarnation > 0 => {
+                add(Kind::Start, event.what.to_string(), vec![life.server])
             }
-            What::Crash { life, .. } => tell(Kind::Crash, event.what.to_string(), vec![life.server]),
-            What::Freeze { life } | What::Thaw { life } => {
-                tell(Kind::Stall, event.what.to_string(), vec![life.server]);
+            EventKind::Crash { life, .. } => add(Kind::Crash, event.what.to_string(), vec![life.server]),
+            EventKind::Freeze { life } | EventKind::Thaw { life } => {
+                add(Kind::Stall, event.what.to_string(), vec![life.server]);
             }
             // A crash always disconnects the server, so that change is not shown.
-            What::Links { .. } if begun && !crashed => tell(Kind::Links, event.what.to_string(), Vec::new()),
-            What::Accept { life, command, .. } if command.members().is_some() => {
-                tell(Kind::Other, event.what.to_string(), vec![life.server]);
+            EventKind::Links { .. } if begun && !crashed => {
+                add(Kind::Links, event.what.to_string(), Vec::new())
             }
-            What::Ask { life, request: Request::Transfer(target) } => {
-                tell(Kind::Other, event.what.to_string(), vec![life.server, *target]);
+            EventKind::Accept { life, command, .. } if command.members().is_some() => {
+                add(Kind::Other, event.what.to_string(), vec![life.server]);
             }
-            What::Apply { life, index, .. }
-            | What::ApplySnapshot { life, index, .. }
-            | What::Accept { life, index, .. }
+            EventKind::Ask { life, request: Request::Transfer(target) } => {
+                add(Kind::Other, event.what.to_string(), vec![life.server, *target]);
+            }
+            EventKind::Apply { life, index, .. }
+            | EventKind::ApplySnapshot { life, index, .. }
+            | EventKind::Accept { life, index, .. }
                 if about.index == Some(*index) =>
             {
-                tell(Kind::Other, event.what.to_string(), vec![life.server]);
+                add(Kind::Other, event.what.to_string(), vec![life.server]);
             }
-            What::Return { .. } => {
+            EventKind::Return { .. } => {
                 let answer = answers.iter().find(|answer| answer.returned == event.number);
                 if let Some((asked, server)) = answer.and_then(|it| Some((events.get(it.asked)?, it.server)))
                 {
@@ -264,14 +266,14 @@ fn beats(about: &About, events: &Events) -> Beats {
                     if is.role == Role::Leader {
                         reigns.push((server, is.term));
                     }
-                    tell(Kind::Proof, answered(server, is, asked), vec![server]);
+                    add(Kind::Proof, answered(server, is, asked), vec![server]);
                 }
             }
             _ => {}
         }
-        crashed = matches!(event.what, What::Crash { .. });
+        crashed = matches!(event.what, EventKind::Crash { .. });
         for &server in &changes.servers {
-            before.tell_changes(server, &picture, about.index, (event, &history), &mut tell);
+            before.add_changes(server, &picture, about.index, (event, &history), &mut add);
         }
     }
     let leading = picture.servers.iter().enumerate().filter(|(_, peer)| peer.is.role == Role::Leader);
@@ -286,9 +288,14 @@ fn beats(about: &About, events: &Events) -> Beats {
 
 /// The server concerned, if the message decides about the entry at `index`. `had` has each server's entry at that index
 /// before the message.
-fn decisive(passage: &Passage, index: u64, had: &[Option<Cell>], picture: &ClusterState) -> Option<usize> {
-    let (Party::Server(from), Party::Server(to)) = (passage.from, passage.to) else { return None };
-    match (passage.step, &*passage.content, &passage.answers) {
+fn decisive(
+    message: &MessageStep,
+    index: u64,
+    had: &[Option<Cell>],
+    picture: &ClusterState,
+) -> Option<usize> {
+    let (Party::Server(from), Party::Server(to)) = (message.from, message.to) else { return None };
+    match (message.step, &*message.content, &message.answers) {
         // A follower's handling of a snapshot shows at the snapshot's last index, where the follower applies it.
         (Step::Delivered, Content::InstallSnapshot(install), _) => {
             (install.last_included_index == index).then_some(to.server)
@@ -317,7 +324,7 @@ fn answered(server: usize, is: Standing, asked: &Event) -> String {
         Role::Leader => format!("server {server}, leader of term {},", is.term),
         role => format!("server {server}, {} in term {},", role.name(), is.term),
     };
-    let What::Call { client, op, key, value, .. } = &asked.what else { return who };
+    let EventKind::Call { client, op, key, value, .. } = &asked.what else { return who };
     let value = value.as_ref().map_or(String::new(), |value| format!(" {value:?}"));
     format!("{who} answers {client}'s {op} {key:?}{value} of {}", seconds(asked.at))
 }
@@ -338,13 +345,13 @@ impl Before {
         }
     }
 
-    fn tell_changes(
+    fn add_changes(
         &self,
         server: usize,
         picture: &ClusterState,
         index: Option<u64>,
         (event, history): (&Event, &History<'_>),
-        tell: &mut impl FnMut(Kind, String, Vec<usize>),
+        add: &mut impl FnMut(Kind, String, Vec<usize>),
     ) {
         let is = picture.servers[server].is;
         let (role, term) = self.standing.get(server).copied().unwrap_or_default();
@@ -352,7 +359,7 @@ impl Before {
             _ if (role, term) == (is.role, is.term) => {}
             (_, Role::Leader) => {
                 let by = elected_by((server, is.term), event.number, history);
-                tell(
+                add(
                     Kind::Leads(is.term),
                     format!("server {server} leads term {}{by}", is.term),
                     vec![server],
@@ -360,11 +367,11 @@ impl Before {
             }
             (_, Role::Candidate) => {
                 let text = format!("server {server} asks for votes in term {}", is.term);
-                tell(Kind::Asks(is.term), text, vec![server]);
+                add(Kind::Asks(is.term), text, vec![server]);
             }
             (Role::Leader, Role::Follower) => {
                 let text = format!("server {server}, the leader of term {term}, hears of term {}", is.term);
-                tell(Kind::Other, text, vec![server]);
+                add(Kind::Other, text, vec![server]);
             }
             _ => {}
         }
@@ -376,7 +383,7 @@ impl Before {
         match now {
             Some(Cell { term, command: Some(command) }) => {
                 let text = format!("server {server} has {command} of term {term} at index {index}");
-                tell(Kind::Other, text, vec![server]);
+                add(Kind::Other, text, vec![server]);
             }
             // This is shown only for answers: that a candidate has a shorter log is already shown, and after a restart
             // the events do not show the log on the disk.
@@ -385,7 +392,7 @@ impl Before {
                 && event.seen().answer.is_some() =>
             {
                 let text = format!("server {server} accepts new entries and deletes its entry {index}");
-                tell(Kind::Other, text, vec![server]);
+                add(Kind::Other, text, vec![server]);
             }
             _ => {}
         }
@@ -492,8 +499,8 @@ mod tests {
             for event in &script.events {
                 let before = Before::of(&picture, Some(index));
                 picture.see(event, &mut changes);
-                if let What::Message(passage) = &event.what {
-                    if decisive(passage, index, &before.cells, &picture).is_some() {
+                if let EventKind::Message(message) = &event.what {
+                    if decisive(message, index, &before.cells, &picture).is_some() {
                         told += &format!("{}\n", event.what);
                     }
                 }

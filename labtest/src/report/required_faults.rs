@@ -9,7 +9,7 @@ use labrpc::{Reason, Step};
 use labsim::Preemption;
 
 use super::backtrace;
-use crate::events::{Event, Passage, What};
+use crate::events::{Event, EventKind, MessageStep};
 use crate::text::{seconds, servers};
 
 /// How many faults are described. Further ones are only counted.
@@ -32,23 +32,23 @@ pub(super) fn needed<'a>(
     for event in events {
         told.extend(iter::from_fn(|| Some(preempted_then.next_if(|(at, _)| *at < event.at)?.1)));
         match &event.what {
-            What::Message(passage) => {
+            EventKind::Message(message) => {
                 begun = true;
-                told.extend(network_fault(passage));
+                told.extend(network_fault(message));
             }
-            What::Start { life, .. } => {
+            EventKind::Start { life, .. } => {
                 there.insert(life.server);
                 if life.incarnation > 0 {
                     crashed.remove(&life.server);
                     told.push(format!("server {} restarts", life.server));
                 }
             }
-            What::Crash { life, how } => {
+            EventKind::Crash { life, how } => {
                 crashed.insert(life.server);
                 told.push(format!("server {} crashes ({how})", life.server));
             }
-            What::Freeze { .. } => told.push(event.what.to_string()),
-            What::Links { groups } if begun => {
+            EventKind::Freeze { .. } => told.push(event.what.to_string()),
+            EventKind::Links { groups } if begun => {
                 let most = groups.iter().max_by_key(|group| group.len());
                 let others = groups.iter().filter(|group| Some(*group) != most).flatten();
                 let reached = BTreeSet::from_iter(groups.iter().flatten().copied());
@@ -105,16 +105,16 @@ fn preemption(it: &Preemption) -> Option<(Duration, String)> {
 }
 
 /// Describes the network's fault with a message, if there was one.
-fn network_fault(passage: &Passage) -> Option<String> {
-    let what = match passage.step {
+fn network_fault(message: &MessageStep) -> Option<String> {
+    let what = match message.step {
         Step::Dropped(Reason::Loss) => "is lost".to_string(),
         Step::Duplicated { .. } => "comes twice".to_string(),
         Step::Delayed(by) if by > LATE => format!("is {} late", seconds(by)),
         _ => return None,
     };
-    let name = passage.content.name().unwrap_or(passage.method);
-    let term = passage.content.term().map_or(String::new(), |term| format!(" in term {term}"));
-    Some(format!("the {name} of {} to {}{term} {what}", passage.from, passage.to))
+    let name = message.content.name().unwrap_or(message.method);
+    let term = message.content.term().map_or(String::new(), |term| format!(" in term {term}"));
+    Some(format!("the {name} of {} to {}{term} {what}", message.from, message.to))
 }
 
 #[cfg(test)]

@@ -186,7 +186,7 @@ fn prepare(
             if let Some(run) = the_run.get() {
                 let made = labsim::observe(|| made.lock().take());
                 blocking_holds::judge(run, report);
-                post_run::tell(run, made, style, report);
+                post_run::complete(run, made, style, report);
             }
         });
     let test = test.notes(move || ended.get().map(post_run::notes).unwrap_or_default());

@@ -8,7 +8,7 @@ use crate::rule::Objection;
 use crate::run::{Failure, Run};
 
 /// Completes the result of a run, outside of the run.
-pub(super) fn tell(
+pub(super) fn complete(
     run: &Run,
     made: Option<Box<Report>>,
     style: Style,
@@ -17,7 +17,7 @@ pub(super) fn tell(
     // Read the cause of a run that was ended from outside now, because the report will replace it.
     let ended = !matches!(report.result, Ok(_) | Err(labsim::RunFailure::Reported(_)));
     let cause = ended.then(|| report::record(run, report)).flatten();
-    tell_users(run, made, style, report);
+    write_output(run, made, style, report);
     if let Some(objection) = cause.or_else(|| report::record(run, report)) {
         let named = run.preemptions(report);
         // Preemptions without a name here came after the failure, so they are not counted.
@@ -36,7 +36,7 @@ pub(super) fn notes(run: &Run) -> labsim::Notes {
 }
 
 /// Makes the output for the user: calls the checks that follow a run, writes the event log, and completes the report.
-fn tell_users(
+fn write_output(
     run: &Run,
     mut made: Option<Box<Report>>,
     style: Style,

@@ -13,7 +13,7 @@ use std::time::Duration;
 use crossbeam_channel::Sender;
 use labnode::{ApplyMsg, Persister, State};
 use labrpc::{Event, Network, NetworkOptions, Observer, Service};
-use labtest::{Applier, Cluster, Node, Run, Seat, TestName};
+use labtest::{Applier, Cluster, Node, NodeContext, Run, TestName};
 use parking_lot::Mutex;
 use rand::RngExt;
 
@@ -54,8 +54,8 @@ impl fmt::Display for Numbers {
 }
 
 impl Busy {
-    fn new(seat: Seat) -> Busy {
-        let Seat { me, peers, disk, incarnation, applied } = seat;
+    fn new(context: NodeContext) -> Busy {
+        let NodeContext { me, peers, disk, incarnation, applied } = context;
         let peers = peers.into_iter().map(BusyClient::new).collect();
         let shared =
             Arc::new(Shared { me, peers, disk, noted: Mutex::default(), rounds: Default::default() });

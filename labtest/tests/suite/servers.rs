@@ -6,7 +6,7 @@ use std::thread;
 use std::time::Duration;
 
 use labrpc::Clock;
-use labtest::events::{Event, Promised, What};
+use labtest::events::{Event, EventKind, Promised};
 use labtest::{Cluster, Node, Run, Shadow, TestName};
 use parking_lot::Mutex;
 
@@ -37,11 +37,11 @@ fn the_event_stream_contains_all_events_of_a_cluster() {
         cluster.state(2);
         cluster.crash(2);
         let kind = |event: &Event| match event.what {
-            What::Start { .. } => "start",
-            What::Crash { .. } => "crash",
-            What::Message(_) => "message",
-            What::State { .. } => "state",
-            What::Links { .. } => "links",
+            EventKind::Start { .. } => "start",
+            EventKind::Crash { .. } => "crash",
+            EventKind::Message(_) => "message",
+            EventKind::State { .. } => "state",
+            EventKind::Links { .. } => "links",
             _ => "other",
         };
         let kinds: Vec<&str> = run.events(|events| events.kept().map(kind).collect());
@@ -129,8 +129,9 @@ fn a_call_of_an_earlier_life_is_not_recorded() {
         cluster.kill(0);
         cluster.start(0);
         cluster.connect(0);
-        let messages =
-            || run.events(|events| events.kept().filter(|it| matches!(it.what, What::Message(_))).count());
+        let messages = || {
+            run.events(|events| events.kept().filter(|it| matches!(it.what, EventKind::Message(_))).count())
+        };
         assert!(earlier.ask(1).is_err());
         assert_eq!(messages(), 0);
         assert_eq!(voter(&cluster, 0).ask(1), Ok(true));
@@ -218,13 +219,13 @@ fn a_server_that_cannot_start_in_the_copy_is_not_accused() {
     simulate(|run| {
         let needed = Arc::new(Mutex::new(()));
         let needs = needed.clone();
-        let cluster = cluster_of(run, Cluster::<Voter>::clock(), move |seat| {
-            seat.incarnation.spawn("waits".to_string(), || {
+        let cluster = cluster_of(run, Cluster::<Voter>::clock(), move |context| {
+            context.incarnation.spawn("waits".to_string(), || {
                 thread::sleep(60_000 * MS);
                 panic!("it is still waited for");
             });
             drop(needs.lock());
-            Voter::new(seat, true)
+            Voter::new(context, true)
         });
         cluster.hold_to_promises(|_| true, keeps_the_term);
         let _held = needed.lock();

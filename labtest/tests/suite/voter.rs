@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use labnode::{Persister, State};
 use labrpc::{AnyMessage, Clock, Method, Network, NetworkOptions, Service};
 use labtest::events::{Content, RequestVote, RequestVoteReply};
-use labtest::{Cluster, Node, Run, Seat};
+use labtest::{Cluster, Node, NodeContext, Run};
 use parking_lot::Mutex;
 
 pub(crate) const MS: Duration = Duration::from_millis(1);
@@ -43,13 +43,13 @@ pub(crate) struct Shared {
 }
 
 impl Voter {
-    pub(crate) fn new(seat: Seat, saves: bool) -> Voter {
-        let peers = seat.peers.into_iter().map(VoterClient::new).collect();
+    pub(crate) fn new(context: NodeContext, saves: bool) -> Voter {
+        let peers = context.peers.into_iter().map(VoterClient::new).collect();
         let (is_dead, ticks, clock) = (false.into(), 0.into(), Mutex::new(Instant::now()));
         let lock = Mutex::default();
-        let shared = Arc::new(Shared { peers, disk: seat.disk, saves, is_dead, ticks, clock, lock });
+        let shared = Arc::new(Shared { peers, disk: context.disk, saves, is_dead, ticks, clock, lock });
         let its = shared.clone();
-        seat.incarnation.spawn("ticks".to_string(), move || {
+        context.incarnation.spawn("ticks".to_string(), move || {
             while !its.is_dead.load(Ordering::Relaxed) {
                 thread::sleep(MS);
                 its.ticks.fetch_add(1, Ordering::Relaxed);
@@ -106,14 +106,14 @@ fn neutral(_: &Method, message: &dyn AnyMessage) -> Content {
 
 /// Three servers, all connected.
 pub(crate) fn cluster(run: &Run, clock: Clock, saves: bool) -> Cluster<Voter> {
-    cluster_of(run, clock, move |seat| Voter::new(seat, saves))
+    cluster_of(run, clock, move |context| Voter::new(context, saves))
 }
 
 /// Three connected servers that `make` makes.
 pub(crate) fn cluster_of(
     run: &Run,
     clock: Clock,
-    make: impl Fn(Seat) -> Voter + Send + Sync + 'static,
+    make: impl Fn(NodeContext) -> Voter + Send + Sync + 'static,
 ) -> Cluster<Voter> {
     let options = NetworkOptions { seed: run.seed(), clock, ..NetworkOptions::default() };
     let cluster = Cluster::new(run, Network::new(options), 3, make);

@@ -8,7 +8,7 @@ use labnode::{Persister, State};
 use labrpc::{Network, NetworkOptions, RpcError, Service};
 use parking_lot::Mutex;
 
-use crate::{Cluster, Node, Run, Seat, runner};
+use crate::{Cluster, Node, NodeContext, Run, runner};
 
 labrpc::service! {
     /// Answers with the server's number.
@@ -65,11 +65,11 @@ impl Node for Toy {
     }
 }
 
-fn toy(seat: Seat) -> Toy {
+fn toy(context: NodeContext) -> Toy {
     Toy {
-        me: seat.me,
-        peers: seat.peers.into_iter().map(ToyClient::new).collect(),
-        disk: seat.disk,
+        me: context.me,
+        peers: context.peers.into_iter().map(ToyClient::new).collect(),
+        disk: context.disk,
         killed: Arc::default(),
         hangs: false,
         panics: false,
@@ -77,7 +77,11 @@ fn toy(seat: Seat) -> Toy {
 }
 
 /// Starts servers that `make` makes.
-fn cluster(run: &Run, servers: usize, make: impl Fn(Seat) -> Toy + Send + Sync + 'static) -> Cluster<Toy> {
+fn cluster(
+    run: &Run,
+    servers: usize,
+    make: impl Fn(NodeContext) -> Toy + Send + Sync + 'static,
+) -> Cluster<Toy> {
     let cluster = Cluster::new(run, Network::new(NetworkOptions::default()), servers, make);
     (0..servers).for_each(|server| cluster.start(server));
     cluster
@@ -162,7 +166,7 @@ fn a_panic_in_kill_fails_its_server_and_the_others_are_still_killed() {
         let toys = Arc::new(Mutex::new(Vec::new()));
         let seen = toys.clone();
         let report = report_of(move |run| {
-            let cluster = cluster(run, 3, |seat| Toy { panics: seat.me == 1, ..toy(seat) });
+            let cluster = cluster(run, 3, |context| Toy { panics: context.me == 1, ..toy(context) });
             *seen.lock() = (0..3).map(|server| node(&cluster, server)).collect();
             if crashed_by_the_test {
                 cluster.kill(1);
@@ -191,8 +195,8 @@ fn a_server_that_panics_while_it_is_made_can_send_nothing_more() {
         let clients = Arc::new(Mutex::new(Vec::new()));
         let seen = clients.clone();
         let network = Network::new(NetworkOptions::default());
-        let cluster: Cluster<Toy> = Cluster::new(run, network, 1, move |seat| {
-            *seen.lock() = seat.peers;
+        let cluster: Cluster<Toy> = Cluster::new(run, network, 1, move |context| {
+            *seen.lock() = context.peers;
             panic!("not me")
         });
         let starting = panic::catch_unwind(AssertUnwindSafe(|| cluster.start(0)));
@@ -207,7 +211,7 @@ fn a_server_that_panics_while_it_is_made_can_send_nothing_more() {
 #[test]
 fn the_report_shows_every_server_and_does_not_wait_for_one_that_hangs() {
     crate::run(|run| {
-        let cluster = cluster(run, 3, |seat| Toy { hangs: seat.me == 2, ..toy(seat) });
+        let cluster = cluster(run, 3, |context| Toy { hangs: context.me == 2, ..toy(context) });
         cluster.connect(1);
         cluster.crash(0);
         let subjects = run.attached(|attached| attached.subjects.clone());

@@ -35,14 +35,14 @@ impl ProgressLine {
 
     /// Prints a line about a finished step.
     pub(crate) fn done(&self, line: &str) {
-        self.tell(line);
+        self.print(line);
         if let Some(bar) = &self.bar {
             bar.inc(1);
         }
     }
 
     /// Prints a line before the step is finished.
-    pub(crate) fn tell(&self, line: &str) {
+    pub(crate) fn print(&self, line: &str) {
         match &self.bar {
             Some(bar) => bar.println(line),
             None => eprintln!("{line}"),

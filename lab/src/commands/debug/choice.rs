@@ -19,8 +19,8 @@ use crate::engine::suite::Suite;
 use crate::engine::time::Time;
 use crate::engine::workspace::Selection;
 use crate::engine::{Engine, Plan, Unit};
-use crate::outcome::run::{Run, RunResult};
-use crate::outcome::verdict::Verdict;
+use crate::outcome::run::{FinishedRun, RunResult};
+use crate::outcome::verdict::TestVerdict;
 use crate::system::files::write_whole;
 use crate::terminal::progress_display::WAITING;
 use crate::terminal::text::folded;
@@ -70,7 +70,7 @@ struct Kind {
 /// A run that was made for the debugger.
 struct Made {
     head: Head,
-    verdict: Verdict,
+    verdict: TestVerdict,
     /// The build, in the notation of seeds.
     build: Option<String>,
     /// The event log and the page.
@@ -79,7 +79,7 @@ struct Made {
 
 impl Made {
     fn fails(&self) -> bool {
-        matches!(self.verdict, Verdict::Failed(_))
+        matches!(self.verdict, TestVerdict::Failed(_))
     }
 
     fn is_same_run(&self, other: &Made) -> bool {
@@ -174,13 +174,13 @@ impl Search<'_> {
         let files = fs::read_dir(&pages)?.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>()?;
         let log = files.iter().find(|file| file.extension().is_some_and(|it| it == "ndjson"));
         let head = serde_json::from_str::<Head>(&first_line(&stops)?).ok().filter(|it| it.version == VERSION);
-        match (head, log, Verdict::of(seed.number, &run)) {
-            (_, _, Verdict::Unknown(why)) => Err(io::Error::other(why)),
+        match (head, log, TestVerdict::of(seed.number, &run)) {
+            (_, _, TestVerdict::Unknown(why)) => Err(io::Error::other(why)),
             (Some(head), Some(log), verdict) => {
                 let about: serde_json::Value = serde_json::from_str(&first_line(log)?)?;
                 Ok(Made { head, verdict, build: about["build"].as_str().map(str::to_owned), files })
             }
-            (_, None, Verdict::Failed(failure)) => Err(io::Error::other(format!(
+            (_, None, TestVerdict::Failed(failure)) => Err(io::Error::other(format!(
                 "the run left no events at which a debugger could stop: {}",
                 failure.headline
             ))),
@@ -214,7 +214,7 @@ impl Search<'_> {
         directories: &[(&str, &Path)],
         wanted: Option<&Kind>,
         until: Option<Instant>,
-    ) -> io::Result<Option<(u64, Run)>> {
+    ) -> io::Result<Option<(u64, FinishedRun)>> {
         let selection = Selection::of_one(suite, &self.selection.tests[0].name)?;
         let kept = env::var(KEPT).into_iter().map(|value| (KEPT.to_owned(), value));
         let own =
@@ -231,7 +231,7 @@ impl Search<'_> {
 struct First<'a> {
     wanted: Option<&'a Kind>,
     left: std::vec::IntoIter<Unit>,
-    found: Option<(u64, Run)>,
+    found: Option<(u64, FinishedRun)>,
     has_waited: bool,
 }
 
@@ -240,7 +240,7 @@ impl Plan for First<'_> {
         self.left.next()
     }
 
-    fn ran(&mut self, _test: usize, seed: u64, run: Run) -> io::Result<()> {
+    fn ran(&mut self, _test: usize, seed: u64, run: FinishedRun) -> io::Result<()> {
         let (rule, place) = (run.objection.rule.clone(), run.objection.place.clone());
         let kind = Kind { rule, place, diagnosis: run.diagnosis.clone() };
         if self.wanted.is_none_or(|wanted| run.became == RunResult::Failed && kind == *wanted) {
@@ -277,7 +277,9 @@ fn keep_files(made: &Made, directory: &Path) -> io::Result<()> {
 
 fn announce(run: &str, made: &Made) {
     match &made.verdict {
-        Verdict::Failed(failure) => println!("{}", folded(&format!("{run} fails: {}", failure.headline), 0)),
+        TestVerdict::Failed(failure) => {
+            println!("{}", folded(&format!("{run} fails: {}", failure.headline), 0))
+        }
         _ => println!("{run} passes."),
     }
 }

@@ -11,7 +11,7 @@ use labsim_protocol::{Measurement, variable};
 
 use crate::engine::workspace::Test;
 use crate::engine::{Engine, Plan, Unit};
-use crate::outcome::run::{Run, RunResult};
+use crate::outcome::run::{FinishedRun, RunResult};
 use crate::outcome::tally::Tally;
 use crate::system::files::{naming, read_text, write_whole};
 use crate::terminal::text::cut;
@@ -28,7 +28,7 @@ type Figures = BTreeMap<String, f64>;
 /// Runs some tests once each, and keeps their runs.
 struct Measuring {
     waiting: Vec<usize>,
-    runs: BTreeMap<usize, Run>,
+    runs: BTreeMap<usize, FinishedRun>,
 }
 
 impl Plan for Measuring {
@@ -36,7 +36,7 @@ impl Plan for Measuring {
         Some(Unit { test: self.waiting.pop()?, seeds: vec![SEED], trim: None })
     }
 
-    fn ran(&mut self, test: usize, _seed: u64, run: Run) -> io::Result<()> {
+    fn ran(&mut self, test: usize, _seed: u64, run: FinishedRun) -> io::Result<()> {
         self.runs.insert(test, run);
         Ok(())
     }
@@ -74,7 +74,7 @@ pub(super) fn save(root: &Path, engine: &Engine<'_>) -> io::Result<()> {
     Ok(())
 }
 
-fn measure(engine: &Engine<'_>, tests: Vec<usize>) -> io::Result<BTreeMap<usize, Run>> {
+fn measure(engine: &Engine<'_>, tests: Vec<usize>) -> io::Result<BTreeMap<usize, FinishedRun>> {
     let mut variables = engine.variables.clone();
     variables.push((variable::MEASUREMENTS.into(), "1".into()));
     let mut plan = Measuring { waiting: tests, runs: BTreeMap::new() };
@@ -94,7 +94,7 @@ fn read(path: &Path) -> io::Result<Reference> {
     }
 }
 
-fn table(test: &str, run: &Run, reference: &Figures) -> String {
+fn table(test: &str, run: &FinishedRun, reference: &Figures) -> String {
     if run.became != RunResult::Passed || run.measurements.is_empty() {
         return format!(
             "\n{test} measured no costs with seed {SEED}; to see why: cargo lab replay {test} {SEED}\n"

@@ -8,7 +8,7 @@ use crate::engine::time::Time;
 use crate::engine::workspace::{Selection, Test};
 use crate::outcome::cause::Cause;
 use crate::outcome::tally::{FirstFailure, Tally};
-use crate::outcome::verdict::Verdict;
+use crate::outcome::verdict::TestVerdict;
 use crate::terminal::text::folded;
 
 /// The number of causes with a full report. Further causes get only the sentence that says what is wrong.
@@ -38,11 +38,11 @@ pub(super) fn report(
             let variables = [&[("LAB_TIME", time.to_string())], limits].concat();
             let suite = selection.suite(test);
             let recording = Recording { suite, test: &test.name, seed: first.failure.seed.into(), variables };
-            recorded = Some(recording.make_and_tell()?);
+            recorded = Some(recording.make_with_notice()?);
         }
         println!(
             "{}{}",
-            told(test, first, recorded.as_ref(), number < REPORTS_SHOWN),
+            describe(test, first, recorded.as_ref(), number < REPORTS_SHOWN),
             others(first, &tests[1..])
         );
     }
@@ -69,8 +69,8 @@ fn by_cause<'a>(failed: impl Iterator<Item = Failed<'a>>) -> Vec<Vec<Failed<'a>>
 }
 
 /// The text about a failure, in full if `whole`, with the command that replays it.
-fn told(test: &Test, first: &FirstFailure, recorded: Option<&Recorded>, whole: bool) -> String {
-    let again = recorded.is_some_and(|recorded| matches!(recorded.verdict, Verdict::Failed(_)));
+fn describe(test: &Test, first: &FirstFailure, recorded: Option<&Recorded>, whole: bool) -> String {
+    let again = recorded.is_some_and(|recorded| matches!(recorded.verdict, TestVerdict::Failed(_)));
     let mut text = match recorded {
         Some(recorded) if whole && again => recorded.shown.clone(),
         _ if whole => first.report.trim().to_owned(),
@@ -82,13 +82,13 @@ fn told(test: &Test, first: &FirstFailure, recorded: Option<&Recorded>, whole: b
         }
     };
     match recorded.map(|recorded| &recorded.verdict) {
-        Some(Verdict::Passed) => {
+        Some(TestVerdict::Passed) => {
             text += "\n\nThe second run did not fail. In virtual time, that should not happen: see docs/troubleshooting.md.";
         }
-        Some(Verdict::Unknown(why)) => {
+        Some(TestVerdict::Unknown(why)) => {
             text += &format!("\n\nThe second run, which writes the log, was inconclusive: {why}.")
         }
-        Some(Verdict::Failed(_)) | None => {}
+        Some(TestVerdict::Failed(_)) | None => {}
     }
     let build = recorded.and_then(|recorded| Some(format!("@{}", recorded.build.as_ref()?)));
     let places = recorded.map(Recorded::places).unwrap_or_default();
@@ -121,7 +121,7 @@ fn others(shown: &FirstFailure, tests: &[Failed<'_>]) -> String {
 mod tests {
     use super::*;
     use crate::course::labs::Lab;
-    use crate::outcome::run::Run;
+    use crate::outcome::run::FinishedRun;
 
     fn test(name: &str) -> Test {
         Test { name: name.into(), lab: Lab::of_test(name).unwrap(), suite: 0 }
@@ -129,7 +129,7 @@ mod tests {
 
     /// A panic in this file of the student's.
     fn first(seed: u64, file: &str) -> FirstFailure {
-        let mut run = Run::unknown("it fails");
+        let mut run = FinishedRun::unknown("it fails");
         run.objection.place = Some(format!("raft/src/{file}.rs:1:2"));
         FirstFailure::of(seed, run)
     }
@@ -140,13 +140,13 @@ mod tests {
         let after = |verdict| {
             let (shown, report, log, page, build) = (String::new(), None, None, None, None);
             let recorded = Recorded { verdict, shown, report, log, page, build, stuck: Vec::new() };
-            told(&test("lab_2b::rejoin_2B"), &first(2, "a"), Some(&recorded), false)
+            describe(&test("lab_2b::rejoin_2B"), &first(2, "a"), Some(&recorded), false)
         };
         assert!(
-            after(Verdict::Passed)
+            after(TestVerdict::Passed)
                 .starts_with("it fails\n  at raft/src/a.rs:1:2\n\nThe second run did not fail")
         );
-        let unknown = after(Verdict::Unknown("it was killed".into()));
+        let unknown = after(TestVerdict::Unknown("it was killed".into()));
         assert!(unknown.contains("was inconclusive: it was killed") && !unknown.contains("did not fail"));
     }
 
@@ -172,7 +172,7 @@ mod tests {
     fn many_failures_under_one_rule_do_not_displace_another_rule() {
         let tests = ["x::a_2A", "x::b_2A", "x::c_2A"].map(test);
         let firsts = [("1", "often"), ("2", "often"), ("3", "rare")].map(|(text, rule)| {
-            let mut run = Run::unknown(text);
+            let mut run = FinishedRun::unknown(text);
             run.objection.rule = Some(rule.into());
             FirstFailure::of(7, run)
         });

@@ -23,7 +23,7 @@ use crate::engine::seed::Seed;
 use crate::engine::time::{Time, duration};
 use crate::engine::workspace::{Selection, Test};
 use crate::engine::{Engine, Over};
-use crate::outcome::verdict::Verdict;
+use crate::outcome::verdict::TestVerdict;
 use crate::system::exit;
 use crate::system::signals::interrupts;
 use crate::terminal::progress_display::Board;
@@ -197,17 +197,17 @@ impl Simplest {
             interrupted = over == Over::Interrupted;
         }
         let recorded = self.record(selection, test)?;
-        println!("{}\n\n{}", recorded.shown, self.told(test, &recorded, &neighbours));
+        println!("{}\n\n{}", recorded.shown, self.describe(test, &recorded, &neighbours));
         Ok(interrupted)
     }
 
     fn record(&self, selection: &Selection, test: &Test) -> io::Result<Recorded> {
         let seed = Seed { number: self.best.seed, trim: Some(self.best.trim.clone()), build: None };
         let variables = vec![("LAB_TIME", Time::Sim.to_string())];
-        let recorded =
-            Recording { suite: selection.suite(test), test: &test.name, seed, variables }.make_and_tell()?;
+        let recorded = Recording { suite: selection.suite(test), test: &test.name, seed, variables }
+            .make_with_notice()?;
         match &recorded.verdict {
-            Verdict::Failed(_) => Ok(recorded),
+            TestVerdict::Failed(_) => Ok(recorded),
             other => Err(io::Error::other(format!(
                 "the simplest run did not fail again, which should not happen: see docs/troubleshooting.md ({other:?})"
             ))),
@@ -215,7 +215,7 @@ impl Simplest {
     }
 
     /// Compares the simplest run with the first one, and tells how to replay it.
-    fn told(&self, test: &Test, recorded: &Recorded, neighbours: &Neighbours) -> String {
+    fn describe(&self, test: &Test, recorded: &Recorded, neighbours: &Neighbours) -> String {
         let Simplest { first, best, runs, found, took, .. } = self;
         let row = |what: &str, of: fn(&Course) -> u64| {
             format!("  {what:<28}{:>10}{:>10}\n", of(&first.course), of(&best.course))
@@ -233,7 +233,7 @@ impl Simplest {
             table.concat(),
             found.as_secs_f64(),
             took.as_secs_f64(),
-            neighbours.told(),
+            neighbours.describe(),
             recorded.places(),
             test.short_name(),
             neighbours.proof(test.short_name()),

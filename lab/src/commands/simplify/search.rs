@@ -22,7 +22,7 @@ use std::{io, iter};
 use labrecord::{Course, Name, Objection, Part, Trim};
 
 use crate::engine::{Plan, Unit};
-use crate::outcome::run::{Run, RunResult};
+use crate::outcome::run::{FinishedRun, RunResult};
 use crate::terminal::progress_display::Board;
 
 /// The effort to read a run, in messages: each disturbed message, crash, cut or preemption counts as this
@@ -53,7 +53,7 @@ pub(crate) struct FailingRun {
 
 impl FailingRun {
     /// Returns `None` if the run has not failed, or if its process died without a record.
-    pub(crate) fn of(seed: u64, run: Run) -> Option<FailingRun> {
+    pub(crate) fn of(seed: u64, run: FinishedRun) -> Option<FailingRun> {
         let (course, objection) = (run.course?, *run.objection);
         let trim = Trim { messages_max: None, ..course.trim.parse().ok()? };
         Some(FailingRun { seed, trim, objection, course })
@@ -189,7 +189,7 @@ impl Search {
         self.found = Some((Instant::now(), self.cpu));
     }
 
-    fn learn(&mut self, seed: u64, run: Run) {
+    fn learn(&mut self, seed: u64, run: FinishedRun) {
         self.runs += 1;
         let (became, text) = (run.became, run.text.clone());
         match (&self.first, FailingRun::of(seed, run)) {
@@ -376,7 +376,7 @@ impl Plan for Search {
         Some(Unit { test: self.test, seeds, trim: Some(trim) })
     }
 
-    fn ran(&mut self, _: usize, seed: u64, run: Run) -> io::Result<()> {
+    fn ran(&mut self, _: usize, seed: u64, run: FinishedRun) -> io::Result<()> {
         self.learn(seed, run);
         let (seed, runs, best) = (self.seed, self.runs, &self.best);
         self.board.whole(|| match best {
@@ -444,7 +444,12 @@ mod tests {
                 let became = if course.is_some() { RunResult::Failed } else { RunResult::Passed };
                 let objection =
                     Objection { rule: Some("one-vote".into()), ..Objection::new("server 2 voted twice") };
-                let run = Run { became, objection: Box::new(objection), course, ..Run::unknown("") };
+                let run = FinishedRun {
+                    became,
+                    objection: Box::new(objection),
+                    course,
+                    ..FinishedRun::unknown("")
+                };
                 search.ran(0, seed, run).unwrap();
             }
         }

@@ -11,7 +11,7 @@ use super::{Simplest, engine, simplify};
 use crate::engine::suite::Suite;
 use crate::engine::workspace::Selection;
 use crate::engine::{Plan, Unit};
-use crate::outcome::run::Run;
+use crate::outcome::run::FinishedRun;
 
 /// The sizes of a failing run before and after the search.
 #[derive(Clone, Debug, Serialize)]
@@ -73,7 +73,7 @@ pub fn long_failure(suite: &Suite, test: &str, seeds: u64, messages_min: u64) ->
             self.seeds.take().map(|seeds| Unit { test: 0, seeds, trim: Some(Trim::default()) })
         }
 
-        fn ran(&mut self, _: usize, seed: u64, run: Run) -> io::Result<()> {
+        fn ran(&mut self, _: usize, seed: u64, run: FinishedRun) -> io::Result<()> {
             let is_long = run.course.is_some_and(|course| course.messages >= self.messages_min);
             self.long.extend(is_long.then_some(seed));
             Ok(())

@@ -11,7 +11,7 @@ use labrecord::{Course, Trim};
 
 use super::search::FailingRun;
 use crate::engine::{Plan, Unit};
-use crate::outcome::run::Run;
+use crate::outcome::run::FinishedRun;
 
 /// The maximum number of neighbours. More runs would show nothing new.
 const NEAR_MAX: u32 = 40;
@@ -70,25 +70,25 @@ impl Neighbours {
     }
 
     /// The meaning of a pass after a change. Empty after too few runs.
-    pub(super) fn told(&self) -> String {
+    pub(super) fn describe(&self) -> String {
         let Share { runs, failed } = self.near;
         let meaning = if 2 * failed > runs {
             "if it passes after your change, the bug is most likely gone"
         } else {
             "after a change it may pass by luck"
         };
-        let told = format!("{failed} of {runs} similar runs fail in the same way: {meaning}\n");
-        if runs >= RUNS_MIN { told } else { String::new() }
+        let text = format!("{failed} of {runs} similar runs fail in the same way: {meaning}\n");
+        if runs >= RUNS_MIN { text } else { String::new() }
     }
 
     /// The command that must pass after a change. Empty after too few runs.
     pub(super) fn proof(&self, test: &str) -> String {
         let Share { runs, failed } = self.far;
         let seeds = self.far.enough();
-        let told = format!(
+        let text = format!(
             "\n  fixed?  cargo lab stress {test} --seeds {seeds}   has to pass: {failed} of {runs} other seeds fail in the same way"
         );
-        if runs >= RUNS_MIN { told } else { String::new() }
+        if runs >= RUNS_MIN { text } else { String::new() }
     }
 }
 
@@ -110,7 +110,7 @@ impl Plan for Neighbours {
         Some(Unit { test: self.test, seeds, trim: Some(Trim::default()) })
     }
 
-    fn ran(&mut self, _: usize, seed: u64, run: Run) -> io::Result<()> {
+    fn ran(&mut self, _: usize, seed: u64, run: FinishedRun) -> io::Result<()> {
         let course = run.course.clone();
         let found = FailingRun::of(seed, run);
         let fails = found.is_some_and(|found| found.cause() == self.of.cause());
@@ -152,11 +152,11 @@ mod tests {
             course: Course::default(),
         };
         let mut neighbours = Neighbours::new(0, found);
-        assert_eq!(neighbours.told() + &neighbours.proof("a_2A"), "");
+        assert_eq!(neighbours.describe() + &neighbours.proof("a_2A"), "");
         (neighbours.near, neighbours.far) = (Share { runs: 40, failed: 9 }, Share { runs: 30, failed: 1 });
         assert!(
             neighbours
-                .told()
+                .describe()
                 .ends_with("9 of 40 similar runs fail in the same way: after a change it may pass by luck\n")
         );
         assert!(neighbours.proof("a_2A").contains("cargo lab stress a_2A --seeds 500 "));

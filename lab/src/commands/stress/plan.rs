@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 use super::state::State;
 use crate::engine::workspace::Selection;
 use crate::engine::{Plan, Unit};
-use crate::outcome::run::{Run, RunResult};
-use crate::outcome::verdict::Failure;
+use crate::outcome::run::{FinishedRun, RunResult};
+use crate::outcome::verdict::FailedSeed;
 use crate::terminal::progress_display::Board;
 use crate::terminal::text::folded;
 
@@ -82,7 +82,7 @@ impl<'a> StressPlan<'a> {
         seeds
     }
 
-    fn store(&mut self, test: usize, seed: u64, run: &Run) {
+    fn store(&mut self, test: usize, seed: u64, run: &FinishedRun) {
         if run.became == RunResult::Unknown {
             self.session.unknown += 1;
             run.text.clone_into(&mut self.session.why_unknown);
@@ -96,7 +96,7 @@ impl<'a> StressPlan<'a> {
             record.warnings.add(seed, &run.warnings);
         } else {
             self.session.failed += 1;
-            let (headline, known) = (Failure::new(seed, &run.objection).headline, record.causes());
+            let (headline, known) = (FailedSeed::new(seed, &run.objection).headline, record.causes());
             let symptom = run.objection.cause();
             let diagnosis =
                 run.diagnosis.as_ref().map_or(String::new(), |name| format!(", diagnosis {name}"));
@@ -153,7 +153,7 @@ impl Plan for StressPlan<'_> {
         None
     }
 
-    fn ran(&mut self, test: usize, seed: u64, run: Run) -> io::Result<()> {
+    fn ran(&mut self, test: usize, seed: u64, run: FinishedRun) -> io::Result<()> {
         self.store(test, seed, &run);
         self.show(test);
         if self.written.elapsed() >= WRITE_EVERY {

@@ -10,14 +10,14 @@ use crate::course::labs::{Lab, Package};
 use crate::course::steps::Language;
 use crate::grading::preview::Preview;
 use crate::outcome::tally::FirstFailure;
-use crate::outcome::verdict::Failure;
+use crate::outcome::verdict::FailedSeed;
 use crate::system::files::read_text;
 use crate::tracking::saved_results::{Progress, Sources, State};
 use crate::tracking::step_order::{At, Course, Done};
 use crossbeam_channel::Sender;
 use crossterm::event::{KeyCode, KeyEvent, KeyEventKind, KeyModifiers};
 
-use super::job::{Job, News, Report};
+use super::job::{FailedTest, Job, News};
 use super::snapshot::Snapshot;
 
 pub(crate) struct App {
@@ -42,7 +42,7 @@ pub(crate) struct App {
     /// The errors of the compiler.
     pub(crate) errors: Vec<String>,
     /// Failures by test. A report stays until the test has passed.
-    pub(crate) reports: BTreeMap<String, Report>,
+    pub(crate) reports: BTreeMap<String, FailedTest>,
     /// The changes that the grader would refuse or ignore.
     pub(crate) preview: Preview,
     /// The manifests of the labs' crates, which are no part of `sources`.
@@ -140,7 +140,7 @@ impl App {
     }
 
     /// Handles an event. Returns a line that describes it, for output without a screen.
-    pub(crate) fn hear(&mut self, (number, news): (u64, News)) -> io::Result<Option<String>> {
+    pub(crate) fn receive(&mut self, (number, news): (u64, News)) -> io::Result<Option<String>> {
         if number != self.number {
             return Ok(None);
         }
@@ -259,7 +259,7 @@ impl App {
         self.errors.is_empty() && self.reports.is_empty() && self.remark.is_none()
     }
 
-    pub(crate) fn tell(&mut self, remark: String) {
+    pub(crate) fn show_remark(&mut self, remark: String) {
         self.remark = Some(remark);
     }
 
@@ -297,7 +297,7 @@ impl App {
     }
 
     /// The failure of a step, if there is one.
-    pub(crate) fn report(&self, at: At) -> Option<&Report> {
+    pub(crate) fn report(&self, at: At) -> Option<&FailedTest> {
         self.course.step(at).tests.iter().find_map(|test| self.reports.get(test))
     }
 
@@ -307,7 +307,7 @@ impl App {
     }
 
     /// A failure in this step that an earlier command found: the test and its failure.
-    pub(crate) fn earlier_failure(&self, at: At) -> Option<(&str, Failure)> {
+    pub(crate) fn earlier_failure(&self, at: At) -> Option<(&str, FailedSeed)> {
         let failure = |test: &String| match self.course.state_of(at, test, &self.progress, &self.sources) {
             State::Failed(failure) => Some(failure),
             _ => None,
@@ -334,7 +334,7 @@ impl App {
     }
 
     /// Whether the test passed before, so that a change must have broken it.
-    pub(crate) fn had_passed(&self, report: &Report) -> bool {
+    pub(crate) fn had_passed(&self, report: &FailedTest) -> bool {
         self.progress.had_passed(&report.test)
     }
 
@@ -415,7 +415,7 @@ impl App {
         None
     }
 
-    fn file(&mut self, at: At, what: &str, of: impl Fn(&Report) -> Option<PathBuf>) -> Option<PathBuf> {
+    fn file(&mut self, at: At, what: &str, of: impl Fn(&FailedTest) -> Option<PathBuf>) -> Option<PathBuf> {
         let file = self.report(at).and_then(of);
         if file.is_none() {
             self.remark = Some(format!("there is no {what}: it comes with a failure of this step"));
@@ -431,7 +431,7 @@ fn manifests(root: &Path) -> Vec<Option<Vec<u8>>> {
 }
 
 /// The log of a recorded run, which ends with its report.
-fn log(report: &Report) -> Option<PathBuf> {
+fn log(report: &FailedTest) -> Option<PathBuf> {
     report.recorded.as_ref()?.report.clone()
 }
 
@@ -450,7 +450,7 @@ fn broken_rule(root: &Path, rule: &str, language: Language) -> String {
 #[cfg(test)]
 mod tests {
     use crate::commands::watch::view;
-    use crate::outcome::run::Run;
+    use crate::outcome::run::FinishedRun;
     use crate::system::files::write_whole;
 
     use super::*;
@@ -484,14 +484,15 @@ mod tests {
         progress.note(test, Sources::read(app.root()).of(Package::named("raft").unwrap()), 3, failure);
         progress.write().unwrap();
         let Some(first) = first else {
-            return app.hear((0, News::Noted(vec![test.into()]))).unwrap();
+            return app.receive((0, News::Noted(vec![test.into()]))).unwrap();
         };
-        app.hear((0, News::Noted(Vec::new()))).unwrap();
-        app.hear((0, News::Failed(Box::new(Report { test: test.into(), first, recorded: None })))).unwrap()
+        app.receive((0, News::Noted(Vec::new()))).unwrap();
+        app.receive((0, News::Failed(Box::new(FailedTest { test: test.into(), first, recorded: None }))))
+            .unwrap()
     }
 
     fn failure() -> Option<FirstFailure> {
-        let mut run = Run::unknown("it harms");
+        let mut run = FinishedRun::unknown("it harms");
         run.objection.rule = Some("no-harm".into());
         Some(FirstFailure::of(7, run))
     }
@@ -508,18 +509,18 @@ mod tests {
     fn a_failure_on_the_screen_ends_the_wait() {
         let (_place, mut app) = app();
         let trying = || News::Trying { test: "a_2A".into(), over: 1, of: 20 };
-        app.hear((0, trying())).unwrap();
+        app.receive((0, trying())).unwrap();
         let before = screen(&app);
         assert!(before.contains("a_2A: 1 of 20 runs") && !before.contains("You can go on"), "{before}");
         tried(&mut app, "a_2A", failure());
-        app.hear((0, trying())).unwrap();
+        app.receive((0, trying())).unwrap();
         let after = screen(&app);
         assert!(after.lines().next().unwrap().ends_with("; waits for a change"), "{after}");
         assert!(
             after.contains("\nYou can go on. In the background: earlier tests: 1 of 20 runs\n"),
             "{after}"
         );
-        app.hear((0, News::Done)).unwrap();
+        app.receive((0, News::Done)).unwrap();
         assert!(!screen(&app).contains("You can go on"));
     }
 
@@ -537,7 +538,7 @@ mod tests {
     fn a_first_build_says_how_long_it_takes() {
         let (place, mut app) = app();
         let head = |app: &mut App| {
-            let told = app.hear((0, News::Building(Package::named("raft").unwrap()))).unwrap();
+            let told = app.receive((0, News::Building(Package::named("raft").unwrap()))).unwrap();
             assert_eq!(told.as_deref(), Some("building raft"));
             screen(app).lines().next().unwrap().to_owned()
         };
@@ -554,7 +555,7 @@ mod tests {
     fn a_long_error_names_the_key_that_shows_the_rest() {
         let (_place, mut app) = app();
         let error = "error: wrong\n".repeat(30);
-        app.hear((0, News::NotBuilt(vec![error, "error: worse".into()]))).unwrap();
+        app.receive((0, News::NotBuilt(vec![error, "error: worse".into()]))).unwrap();
         assert!(screen(&app).contains("\n... 13 more lines: press l\n"), "{}", screen(&app));
         assert_eq!(app.key(KeyEvent::new(KeyCode::Char('l'), KeyModifiers::NONE)), Some(Action::ReadErrors));
     }
@@ -605,11 +606,11 @@ mod tests {
         let (mut tally, mut progress) = (Tally::new(&[7]), Progress::read(app.root()).unwrap());
         let warnings =
             vec![labsim_protocol::Warning { kind: WarningKind::Suspicious, text: "it is odd".into() }];
-        tally.count(7, Run { became: RunResult::Passed, warnings, ..Run::unknown("") });
+        tally.count(7, FinishedRun { became: RunResult::Passed, warnings, ..FinishedRun::unknown("") });
         progress.note_tally("a_2A", Sources::read(app.root()).of(Package::named("raft").unwrap()), &tally);
         progress.write().unwrap();
-        app.hear((0, News::Noted(vec!["a_2A".into()]))).unwrap();
-        app.hear((
+        app.receive((0, News::Noted(vec!["a_2A".into()]))).unwrap();
+        app.receive((
             0,
             News::Checked(Preview { refusal: Some("it is forbidden".into()), ..Preview::default() }),
         ))

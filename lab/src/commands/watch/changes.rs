@@ -29,7 +29,7 @@ impl Changes {
     pub(crate) fn of(root: &Path) -> io::Result<Changes> {
         let last: Arc<Mutex<Option<Instant>>> = Arc::default();
         let heard = last.clone();
-        let hear = move |event: notify::Result<Event>| {
+        let on_event = move |event: notify::Result<Event>| {
             // Ignore read access. Treat an error as a change, because it may hide one.
             if event.is_ok_and(|event| event.kind.is_access()) {
                 return;
@@ -39,10 +39,11 @@ impl Changes {
         let config = Config::default().with_poll_interval(POLL);
         // A container gets no events for changes made outside.
         let is_in_container = env::var_os("LAB_CONTAINER").is_some_and(|it| it == "no");
-        let native = (!is_in_container).then(|| watching::<RecommendedWatcher>(root, hear.clone(), config));
+        let native =
+            (!is_in_container).then(|| watching::<RecommendedWatcher>(root, on_event.clone(), config));
         let watcher = match native {
             Some(Ok(watcher)) => watcher,
-            _ => watching::<PollWatcher>(root, hear, config).map_err(io::Error::other)?,
+            _ => watching::<PollWatcher>(root, on_event, config).map_err(io::Error::other)?,
         };
         Ok(Changes { last, _watcher: watcher })
     }
@@ -56,10 +57,10 @@ impl Changes {
 
 fn watching<W: Watcher + 'static>(
     root: &Path,
-    hear: impl notify::EventHandler,
+    on_event: impl notify::EventHandler,
     config: Config,
 ) -> notify::Result<Box<dyn Watcher>> {
-    let mut watcher = W::new(hear, config)?;
+    let mut watcher = W::new(on_event, config)?;
     for package in Package::all() {
         // Watch the package, because `src` itself may be replaced.
         let directory = root.join(package.directory());

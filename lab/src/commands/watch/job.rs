@@ -19,7 +19,7 @@ use crate::engine::time::Time;
 use crate::engine::workspace::{Selection, Test, short_name};
 use crate::engine::{Engine, Over, Plan, Unit, fresh_seed, usual_seeds};
 use crate::grading::preview::Preview;
-use crate::outcome::run::{Run, RunResult};
+use crate::outcome::run::{FinishedRun, RunResult};
 use crate::outcome::tally::{FirstFailure, Tally};
 use crate::system::signals::is_closed;
 use crate::tracking::saved_results::{Progress, Sources, State};
@@ -45,7 +45,7 @@ pub(crate) enum News {
     },
     /// The stored results have changed. These tests have passed.
     Noted(Vec<String>),
-    Failed(Box<Report>),
+    Failed(Box<FailedTest>),
     /// The grader's notes on the tree.
     Checked(Preview),
     /// A problem with the machine or the tree.
@@ -55,7 +55,7 @@ pub(crate) enum News {
 
 /// A failure to show to the user.
 #[derive(Clone, Debug)]
-pub(crate) struct Report {
+pub(crate) struct FailedTest {
     /// The name of the test, without its modules.
     pub(crate) test: String,
     pub(crate) first: FirstFailure,
@@ -72,12 +72,12 @@ pub(crate) struct Job {
 }
 
 impl Job {
-    /// Starts a job. With `all`, the earlier steps get as many seeds as the current one. `tell` receives all
+    /// Starts a job. With `all`, the earlier steps get as many seeds as the current one. `send` receives all
     /// events. The last one is [`News::Done`], unless the job is stopped.
     pub(crate) fn start(
         course: Arc<Course>,
         all: bool,
-        tell: impl Fn(News) + Send + 'static,
+        send: impl Fn(News) + Send + 'static,
     ) -> io::Result<Job> {
         let (stop, stopped) = bounded(0);
         let work = move || {
@@ -91,14 +91,14 @@ impl Job {
                 all,
                 stopped,
                 suites: BTreeMap::new(),
-                tell: Box::new(tell),
+                send: Box::new(send),
             };
             if let Err(error) = work.run() {
-                (work.tell)(News::Trouble(error.to_string()));
+                (work.send)(News::Trouble(error.to_string()));
             }
-            work.tell_preview();
+            work.send_preview();
             if !is_closed(&work.stopped) {
-                (work.tell)(News::Done);
+                (work.send)(News::Done);
             }
         };
         let thread = thread::Builder::new().name("job".into()).spawn(work)?;
@@ -125,7 +125,7 @@ struct Work {
     all: bool,
     stopped: Receiver<()>,
     suites: BTreeMap<Package, Suite>,
-    tell: Box<dyn Fn(News)>,
+    send: Box<dyn Fn(News)>,
 }
 
 impl Work {
@@ -170,10 +170,10 @@ impl Work {
         Ok(all_passed)
     }
 
-    fn tell_preview(&mut self) {
+    fn send_preview(&mut self) {
         match self.preview.take().map(JoinHandle::join) {
-            Some(Ok(preview)) => (self.tell)(News::Checked(preview)),
-            Some(Err(_)) => (self.tell)(News::Trouble("the tree could not be checked for the grader".into())),
+            Some(Ok(preview)) => (self.send)(News::Checked(preview)),
+            Some(Err(_)) => (self.send)(News::Trouble("the tree could not be checked for the grader".into())),
             None => {}
         }
     }
@@ -184,9 +184,9 @@ impl Work {
         if let Some(suite) = self.suites.get(&package) {
             return Ok(Some(suite.clone()));
         }
-        (self.tell)(News::Building(package));
+        (self.send)(News::Building(package));
         let built = build(&self.course.root, package, &self.stopped);
-        self.tell_preview();
+        self.send_preview();
         match built {
             Ok(binary) => {
                 let suite = Suite::open(binary, package, &self.course.root)?;
@@ -194,7 +194,7 @@ impl Work {
                 Ok(Some(suite))
             }
             Err(NotBuilt::Errors(errors)) => {
-                (self.tell)(News::NotBuilt(errors));
+                (self.send)(News::NotBuilt(errors));
                 Ok(None)
             }
             Err(NotBuilt::Stopped) => Ok(None),
@@ -229,7 +229,7 @@ impl Work {
         };
         let seeds: Vec<Vec<u64>> = names.iter().map(seeds).collect();
         let of = seeds.iter().map(Vec::len).sum();
-        (self.tell)(News::Trying { test: names[0].clone(), over: 0, of });
+        (self.send)(News::Trying { test: names[0].clone(), over: 0, of });
         let queue = Queue::new(
             &selection,
             seeds.into_iter().map(Batches::one).collect(),
@@ -237,19 +237,19 @@ impl Work {
             Stop::AtFirstFailure,
             None,
         );
-        let mut told = ToldQueue { queue, names, over: 0, of, tell: &self.tell };
+        let mut reporting = ReportingQueue { queue, names, over: 0, of, send: &self.send };
         let engine = Engine { selection: &selection, time, variables: Vec::new(), interrupts: &self.stopped };
-        if engine.carry_out(None, &mut told)? == Over::Interrupted {
+        if engine.carry_out(None, &mut reporting)? == Over::Interrupted {
             return Ok(false);
         }
-        let tallies = told.queue.into_tallies();
+        let tallies = reporting.queue.into_tallies();
         self.note(package, names, &tallies)?;
         let failed = tallies.iter().enumerate().find_map(|(at, tally)| Some((at, tally.first.as_ref()?)));
         let Some((place, first)) = failed else {
             return Ok(tallies.iter().all(|tally| tally.outcome().is_pass()));
         };
-        let report = Report { test: names[place].clone(), first: first.clone(), recorded: None };
-        (self.tell)(News::Failed(Box::new(report.clone())));
+        let report = FailedTest { test: names[place].clone(), first: first.clone(), recorded: None };
+        (self.send)(News::Failed(Box::new(report.clone())));
         if time == Time::Sim {
             self.record(&selection, place, report, time)?;
         }
@@ -269,44 +269,44 @@ impl Work {
             progress.note_tally(name, self.sources.of(package), tally);
         }
         progress.write()?;
-        (self.tell)(News::Noted(passed));
+        (self.send)(News::Noted(passed));
         Ok(())
     }
 
     /// Repeats the failed run with everything recorded.
-    fn record(&self, selection: &Selection, place: usize, report: Report, time: Time) -> io::Result<()> {
+    fn record(&self, selection: &Selection, place: usize, report: FailedTest, time: Time) -> io::Result<()> {
         let test = &selection.tests[place];
         // Log everything that the code writes. This does not change the run.
         let variables = vec![("LAB_TIME", time.to_string()), ("LAB_LOG", "debug".to_owned())];
         let (suite, seed) = (selection.suite(test), report.first.failure.seed);
         let recorded = Recording { suite, test: &test.name, seed: seed.into(), variables }.make()?;
-        (self.tell)(News::Failed(Box::new(Report { recorded: Some(recorded), ..report })));
+        (self.send)(News::Failed(Box::new(FailedTest { recorded: Some(recorded), ..report })));
         Ok(())
     }
 }
 
 /// A queue that also reports its progress.
-struct ToldQueue<'a> {
+struct ReportingQueue<'a> {
     queue: Queue,
     names: &'a [String],
     over: usize,
     of: usize,
-    tell: &'a dyn Fn(News),
+    send: &'a dyn Fn(News),
 }
 
-impl Plan for ToldQueue<'_> {
+impl Plan for ReportingQueue<'_> {
     fn next(&mut self) -> Option<Unit> {
         self.queue.next()
     }
 
-    fn ran(&mut self, test: usize, seed: u64, run: Run) -> io::Result<()> {
+    fn ran(&mut self, test: usize, seed: u64, run: FinishedRun) -> io::Result<()> {
         let name = &self.names[test];
         if run.became == RunResult::Unknown {
             let why = format!("{name} with seed {seed} was inconclusive: {}", run.text);
             return Err(io::Error::other(why));
         }
         self.over += 1;
-        (self.tell)(News::Trying { test: name.clone(), over: self.over, of: self.of });
+        (self.send)(News::Trying { test: name.clone(), over: self.over, of: self.of });
         self.queue.ran(test, seed, run)
     }
 

@@ -98,7 +98,7 @@ fn on_screen(mut app: App) -> io::Result<ExitCode> {
             Some(Action::Browse(page)) => {
                 // A browser that has started may still be invisible to the user, for example on a remote
                 // machine. So show the path too.
-                app.tell(match open::that_detached(&page) {
+                app.show_remark(match open::that_detached(&page) {
                     Ok(()) => format!("a browser opens {}", page.display()),
                     Err(_) => format!("no browser can be started here; the page is {}", page.display()),
                 });
@@ -114,7 +114,7 @@ fn on_screen(mut app: App) -> io::Result<ExitCode> {
         if changes.have_come() && app.sources_changed() {
             app.begin(&sender, false)?;
         }
-        news.try_iter().try_for_each(|news| app.hear(news).map(drop))?;
+        news.try_iter().try_for_each(|news| app.receive(news).map(drop))?;
         screen.draw(|width, height| view::lines(&app, width, height))?;
     }
     drop(screen);
@@ -125,7 +125,7 @@ fn on_screen(mut app: App) -> io::Result<ExitCode> {
 /// Shows a file in a pager, from its beginning or its end.
 fn read(screen: &mut Screen, app: &mut App, file: &Path, at_end: bool) {
     if let Err(error) = screen.page(file, at_end) {
-        app.tell(format!("no pager can be started ({error}); the text is {}", file.display()));
+        app.show_remark(format!("no pager can be started ({error}); the text is {}", file.display()));
     }
 }
 
@@ -139,7 +139,7 @@ fn in_lines(mut app: App, once: bool) -> io::Result<ExitCode> {
         match news.recv_timeout(TICK) {
             Ok(news) => {
                 let is_end = matches!(news.1, News::Done);
-                let line = app.hear(news)?;
+                let line = app.receive(news)?;
                 line.into_iter().for_each(|line| println!("{line}"));
                 if is_end && once {
                     return Ok(ExitCode::from(if app.is_content() { 0 } else { exit::FAILED }));

@@ -8,7 +8,7 @@ use crate::tracking::step_order::{At, Done};
 use unicode_width::UnicodeWidthStr as _;
 
 use super::app::App;
-use super::job::Report;
+use super::job::FailedTest;
 use super::wrap_errors::fold;
 
 /// The style of a line.
@@ -218,7 +218,7 @@ fn without_links(text: &str, guides: &str) -> String {
 }
 
 /// Where to continue after a failure: the rule, the location in the code, and the replay command.
-fn about(report: &Report) -> String {
+fn about(report: &FailedTest) -> String {
     let FirstFailure { failure, place, .. } = &report.first;
     let rule = failure.rule.as_ref().map(|rule| format!("rule: docs/rules/{rule}.md\n"));
     let place = place.as_ref().map(|place| format!("at {place}\n"));
@@ -231,7 +231,7 @@ mod tests {
     use std::path::Path;
     use std::sync::Arc;
 
-    use crate::outcome::run::Run;
+    use crate::outcome::run::FinishedRun;
 
     use super::*;
     use crate::tracking::step_order::Course;
@@ -242,8 +242,8 @@ mod tests {
         let mut app = App::new(Arc::new(Course::read(&root, None).unwrap()), Language::English).unwrap();
         let step = app.course.step(app.shown());
         let (test, task) = (step.tests[0].clone(), step.words(Language::English).task.clone());
-        let first = FirstFailure::of(7, Run::unknown("it hangs"));
-        let report = Report { test: test.clone(), first, recorded: None };
+        let first = FirstFailure::of(7, FinishedRun::unknown("it hangs"));
+        let report = FailedTest { test: test.clone(), first, recorded: None };
         app.reports.insert(test, report);
         let shown = |height| {
             let lines = lines(&app, 1000, height);

@@ -18,7 +18,7 @@ use wait4::Wait4 as _;
 
 use super::last_line::with_last_line;
 use crate::engine::protocol;
-use crate::outcome::run::Run;
+use crate::outcome::run::FinishedRun;
 
 /// Runs an open program that was found at `path`, even if that file was replaced since.
 pub(crate) fn program(open: &File, path: &Path) -> Command {
@@ -86,7 +86,7 @@ impl Running {
         command: &dyn Fn() -> Command,
         seeds: &[u64],
         trim: Option<&Trim>,
-        each: impl FnMut(u64, Run),
+        each: impl FnMut(u64, FinishedRun),
         waits: impl Fn(),
     ) -> io::Result<(Duration, Option<String>)> {
         let nonce = protocol::nonce()?;

@@ -33,7 +33,7 @@ use wait4::Wait4 as _;
 
 use super::last_line::with_last_line;
 use crate::engine::protocol;
-use crate::outcome::run::Run;
+use crate::outcome::run::FinishedRun;
 
 /// The harness's default limit of real time for a run.
 const WALL_MAX: Duration = Duration::from_secs(150);
@@ -68,7 +68,7 @@ impl Running {
         command: &dyn Fn() -> Command,
         seeds: &[u64],
         trim: Option<&Trim>,
-        mut each: impl FnMut(u64, Run),
+        mut each: impl FnMut(u64, FinishedRun),
         _waits: impl Fn(),
     ) -> io::Result<(Duration, Option<String>)> {
         let mut cpu = Duration::ZERO;
@@ -169,7 +169,7 @@ mod tests {
             ))
         };
         let mut heard = Vec::new();
-        let each = |seed, run: Run| heard.push((seed, run.became, run.output));
+        let each = |seed, run: FinishedRun| heard.push((seed, run.became, run.output));
         let (_, broken) = Running::default().try_seeds(&command, &[1, 2, 3], None, each, || {}).unwrap();
         assert_eq!(broken, None);
         let seen = |seed, became| (seed, became, "to be seen\n".to_owned());

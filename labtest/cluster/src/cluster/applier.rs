@@ -8,7 +8,7 @@ use labnode::ApplyMsg;
 use parking_lot::Mutex;
 
 use super::Applied;
-use crate::events::{Command, What};
+use crate::events::{Command, EventKind};
 use crate::run::Incarnation;
 
 /// Receives the messages that a peer applies, on its own thread, and enters them into the record. A message that breaks
@@ -90,9 +90,11 @@ fn take(
 fn note(incarnation: &Incarnation, message: &ApplyMsg) {
     let what = |life| match message {
         ApplyMsg::Command { index, command } => {
-            What::Apply { life, index: *index, command: Command::of(command) }
+            EventKind::Apply { life, index: *index, command: Command::of(command) }
         }
-        ApplyMsg::Snapshot { index, term, .. } => What::ApplySnapshot { life, index: *index, term: *term },
+        ApplyMsg::Snapshot { index, term, .. } => {
+            EventKind::ApplySnapshot { life, index: *index, term: *term }
+        }
     };
     incarnation.run().note(|events, at| events.of_living(at, incarnation.server(), what));
 }

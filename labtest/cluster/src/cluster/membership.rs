@@ -6,14 +6,14 @@ use labnode::Start;
 use labnode::membership::{self, MemberChange, Members, Refused};
 
 use super::{Cluster, Node};
-use crate::events::{Request, What};
+use crate::events::{EventKind, Request};
 use crate::run::Incarnation;
 
 impl<N: Node> Cluster<N> {
     /// Declares that the members can change, and are these at first. Call it after [`watch`](Cluster::watch), and
     /// before any server is started.
     pub fn set_initial_members(&self, initial: &Members) {
-        self.run().note(|events, at| events.beside(at, What::Members { initial: initial.into() }));
+        self.run().note(|events, at| events.beside(at, EventKind::Members { initial: initial.into() }));
     }
 
     /// Asks `incarnation` for a change by calling `call`, and records the answer. `after` is the configuration that the
@@ -53,10 +53,10 @@ impl<N: Node> Cluster<N> {
         call: impl FnOnce() -> Result<T, Refused>,
     ) -> Result<T, Refused> {
         let server = incarnation.server();
-        self.inner.note_of(server, |life| What::Ask { life, request });
+        self.inner.note_of(server, |life| EventKind::Ask { life, request });
         let answer = self.run().calling(incarnation, function, call).unwrap_or(Err(Refused::NotLeader));
         if let Err(why) = answer {
-            self.inner.note_of(server, |life| What::Refuse { life, why });
+            self.inner.note_of(server, |life| EventKind::Refuse { life, why });
         }
         answer
     }

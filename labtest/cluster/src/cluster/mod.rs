@@ -22,7 +22,7 @@ use rand::RngExt;
 use rand::rngs::StdRng;
 
 pub use crate::compat::cluster::*;
-use crate::events::{self, Command, Content, Death, Endpoint, Groups, What};
+use crate::events::{self, Command, Content, Death, Endpoint, EventKind, Groups};
 use crate::oracles::DisabledRules;
 use crate::oracles::timing::Uneven;
 use crate::rule::Rule;
@@ -56,7 +56,7 @@ pub trait Node: Clone + Send + Sync + 'static {
 }
 
 /// Everything that is needed to make a new incarnation of a server.
-pub struct Seat {
+pub struct NodeContext {
     /// The server's number, from 0.
     pub me: usize,
     /// A client to each server, itself included.
@@ -87,7 +87,7 @@ struct Inner<N> {
     network: Network,
     groups: Groups,
     applied: Arc<Mutex<Applied>>,
-    make: Box<dyn Fn(Seat) -> N + Send + Sync>,
+    make: Box<dyn Fn(NodeContext) -> N + Send + Sync>,
     slots: Mutex<Vec<Slot<N>>>,
     /// Chooses at random between the two kinds of crash.
     deaths: Mutex<StdRng>,
@@ -117,7 +117,7 @@ impl<N: Node> Cluster<N> {
         run: &Run,
         network: Network,
         servers: usize,
-        make: impl Fn(Seat) -> N + Send + Sync + 'static,
+        make: impl Fn(NodeContext) -> N + Send + Sync + 'static,
     ) -> Cluster<N> {
         Cluster::in_groups(run, network, Groups::single(servers), make)
     }
@@ -127,7 +127,7 @@ impl<N: Node> Cluster<N> {
         run: &Run,
         network: Network,
         groups: Groups,
-        make: impl Fn(Seat) -> N + Send + Sync + 'static,
+        make: impl Fn(NodeContext) -> N + Send + Sync + 'static,
     ) -> Cluster<N> {
         labsim::observe(|| run.shared.events.lock().set_groups(groups.clone()));
         let servers = groups.servers();
@@ -188,8 +188,8 @@ impl<N: Node> Cluster<N> {
         Some((slots.len(), slots[server].disk.clone()))
     }
 
-    pub(crate) fn make(&self, seat: Seat) -> N {
-        (self.inner.make)(seat)
+    pub(crate) fn make(&self, context: NodeContext) -> N {
+        (self.inner.make)(context)
     }
 
     /// The number of servers, dead or alive.
@@ -238,7 +238,7 @@ impl<N: Node> Cluster<N> {
         // If the server has crashed in the meantime, its answer no longer counts.
         incarnation.is_alive().then(|| {
             run.note(|events, at| {
-                events.of_living(at, server, |life| What::State { life, asked, term, is_leader })
+                events.of_living(at, server, |life| EventKind::State { life, asked, term, is_leader })
             });
             State { term, is_leader }
         })
@@ -287,7 +287,7 @@ impl<N: Node> Cluster<N> {
         if incarnation.is_alive() {
             run.note(|events, at| {
                 let command = Command::of(command);
-                events.of_living(at, server, |life| What::Accept { life, asked, index, term, command })
+                events.of_living(at, server, |life| EventKind::Accept { life, asked, index, term, command })
             });
         }
     }
@@ -401,7 +401,7 @@ impl<N: Node> Cluster<N> {
     pub fn freeze(&self, server: usize) {
         if let Some((_, incarnation)) = self.node(server) {
             if self.inner.run.does(true) {
-                self.inner.note_of(server, |life| What::Freeze { life });
+                self.inner.note_of(server, |life| EventKind::Freeze { life });
                 incarnation.node().freeze();
             }
         }
@@ -410,7 +410,7 @@ impl<N: Node> Cluster<N> {
     /// Ends a [`freeze`](Cluster::freeze). Does nothing if the server is not frozen.
     pub fn thaw(&self, server: usize) {
         if let Some((_, incarnation)) = self.node(server) {
-            self.inner.note_of(server, |life| What::Thaw { life });
+            self.inner.note_of(server, |life| EventKind::Thaw { life });
             incarnation.node().thaw();
         }
     }
@@ -431,14 +431,15 @@ impl<N: Node> Cluster<N> {
         let peers: Vec<Client> = (0..self.servers()).map(client).collect();
         let disk = slots.lock()[server].disk.clone();
         run.note(|events, at| events.start(at, server, disk.state_size(), disk.snapshot_size()));
-        let seat = Seat {
+        let context = NodeContext {
             me: server,
             peers: peers.clone(),
             disk: incarnation.recording_saves(disk),
             incarnation: incarnation.clone(),
             applied: applied.clone(),
         };
-        let make = || run.calling(&incarnation, "new()", || make(seat)).expect("a life that has not ended");
+        let make =
+            || run.calling(&incarnation, "new()", || make(context)).expect("a life that has not ended");
         let node = panic::catch_unwind(AssertUnwindSafe(|| threads::born_during(run, &incarnation, make)))
             .unwrap_or_else(|payload| {
                 // Threads that the server had already started can no longer reach any server. The ends of other
@@ -477,12 +478,12 @@ impl<N: Node> Inner<N> {
         let groups = connected(&slots);
         drop(slots);
         if groups != before {
-            self.run.note(|events, at| events.beside(at, What::Links { groups }));
+            self.run.note(|events, at| events.beside(at, EventKind::Links { groups }));
         }
     }
 
     /// Records an event that happens to a living server.
-    fn note_of(&self, server: usize, what: impl FnOnce(events::Life) -> What) {
+    fn note_of(&self, server: usize, what: impl FnOnce(events::Life) -> EventKind) {
         self.run.note(|events, at| events.of_living(at, server, what));
     }
 

@@ -18,7 +18,7 @@ use labrpc::{Client, Network, NetworkOptions, Server, Spawn};
 use litemap::LiteMap;
 use parking_lot::Mutex;
 
-use super::{Applied, Cluster, Node, Seat};
+use super::{Applied, Cluster, Node, NodeContext};
 use crate::events::{Promise, Promised};
 use crate::oracles::DisabledRules;
 use crate::oracles::rules::PERSIST_BEFORE_ANSWER as RULE;
@@ -153,7 +153,7 @@ impl<N: Node> Cluster<N> {
         let peer = |to| network.client(&Self::name(server), &Self::name(to), on.clone());
         let peers = (0..servers).map(peer).collect();
         let applied = Arc::new(Mutex::new(Applied::new(servers)));
-        let node = self.make(Seat { me: server, peers, disk, incarnation, applied });
+        let node = self.make(NodeContext { me: server, peers, disk, incarnation, applied });
         let mut host = Server::new(&Self::name(server), on.clone());
         node.services().into_iter().for_each(|service| host.add(service));
         network.add_server(host);

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use labrpc::Step;
 
-use crate::events::{AppendEntries, Content, Event, Life, Party, Passage, What};
+use crate::events::{AppendEntries, Content, Event, EventKind, Life, MessageStep, Party};
 
 /// A part of a command's way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -111,7 +111,7 @@ fn replicated(events: &[&Event], majority: &dyn Fn(Life) -> usize) -> Option<Vec
         followers.len() >= majority(leader)
     })?;
     let delivered = (acknowledged..events.len()).find(|&place| match &events[place].what {
-        What::Apply { life, index: applied, .. } => *life == leader && *applied >= index,
+        EventKind::Apply { life, index: applied, .. } => *life == leader && *applied >= index,
         _ => answering_server(events[place]) == Some(leader),
     })?;
     // The times of the leader's messages meanwhile that show the entry as committed, or as not committed.
@@ -140,9 +140,9 @@ fn served(events: &[&Event], ended: Duration) -> Vec<(Stage, Duration)> {
 }
 
 /// The message, if the event is this step of one.
-fn step(event: &Event, step: Step) -> Option<&Passage> {
+fn step(event: &Event, step: Step) -> Option<&MessageStep> {
     match &event.what {
-        What::Message(message) if message.step == step => Some(message),
+        EventKind::Message(message) if message.step == step => Some(message),
         _ => None,
     }
 }
@@ -150,7 +150,7 @@ fn step(event: &Event, step: Step) -> Option<&Passage> {
 /// The server at which a clerk's request arrives.
 fn asked_server(event: &Event) -> Option<Life> {
     match step(event, Step::Delivered)? {
-        Passage { from: Party::Client, to: Party::Server(server), is_reply: false, .. } => Some(*server),
+        MessageStep { from: Party::Client, to: Party::Server(server), is_reply: false, .. } => Some(*server),
         _ => None,
     }
 }
@@ -158,7 +158,7 @@ fn asked_server(event: &Event) -> Option<Life> {
 /// The server that sends a reply to a clerk.
 fn answering_server(event: &Event) -> Option<Life> {
     match step(event, Step::Sent)? {
-        Passage { from: Party::Server(server), to: Party::Client, is_reply: true, .. } => Some(*server),
+        MessageStep { from: Party::Server(server), to: Party::Client, is_reply: true, .. } => Some(*server),
         _ => None,
     }
 }

@@ -15,7 +15,7 @@ use std::time::Duration;
 use labrpc::Step;
 use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 
-use crate::events::{Content, Event, Events, Number, Party, Passage, What};
+use crate::events::{Content, Event, EventKind, Events, MessageStep, Number, Party};
 use crate::oracles::rules::RPC_BUDGET;
 use crate::rule::Objection;
 use crate::text::{seconds, thousands};
@@ -102,9 +102,11 @@ impl Storms {
     /// Looks at the latest event. `args` is the encoded request, if the event is a step of a message.
     pub(crate) fn see(&mut self, event: &Event, args: &[u8], events: &Events) -> Option<Storm> {
         match &event.what {
-            What::Accept { life, .. } => slot(&mut self.servers, life.server).work += 1,
-            What::Call { client, .. } => self.clients.entry(client.as_str().into()).or_default().work += 1,
-            What::Message(request) if !request.is_reply => match (request.step, request.to) {
+            EventKind::Accept { life, .. } => slot(&mut self.servers, life.server).work += 1,
+            EventKind::Call { client, .. } => {
+                self.clients.entry(client.as_str().into()).or_default().work += 1
+            }
+            EventKind::Message(request) if !request.is_reply => match (request.step, request.to) {
                 (Step::Sent, _) => return self.call(event.at, request, args, events),
                 (Step::Delivered, Party::Server(to)) if !is_in_group(request, events) => {
                     slot(&mut self.servers, to.server).work += 1;
@@ -116,7 +118,7 @@ impl Storms {
         None
     }
 
-    fn call(&mut self, at: Duration, request: &Passage, args: &[u8], events: &Events) -> Option<Storm> {
+    fn call(&mut self, at: Duration, request: &MessageStep, args: &[u8], events: &Events) -> Option<Storm> {
         let caller = match request.from {
             Party::Server(from) if request.sender_lives => slot(&mut self.servers, from.server),
             Party::Server(_) => return None,
@@ -183,13 +185,13 @@ fn server_of(party: Party) -> Option<usize> {
     }
 }
 
-fn is_in_group(message: &Passage, events: &Events) -> bool {
+fn is_in_group(message: &MessageStep, events: &Events) -> bool {
     let (Some(from), Some(to)) = (server_of(message.from), server_of(message.to)) else { return false };
     events.groups().is_none_or(|groups| groups.is_single() || groups.id_of(from) == groups.id_of(to))
 }
 
 /// A number that is equal for requests that say the same.
-fn digest(request: &Passage, args: &[u8]) -> u64 {
+fn digest(request: &MessageStep, args: &[u8]) -> u64 {
     /// Only so many bytes at each end of a request are read, since it may have megabytes.
     const END: usize = 128;
     match &*request.content {
@@ -205,7 +207,7 @@ fn digest(request: &Passage, args: &[u8]) -> u64 {
     }
 }
 
-fn objection(link: &Link, at: Duration, request: &Passage, events: &Events) -> Objection {
+fn objection(link: &Link, at: Duration, request: &MessageStep, events: &Events) -> Objection {
     let (from, to, method) = (request.from, request.to, request.method);
     let text = format!(
         "{from} repeated its requests to {to} {} times in {}, with {} bytes, and made no progress. The last was \
@@ -221,10 +223,10 @@ fn objection(link: &Link, at: Duration, request: &Passage, events: &Events) -> O
 
 /// The events of `request`, which was just sent, and of the last calls on its link that have ended: each request, and
 /// its reply or loss.
-fn last_exchanges(request: &Passage, events: &Events) -> Vec<Number> {
+fn last_exchanges(request: &MessageStep, events: &Events) -> Vec<Number> {
     let (mut calls, mut shown) = (vec![request.call], Vec::new());
     for event in events.kept().rev() {
-        let What::Message(it) = &event.what else { continue };
+        let EventKind::Message(it) = &event.what else { continue };
         let link = if it.is_reply { (it.to, it.from) } else { (it.from, it.to) };
         let ends = matches!(it.step, Step::Dropped(_)) || it.is_reply && it.step == Step::Delivered;
         if ends && link == (request.from, request.to) && calls.len() <= SHOWN && !calls.contains(&it.call) {
@@ -238,7 +240,7 @@ fn last_exchanges(request: &Passage, events: &Events) -> Vec<Number> {
 }
 
 /// The text has no number of the run, so that the warnings of all seeds are shown as one.
-fn warning(request: &Passage) -> String {
+fn warning(request: &MessageStep) -> String {
     let caller = if request.from == Party::Client { "a clerk" } else { "a server" };
     format!(
         "{caller} calls `{}` of one server more than {CLIENT_RATE} times a second and makes no progress: pause before \
@@ -352,7 +354,7 @@ mod tests {
     #[test]
     fn requests_that_cannot_be_decoded_are_compared_by_their_bytes() {
         let script = Script::of("servers 2\n0>1 other");
-        let What::Message(request) = &script.events[2].what else { panic!("no message") };
+        let EventKind::Message(request) = &script.events[2].what else { panic!("no message") };
         let of = |head: u8, tail: u8| digest(request, &[&[head][..], &[0; 1000], &[tail]].concat());
         assert!(of(1, 1) == of(1, 1) && of(1, 1) != of(2, 1) && of(1, 1) != of(1, 2));
     }

@@ -8,8 +8,8 @@ use labrpc::Step;
 
 use super::seen_log::{Cell, SeenLog};
 use super::{
-    AppendEntries, Configurations, Content, Event, InstallSnapshot, Life, Party, Passage, RequestVote,
-    ServerSet, What,
+    AppendEntries, Configurations, Content, Event, EventKind, InstallSnapshot, Life, MessageStep, Party,
+    RequestVote, ServerSet,
 };
 
 /// The role of a server.
@@ -104,16 +104,16 @@ impl ClusterState {
         *changes = Changes::default();
         self.configurations.see(event);
         match &event.what {
-            What::Start { life, state_bytes, .. } => self.start(*life, *state_bytes, changes),
-            What::Crash { life, .. } => {
+            EventKind::Start { life, state_bytes, .. } => self.start(*life, *state_bytes, changes),
+            EventKind::Crash { life, .. } => {
                 let is = &mut self.peer(*life, changes).is;
                 (is.role, is.leader) = (Role::Dead, None);
             }
-            What::Freeze { life } => self.peer(*life, changes).frozen = true,
-            What::Thaw { life } => self.peer(*life, changes).frozen = false,
-            What::Links { groups } => self.groups.clone_from(groups),
-            What::Message(passage) => self.message(passage, event, changes),
-            What::Apply { life, index, command } => {
+            EventKind::Freeze { life } => self.peer(*life, changes).frozen = true,
+            EventKind::Thaw { life } => self.peer(*life, changes).frozen = false,
+            EventKind::Links { groups } => self.groups.clone_from(groups),
+            EventKind::Message(message) => self.message(message, event, changes),
+            EventKind::Apply { life, index, command } => {
                 self.applies = true;
                 let peer = self.peer(*life, changes);
                 peer.applies(*index);
@@ -121,7 +121,7 @@ impl ClusterState {
                     changes.logs.push((life.server, from));
                 }
             }
-            What::ApplySnapshot { life, index, term } => {
+            EventKind::ApplySnapshot { life, index, term } => {
                 self.applies = true;
                 let peer = self.peer(*life, changes);
                 peer.applies(*index);
@@ -131,7 +131,7 @@ impl ClusterState {
                 }
                 self.installs(life.server, *index, *term, changes);
             }
-            What::State { life, term, is_leader, .. } => {
+            EventKind::State { life, term, is_leader, .. } => {
                 let peer = self.peer(*life, changes);
                 peer.learn(*term);
                 if peer.is.term == *term {
@@ -142,20 +142,20 @@ impl ClusterState {
                     }
                 }
             }
-            What::Accept { life, index, term, command, .. } => {
+            EventKind::Accept { life, index, term, command, .. } => {
                 self.peer(*life, changes);
                 self.leads(life.server, *term, changes);
                 let cell = Cell { term: *term, command: Some(*command) };
                 let changed = self.servers[life.server].log.has_cell(*index, cell);
                 changes.logs.extend(changed.map(|from| (life.server, from)));
             }
-            What::Snapshot { life, index } => {
+            EventKind::Snapshot { life, index } => {
                 if self.peer(*life, changes).log.compact(*index, None) {
                     changes.compacted.push(life.server);
                 }
             }
-            What::Members { .. } | What::Ask { .. } | What::Refuse { .. } => {}
-            What::Phase { .. } | What::Call { .. } | What::Return { .. } => {}
+            EventKind::Members { .. } | EventKind::Ask { .. } | EventKind::Refuse { .. } => {}
+            EventKind::Phase { .. } | EventKind::Call { .. } | EventKind::Return { .. } => {}
         }
     }
 
@@ -219,22 +219,22 @@ impl ClusterState {
         changes.logs.push((life.server, base.saturating_add(1)));
     }
 
-    fn message(&mut self, passage: &Passage, event: &Event, changes: &mut Changes) {
-        let (Party::Server(from), Party::Server(to)) = (passage.from, passage.to) else { return };
-        self.reads |= !matches!(*passage.content, Content::Other);
+    fn message(&mut self, message: &MessageStep, event: &Event, changes: &mut Changes) {
+        let (Party::Server(from), Party::Server(to)) = (message.from, message.to) else { return };
+        self.reads |= !matches!(*message.content, Content::Other);
         if let Some(answer) = event.seen().answer {
             if answer.sender_lives {
                 self.peer(from, changes);
                 self.answers(from.server, to.server, answer.request, answer.reply, changes);
             }
-        } else if passage.answers.is_none() && passage.step == Step::Sent && passage.sender_lives {
+        } else if message.answers.is_none() && message.step == Step::Sent && message.sender_lives {
             self.peer(from, changes);
-            self.asks(from.server, to.server, &passage.content, changes);
-        } else if let (Some(answered), Step::Delivered) = (&passage.answers, passage.step) {
+            self.asks(from.server, to.server, &message.content, changes);
+        } else if let (Some(answered), Step::Delivered) = (&message.answers, message.step) {
             let lives = |peer: &Peer| peer.life == Some(to) && peer.is.role != Role::Dead;
             if self.servers.get(to.server).is_some_and(lives) {
                 self.peer(to, changes);
-                self.is_told(to.server, from.server, &answered.request, &passage.content, changes);
+                self.receives_reply(to.server, from.server, &answered.request, &message.content, changes);
             }
         }
     }
@@ -320,7 +320,7 @@ impl ClusterState {
     }
 
     /// Updates the state of a leader or candidate that receives an answer of `follower`.
-    fn is_told(
+    fn receives_reply(
         &mut self,
         server: usize,
         follower: usize,

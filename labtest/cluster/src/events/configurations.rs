@@ -10,7 +10,7 @@ use labnode::membership::Members;
 use litemap::LiteMap;
 use serde::{Deserialize, Serialize};
 
-use super::{Command, Content, Event, Seen, What};
+use super::{Command, Content, Event, EventKind, Seen};
 
 /// A set of at most 64 servers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -88,7 +88,7 @@ struct Reign {
 }
 
 impl Configurations {
-    /// All these servers are members, unless [`What::Members`] says otherwise.
+    /// All these servers are members, unless [`EventKind::Members`] says otherwise.
     pub(crate) fn new(group: Range<usize>) -> Configurations {
         Configurations { initial: group.collect(), ..Configurations::default() }
     }
@@ -99,7 +99,7 @@ impl Configurations {
 
     #[inline]
     pub(crate) fn see(&mut self, event: &Event) {
-        if let What::Members { initial } = event.what {
+        if let EventKind::Members { initial } = event.what {
             (self.initial, self.can_change) = (initial, true);
         } else if self.can_change {
             self.follow(&event.seen());
@@ -108,12 +108,12 @@ impl Configurations {
 
     fn follow(&mut self, seen: &Seen<'_>) {
         match *seen.what {
-            What::Ask { life, request } if request.is_change() => self.changing.push(life.server),
-            What::Accept { life, index, term, command, .. } => {
+            EventKind::Ask { life, request } if request.is_change() => self.changing.push(life.server),
+            EventKind::Accept { life, index, term, command, .. } => {
                 self.changing.retain(|&server| server != life.server);
                 self.appended(life.server, (index, term), command);
             }
-            What::Refuse { life, .. } => self.changing.retain(|&server| server != life.server),
+            EventKind::Refuse { life, .. } => self.changing.retain(|&server| server != life.server),
             _ => {}
         }
         if let Some((life, term)) = seen.leads {

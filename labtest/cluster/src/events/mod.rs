@@ -65,7 +65,7 @@ pub struct Event {
     /// Time since the run began.
     pub at: Duration,
     /// What happened.
-    pub what: What,
+    pub what: EventKind,
 }
 
 /// One life of a server, between two crashes.
@@ -79,7 +79,7 @@ pub struct Life {
 
 /// What happened.
 #[derive(Clone, Debug)]
-pub enum What {
+pub enum EventKind {
     /// A server starts.
     Start {
         /// The life that begins.
@@ -112,7 +112,7 @@ pub enum What {
         groups: Vec<Vec<usize>>,
     },
     /// A step of a message.
-    Message(Passage),
+    Message(MessageStep),
     /// A server applied a command.
     Apply {
         /// The server.
@@ -167,7 +167,7 @@ pub enum What {
         /// The first configuration.
         initial: ServerSet,
     },
-    /// The test calls `change` or `transfer`. A change that is accepted ends with [`What::Accept`].
+    /// The test calls `change` or `transfer`. A change that is accepted ends with [`EventKind::Accept`].
     Ask {
         /// The server that is asked.
         life: Life,
@@ -247,7 +247,7 @@ pub enum Party {
 
 /// One step in the delivery of one copy of a message.
 #[derive(Clone, Debug)]
-pub struct Passage {
+pub struct MessageStep {
     /// Identifies the copy of the message.
     pub id: MessageId,
     /// The call that the message belongs to.
@@ -315,7 +315,7 @@ pub struct Answer<'a> {
 /// An event as oracles look at it. For a message, it says what this step means. It is computed once for all oracles.
 pub struct Seen<'a> {
     pub(crate) number: Number,
-    pub(crate) what: &'a What,
+    pub(crate) what: &'a EventKind,
     /// A request or reply that one server sends to another: sender, receiver and content.
     pub sent: Option<(Life, Life, &'a Content)>,
     /// A request between servers whose handler starts.
@@ -330,17 +330,17 @@ impl Event {
     pub fn seen(&self) -> Seen<'_> {
         let (number, what) = (self.number, &self.what);
         let mut seen = Seen { number, what, sent: None, arrival: None, answer: None, leads: None };
-        let passage = match what {
-            What::Message(passage) => passage,
-            What::State { life, term, is_leader: true, .. } | What::Accept { life, term, .. } => {
+        let message = match what {
+            EventKind::Message(message) => message,
+            EventKind::State { life, term, is_leader: true, .. } | EventKind::Accept { life, term, .. } => {
                 seen.leads = Some((*life, *term));
                 return seen;
             }
             _ => return seen,
         };
-        let (Party::Server(from), Party::Server(to)) = (passage.from, passage.to) else { return seen };
-        let (content, sender_lives) = (&*passage.content, passage.sender_lives);
-        match (passage.step, &passage.answers) {
+        let (Party::Server(from), Party::Server(to)) = (message.from, message.to) else { return seen };
+        let (content, sender_lives) = (&*message.content, message.sender_lives);
+        match (message.step, &message.answers) {
             (Step::Sent, answers) => {
                 seen.sent = Some((from, to, content));
                 seen.answer = answers.as_ref().map(|Answered { request, begun }| Answer {
@@ -369,8 +369,8 @@ impl Event {
 
 impl Seen<'_> {
     /// Whether oracles need to look at the event. Many steps of a message tell them nothing.
-    pub(crate) fn tells_something(&self) -> bool {
-        self.sent.is_some() || self.arrival.is_some() || !matches!(self.what, What::Message(_))
+    pub(crate) fn is_evidence(&self) -> bool {
+        self.sent.is_some() || self.arrival.is_some() || !matches!(self.what, EventKind::Message(_))
     }
 }
 
@@ -405,18 +405,18 @@ impl fmt::Display for Party {
 
 /// Formats the event for the lists in reports: `server 1 -> server 2  RequestVote term 3, last entry 7 of term 2:
 /// delivered`.
-impl fmt::Display for What {
+impl fmt::Display for EventKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            What::Start { life, state_bytes, snapshot_bytes } => write!(
+            EventKind::Start { life, state_bytes, snapshot_bytes } => write!(
                 f,
                 "server {} starts with {state_bytes} bytes of state and a snapshot of {snapshot_bytes}",
                 life.server
             ),
-            What::Crash { life, how } => write!(f, "server {} crashes ({how})", life.server),
-            What::Freeze { life } => write!(f, "server {} freezes", life.server),
-            What::Thaw { life } => write!(f, "server {} goes on", life.server),
-            What::Links { groups } => match &groups[..] {
+            EventKind::Crash { life, how } => write!(f, "server {} crashes ({how})", life.server),
+            EventKind::Freeze { life } => write!(f, "server {} freezes", life.server),
+            EventKind::Thaw { life } => write!(f, "server {} goes on", life.server),
+            EventKind::Links { groups } => match &groups[..] {
                 [] => f.write_str("all servers are cut off"),
                 groups => {
                     let group = |group: &Vec<usize>| text::servers(group);
@@ -424,34 +424,34 @@ impl fmt::Display for What {
                     write!(f, "who reaches whom: {}", groups.join(" | "))
                 }
             },
-            What::Message(passage) => passage.fmt(f),
-            What::Apply { life, index, command } => {
+            EventKind::Message(message) => message.fmt(f),
+            EventKind::Apply { life, index, command } => {
                 write!(f, "server {} applies {command} at index {index}", life.server)
             }
-            What::ApplySnapshot { life, index, term } => {
+            EventKind::ApplySnapshot { life, index, term } => {
                 write!(f, "server {} applies a snapshot up to index {index} of term {term}", life.server)
             }
-            What::State { life, term, is_leader, .. } => {
+            EventKind::State { life, term, is_leader, .. } => {
                 let role = if *is_leader { "that it leads" } else { "that it does not lead" };
                 write!(f, "server {} says {role} term {term}", life.server)
             }
-            What::Accept { life, index, term, command, .. } => write!(
+            EventKind::Accept { life, index, term, command, .. } => write!(
                 f,
                 "server {} accepts {command} at index {index} as leader of term {term}",
                 life.server
             ),
-            What::Snapshot { life, index } => {
+            EventKind::Snapshot { life, index } => {
                 write!(f, "server {} is given a snapshot up to index {index} by its service", life.server)
             }
-            What::Members { initial } => write!(f, "the first members are {initial}"),
-            What::Ask { life, request } => write!(f, "server {} is asked to {request}", life.server),
-            What::Refuse { life, why } => write!(f, "server {} refuses with `{why:?}`", life.server),
-            What::Phase { title } => write!(f, "the test: {title}"),
-            What::Call { client, op, key, value, .. } => {
+            EventKind::Members { initial } => write!(f, "the first members are {initial}"),
+            EventKind::Ask { life, request } => write!(f, "server {} is asked to {request}", life.server),
+            EventKind::Refuse { life, why } => write!(f, "server {} refuses with `{why:?}`", life.server),
+            EventKind::Phase { title } => write!(f, "the test: {title}"),
+            EventKind::Call { client, op, key, value, .. } => {
                 write!(f, "{client}: {op} {key:?}")?;
                 value.iter().try_for_each(|value| write!(f, " {value:?}"))
             }
-            What::Return { id, value } => {
+            EventKind::Return { id, value } => {
                 write!(f, "operation {id} returns")?;
                 value.iter().try_for_each(|value| write!(f, " {value:?}"))
             }
@@ -459,7 +459,7 @@ impl fmt::Display for What {
     }
 }
 
-impl fmt::Display for Passage {
+impl fmt::Display for MessageStep {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} -> {}  ", self.from, self.to)?;
         match &*self.content {

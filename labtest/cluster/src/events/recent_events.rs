@@ -66,13 +66,13 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::events::{Life, What};
+    use crate::events::{EventKind, Life};
 
     #[test]
     fn events_are_found_by_number_after_others_were_removed() {
         let mut kept = RecentEvents::default();
         assert!(kept.pop().is_none() && kept.get(0).is_none());
-        let what = What::Thaw { life: Life { server: 0, incarnation: 0 } };
+        let what = EventKind::Thaw { life: Life { server: 0, incarnation: 0 } };
         let (mut oldest, mut next) = (7, 7);
         for (pushes, pops) in [(1, 1), (10, 4), (3 * PIECE, PIECE + 1), (PIECE, 3 * PIECE), (5, 1)] {
             for _ in 0..pushes {

@@ -11,7 +11,8 @@ use super::decode_cache::DecodeCache;
 use super::in_flight::{InFlight, Known};
 use super::recent_events::RecentEvents;
 use super::{
-    Content, Death, Endpoint, Event, Groups, Life, Number, Origins, Party, Passage, Place, Save, What,
+    Content, Death, Endpoint, Event, EventKind, Groups, Life, MessageStep, Number, Origins, Party, Place,
+    Save,
 };
 use crate::oracles::rules;
 use crate::rule::{Judged, Objection};
@@ -200,7 +201,7 @@ impl Events {
     }
 
     /// Records an event that is not an action of a server.
-    pub fn beside(&mut self, at: Duration, what: What) -> Consequences {
+    pub fn beside(&mut self, at: Duration, what: EventKind) -> Consequences {
         self.push(at, what)
     }
 
@@ -248,7 +249,7 @@ impl Events {
         let slot = &mut self.servers[server];
         *slot = Server { starts: slot.starts + 1, is_alive: true };
         let life = Life { server, incarnation: slot.starts - 1 };
-        self.push(at, What::Start { life, state_bytes, snapshot_bytes })
+        self.push(at, EventKind::Start { life, state_bytes, snapshot_bytes })
     }
 
     pub fn crash(&mut self, at: Duration, server: usize, how: Death) -> Consequences {
@@ -256,7 +257,7 @@ impl Events {
             return Consequences::default();
         };
         self.servers[server].is_alive = false;
-        self.push(at, What::Crash { life, how })
+        self.push(at, EventKind::Crash { life, how })
     }
 
     /// Records an action or statement of a living server. `what` builds the event from the server's present life.
@@ -264,7 +265,7 @@ impl Events {
         &mut self,
         at: Duration,
         server: usize,
-        what: impl FnOnce(Life) -> What,
+        what: impl FnOnce(Life) -> EventKind,
     ) -> Consequences {
         match self.life(server).filter(|&life| self.is_alive(life)) {
             Some(life) => self.push(at, what(life)),
@@ -298,7 +299,7 @@ impl Events {
         let sender_lives = matches!(from, Party::Server(life) if self.is_alive(life));
         self.push(
             at,
-            What::Message(Passage {
+            EventKind::Message(MessageStep {
                 id: envelope.id,
                 call: envelope.call,
                 method: envelope.method.method,
@@ -331,7 +332,7 @@ impl Events {
         Endpoint::of(name).server().and_then(|server| self.life(server)).map_or(Party::Client, Party::Server)
     }
 
-    fn push(&mut self, at: Duration, what: What) -> Consequences {
+    fn push(&mut self, at: Duration, what: EventKind) -> Consequences {
         if self.closed {
             return Consequences::default();
         }
@@ -366,7 +367,7 @@ fn disproved_by(objection: &Objection) -> Option<(usize, u64)> {
 /// How many log entries the event adds to memory. All steps of a message share its entries.
 fn entries_in(event: &Event) -> usize {
     match &event.what {
-        What::Message(Passage { content, step: Step::Sent, .. }) => match &**content {
+        EventKind::Message(MessageStep { content, step: Step::Sent, .. }) => match &**content {
             Content::AppendEntries(append) => append.entries.len(),
             _ => 0,
         },
@@ -376,8 +377,8 @@ fn entries_in(event: &Event) -> usize {
 
 /// The promise that a server makes if this event is an answer that leaves it.
 fn promise_of(event: &Event) -> Option<Promise> {
-    let What::Message(passage) = &event.what else { return None };
-    passage.answers.as_ref()?;
+    let EventKind::Message(message) = &event.what else { return None };
+    message.answers.as_ref()?;
     let answer = event.seen().answer.filter(|answer| answer.sender_lives)?;
     let what = match (answer.request, answer.reply) {
         (Content::RequestVote(asked), Content::RequestVoteReply(reply)) if reply.granted => {
@@ -397,7 +398,7 @@ fn promise_of(event: &Event) -> Option<Promise> {
         }
         _ => return None,
     };
-    Some(Promise { life: answer.from, call: passage.call, what })
+    Some(Promise { life: answer.from, call: message.call, what })
 }
 
 #[cfg(test)]
@@ -412,7 +413,7 @@ mod tests {
     fn recorded(script: &Script, question: &str) -> String {
         let last = &script.events.last().expect("an event").what;
         match (question, last) {
-            ("last", What::Message(Passage { from, to, sender_lives, answers, .. })) => {
+            ("last", EventKind::Message(MessageStep { from, to, sender_lives, answers, .. })) => {
                 let begun = answers.as_ref().map(|Answered { begun, .. }| format!("begun at event {begun}"));
                 let life = match from {
                     Party::Server(life) => {
@@ -471,7 +472,7 @@ mod tests {
     fn the_oldest_events_are_forgotten() {
         let mut events = Script::of("servers 3").recorder;
         for _ in 0..KEPT_EVENTS {
-            events.of_living(Duration::ZERO, 0, |life| What::Thaw { life });
+            events.of_living(Duration::ZERO, 0, |life| EventKind::Thaw { life });
         }
         assert_eq!(events.kept.len(), KEPT_EVENTS);
         assert_eq!(events.kept().next().map(|event| event.number), Some(3));

@@ -171,7 +171,7 @@ impl Script {
         }
     }
 
-    fn of_living(&mut self, server: &str, what: impl FnOnce(Life) -> What) {
+    fn of_living(&mut self, server: &str, what: impl FnOnce(Life) -> EventKind) {
         self.record(|events, at| events.of_living(at, number(server), what));
     }
 
@@ -187,11 +187,11 @@ impl Script {
             ["wait", ms] => self.now += Duration::from_millis(number(ms)),
             ["phase", ..] => {
                 let title = line["phase ".len()..].to_owned();
-                self.record(|events, at| events.beside(at, What::Phase { title }));
+                self.record(|events, at| events.beside(at, EventKind::Phase { title }));
             }
             ["links", ref groups @ ..] => {
                 let groups = groups.iter().map(|group| group.split(',').map(number).collect()).collect();
-                self.record(|events, at| events.beside(at, What::Links { groups }));
+                self.record(|events, at| events.beside(at, EventKind::Links { groups }));
             }
             ["crash", server, ref rest @ ..] => {
                 let how = if rest == ["lost"] { Death::Lost } else { Death::Kill };
@@ -201,31 +201,31 @@ impl Script {
                 self.record(|events, at| events.crash(at, number(server), Death::Kill));
                 self.record(|events, at| events.start(at, number(server), 1, rest.len()));
             }
-            ["freeze", server] => self.of_living(server, |life| What::Freeze { life }),
-            ["thaw", server] => self.of_living(server, |life| What::Thaw { life }),
+            ["freeze", server] => self.of_living(server, |life| EventKind::Freeze { life }),
+            ["thaw", server] => self.of_living(server, |life| EventKind::Thaw { life }),
             ["apply", server, index, command] => {
                 let (index, command) = (number(index), parse_command(command));
-                self.of_living(server, |life| What::Apply { life, index, command });
+                self.of_living(server, |life| EventKind::Apply { life, index, command });
             }
             ["install", server, last] => {
                 let (index, term) = entry(last);
-                self.of_living(server, |life| What::ApplySnapshot { life, index, term });
+                self.of_living(server, |life| EventKind::ApplySnapshot { life, index, term });
             }
             ["compact", server, index] => {
-                self.of_living(server, |life| What::Snapshot { life, index: number(index) });
+                self.of_living(server, |life| EventKind::Snapshot { life, index: number(index) });
             }
             ["state", server, term, role, ref rest @ ..] => {
                 let asked = if rest == ["early"] { 0 } else { next };
                 let (term, is_leader) = (number(term), role == "leader");
-                self.of_living(server, |life| What::State { life, asked, term, is_leader });
+                self.of_living(server, |life| EventKind::State { life, asked, term, is_leader });
             }
             ["accept", server, at, command] => {
                 let ((index, term), command) = (entry(at), parse_command(command));
-                self.of_living(server, |life| What::Accept { life, asked: next, index, term, command });
+                self.of_living(server, |life| EventKind::Accept { life, asked: next, index, term, command });
             }
             ["members", initial] => {
                 let initial = initial.split(',').map(number::<usize>).collect();
-                self.record(|events, at| events.beside(at, What::Members { initial }));
+                self.record(|events, at| events.beside(at, EventKind::Members { initial }));
             }
             ["ask", server, what, other] => {
                 let request = match what {
@@ -233,10 +233,10 @@ impl Script {
                     "remove" => events::Request::Remove(number(other)),
                     _ => events::Request::Transfer(number(other)),
                 };
-                self.of_living(server, |life| What::Ask { life, request });
+                self.of_living(server, |life| EventKind::Ask { life, request });
             }
             ["refuse", server] => {
-                self.of_living(server, |life| What::Refuse { life, why: Refused::NotReady })
+                self.of_living(server, |life| EventKind::Refuse { life, why: Refused::NotReady })
             }
             ["arrive", name] => self.step(self.named(name), Step::Delivered, None),
             [client, ref what @ ..] if client.ends_with(':') => {
@@ -262,14 +262,14 @@ impl Script {
             ["returns", ref value @ ..] => {
                 let id = self.operations.iter().rfind(|(its, _)| *its == client).expect("it has asked").1;
                 let value = value.first().map(|value| value.trim_matches('"').replace('_', " "));
-                self.record(|events, at| events.beside(at, What::Return { id, value }));
+                self.record(|events, at| events.beside(at, EventKind::Return { id, value }));
             }
             [op, key, ref value @ ..] => {
                 let op = ["get", "put", "append"].into_iter().find(|it| *it == op).expect("an operation");
                 let (key, value) = (key.to_owned(), value.first().map(|value| value.replace('_', " ")));
                 let id = self.recorder.next();
                 self.operations.push((client.clone(), id));
-                self.record(|events, at| events.beside(at, What::Call { id, client, op, key, value }));
+                self.record(|events, at| events.beside(at, EventKind::Call { id, client, op, key, value }));
             }
             _ => panic!("{what:?} is not a client's operation"),
         }

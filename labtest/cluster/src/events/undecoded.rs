@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::cluster_state::{ClusterState, Peer, Role, Standing};
-use super::{Content, Event, Events, What};
+use super::{Content, Event, EventKind, Events};
 
 impl Events {
     /// Like [`before`](Events::before) and [`kept`](Events::kept), but without terms, roles and logs. It copies all
@@ -17,12 +17,12 @@ impl Events {
             *peer = Peer { life: peer.life, frozen: peer.frozen, is, ..Peer::default() };
         }
         let mut events: Vec<Event> =
-            self.kept().filter(|event| !matches!(event.what, What::State { .. })).cloned().collect();
+            self.kept().filter(|event| !matches!(event.what, EventKind::State { .. })).cloned().collect();
         let opaque = Arc::new(Content::Other);
         for event in &mut events {
-            if let What::Message(passage) = &mut event.what {
-                passage.content = opaque.clone();
-                passage.answers.iter_mut().for_each(|answered| answered.request = opaque.clone());
+            if let EventKind::Message(message) = &mut event.what {
+                message.content = opaque.clone();
+                message.answers.iter_mut().for_each(|answered| answered.request = opaque.clone());
             }
         }
         (before, events)

@@ -28,7 +28,7 @@
 
 use super::Judged;
 use super::rules::{ACKNOWLEDGED as KEPT, CONSISTENCY_CHECK, ELECTION_RESTRICTION as RESTRICTION};
-use crate::events::{AppendEntries, Arrival, Content, Life, Number, RequestVote, Seen, What};
+use crate::events::{AppendEntries, Arrival, Content, EventKind, Life, Number, RequestVote, Seen};
 use crate::text::end_of_log;
 
 pub(crate) struct AcknowledgedEntries {
@@ -99,11 +99,11 @@ impl AcknowledgedEntries {
 
     pub(crate) fn see(&mut self, seen: &Seen<'_>) -> Judged {
         match *seen.what {
-            What::Start { life, .. } => {
+            EventKind::Start { life, .. } => {
                 let server = &mut self.servers[life.server];
                 (server.led, server.stood_in, server.started) = (None, 0, seen.number);
             }
-            What::Apply { life, index, .. } | What::ApplySnapshot { life, index, .. } => {
+            EventKind::Apply { life, index, .. } | EventKind::ApplySnapshot { life, index, .. } => {
                 self.servers[life.server].covers(index);
             }
             _ => {}

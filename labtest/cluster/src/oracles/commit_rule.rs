@@ -37,8 +37,8 @@ use super::Judged;
 use super::rules::APPLY;
 use super::rules::COMMIT;
 use crate::events::{
-    Answer, AppendEntries, Arrival, Configurations, Content, InstallSnapshot, Life, Number, Seen, ServerSet,
-    What,
+    Answer, AppendEntries, Arrival, Configurations, Content, EventKind, InstallSnapshot, Life, Number, Seen,
+    ServerSet,
 };
 use crate::text::{self, servers};
 
@@ -158,16 +158,18 @@ impl CommitRule {
             self.acknowledges(answer, configurations);
         }
         match *seen.what {
-            What::Start { life, .. } => {
+            EventKind::Start { life, .. } => {
                 self.servers[life.server].is_new = life.incarnation > 0;
                 Ok(())
             }
-            What::Apply { life, index, .. } => self.applies(life, index, Claim::AppliedEntry, configurations),
-            What::ApplySnapshot { life, index, .. } => {
+            EventKind::Apply { life, index, .. } => {
+                self.applies(life, index, Claim::AppliedEntry, configurations)
+            }
+            EventKind::ApplySnapshot { life, index, .. } => {
                 self.applies(life, index, Claim::AppliedSnapshot, configurations)
             }
             // A smaller majority may have acknowledged enough already.
-            What::Accept { life, term, command, .. } if command.members().is_some() => {
+            EventKind::Accept { life, term, command, .. } if command.members().is_some() => {
                 self.advance(life.server, term, seen.number, configurations);
                 Ok(())
             }

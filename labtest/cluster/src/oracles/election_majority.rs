@@ -13,7 +13,7 @@ use litemap::LiteMap;
 
 use super::Judged;
 use super::rules::ELECTION_MAJORITY as RULE;
-use crate::events::{Configurations, Content, Life, Number, Seen, ServerSet, What};
+use crate::events::{Configurations, Content, EventKind, Life, Number, Seen, ServerSet};
 use crate::text;
 
 pub(crate) struct ElectionMajority {
@@ -79,14 +79,20 @@ impl ElectionMajority {
         }
     }
 
-    fn leads(&mut self, life: Life, term: u64, shown_by: &What, configurations: &Configurations) -> Judged {
+    fn leads(
+        &mut self,
+        life: Life,
+        term: u64,
+        shown_by: &EventKind,
+        configurations: &Configurations,
+    ) -> Judged {
         let server = life.server;
         // The server read its term first and its role a while later.
         let mut later = self.elections.range((server, term + 1)..(server + 1, 0));
         let led = later.find(|((_, term), election)| {
             configurations.of_candidate(server, *term).is_some_and(|members| election.is_won(server, members))
         });
-        let torn = led.filter(|_| matches!(shown_by, What::State { .. })).map(|((_, led), _)| {
+        let torn = led.filter(|_| matches!(shown_by, EventKind::State { .. })).map(|((_, led), _)| {
             RULE.broken(format!(
                 "`state` says that server {server} leads term {term}, but that server was elected in term {led}. Read the term \
                  and the role under one lock."
@@ -106,8 +112,8 @@ impl ElectionMajority {
             let why = match earlier.rev().find(|(_, election)| election.won) {
                 Some(((_, led), _)) => {
                     let so = match shown_by {
-                        What::Accept { .. } => "and `start` still accepts commands.",
-                        What::State { .. } => "and `state` still reports it as leader.",
+                        EventKind::Accept { .. } => "and `start` still accepts commands.",
+                        EventKind::State { .. } => "and `state` still reports it as leader.",
                         _ => {
                             "and now sends a leader's message with the new term.\nDid it not step down, or did a late vote make it leader again? \
                              Or does it read the term for a message after it has released the lock under which it checked its role?"
@@ -143,7 +149,7 @@ impl ElectionMajority {
         &self,
         server: usize,
         term: u64,
-        shown_by: &What,
+        shown_by: &EventKind,
         members: ServerSet,
         can_change: bool,
     ) -> Judged {
@@ -173,7 +179,7 @@ impl ElectionMajority {
         let stale = stale.take(usize::from(!can_change)).collect::<String>();
         // The candidate may count its votes correctly, but call itself leader too early.
         let (said, candidate) = match shown_by {
-            What::State { .. } => ("`state` says that ", " Is the server still a candidate?"),
+            EventKind::State { .. } => ("`state` says that ", " Is the server still a candidate?"),
             _ => ("", ""),
         };
         let refused = match &election.refused[..] {

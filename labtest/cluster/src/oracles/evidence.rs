@@ -19,7 +19,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{DisabledRules, Oracles, PerGroup};
 use crate::events::{
-    Answered, Command, Content, Death, Event, Groups, Life, Number, Party, Passage, Request, ServerSet, What,
+    Answered, Command, Content, Death, Event, EventKind, Groups, Life, MessageStep, Number, Party, Request,
+    ServerSet,
 };
 use crate::rule;
 
@@ -124,21 +125,23 @@ pub(crate) fn read(evidence: &[u8]) -> Option<(Record<Content>, Vec<Event>)> {
 
 impl Shown {
     /// Returns `None` for an event that no oracle looks at.
-    fn of<'a>(what: &'a What, place: &mut impl FnMut(&'a Arc<Content>) -> usize) -> Option<Shown> {
+    fn of<'a>(what: &'a EventKind, place: &mut impl FnMut(&'a Arc<Content>) -> usize) -> Option<Shown> {
         Some(match what {
-            What::Start { life, .. } => Shown::Start(*life),
-            What::Crash { life, .. } => Shown::Crash(*life),
-            What::Apply { life, index, command } => Shown::Apply(*life, *index, *command),
-            What::ApplySnapshot { life, index, term } => Shown::ApplySnapshot(*life, *index, *term),
-            What::State { life, asked, term, is_leader } => Shown::State(*life, *asked, *term, *is_leader),
-            What::Accept { life, asked, index, term, command } => {
+            EventKind::Start { life, .. } => Shown::Start(*life),
+            EventKind::Crash { life, .. } => Shown::Crash(*life),
+            EventKind::Apply { life, index, command } => Shown::Apply(*life, *index, *command),
+            EventKind::ApplySnapshot { life, index, term } => Shown::ApplySnapshot(*life, *index, *term),
+            EventKind::State { life, asked, term, is_leader } => {
+                Shown::State(*life, *asked, *term, *is_leader)
+            }
+            EventKind::Accept { life, asked, index, term, command } => {
                 Shown::Accept(*life, *asked, *index, *term, *command)
             }
-            What::Snapshot { life, index } => Shown::Snapshot(*life, *index),
-            What::Members { initial } => Shown::Members(*initial),
-            What::Ask { life, request } => Shown::Ask(*life, *request),
-            What::Refuse { life, .. } => Shown::Refuse(*life),
-            What::Message(Passage { from, to, sender_lives, content, answers, step, .. }) => {
+            EventKind::Snapshot { life, index } => Shown::Snapshot(*life, *index),
+            EventKind::Members { initial } => Shown::Members(*initial),
+            EventKind::Ask { life, request } => Shown::Ask(*life, *request),
+            EventKind::Refuse { life, .. } => Shown::Refuse(*life),
+            EventKind::Message(MessageStep { from, to, sender_lives, content, answers, step, .. }) => {
                 let (Party::Server(from), Party::Server(to)) = (*from, *to) else { return None };
                 let arrives = *step == Step::Delivered && answers.is_none();
                 if !arrives && *step != Step::Sent {
@@ -159,30 +162,32 @@ impl Shown {
     }
 
     /// Returns `None` if the event names a server or a content that does not exist.
-    fn what(self, servers: usize, contents: &[Arc<Content>]) -> Option<What> {
+    fn what(self, servers: usize, contents: &[Arc<Content>]) -> Option<EventKind> {
         let is_there = |life: Life| (life.server < servers).then_some(life);
         Some(match self {
-            Shown::Start(life) => What::Start { life: is_there(life)?, state_bytes: 0, snapshot_bytes: 0 },
-            Shown::Crash(life) => What::Crash { life: is_there(life)?, how: Death::Kill },
-            Shown::Apply(life, index, command) => What::Apply { life: is_there(life)?, index, command },
+            Shown::Start(life) => {
+                EventKind::Start { life: is_there(life)?, state_bytes: 0, snapshot_bytes: 0 }
+            }
+            Shown::Crash(life) => EventKind::Crash { life: is_there(life)?, how: Death::Kill },
+            Shown::Apply(life, index, command) => EventKind::Apply { life: is_there(life)?, index, command },
             Shown::ApplySnapshot(life, index, term) => {
-                What::ApplySnapshot { life: is_there(life)?, index, term }
+                EventKind::ApplySnapshot { life: is_there(life)?, index, term }
             }
             Shown::State(life, asked, term, is_leader) => {
-                What::State { life: is_there(life)?, asked, term, is_leader }
+                EventKind::State { life: is_there(life)?, asked, term, is_leader }
             }
             Shown::Accept(life, asked, index, term, command) => {
-                What::Accept { life: is_there(life)?, asked, index, term, command }
+                EventKind::Accept { life: is_there(life)?, asked, index, term, command }
             }
-            Shown::Snapshot(life, index) => What::Snapshot { life: is_there(life)?, index },
-            Shown::Members(initial) => What::Members { initial },
-            Shown::Ask(life, request) => What::Ask { life: is_there(life)?, request },
-            Shown::Refuse(life) => What::Refuse { life: is_there(life)?, why: Refused::Invalid },
+            Shown::Snapshot(life, index) => EventKind::Snapshot { life: is_there(life)?, index },
+            Shown::Members(initial) => EventKind::Members { initial },
+            Shown::Ask(life, request) => EventKind::Ask { life: is_there(life)?, request },
+            Shown::Refuse(life) => EventKind::Refuse { life: is_there(life)?, why: Refused::Invalid },
             Shown::Message { from, to, sender_lives, content, answers, arrives } => {
                 let answered = |(request, begun): (usize, Number)| {
                     Some(Answered { request: contents.get(request)?.clone(), begun })
                 };
-                What::Message(Passage {
+                EventKind::Message(MessageStep {
                     // Oracles do not look at the fields from `id` to `bytes`.
                     id: MessageId(0),
                     call: CallId(0),
@@ -211,8 +216,11 @@ mod tests {
 
     /// Three starts. The histories of the oracles have none whose evidence consists of starts alone.
     fn starts() -> Vec<Event> {
-        let start =
-            |server| What::Start { life: Life { server, incarnation: 0 }, state_bytes: 0, snapshot_bytes: 0 };
+        let start = |server| EventKind::Start {
+            life: Life { server, incarnation: 0 },
+            state_bytes: 0,
+            snapshot_bytes: 0,
+        };
         let event = |number| Event { number, at: Duration::ZERO, what: start(number as usize) };
         (0..3).map(event).collect()
     }

@@ -19,7 +19,7 @@ use super::append_only::{AppendOnly, Shown, in_snapshot};
 use super::by_index::ByIndex;
 use super::log_matching::LogMatching;
 use super::rules::LEADER_COMPLETENESS as RULE;
-use crate::events::{Content, Number, Seen, What};
+use crate::events::{Content, EventKind, Number, Seen};
 use crate::text::end_of_log;
 
 #[derive(Default)]
@@ -53,7 +53,7 @@ impl LeaderCompleteness {
                 self.takes_office(life.server, term)?;
             }
         }
-        if let What::Crash { life, .. } = *seen.what {
+        if let EventKind::Crash { life, .. } = *seen.what {
             // The server may crash after it asked for votes but before it saved its term, and be a candidate in that
             // term again with another log.
             let Self { candidates, leaders, .. } = self;

@@ -14,7 +14,7 @@ use litemap::LiteMap;
 use super::Judged;
 use super::by_index::ByIndex;
 use super::rules::LOG_MATCHING as RULE;
-use crate::events::{Command, Content, Number, Seen, What};
+use crate::events::{Command, Content, EventKind, Number, Seen};
 
 /// Every entry that a message has shown.
 #[derive(Default)]
@@ -72,7 +72,7 @@ impl LogMatching {
     }
 
     pub(crate) fn see(&mut self, seen: &Seen<'_>) -> Judged {
-        if let What::Accept { life, index, term, command, .. } = *seen.what {
+        if let EventKind::Accept { life, index, term, command, .. } = *seen.what {
             let source = Source { server: life.server, event: seen.number, prev_term: None, reaches: 0 };
             return self.enter((index, term), command, source).map_err(|mut why| {
                 why.text.push_str(
@@ -81,7 +81,7 @@ impl LogMatching {
                 why
             });
         }
-        if let What::Start { life, .. } = *seen.what {
+        if let EventKind::Start { life, .. } = *seen.what {
             self.started.insert(life.server, seen.number);
         }
         let Some(arrival) = seen.arrival else { return Ok(()) };

@@ -133,7 +133,7 @@ impl Oracles {
     /// Shows the next event to the oracles.
     pub(crate) fn see(&mut self, event: &Event) -> Judged {
         let mut seen = event.seen();
-        if !seen.tells_something() {
+        if !seen.is_evidence() {
             return Ok(());
         }
         self.configurations.see(event);

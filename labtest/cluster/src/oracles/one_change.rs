@@ -8,10 +8,10 @@
 use super::Judged;
 use super::commit_rule::CommitRule;
 use super::rules::ONE_CHANGE as RULE;
-use crate::events::{Configurations, Seen, What};
+use crate::events::{Configurations, EventKind, Seen};
 
 pub(crate) fn see(seen: &Seen<'_>, configurations: &Configurations, commits: &CommitRule) -> Judged {
-    let What::Accept { life, index, term, command, .. } = *seen.what else { return Ok(()) };
+    let EventKind::Accept { life, index, term, command, .. } = *seen.what else { return Ok(()) };
     let Some(members) = command.members().filter(|_| configurations.can_change()) else { return Ok(()) };
     let leader = life.server;
     let Some((at, Some(before))) = configurations.of_reign(term).take_while(|(at, _)| *at < index).last()

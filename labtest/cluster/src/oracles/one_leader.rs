@@ -8,7 +8,7 @@ use litemap::LiteMap;
 
 use super::Judged;
 use super::rules::ONE_LEADER as RULE;
-use crate::events::{Number, Seen, What};
+use crate::events::{EventKind, Number, Seen};
 
 #[derive(Default)]
 pub(crate) struct OneLeader {
@@ -25,7 +25,7 @@ impl OneLeader {
             // moment and its term at another.
             let later = self.leaders.iter().find(|(later, (by, _))| **later > term && *by == life.server);
             let why = match (seen.what, later) {
-                (What::State { .. }, Some((later, _))) => format!(
+                (EventKind::State { .. }, Some((later, _))) => format!(
                     ". `state` of server {} says so, but that server leads term {later}: read the term and the role under one lock.",
                     life.server
                 ),

@@ -15,7 +15,7 @@ use litemap::LiteMap;
 
 use super::Judged;
 use super::rules::ONE_VOTE as RULE;
-use crate::events::{Content, Life, Number, Seen, What};
+use crate::events::{Content, EventKind, Life, Number, Seen};
 
 #[derive(Default)]
 pub(crate) struct OneVote {
@@ -44,8 +44,8 @@ struct Vote {
 impl OneVote {
     pub(crate) fn see(&mut self, seen: &Seen<'_>) -> Judged {
         match *seen.what {
-            What::Crash { life, .. } => self.votes.retain(|_, vote| vote.only_in != Some(life)),
-            What::Start { life, .. } => drop(self.started.insert(life.server, seen.number)),
+            EventKind::Crash { life, .. } => self.votes.retain(|_, vote| vote.only_in != Some(life)),
+            EventKind::Start { life, .. } => drop(self.started.insert(life.server, seen.number)),
             _ => {}
         }
         if let Some((from, to, Content::RequestVote(asked))) = seen.sent {

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use super::Judged;
-use crate::events::{Event, Groups, Party, What};
+use crate::events::{Event, EventKind, Groups, Party};
 
 /// Keeps a `T` for each group, and shows it only the events of that group. Servers keep their numbers.
 pub(crate) struct PerGroup<T> {
@@ -31,7 +31,7 @@ impl<T> PerGroup<T> {
             return see(only, event);
         }
         let life = match &event.what {
-            What::Message(passage) => match (passage.from, passage.to) {
+            EventKind::Message(message) => match (message.from, message.to) {
                 (Party::Server(from), Party::Server(to))
                     if self.places[from.server] == self.places[to.server] =>
                 {
@@ -40,17 +40,17 @@ impl<T> PerGroup<T> {
                 (Party::Server(life), Party::Client) | (Party::Client, Party::Server(life)) => life,
                 _ => return Ok(()),
             },
-            What::Start { life, .. }
-            | What::Crash { life, .. }
-            | What::Freeze { life }
-            | What::Thaw { life }
-            | What::Apply { life, .. }
-            | What::ApplySnapshot { life, .. }
-            | What::State { life, .. }
-            | What::Accept { life, .. }
-            | What::Ask { life, .. }
-            | What::Refuse { life, .. }
-            | What::Snapshot { life, .. } => *life,
+            EventKind::Start { life, .. }
+            | EventKind::Crash { life, .. }
+            | EventKind::Freeze { life }
+            | EventKind::Thaw { life }
+            | EventKind::Apply { life, .. }
+            | EventKind::ApplySnapshot { life, .. }
+            | EventKind::State { life, .. }
+            | EventKind::Accept { life, .. }
+            | EventKind::Ask { life, .. }
+            | EventKind::Refuse { life, .. }
+            | EventKind::Snapshot { life, .. } => *life,
             _ => return self.observers.iter_mut().try_for_each(|observer| see(observer, event)),
         };
         see(&mut self.observers[self.places[life.server]], event)

@@ -8,7 +8,7 @@
 
 use super::Judged;
 use super::rules::SNAPSHOT_BOUNDS as RULE;
-use crate::events::{Content, Seen, What};
+use crate::events::{Content, EventKind, Seen};
 
 pub(crate) struct SnapshotBounds {
     /// The highest index that each server has applied or received in a snapshot.
@@ -23,7 +23,9 @@ impl SnapshotBounds {
     }
 
     pub(crate) fn see(&mut self, seen: &Seen<'_>) -> Judged {
-        if let What::Apply { life, index, .. } | What::ApplySnapshot { life, index, .. } = *seen.what {
+        if let EventKind::Apply { life, index, .. } | EventKind::ApplySnapshot { life, index, .. } =
+            *seen.what
+        {
             self.recorded = true;
             let highest = &mut self.highest[life.server];
             *highest = index.max(*highest);

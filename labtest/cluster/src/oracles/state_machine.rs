@@ -11,11 +11,11 @@ use super::Judged;
 use super::leader_completeness::LeaderCompleteness;
 use super::log_matching::LogMatching;
 use super::rules::STATE_MACHINE as RULE;
-use crate::events::{Seen, What};
+use crate::events::{EventKind, Seen};
 
 pub(crate) fn see(seen: &Seen<'_>, log: &LogMatching, completeness: &LeaderCompleteness) -> Judged {
     match *seen.what {
-        What::Apply { life, index, command } => {
+        EventKind::Apply { life, index, command } => {
             let Some((term, committed)) = completeness.committed(index) else { return Ok(()) };
             match log.command(index, term) {
                 Some(agreed) if agreed != command => RULE
@@ -36,7 +36,7 @@ pub(crate) fn see(seen: &Seen<'_>, log: &LogMatching, completeness: &LeaderCompl
                 _ => Ok(()),
             }
         }
-        What::ApplySnapshot { life, index, term } => match completeness.committed(index) {
+        EventKind::ApplySnapshot { life, index, term } => match completeness.committed(index) {
             Some((committed, event)) if committed != term => RULE
                 .broken(format!(
                     "server {} applied a snapshot up to index {index} of term {term}, but the entry committed there is \

@@ -14,7 +14,7 @@
 
 use super::Judged;
 use super::rules::TERMS as RULE;
-use crate::events::{AppendEntriesReply, Arrival, Content, Life, Number, RequestVoteReply, Seen, What};
+use crate::events::{AppendEntriesReply, Arrival, Content, EventKind, Life, Number, RequestVoteReply, Seen};
 
 pub(crate) struct Terms {
     servers: Vec<Known>,
@@ -52,13 +52,13 @@ impl Terms {
 
     pub(crate) fn see(&mut self, seen: &Seen<'_>) -> Judged {
         match *seen.what {
-            What::Start { life, .. } => {
+            EventKind::Start { life, .. } => {
                 let known = &mut self.servers[life.server];
                 known.remembered = known.promised;
                 known.floors = known.promised.into_iter().collect();
                 return Ok(());
             }
-            What::State { life, asked, term, .. } | What::Accept { life, asked, term, .. } => {
+            EventKind::State { life, asked, term, .. } | EventKind::Accept { life, asked, term, .. } => {
                 self.said(life, asked, seen.number, term)?;
             }
             _ => {}

@@ -26,8 +26,8 @@ use labrpc::{CallId, Step};
 use super::Judged;
 use super::rules::{ELECTION_TIMEOUT, HEARTBEATS};
 use crate::events::{
-    AppendEntriesReply, Configurations, Content, Event, Life, Number, Party, Passage, Request,
-    RequestVoteReply, What,
+    AppendEntriesReply, Configurations, Content, Event, EventKind, Life, MessageStep, Number, Party, Request,
+    RequestVoteReply,
 };
 
 /// The longest election timeout that we demand, even if heartbeats are less frequent.
@@ -181,32 +181,36 @@ impl Timing {
     pub(crate) fn see(&mut self, event: &Event) -> Judged {
         self.configurations.see(event);
         match &event.what {
-            What::Message(passage) => return self.message(passage, event),
-            What::State { life, term, is_leader: true, .. } => return self.leads(*life, *term, event.at),
-            What::Accept { life, term, .. } => {
+            EventKind::Message(message) => return self.message(message, event),
+            EventKind::State { life, term, is_leader: true, .. } => {
+                return self.leads(*life, *term, event.at);
+            }
+            EventKind::Accept { life, term, .. } => {
                 self.servers[life.server].accepted_at = event.at;
                 return self.leads(*life, *term, event.at);
             }
-            What::Start { life, .. } => {
+            EventKind::Start { life, .. } => {
                 let server = &mut self.servers[life.server];
                 (server.life, server.heard, server.leads) = (Some(*life), None, (0, event.at));
                 server.calls.iter_mut().for_each(|calls| calls.pending.clear());
                 server.runs_since = event.at;
             }
-            What::Crash { life, .. } | What::Freeze { life } => self.servers[life.server].life = None,
-            What::Thaw { life } => {
+            EventKind::Crash { life, .. } | EventKind::Freeze { life } => {
+                self.servers[life.server].life = None
+            }
+            EventKind::Thaw { life } => {
                 let server = &mut self.servers[life.server];
                 (server.life, server.heard, server.runs_since) = (Some(*life), None, event.at);
             }
-            What::Links { groups } => self.link(groups, event.at),
-            What::Ask { life, request: Request::Add(other) } => {
+            EventKind::Links { groups } => self.link(groups, event.at),
+            EventKind::Ask { life, request: Request::Add(other) } => {
                 self.servers[life.server]
                     .calls
                     .get_mut(*other)
                     .into_iter()
                     .for_each(|it| it.open_since = event.at);
             }
-            What::Ask { request: Request::Transfer(target), .. } => {
+            EventKind::Ask { request: Request::Transfer(target), .. } => {
                 self.servers.get_mut(*target).into_iter().for_each(|it| it.is_successor = true);
             }
             _ => {}
@@ -228,14 +232,14 @@ impl Timing {
         }
     }
 
-    fn message(&mut self, passage: &Passage, event: &Event) -> Judged {
-        let (Party::Server(from), Party::Server(to)) = (passage.from, passage.to) else { return Ok(()) };
-        match (passage.step, &passage.answers) {
+    fn message(&mut self, message: &MessageStep, event: &Event) -> Judged {
+        let (Party::Server(from), Party::Server(to)) = (message.from, message.to) else { return Ok(()) };
+        match (message.step, &message.answers) {
             (Step::Sent, None) => {
                 if from.server != to.server {
                     let accepted_at = self.servers[from.server].accepted_at;
                     let calls = &mut self.servers[from.server].calls[to.server];
-                    if let Content::AppendEntries(asked) = &*passage.content {
+                    if let Content::AppendEntries(asked) = &*message.content {
                         let is_idle = calls.pending.is_empty() && accepted_at <= calls.last;
                         if is_idle && calls.term == asked.term {
                             self.pauses.add(event.at - calls.last);
@@ -248,9 +252,9 @@ impl Timing {
                     if calls.pending.values().next().is_some_and(is_over) {
                         calls.pending.pop_first();
                     }
-                    calls.pending.insert(passage.call, event.at);
+                    calls.pending.insert(message.call, event.at);
                 }
-                match &*passage.content {
+                match &*message.content {
                     Content::RequestVote(asked) => self.stands(from, asked.term, event.at),
                     Content::Other => {
                         self.servers[from.server].opaque_at = Some(event.at);
@@ -265,7 +269,7 @@ impl Timing {
                 Ok(())
             }
             (Step::Sent, Some(answered)) => {
-                let term = match (&*answered.request, &*passage.content) {
+                let term = match (&*answered.request, &*message.content) {
                     (
                         Content::AppendEntries(asked),
                         Content::AppendEntriesReply(AppendEntriesReply { term, .. }),
@@ -290,7 +294,7 @@ impl Timing {
             }
             (Step::Delivered, Some(_)) => {
                 let calls = &mut self.servers[to.server].calls[from.server];
-                calls.pending.remove(&passage.call);
+                calls.pending.remove(&message.call);
                 calls.last = event.at;
                 Ok(())
             }

@@ -10,7 +10,7 @@ use labnode::Persister;
 use labsim::node::{self, Node};
 
 use super::Run;
-use crate::events::{Endpoint, What};
+use crate::events::{Endpoint, EventKind};
 
 /// A call that takes longer than this is remembered, because it should return at once: others may have to wait for it.
 pub(super) const SLOW: Duration = Duration::from_millis(500);
@@ -58,7 +58,8 @@ impl Incarnation {
         if !self.is_alive() {
             return;
         }
-        self.run.note(|events, at| events.of_living(at, self.server, |life| What::Snapshot { life, index }));
+        self.run
+            .note(|events, at| events.of_living(at, self.server, |life| EventKind::Snapshot { life, index }));
     }
 
     /// A handle to `disk` whose writes are recorded as this server's, until this life is over.

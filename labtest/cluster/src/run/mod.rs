@@ -42,7 +42,7 @@ use rand::rngs::StdRng;
 
 pub use crate::compat::run::*;
 use crate::costs::storms::{Storm, Storms};
-use crate::events::{Consequences, Events, Groups, Hook, Number, Promise, What};
+use crate::events::{Consequences, EventKind, Events, Groups, Hook, Number, Promise};
 use crate::name::TestName;
 use crate::oracles::timing::Uneven;
 use crate::oracles::{self, evidence};
@@ -197,7 +197,7 @@ impl Run {
         let phase = Phase { at: self.elapsed(), title: title.into() };
         log::info!(target: "labtest::run", "phase: {}", phase.title);
         let title = phase.title.clone();
-        self.note(|events, at| events.beside(at, What::Phase { title }));
+        self.note(|events, at| events.beside(at, EventKind::Phase { title }));
         labsim::no_preempt(|| self.shared.phases.lock().push(phase));
     }
 
@@ -208,7 +208,7 @@ impl Run {
         let mut operation = 0;
         self.note(|events, at| {
             operation = events.next();
-            events.beside(at, What::Call { id: operation, client, op, key, value })
+            events.beside(at, EventKind::Call { id: operation, client, op, key, value })
         });
         operation
     }
@@ -216,7 +216,7 @@ impl Run {
     /// Records that an operation has returned. `value` is the value that was read, if it was a read.
     pub fn client_told(&self, operation: u64, value: Option<&str>) {
         let value = value.map(text::shorten);
-        self.note(|events, at| events.beside(at, What::Return { id: operation, value }));
+        self.note(|events, at| events.beside(at, EventKind::Return { id: operation, value }));
     }
 
     /// Warns of something suspicious that is not a failure. `cargo test`, `cargo lab` and the grader show it.

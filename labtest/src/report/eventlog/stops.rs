@@ -18,7 +18,7 @@ use litemap::LiteMap;
 use super::json::{Object, number};
 use crate::cluster::table::table;
 use crate::events::cluster_state::Changes;
-use crate::events::{Event, Events, Number, Party, Passage, What};
+use crate::events::{Event, EventKind, Events, MessageStep, Number, Party};
 use crate::report::failure_scope::About;
 use crate::report::history::History;
 use crate::report::relevant_events::{ANSWERS, EVIDENCE};
@@ -48,7 +48,7 @@ pub(super) fn render(events: &Events, failure: Option<&Failure>) -> Option<Strin
         let line = Object::new(&mut out).plain("t", event.at.as_micros()).plain("trace", mark.trace);
         let line = stop(line.text("text", &event.what.to_string()), event, mark, &mut handlers);
         picture.see(event, &mut changes);
-        let may_differ = changes != Changes::default() || matches!(event.what, What::Links { .. });
+        let may_differ = changes != Changes::default() || matches!(event.what, EventKind::Links { .. });
         match may_differ.then(|| table(&picture, &[])).filter(|now| *now != shown) {
             Some(now) => {
                 line.text("table", &now).end();
@@ -96,7 +96,7 @@ fn stop<'a>(
         Party::Client => line,
     };
     match event.what {
-        What::Message(Passage { call, from, to, is_reply, step, .. }) => match (step, is_reply) {
+        EventKind::Message(MessageStep { call, from, to, is_reply, step, .. }) => match (step, is_reply) {
             (Step::Sent, false) => of(line, from, true),
             (Step::Delivered, false) => {
                 handlers.insert((call, mark.thread), event.number);
@@ -109,16 +109,17 @@ fn stop<'a>(
             (Step::Delivered, true) => of(line, to, true).text("stop", "caller").plain("call", call.0),
             _ => of(line, from, false),
         },
-        What::Start { life, .. } => of(line, Party::Server(life), true).text("stop", "start"),
-        What::Crash { life, .. }
-        | What::Apply { life, .. }
-        | What::ApplySnapshot { life, .. }
-        | What::Accept { life, .. }
-        | What::Refuse { life, .. }
-        | What::Snapshot { life, .. } => of(line, Party::Server(life), true),
-        What::State { life, .. } | What::Ask { life, .. } | What::Freeze { life } | What::Thaw { life } => {
-            of(line, Party::Server(life), false)
-        }
+        EventKind::Start { life, .. } => of(line, Party::Server(life), true).text("stop", "start"),
+        EventKind::Crash { life, .. }
+        | EventKind::Apply { life, .. }
+        | EventKind::ApplySnapshot { life, .. }
+        | EventKind::Accept { life, .. }
+        | EventKind::Refuse { life, .. }
+        | EventKind::Snapshot { life, .. } => of(line, Party::Server(life), true),
+        EventKind::State { life, .. }
+        | EventKind::Ask { life, .. }
+        | EventKind::Freeze { life }
+        | EventKind::Thaw { life } => of(line, Party::Server(life), false),
         _ => line,
     }
 }

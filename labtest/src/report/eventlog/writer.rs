@@ -11,7 +11,8 @@ use super::json::{Object, array, number, quote};
 use crate::events::cluster_state::{Changes, ClusterState, FollowerProgress, Peer, Standing};
 use crate::events::seen_log::Cell;
 use crate::events::{
-    Command, Content, Entry, Event, Events, Number, Origins, Party, Passage, Request, Save, ServerSet, What,
+    Command, Content, Entry, Event, EventKind, Events, MessageStep, Number, Origins, Party, Request, Save,
+    ServerSet,
 };
 use crate::report::failure_scope::About;
 use crate::report::relevant_events::line_of;
@@ -178,12 +179,12 @@ impl Writer<'_> {
         self.what(event);
         let mut changes = Changes::default();
         self.picture.see(event, &mut changes);
-        if let What::Start { life, .. } = event.what {
+        if let EventKind::Start { life, .. } = event.what {
             if let Some(shown) = self.shown.get_mut(life.server) {
                 *shown = None;
             }
         }
-        if let What::Links { .. } = event.what {
+        if let EventKind::Links { .. } = event.what {
             self.links();
         }
         for server in changes.compacted {
@@ -204,36 +205,36 @@ impl Writer<'_> {
     /// Writes the event itself, without its effects.
     fn what(&mut self, event: &Event) {
         match &event.what {
-            What::Start { life, state_bytes, snapshot_bytes } => self
+            EventKind::Start { life, state_bytes, snapshot_bytes } => self
                 .object("start")
                 .plain("server", life.server)
                 .plain("life", life.incarnation)
                 .plain("state_bytes", state_bytes)
                 .plain("snapshot_bytes", snapshot_bytes)
                 .end(),
-            What::Crash { life, how } => self
+            EventKind::Crash { life, how } => self
                 .object("crash")
                 .plain("server", life.server)
                 .plain("life", life.incarnation)
                 .text("how", &how.to_string())
                 .end(),
-            What::Freeze { life } => self.object("freeze").plain("server", life.server).end(),
-            What::Thaw { life } => self.object("thaw").plain("server", life.server).end(),
-            What::Links { .. } | What::Snapshot { .. } => {}
-            What::Message(passage) => self.message(passage),
-            What::Apply { life, index, command } => self
+            EventKind::Freeze { life } => self.object("freeze").plain("server", life.server).end(),
+            EventKind::Thaw { life } => self.object("thaw").plain("server", life.server).end(),
+            EventKind::Links { .. } | EventKind::Snapshot { .. } => {}
+            EventKind::Message(message) => self.message(message),
+            EventKind::Apply { life, index, command } => self
                 .object("apply")
                 .plain("server", life.server)
                 .plain("index", index)
                 .text("command", &command.to_string())
                 .end(),
-            What::ApplySnapshot { life, index, term } => self
+            EventKind::ApplySnapshot { life, index, term } => self
                 .object("apply-snapshot")
                 .plain("server", life.server)
                 .plain("index", index)
                 .plain("term", term)
                 .end(),
-            What::State { life, term, is_leader, .. } => {
+            EventKind::State { life, term, is_leader, .. } => {
                 if self.said.len() <= life.server {
                     self.said.resize(life.server + 1, None);
                 }
@@ -246,16 +247,18 @@ impl Writer<'_> {
                         .end();
                 }
             }
-            What::Accept { life, index, term, command, .. } => {
+            EventKind::Accept { life, index, term, command, .. } => {
                 self.accept(life.server, *index, *term, command)
             }
-            What::Members { initial } => self.object("initial").list("members", initial.iter(), number).end(),
-            What::Ask { life, request } => self.ask(life.server, *request),
-            What::Refuse { life, why } => {
+            EventKind::Members { initial } => {
+                self.object("initial").list("members", initial.iter(), number).end()
+            }
+            EventKind::Ask { life, request } => self.ask(life.server, *request),
+            EventKind::Refuse { life, why } => {
                 self.object("refuse").plain("server", life.server).text("why", &format!("{why:?}")).end();
             }
-            What::Phase { title } => self.object("phase").text("title", title).end(),
-            What::Call { id, client, op, key, value } => {
+            EventKind::Phase { title } => self.object("phase").text("title", title).end(),
+            EventKind::Call { id, client, op, key, value } => {
                 let object =
                     self.object("op").plain("id", id).text("client", client).text("op", op).text("key", key);
                 match value {
@@ -263,7 +266,7 @@ impl Writer<'_> {
                     None => object.end(),
                 }
             }
-            What::Return { id, value } => {
+            EventKind::Return { id, value } => {
                 self.object("op-end").plain("id", id).maybe("value", value.as_deref()).end();
             }
         }
@@ -306,10 +309,10 @@ impl Writer<'_> {
         }
     }
 
-    fn message(&mut self, passage: &Passage) {
-        let MessageId(id) = passage.id;
-        match passage.step {
-            Step::Sent => self.sent(passage),
+    fn message(&mut self, message: &MessageStep) {
+        let MessageId(id) = message.id;
+        match message.step {
+            Step::Sent => self.sent(message),
             Step::Duplicated { of: MessageId(of) } => {
                 self.object("duplicate").plain("id", id).plain("of", of).end();
             }
@@ -325,8 +328,8 @@ impl Writer<'_> {
         }
     }
 
-    fn sent(&mut self, passage: &Passage) {
-        let Passage { id, call, method, from, to, bytes, content, stranger, is_reply, .. } = passage;
+    fn sent(&mut self, message: &MessageStep) {
+        let MessageStep { id, call, method, from, to, bytes, content, stranger, is_reply, .. } = message;
         let stranger = stranger.as_deref().unwrap_or("client");
         let place = self.origins.of_call(*call).filter(|_| !is_reply);
         let object = self.object("send").plain("id", id.0).plain("call", call.0);
@@ -487,8 +490,8 @@ impl Writer<'_> {
     }
 }
 
-fn is_application(what: &What) -> bool {
-    matches!(what, What::Apply { .. } | What::ApplySnapshot { .. })
+fn is_application(what: &EventKind) -> bool {
+    matches!(what, EventKind::Apply { .. } | EventKind::ApplySnapshot { .. })
 }
 
 /// Writes the sender or receiver of a message.

@@ -6,7 +6,7 @@ use labrpc::Step;
 
 use super::case::Case;
 use crate::events::cluster_state::{Changes, ClusterState, Role, Standing};
-use crate::events::{Party, Passage, What};
+use crate::events::{EventKind, MessageStep, Party};
 use crate::oracles::rules;
 use crate::report::history::{History, Operation, Request};
 use crate::text::count;
@@ -92,7 +92,9 @@ impl Course {
             if event.number == came {
                 was = picture.servers.get(server).map(|peer| peer.is);
             }
-            let What::Message(Passage { from, to, step, is_reply, call, .. }) = &event.what else { continue };
+            let EventKind::Message(MessageStep { from, to, step, is_reply, call, .. }) = &event.what else {
+                continue;
+            };
             match (from, to, step, is_reply) {
                 _ if event.number <= first => {}
                 (Party::Server(from), Party::Server(_), Step::Sent, false) if from.server == server => {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::case::Case;
-use crate::events::{Content, Death, Event, What};
+use crate::events::{Content, Death, Event, EventKind};
 use crate::report::history::gets_snapshot;
 use crate::text::seconds;
 
@@ -15,10 +15,10 @@ pub(super) fn snapshot_erased(case: &Case<'_>) -> Option<String> {
     let server = *case.objection.servers.first()?;
     // The size of the snapshot at each start, and `None` for each new snapshot, the latest first.
     let mut snapshots = case.history.events.iter().rev().filter_map(|event| match event.what {
-        What::Start { life, snapshot_bytes, .. } if life.server == server => {
+        EventKind::Start { life, snapshot_bytes, .. } if life.server == server => {
             Some(Some((snapshot_bytes, event.at)))
         }
-        What::Snapshot { life, .. } if life.server == server => Some(None),
+        EventKind::Snapshot { life, .. } if life.server == server => Some(None),
         _ => {
             let arrival = event.seen().arrival.filter(|arrival| arrival.to.server == server)?;
             matches!(arrival.request, Content::InstallSnapshot(_)).then_some(None)
@@ -36,7 +36,7 @@ pub(super) fn snapshot_erased(case: &Case<'_>) -> Option<String> {
 
 /// The last crash of a server.
 fn last_crash<'a>(case: &Case<'a>, server: usize) -> Option<&'a Event> {
-    let is_it = |event: &&Event| matches!(event.what, What::Crash { life, .. } if life.server == server);
+    let is_it = |event: &&Event| matches!(event.what, EventKind::Crash { life, .. } if life.server == server);
     case.history.events.iter().copied().rfind(is_it)
 }
 
@@ -45,7 +45,7 @@ pub(super) fn skipped_after_restart(case: &Case<'_>) -> Option<String> {
     let (server, index) = (*case.objection.servers.first()?, case.objection.index?);
     let crash = last_crash(case, server)?;
     let mut applied = case.history.events.iter().filter_map(|event| match event.what {
-        What::Apply { life, index, .. } | What::ApplySnapshot { life, index, .. }
+        EventKind::Apply { life, index, .. } | EventKind::ApplySnapshot { life, index, .. }
             if life.server == server && event.number > crash.number =>
         {
             Some(index)
@@ -70,7 +70,8 @@ fn lost_snapshot(case: &Case<'_>, server: usize, upto: u64) -> Option<String> {
         .events
         .iter()
         .rfind(|event| event.number < crash.number && gets_snapshot(server, upto, event))?;
-    let is_torn = matches!(crash.what, What::Crash { how: Death::Lost, .. }) && crash.at <= made.at + WRITE;
+    let is_torn =
+        matches!(crash.what, EventKind::Crash { how: Death::Lost, .. }) && crash.at <= made.at + WRITE;
     Some(if is_torn {
         format!(
             "it crashed while it saved the snapshot up to index {upto}. Its disk then had the shortened log, but not that snapshot: save \

@@ -8,7 +8,7 @@ use litemap::LiteMap;
 
 use super::case::{Case, ELECTIONS, OFTEN};
 use crate::events::cluster_state::Role;
-use crate::events::{AppendEntriesReply, Content, Party, Passage, What};
+use crate::events::{AppendEntriesReply, Content, EventKind, MessageStep, Party};
 use crate::report::history::Election;
 use crate::text::{count, seconds, servers};
 
@@ -118,7 +118,9 @@ pub(super) fn idle(case: &Case<'_>) -> Option<String> {
     for event in &case.history.events {
         let seen = event.seen();
         let who = match (&event.what, seen.answer, seen.sent, seen.arrival) {
-            (What::Start { life, .. } | What::Thaw { life }, ..) => Some((life.server, Some(HEARD))),
+            (EventKind::Start { life, .. } | EventKind::Thaw { life }, ..) => {
+                Some((life.server, Some(HEARD)))
+            }
             // This arm comes first because answers are messages that are sent, too. A server that refuses its vote
             // keeps waiting.
             (_, Some(answer), ..) => match answer.reply {
@@ -181,8 +183,8 @@ pub(super) fn lower_term_adopted(case: &Case<'_>) -> Option<String> {
     let since = *evidence.first()?;
     let last = case.history.events.iter().rfind(|event| evidence.contains(&event.number))?;
     let now = match &last.what {
-        What::State { term, .. } => *term,
-        What::Message(Passage { content, answers: Some(answered), .. })
+        EventKind::State { term, .. } => *term,
+        EventKind::Message(MessageStep { content, answers: Some(answered), .. })
             if answered.request.term() == content.term() =>
         {
             return Some(
@@ -191,11 +193,11 @@ pub(super) fn lower_term_adopted(case: &Case<'_>) -> Option<String> {
                     .to_owned(),
             );
         }
-        What::Message(passage) => passage.content.term()?,
+        EventKind::Message(message) => message.content.term()?,
         _ => return None,
     };
     let late = case.history.events.iter().rev().find_map(|event| match &event.what {
-        What::Message(it) if since < event.number && event.number < last.number => {
+        EventKind::Message(it) if since < event.number && event.number < last.number => {
             let is_to = matches!(it.to, Party::Server(to) if to.server == server);
             (is_to && it.step == Step::Delivered && it.content.term() == Some(now)).then_some(it)
         }

@@ -8,7 +8,7 @@ use litemap::LiteMap;
 use super::case::Case;
 use crate::events::cluster_state::{Changes, ClusterState};
 use crate::events::seen_log::Cell;
-use crate::events::{AppendEntries, Command, Content, Event, Party, What};
+use crate::events::{AppendEntries, Command, Content, Event, EventKind, Party};
 use crate::report::history::Call;
 use crate::text::seconds;
 
@@ -22,7 +22,7 @@ pub(super) fn wrong_command(case: &Case<'_>) -> Option<String> {
         let mut why = None;
         for event in &case.history.events {
             match event.what {
-                What::Apply { life, index: at, command } if (life.server, at) == (server, index) => {
+                EventKind::Apply { life, index: at, command } if (life.server, at) == (server, index) => {
                     why = slot.explain(command, &picture);
                 }
                 _ => slot.note(event, &picture),
@@ -55,13 +55,13 @@ struct Slot {
 impl Slot {
     fn note(&mut self, event: &Event, picture: &ClusterState) {
         match &event.what {
-            What::Apply { index, command, .. } if *index != self.index => {
+            EventKind::Apply { index, command, .. } if *index != self.index => {
                 self.others.insert(*index, *command);
             }
-            What::Start { life, .. } if life.server == self.server => {
+            EventKind::Start { life, .. } if life.server == self.server => {
                 (self.changed, self.unfit) = (self.changed.map(|(at, _)| (at, true)), None);
             }
-            What::Message(passage) => {
+            EventKind::Message(message) => {
                 let arrival = event.seen().arrival.filter(|arrival| arrival.to.server == self.server);
                 let Some(Content::AppendEntries(asked)) = arrival.map(|it| it.request) else { return };
                 let base = picture.servers.get(self.server).map_or(0, |peer| peer.log.base().0);
@@ -69,7 +69,7 @@ impl Slot {
                     self.others.insert(at, entry.command);
                 }
                 if asked.leader_commit >= self.index {
-                    self.unfit = misfit(picture, self.server, asked, &passage.from, self.index);
+                    self.unfit = misfit(picture, self.server, asked, &message.from, self.index);
                 }
             }
             _ => {}
@@ -115,8 +115,8 @@ pub(super) fn early_commit(case: &Case<'_>) -> Option<String> {
     let (server, index) = (*case.objection.servers.first()?, case.objection.index?);
     // The last event that may have raised the commit index: a leader's message, a vote, or a restart.
     case.history.events.iter().rev().find_map(|event| match &event.what {
-        What::Start { life, .. } if life.server == server => Some(None),
-        What::Message(it) if it.step == Step::Delivered && matches!(it.to, Party::Server(to) if to.server == server) => {
+        EventKind::Start { life, .. } if life.server == server => Some(None),
+        EventKind::Message(it) if it.step == Step::Delivered && matches!(it.to, Party::Server(to) if to.server == server) => {
             match &*it.content {
                 Content::AppendEntries(asked) if asked.leader_commit >= index => {
                     Some(misfit(&case.picture_until(|it| it.number >= event.number), server, asked, &it.from, index))

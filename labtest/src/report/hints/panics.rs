@@ -5,7 +5,7 @@ use std::time::Duration;
 use labrpc::Step;
 
 use super::case::Case;
-use crate::events::{Content, Party, What};
+use crate::events::{Content, EventKind, Party};
 use crate::text::seconds;
 
 /// The time in which a server acts on a message, unless its threads stall.
@@ -28,16 +28,16 @@ fn is_recent(case: &Case<'_>, at: Duration) -> bool {
 pub(super) fn unfit_entries(case: &Case<'_>) -> Option<String> {
     let server = raft_server(case)?;
     let last = case.history.events.iter().rev().find_map(|event| match &event.what {
-        What::Message(it) => {
+        EventKind::Message(it) => {
             let party = if it.step == Step::Sent { it.from } else { it.to };
             let is_its = matches!(party, Party::Server(life) if life.server == server);
             (is_its && matches!(it.step, Step::Sent | Step::Delivered)).then_some((event, it))
         }
         _ => None,
     });
-    let (event, passage) =
+    let (event, message) =
         last.filter(|(event, it)| it.step == Step::Delivered && is_recent(case, event.at))?;
-    let Content::AppendEntries(asked) = &*passage.content else { return None };
+    let Content::AppendEntries(asked) = &*message.content else { return None };
     let (index, term) = (asked.prev_log_index, asked.prev_log_term);
     // The picture lacks the entries of handlers that have not answered yet.
     let open = case.calls().filter(|call| call.to == server && call.reply.is_none());
@@ -73,10 +73,10 @@ pub(super) fn after_snapshot(case: &Case<'_>) -> Option<String> {
     let (upto, at) = case.history.pending_snapshot(server, None)?;
     let since = case.history.events.iter().rev().take_while(|event| event.at >= at);
     let mut older = since.filter_map(|event| match event.what {
-        What::Apply { life, index, .. } if life.server == server && index < upto => {
+        EventKind::Apply { life, index, .. } if life.server == server && index < upto => {
             Some(format!(", and its service then still took entry {index}"))
         }
-        What::Snapshot { life, index } if life.server == server && index < upto => {
+        EventKind::Snapshot { life, index } if life.server == server && index < upto => {
             Some(format!(", and its service then called `snapshot({index})`"))
         }
         _ => None,

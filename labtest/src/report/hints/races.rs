@@ -8,7 +8,7 @@ use std::time::Duration;
 use labrpc::{CallId, Step};
 
 use super::case::Case;
-use crate::events::{AppendEntries, Content, Event, Number, Party, What};
+use crate::events::{AppendEntries, Content, Event, EventKind, Number, Party};
 use crate::text::seconds;
 
 /// The time from the arrival of one copy of a request until its answer.
@@ -37,12 +37,12 @@ fn handlers<'a>(case: &Case<'a>, server: usize) -> Vec<Handler<'a>> {
     let is_at = |party| matches!(party, Party::Server(life) if life.server == server);
     for event in &case.history.events {
         match &event.what {
-            What::Start { life, .. } if life.server == server => all.retain(|it| it.ended < Number::MAX),
-            What::Message(it) if it.step == Step::Delivered && !it.is_reply && is_at(it.to) => {
+            EventKind::Start { life, .. } if life.server == server => all.retain(|it| it.ended < Number::MAX),
+            EventKind::Message(it) if it.step == Step::Delivered && !it.is_reply && is_at(it.to) => {
                 let (call, request, begun) = (it.call, &*it.content, event.number);
                 all.push(Handler { call, request, begun, ended: Number::MAX });
             }
-            What::Message(it) if it.step == Step::Sent && it.is_reply && is_at(it.from) => {
+            EventKind::Message(it) if it.step == Step::Sent && it.is_reply && is_at(it.from) => {
                 let open = all.iter_mut().rfind(|open| open.call == it.call && open.ended == Number::MAX);
                 let Some(handler) = open else { continue };
                 handler.ended = event.number;
@@ -62,21 +62,23 @@ pub(super) fn deposed_during_call(case: &Case<'_>) -> Option<String> {
     let led = case.history.elections.iter().rfind(|it| it.server == server).filter(|it| it.term < term)?.term;
     case.history.reigns.iter().find(|it| it.server == server && it.term < term)?;
     let (asked, lock) = case.history.events.iter().rev().find_map(|event| match event.what {
-        What::State { life, asked, term: said, is_leader: true } if (life.server, said) == (server, term) => {
+        EventKind::State { life, asked, term: said, is_leader: true }
+            if (life.server, said) == (server, term) =>
+        {
             Some((asked, "`state` must read the term and the role under one lock"))
         }
-        What::Accept { life, asked, term: said, .. } if (life.server, said) == (server, term) => {
+        EventKind::Accept { life, asked, term: said, .. } if (life.server, said) == (server, term) => {
             Some((asked, "`start` must check the role, read the term and append the command under one lock"))
         }
         _ => None,
     })?;
-    let is_told = |event: &&&Event| match &event.what {
-        What::Message(it) if it.step == Step::Delivered && it.content.term() > Some(led) => {
+    let receives_reply = |event: &&&Event| match &event.what {
+        EventKind::Message(it) if it.step == Step::Delivered && it.content.term() > Some(led) => {
             matches!(it.to, Party::Server(to) if to.server == server)
         }
         _ => false,
     };
-    let told = case.history.events.iter().find(is_told)?;
+    let told = case.history.events.iter().find(receives_reply)?;
     // The handler may still have been running when the call began. A stalled one runs long after its message has arrived.
     let may_overlap = case.stalls || case.at <= told.at + HANDLED;
     Some(match (asked <= told.number, may_overlap) {
@@ -127,14 +129,14 @@ pub(super) fn shifted_entries(case: &Case<'_>) -> Option<String> {
     let (server, index, term) =
         (*case.objection.servers.first()?, case.objection.index?, case.objection.term?);
     let arrival = case.history.events.iter().rev().find_map(|event| event.seen().arrival.filter(|_| {
-        matches!(&event.what, What::Message(it) if matches!(it.from, Party::Server(from) if from.server == server))
+        matches!(&event.what, EventKind::Message(it) if matches!(it.from, Party::Server(from) if from.server == server))
     }))?;
     let Content::AppendEntries(sent) = arrival.request else { return None };
     let (_, entry) = sent.indexed().find(|(at, _)| *at == index)?;
     // The index at which the leader accepted a command, if it accepted it only once.
     let place = |wanted| {
         let mut places = case.history.events.iter().filter_map(|event| match event.what {
-            What::Accept { life, index, term: of, command, .. } => {
+            EventKind::Accept { life, index, term: of, command, .. } => {
                 ((life.server, of, command) == (server, term, wanted)).then_some(index)
             }
             _ => None,

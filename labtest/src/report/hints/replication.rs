@@ -8,7 +8,7 @@ use litemap::LiteMap;
 
 use super::case::{Case, OFTEN, SETTLED};
 use crate::events::cluster_state::{Peer, Role};
-use crate::events::{AppendEntries, Content, What};
+use crate::events::{AppendEntries, Content, EventKind};
 use crate::report::history::Call;
 use crate::text::{count, seconds};
 
@@ -226,7 +226,9 @@ pub(super) fn not_repeated(case: &Case<'_>) -> Option<String> {
 pub(super) fn unsent_entries_counted(case: &Case<'_>) -> Option<String> {
     let (leader, index) = (*case.objection.servers.first()?, case.objection.index?);
     let appended = case.history.events.iter().rev().find_map(|event| match event.what {
-        What::Accept { life, asked, index: at, .. } if (life.server, at) == (leader, index) => Some(asked),
+        EventKind::Accept { life, asked, index: at, .. } if (life.server, at) == (leader, index) => {
+            Some(asked)
+        }
         _ => None,
     })?;
     let heard = case.history.calls.iter().filter_map(|call| {

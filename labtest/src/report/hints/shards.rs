@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::case::{Case, OFTEN, RECENT};
-use crate::events::What;
+use crate::events::EventKind;
 use crate::report::history::Call;
 use crate::text::{count, seconds};
 
@@ -46,7 +46,7 @@ pub(super) fn not_repeated(case: &Case<'_>) -> Option<String> {
     };
     let (_, call) = calls.iter().enumerate().rev().find(is_forgotten)?;
     let restarts = case.history.events.iter().any(|event| {
-        let is_its = matches!(event.what, What::Start { life, .. } if are_peers(life.server, call.from));
+        let is_its = matches!(event.what, EventKind::Start { life, .. } if are_peers(life.server, call.from));
         event.number > call.sent.number && is_its
     });
     Some(format!(

@@ -1,7 +1,7 @@
 //! Hints for snapshots that are sent, installed or applied wrongly.
 
 use super::case::Case;
-use crate::events::{Content, Event, What};
+use crate::events::{Content, Event, EventKind};
 use crate::report::history::{gets_snapshot, snapshot_for};
 use crate::text::seconds;
 
@@ -10,14 +10,16 @@ pub(super) fn snapshot_not_applied(case: &Case<'_>) -> Option<String> {
     let index = case.objection.index;
     let pending = |&server: &usize| Some((server, case.history.pending_snapshot(server, index)?));
     let (server, (upto, at)) = case.objection.servers.iter().find_map(pending)?;
-    let is_passed = |event: &&Event| matches!(event.what, What::ApplySnapshot { life, index, .. } if (life.server, index) == (server, upto));
+    let is_passed = |event: &&Event| matches!(event.what, EventKind::ApplySnapshot { life, index, .. } if (life.server, index) == (server, upto));
     if case.history.events.iter().filter(|event| event.at >= at).any(is_passed) {
         let is_due = case.history.now.servers.get(server)?.is.commit > upto && index != Some(upto + 1);
         return is_due.then(|| stopped_after_snapshot(upto));
     }
     let earlier =
         case.history.events.iter().filter(|event| event.at >= at).find_map(|event| match event.what {
-            What::ApplySnapshot { life, index, .. } if life.server == server && index < upto => Some(index),
+            EventKind::ApplySnapshot { life, index, .. } if life.server == server && index < upto => {
+                Some(index)
+            }
             _ => None,
         });
     if let Some(earlier) = earlier {
@@ -79,7 +81,7 @@ pub(super) fn snapshot_overtaken(case: &Case<'_>) -> Option<String> {
     let came = case.history.events.iter().rfind(|event| snapshot_for(server, event) == Some(index))?;
     let applied = case.picture_until(|event| event.number >= came.number).servers.get(server)?.is.applied;
     let is_later = |event: &&Event| match event.what {
-        What::Apply { life, index: at, .. } | What::ApplySnapshot { life, index: at, .. } => {
+        EventKind::Apply { life, index: at, .. } | EventKind::ApplySnapshot { life, index: at, .. } => {
             event.number > came.number && life.server == server && at > index
         }
         _ => false,
@@ -98,7 +100,7 @@ pub(super) fn snapshot_mislabelled(case: &Case<'_>) -> Option<String> {
     let (server, data) = (*case.objection.servers.first()?, case.objection.index?);
     let events = &case.history.events;
     let named = events.iter().rev().find_map(|event| match event.what {
-        What::ApplySnapshot { life, index, .. } if life.server == server => Some(index),
+        EventKind::ApplySnapshot { life, index, .. } if life.server == server => Some(index),
         _ => None,
     });
     let named = named.filter(|named| *named != data)?;

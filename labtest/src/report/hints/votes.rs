@@ -4,7 +4,7 @@ use labrpc::Step;
 
 use super::case::Case;
 use crate::events::cluster_state::Role;
-use crate::events::{Content, Event, Number, Party, What};
+use crate::events::{Content, Event, EventKind, Number, Party};
 use crate::text::count;
 
 /// A server that votes twice in a term. The hint lists what happened to it between the votes.
@@ -25,7 +25,7 @@ pub(super) fn vote_forgotten(case: &Case<'_>) -> Option<String> {
     let (&(begun, first), &(next, _)) = (votes.first()?, votes.last().filter(|_| votes.len() > 1)?);
     let between = || case.history.events.iter().filter(|it| first < it.number && it.number < until);
     let disk = between().find_map(|event| match event.what {
-        What::Start { life, state_bytes, .. } if life.server == voter => Some(state_bytes),
+        EventKind::Start { life, state_bytes, .. } if life.server == voter => Some(state_bytes),
         _ => None,
     });
     if let Some(bytes) = disk {
@@ -71,7 +71,7 @@ fn first_vote(case: &Case<'_>, voter: usize, term: u64, begun: Number, is_own: b
 
 /// Describes the message that the event delivers to the server, unless it is a request for a vote.
 fn received_by(server: usize, event: &Event) -> Option<String> {
-    let What::Message(it) = &event.what else { return None };
+    let EventKind::Message(it) = &event.what else { return None };
     if it.step != Step::Delivered || !matches!(it.to, Party::Server(to) if to.server == server) {
         return None;
     }

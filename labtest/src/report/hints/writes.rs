@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::case::Case;
-use crate::events::{Content, Event, Number, What};
+use crate::events::{Content, Event, EventKind, Number};
 use crate::oracles::rules;
 use crate::report::history::{History, Operation};
 use crate::text::{count, is_shortened, seconds, servers};
@@ -119,8 +119,7 @@ fn writes_for<'a>(read: &Operation<'_>, history: &'a History<'_>) -> Vec<&'a Ope
 fn begun_anew(server: usize, from: Number, to: Number, events: &[&Event]) -> Option<String> {
     let (mut restarted, mut sent) = (false, false);
     for event in events.iter().filter(|event| from < event.number && event.number < to) {
-        restarted |=
-            matches!(&event.what, What::Start { life, snapshot_bytes: 1.., .. } if life.server == server);
+        restarted |= matches!(&event.what, EventKind::Start { life, snapshot_bytes: 1.., .. } if life.server == server);
         sent |= event.seen().arrival.is_some_and(|arrival| {
             arrival.to.server == server && matches!(arrival.request, Content::InstallSnapshot(_))
         });

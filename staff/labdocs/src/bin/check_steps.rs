@@ -15,7 +15,7 @@ use lab::course::labs::{Lab, Package};
 use lab::course::steps::{LabSteps, Step};
 use lab::engine::builder::{cargo, suite_binary};
 use lab::engine::suite::{RunOptions, Seeds, Suite};
-use lab::outcome::verdict::Verdict;
+use lab::outcome::verdict::TestVerdict;
 use labdocs::masked;
 use labdocs::workspace::root;
 
@@ -62,11 +62,11 @@ fn check(chosen: &[String]) -> Result<usize, Box<dyn Error>> {
 
 /// Prints the result of a test after a step. Returns whether it is right: the test must pass, or fail with
 /// the text `fails`.
-fn said(step: &str, test: &str, verdict: &Verdict, fails: Option<&str>) -> bool {
+fn said(step: &str, test: &str, verdict: &TestVerdict, fails: Option<&str>) -> bool {
     let good = match (verdict, fails) {
-        (Verdict::Passed, None) => true,
+        (TestVerdict::Passed, None) => true,
         // Compare only the beginning, because the rest differs from seed to seed.
-        (Verdict::Failed(failure), Some(promised)) => {
+        (TestVerdict::Failed(failure), Some(promised)) => {
             let [told, promised] =
                 [&failure.headline, promised].map(|text| masked(text).chars().take(50).collect::<String>());
             told == promised
@@ -74,15 +74,15 @@ fn said(step: &str, test: &str, verdict: &Verdict, fails: Option<&str>) -> bool 
         _ => false,
     };
     let words = match verdict {
-        Verdict::Passed => "it passes".into(),
-        Verdict::Failed(failure) => format!("it fails with seed {}: {}", failure.seed, failure.headline),
-        Verdict::Unknown(why) => why.clone(),
+        TestVerdict::Passed => "it passes".into(),
+        TestVerdict::Failed(failure) => format!("it fails with seed {}: {}", failure.seed, failure.headline),
+        TestVerdict::Unknown(why) => why.clone(),
     };
     println!("{}  after {step} {test}: {words}", if good { "ok   " } else { "WRONG" });
     good
 }
 
-fn verdict(suite: &Suite, step: &str, test: &str) -> Result<Verdict, Box<dyn Error>> {
+fn verdict(suite: &Suite, step: &str, test: &str) -> Result<TestVerdict, Box<dyn Error>> {
     let full = Lab::all().flat_map(|lab| suite.of(lab)).find(|it| it.rsplit("::").next() == Some(test));
     let manner = RunOptions { limit: LIMIT, variables: vec![("STEP".into(), step.into())] };
     Ok(suite.run(full.ok_or(format!("no test {test}"))?, Seeds { first: 1, count: 3 }, &manner)?.verdict)

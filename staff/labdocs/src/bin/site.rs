@@ -14,7 +14,7 @@ use labdocs::site::{broken_links, with_link_below_title, with_site_text};
 use labdocs::workspace::{files, root};
 
 /// A run that the site shows on a timeline page.
-struct Run {
+struct Example {
     /// Its event log. The page has the same name.
     log: &'static str,
     title: &'static str,
@@ -22,8 +22,8 @@ struct Run {
     guides: [&'static str; 2],
 }
 
-const RUNS: [Run; 4] = [
-    Run {
+const EXAMPLES: [Example; 4] = [
+    Example {
         log: "labtest/page/tests/logs/vote-never-saved.ndjson.gz",
         title: "A vote that was forgotten",
         guides: [
@@ -31,7 +31,7 @@ const RUNS: [Run; 4] = [
             "understanding-your-results.html#第一个失败忘掉的一票",
         ],
     },
-    Run {
+    Example {
         log: "labtest/page/tests/logs/commit-by-counting.ndjson.gz",
         title: "Figure 8",
         guides: [
@@ -39,7 +39,7 @@ const RUNS: [Run; 4] = [
             "understanding-your-results.html#第二个失败图-8",
         ],
     },
-    Run {
+    Example {
         log: "labtest/page/tests/logs/commit-to-own-last-index.ndjson.gz",
         title: "A commit index that runs ahead",
         guides: [
@@ -47,7 +47,7 @@ const RUNS: [Run; 4] = [
             "understanding-your-results.html#第三个失败提交索引超前",
         ],
     },
-    Run {
+    Example {
         log: "docs/runs/rejoin_2B.ndjson",
         title: "Log replication, end to end",
         guides: ["log-replication.html", "log-replication.html"],
@@ -86,7 +86,7 @@ fn build() -> Result<Vec<String>, Box<dyn Error>> {
     // it.
     book(&source, &site)?;
     book(&source.join("zh"), &site.join("zh"))?;
-    for run in &RUNS {
+    for run in &EXAMPLES {
         write_page(run, &site)?;
     }
     let broken = broken_links(&site);
@@ -131,7 +131,7 @@ fn book(source: &Path, site: &Path) -> Result<(), Box<dyn Error>> {
 }
 
 /// Writes the timeline page of a run, with links back to the guides.
-fn write_page(run: &Run, site: &Path) -> Result<(), Box<dyn Error>> {
+fn write_page(run: &Example, site: &Path) -> Result<(), Box<dyn Error>> {
     let path = root().join(run.log);
     let log = if run.log.ends_with(".gz") {
         let unpacked = Command::new("gzip").arg("-dc").arg(&path).output()?;

@@ -48,7 +48,7 @@ const OUT_OF_CPU: &str = "(signal: 24";
 
 /// A built suite, in a place where only the grader can change it.
 #[derive(Clone, Debug)]
-pub(crate) struct Suite {
+pub(crate) struct BuiltSuite {
     pub(crate) binary: PathBuf,
     pub(crate) package: Package,
     /// The user that runs the suite if the grader is root. No other submission's user may read it.
@@ -57,7 +57,7 @@ pub(crate) struct Suite {
 }
 
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum BuildError {
+pub(crate) enum BuildFailure {
     /// The errors of the compiler.
     #[error("{0}")]
     Code(String),
@@ -65,15 +65,15 @@ pub(crate) enum BuildError {
     Grader(String),
 }
 
-impl From<io::Error> for BuildError {
-    fn from(error: io::Error) -> BuildError {
-        BuildError::Grader(error.to_string())
+impl From<io::Error> for BuildFailure {
+    fn from(error: io::Error) -> BuildFailure {
+        BuildFailure::Grader(error.to_string())
     }
 }
 
-impl From<builder::BuildError> for BuildError {
-    fn from(error: builder::BuildError) -> BuildError {
-        BuildError::Grader(error.to_string())
+impl From<builder::BuildError> for BuildFailure {
+    fn from(error: builder::BuildError) -> BuildFailure {
+        BuildFailure::Grader(error.to_string())
     }
 }
 
@@ -138,11 +138,11 @@ impl Builder {
         name: &str,
         by_student: bool,
         until: Option<Instant>,
-    ) -> Result<Suite, BuildError> {
+    ) -> Result<BuiltSuite, BuildFailure> {
         let compile = |arguments: &[&str]| self.compile(arguments, by_student, until);
         let binary = build_suite(package, Diagnostics::Rendered, compile)?;
         if !binary.starts_with(self.work.join("target")) {
-            return Err(BuildError::Grader(format!("{} is not in the build directory", binary.display())));
+            return Err(BuildFailure::Grader(format!("{} is not in the build directory", binary.display())));
         }
         let kept = self.work.join("suites").join(format!("{}-{name}", package.name()));
         // A running binary cannot be overwritten, only replaced.
@@ -156,7 +156,7 @@ impl Builder {
             fs::set_permissions(&kept, Permissions::from_mode(0o555))?;
         }
         let built = identity(&kept)?;
-        Ok(Suite { binary: kept, package, user, built })
+        Ok(BuiltSuite { binary: kept, package, user, built })
     }
 
     /// Returns the standard output of cargo if the build succeeds, and otherwise whose fault it is.
@@ -165,7 +165,7 @@ impl Builder {
         arguments: &[&str],
         by_student: bool,
         until: Option<Instant>,
-    ) -> Result<String, BuildError> {
+    ) -> Result<String, BuildFailure> {
         let mark = Mark { at: self.work.join("unclean"), target: self.work.join("target") };
         let ended = mark.guard(|| {
             let ended = self.cargo(arguments, until)?;
@@ -178,17 +178,17 @@ impl Builder {
         })?;
         let messages = shown(&ended.stderr);
         if ended.late {
-            return Err(BuildError::Grader("there was no time to compile it".into()));
+            return Err(BuildFailure::Grader("there was no time to compile it".into()));
         }
         if by_student && !ended.success && ended.stderr.contains(OUT_OF_CPU) {
-            return Err(BuildError::Code(format!(
+            return Err(BuildFailure::Code(format!(
                 "the compiler had not finished after {} s of CPU time",
                 self.limit.as_secs()
             )));
         }
         if !ended.success {
             let of_code = by_student && ended_by_itself(false, &ended.stderr);
-            return Err(if of_code { BuildError::Code(messages) } else { BuildError::Grader(messages) });
+            return Err(if of_code { BuildFailure::Code(messages) } else { BuildFailure::Grader(messages) });
         }
         Ok(ended.stdout)
     }
@@ -247,7 +247,7 @@ pub(super) fn at_once() -> usize {
     thread::available_parallelism().map_or(1, usize::from)
 }
 
-impl Suite {
+impl BuiltSuite {
     /// Whether the binary is unchanged since the build. This is a precaution: only the grader has
     /// permission to change it.
     pub(crate) fn is_intact(&self) -> bool {
@@ -295,7 +295,7 @@ mod tests {
         let place = tempfile::tempdir().unwrap();
         let binary = place.path().join("suite");
         fs::write(&binary, "built").unwrap();
-        let suite = Suite {
+        let suite = BuiltSuite {
             built: identity(&binary).unwrap(),
             binary: binary.clone(),
             package: Package::named("raft").unwrap(),

@@ -227,7 +227,7 @@ impl Rules {
         }
         policy.labs.retain(|lab| self.labs.is_empty() || self.labs.contains(lab));
         let mut session = self.place.open(policy)?;
-        self.policy.iter().try_for_each(|file| session.heed_check(file))?;
+        self.policy.iter().try_for_each(|file| session.apply_check(file))?;
         session.within = self.within.map(Duration::from_secs);
         Ok(session)
     }
@@ -250,7 +250,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let mut session = args.rules.open()?;
     let Some(submission) = &args.submission else { return Ok(ExitCode::SUCCESS) };
     args.rules.check_secrets(&session)?;
-    let results = grade_and_tell(&mut session, submission, &write)?;
+    let results = grade_and_print(&mut session, submission, &write)?;
     println!("{}", results.printable().summary());
     Ok(if matches!(results.state, State::Incomplete | State::Unread(_)) {
         ExitCode::from(INCOMPLETE)
@@ -265,7 +265,7 @@ fn see(path: &Path) -> io::Result<()> {
 }
 
 /// Grades a submission and prints a line for each test.
-fn grade_and_tell(
+fn grade_and_print(
     session: &mut Session,
     submission: &Path,
     write: &dyn Fn(&Results) -> io::Result<()>,
@@ -339,7 +339,7 @@ fn check(file: &Path, solutions: &[PathBuf], variants: bool, place: &Place) -> i
     }
     let mut worst = 0;
     for (solution, labs) in correct {
-        let mut results = grade_and_tell(&mut session, &solution, &|_| Ok(()))?;
+        let mut results = grade_and_print(&mut session, &solution, &|_| Ok(()))?;
         results.tests.retain(|test| labs.contains(&test.lab));
         // The results are kept by name, and one solution must not replace the failure of another.
         if solutions.iter().filter(|other| other.file_name() == solution.file_name()).count() > 1 {

@@ -56,7 +56,7 @@ pub(crate) struct Results {
     /// The compiler and the processor, which a seed needs in order to give the same run.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) built_with: String,
-    pub(crate) tests: Vec<TestResult>,
+    pub(crate) tests: Vec<GradedTest>,
     /// Real time so far, in seconds.
     pub(crate) seconds: f64,
 }
@@ -77,7 +77,7 @@ pub(crate) enum State {
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct TestResult {
+pub(crate) struct GradedTest {
     /// The full name, with its modules.
     pub(crate) name: String,
     pub(crate) lab: Lab,
@@ -117,7 +117,7 @@ pub(crate) enum Status {
 }
 
 /// The labs of these tests, each where it first occurs.
-pub(crate) fn labs_of<'a>(tests: impl IntoIterator<Item = &'a TestResult>) -> Vec<Lab> {
+pub(crate) fn labs_of<'a>(tests: impl IntoIterator<Item = &'a GradedTest>) -> Vec<Lab> {
     let mut seen = BTreeSet::new();
     tests.into_iter().map(|test| test.lab).filter(|lab| seen.insert(*lab)).collect()
 }
@@ -191,7 +191,7 @@ impl Results {
             of_code.iter().take(QUOTED_MAX).map(|text| format!("Warning, which costs no points: {text}")),
         );
         let untested: Vec<_> =
-            visible().filter(|test| test.is_untested()).map(TestResult::short_name).collect();
+            visible().filter(|test| test.is_untested()).map(GradedTest::short_name).collect();
         if !untested.is_empty() {
             remarks.push(format!(
                 "Passed, but skipped or without reaching the situation to test: {}",
@@ -236,9 +236,9 @@ impl Results {
     }
 }
 
-fn combined(lab: Lab, tests: &[&TestResult]) -> TestResult {
+fn combined(lab: Lab, tests: &[&GradedTest]) -> GradedTest {
     let count = |status| tests.iter().filter(|test| test.status == status).count();
-    let mut all = TestResult::waiting("tests_that_are_not_shown", lab, Visibility::Visible, 0.0, 0);
+    let mut all = GradedTest::waiting("tests_that_are_not_shown", lab, Visibility::Visible, 0.0, 0);
     all.headline.clear();
     all.status = match tests.len() {
         n if n == count(Status::Passed) => Status::Passed,
@@ -257,7 +257,7 @@ fn combined(lab: Lab, tests: &[&TestResult]) -> TestResult {
     all
 }
 
-impl TestResult {
+impl GradedTest {
     /// A test that has not run yet.
     pub(crate) fn waiting(
         name: &str,
@@ -265,8 +265,8 @@ impl TestResult {
         visibility: Visibility,
         points_max: f64,
         wanted: u32,
-    ) -> TestResult {
-        TestResult {
+    ) -> GradedTest {
+        GradedTest {
             name: name.to_owned(),
             lab,
             visibility,
@@ -343,7 +343,7 @@ pub(crate) mod tests {
     pub(crate) fn example() -> Results {
         let test = |name: &str, status, passed| {
             let lab = "2B".parse().unwrap();
-            let mut test = TestResult::waiting(name, lab, Visibility::Visible, 2.0, 30);
+            let mut test = GradedTest::waiting(name, lab, Visibility::Visible, 2.0, 30);
             test.status = status;
             (test.passed, test.known) = (passed, 30);
             test.points = if status == Status::Passed { 2.0 } else { 0.0 };
@@ -394,7 +394,7 @@ pub(crate) mod tests {
     #[test]
     fn a_line_gives_passed_runs_and_the_failed_seed() {
         let results = example();
-        let lines: Vec<_> = results.tests.iter().map(TestResult::line).collect();
+        let lines: Vec<_> = results.tests.iter().map(GradedTest::line).collect();
         assert_eq!(lines[0], "30 of 30 runs passed");
         assert!(lines[1].starts_with("29 of 30 runs passed; seed 17: server 2 applied"), "{}", lines[1]);
         assert_eq!(lines[2], "3 of 30 runs passed; the grader broke");
@@ -410,7 +410,7 @@ pub(crate) mod tests {
     fn hidden_points_stay_with_their_lab() {
         let mut results = example();
         let lab = "3A".parse().unwrap();
-        results.tests.push(TestResult { lab, points: 2.0, ..results.tests[3].clone() });
+        results.tests.push(GradedTest { lab, points: 2.0, ..results.tests[3].clone() });
         let of_lab = results.for_students().tests.into_iter().filter(|test| test.lab == lab);
         assert_eq!(of_lab.map(|test| test.points).collect::<Vec<_>>(), [2.0]);
     }

@@ -9,10 +9,10 @@ use std::time::Duration;
 
 use lab::engine::batches::Batches;
 use lab::outcome::cause::Cause;
-use lab::outcome::run::Run;
+use lab::outcome::run::FinishedRun;
 use lab::outcome::tally::Outcome;
 
-use super::results::{Status, TestResult};
+use super::results::{GradedTest, Status};
 use super::text::shortened;
 use crate::protocol::{ATTEMPTS, Answer, retry};
 
@@ -23,7 +23,7 @@ const HEADLINE_MAX: usize = 200;
 /// Tries the `batches` of a test with `run`, which returns the results and the CPU time, and stores the verdict
 /// in `test`. If the grader itself fails, returns an error and leaves `test` unchanged.
 pub(crate) fn judge(
-    test: &mut TestResult,
+    test: &mut GradedTest,
     mut batches: Batches,
     mut run: impl FnMut(&[u64]) -> io::Result<(Answer, Duration)>,
 ) -> io::Result<()> {
@@ -31,7 +31,7 @@ pub(crate) fn judge(
     while let Some(batch) = batches.next(&mut tally) {
         // Only the first attempt counts against the limit, because the machine caused the others.
         let mut first_attempt = None;
-        let attempt = |seeds: &[u64], each: &mut dyn FnMut(u64, Run)| {
+        let attempt = |seeds: &[u64], each: &mut dyn FnMut(u64, FinishedRun)| {
             let (Answer { runs, broken }, used) = run(seeds)?;
             cpu += used;
             first_attempt.get_or_insert(used);
@@ -89,15 +89,15 @@ mod tests {
 
     /// Judges a test with ten seeds, of which four are published. `became` gives the result of each seed at
     /// each attempt.
-    fn judged(became: impl Fn(u64, usize) -> Option<RunResult>) -> (TestResult, Vec<Vec<u64>>) {
+    fn judged(became: impl Fn(u64, usize) -> Option<RunResult>) -> (GradedTest, Vec<Vec<u64>>) {
         judged_within(Duration::MAX, became)
     }
 
     fn judged_within(
         cpu_max: Duration,
         became: impl Fn(u64, usize) -> Option<RunResult>,
-    ) -> (TestResult, Vec<Vec<u64>>) {
-        let mut test = TestResult::waiting("lab::a_2B", "2B".parse().unwrap(), Visibility::Visible, 2.0, 10);
+    ) -> (GradedTest, Vec<Vec<u64>>) {
+        let mut test = GradedTest::waiting("lab::a_2B", "2B".parse().unwrap(), Visibility::Visible, 2.0, 10);
         let seeds: Vec<u64> = (1..=10).collect();
         let mut asked: Vec<Vec<u64>> = Vec::new();
         judge(&mut test, Batches::graded(&seeds, 4, cpu_max), |seeds| {
@@ -107,7 +107,7 @@ mod tests {
                 let text = "a_2B failed after 1 s:\n\nit does not hold".to_owned();
                 let (became, objection) =
                     (became(*seed, attempt)?, Box::new(Objection::new("it does not hold")));
-                Some((*seed, Run { became, text, objection, ..Run::unknown("") }))
+                Some((*seed, FinishedRun { became, text, objection, ..FinishedRun::unknown("") }))
             };
             let runs: BTreeMap<_, _> = seeds.iter().filter_map(one).collect();
             let broken = (runs.len() < seeds.len()).then(|| "it ended".to_owned());

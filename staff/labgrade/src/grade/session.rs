@@ -15,13 +15,13 @@ use rustix::fs::{FlockOperation, flock};
 use rustix::io::Errno;
 use serde::{Deserialize, Serialize};
 
-use super::build::{self, BuildError, Builder, Suite};
+use super::build::{self, BuildFailure, Builder, BuiltSuite};
 use super::code_similarity;
 use super::course::{self, Course};
 use super::jail::{self, Jail, Strength};
 use super::policy::{self, Policy};
 use super::policy_check::Checked;
-use super::results::{Results, State, Status, TestResult};
+use super::results::{GradedTest, Results, State, Status};
 use super::score;
 use super::secrets;
 
@@ -52,7 +52,7 @@ const NOT_COMPILED: &str = "the code does not compile";
 /// store the results so far.
 pub(crate) struct Watch<'a> {
     pub(crate) doing: &'a dyn Fn(&str),
-    pub(crate) done: &'a dyn Fn(&TestResult),
+    pub(crate) done: &'a dyn Fn(&GradedTest),
     pub(crate) write: &'a dyn Fn(&Results) -> io::Result<()>,
 }
 
@@ -133,7 +133,7 @@ impl Session {
     /// Uses the results of `policy check` for the policy in `file`. Returns an error if a correct solution
     /// fails with its seeds. If the policy was not checked, prints a warning and adds it to the staff's notes
     /// in all results.
-    pub(crate) fn heed_check(&mut self, file: &Path) -> io::Result<()> {
+    pub(crate) fn apply_check(&mut self, file: &Path) -> io::Result<()> {
         let checked = Checked::read(file)?;
         let mut unknown = Vec::new();
         let check = format!("cargo lab policy check {}", file.display());
@@ -229,7 +229,7 @@ impl Session {
     /// Builds the suites with the starter files and lists their tests.
     fn prepare(&mut self, starter: &Tree) -> io::Result<Vec<(String, Lab, bool)>> {
         let failed =
-            |error: BuildError| io::Error::other(format!("the course's own suites do not build:\n{error}"));
+            |error: BuildFailure| io::Error::other(format!("the course's own suites do not build:\n{error}"));
         let mut tests: Vec<(String, Lab, bool)> = Vec::new();
         eprintln!("Building what all submissions share: some minutes the first time.");
         let kinds = if self.policy.hidden.is_some() { 2 } else { 1 };
@@ -386,7 +386,7 @@ impl Session {
             .map(|(name, lab, hidden)| {
                 let visibility = self.policy.visibility_of(name, *hidden);
                 let wanted = self.policy.seeds_of(name).len() as u32;
-                TestResult::waiting(name, *lab, visibility, self.policy.points_of(name), wanted)
+                GradedTest::waiting(name, *lab, visibility, self.policy.points_of(name), wanted)
             })
             .collect();
         results
@@ -457,7 +457,7 @@ impl Session {
                     // The student's code has already compiled without the hidden tests. If it does not compile
                     // with them, they require something that the task did not promise.
                     self.builder.build(package, name, !hidden, self.until).map_err(|error| match error {
-                        BuildError::Code(messages) => {
+                        BuildFailure::Code(messages) => {
                             not_compiled.push(package);
                             reasons.push(format!(
                                 "The code of {} does not compile:\n{messages}",
@@ -465,7 +465,7 @@ impl Session {
                             ));
                             (Status::Failed, NOT_COMPILED.to_owned())
                         }
-                        BuildError::Grader(messages) => {
+                        BuildFailure::Grader(messages) => {
                             let note = format!("{} could not be built:\n{messages}", package.name());
                             results.staff_notes.push(note);
                             (Status::NotJudged, "the grader could not build it".to_owned())
@@ -500,13 +500,13 @@ impl Session {
     }
 
     /// Runs a test over the seeds of the policy.
-    fn judge(&self, suite: &Suite, test: &mut TestResult) -> io::Result<()> {
+    fn judge(&self, suite: &BuiltSuite, test: &mut GradedTest) -> io::Result<()> {
         let name = test.name.clone();
         score::judge(test, self.policy.batches_of(&name), |seeds| self.run(suite, &name, seeds))
     }
 
     /// Asks a suite for its tests. No student's code is in it at that time.
-    fn list(&self, suite: &Suite) -> io::Result<Vec<String>> {
+    fn list(&self, suite: &BuiltSuite) -> io::Result<Vec<String>> {
         let mut jail = self.jail(suite);
         jail.command.extend(LIST_ARGUMENTS.map(str::to_owned));
         let ended = jail.run(Stdio::null(), Duration::from_secs(60))?;
@@ -534,7 +534,7 @@ impl Session {
     }
 
     /// Runs a test over some seeds, as long as there is time for the submission.
-    fn run(&self, suite: &Suite, test: &str, seeds: &[u64]) -> io::Result<(Answer, Duration)> {
+    fn run(&self, suite: &BuiltSuite, test: &str, seeds: &[u64]) -> io::Result<(Answer, Duration)> {
         if !suite.is_intact() {
             return Err(io::Error::other(format!("{} is not what was built", suite.binary.display())));
         }
@@ -578,7 +578,7 @@ impl Session {
         })
     }
 
-    fn jail(&self, suite: &Suite) -> Jail {
+    fn jail(&self, suite: &BuiltSuite) -> Jail {
         let binary = suite.binary.to_string_lossy();
         let mut jail = Jail::of(self.strength, &[&*binary], Path::new("/tmp"));
         jail.readable = jail::system_libraries();

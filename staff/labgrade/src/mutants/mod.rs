@@ -88,7 +88,7 @@ fn write(mut table: Table, bench: &Bench<'_>, all: &BTreeSet<String>, args: &Arg
         let csv = page.with_extension("csv");
         let name = csv.file_name().unwrap_or_default().to_string_lossy();
         write_whole(&csv, table.csv()?)?;
-        write_whole(page, table.page(&name, bench.pursuit(SolutionKind::Safety), untried))
+        write_whole(page, table.page(&name, bench.budget(SolutionKind::Safety), untried))
     };
     print!("{}", exercised::summary(table.0.iter().map(|line| (line.name.as_str(), &line.runs))));
     println!("{}", table.summary("mutants"));

@@ -20,7 +20,7 @@ use super::args::Args;
 use super::catalogue::{Mutant, SolutionKind, Variant};
 use super::sources::Sources;
 use super::table::{Line, extent};
-use super::trial::{self, Accusation, CorrectTrial, Done, Measurement, Pursuit, Runnable, WITHOUT};
+use super::trial::{self, Accusation, CorrectTrial, Done, Measurement, Runnable, SeedBudget, WITHOUT};
 use crate::builder::{self, BuildError, build_suite};
 use crate::files::write_whole;
 use crate::grade::text::naming;
@@ -245,7 +245,7 @@ impl<'a> Bench<'a> {
             list.push(json);
         }
         let json = json!({
-            "version": VERSION, "pursuit": self.pursuit(SolutionKind::Safety), "others": self.args.others,
+            "version": VERSION, "pursuit": self.budget(SolutionKind::Safety), "others": self.args.others,
             "without": self.args.without, "compiler": self.compiler, "mutants": mutants, "unfit": unfit,
             "correct": correct, "earlier": earlier,
         });
@@ -312,7 +312,7 @@ impl<'a> Bench<'a> {
         progress: &ProgressLine,
     ) -> io::Result<Measurement> {
         if let Some(mutant) = &solution.mutant {
-            let trial = trial::pursue(runnable, &solution.labs, self.pursuit_of(mutant))?;
+            let trial = trial::try_mutant(runnable, &solution.labs, self.budget_of(mutant))?;
             return Ok(Measurement::Mutant(Done { done: trial::MutantTrial { build_s, ..trial } }));
         }
         // A thousand seeds take hours, so store and print intermediate results.
@@ -323,36 +323,36 @@ impl<'a> Bench<'a> {
         };
         begun.build_s = build_s;
         let mut told = begun.accusations.len();
-        let tell = |trial: &CorrectTrial| {
+        let on_round = |trial: &CorrectTrial| {
             progress.doing(&format!("{}: {}", solution.name, extent(trial)));
             for Accusation { test, failure } in &trial.accusations[told..] {
                 let said = format!("{test} with seed {}: {}", failure.seed, failure.headline);
-                progress.tell(&format!("accuses   {}: {said}", solution.name));
+                progress.print(&format!("accuses   {}: {said}", solution.name));
             }
             told = trial.accusations.len();
             self.keep(solution, key, Measurement::Correct(Done { done: trial.clone() })).map(drop)
         };
         let (first, seeds) = (self.args.first_seed, self.control_seeds());
-        let trial = trial::acquit(runnable, &solution.labs, first, seeds, begun, tell)?;
+        let trial = trial::try_correct(runnable, &solution.labs, first, seeds, begun, on_round)?;
         Ok(Measurement::Correct(Done { done: trial }))
     }
 
     /// The number of seeds for a mutant of this kind. Mutants without a safety bug may survive any number of
     /// seeds, and survivors cost the most time.
-    pub(super) fn pursuit(&self, kind: SolutionKind) -> Pursuit {
+    pub(super) fn budget(&self, kind: SolutionKind) -> SeedBudget {
         let Args { first_seed, above, every_test, turns, .. } = *self.args;
         let seeds = self.args.seeds.unwrap_or(100);
         let seeds = if kind == SolutionKind::Safety { seeds } else { seeds.min(self.args.others) };
         // Skip this if one rule is already switched off for all mutants.
         let turns = if self.args.without.is_some() { 0 } else { turns };
-        Pursuit { first_seed, seeds, listed: seeds.min(self.args.others), above, every_test, turns }
+        SeedBudget { first_seed, seeds, listed: seeds.min(self.args.others), above, every_test, turns }
     }
 
     /// The number of seeds for this mutant. Mutants of a variant only test whether the suite of their own lab
     /// fits more than one solution.
-    fn pursuit_of(&self, mutant: &Mutant) -> Pursuit {
-        let pursuit = self.pursuit(mutant.kind);
-        if mutant.variant.is_some() { Pursuit { above: 0, ..pursuit } } else { pursuit }
+    fn budget_of(&self, mutant: &Mutant) -> SeedBudget {
+        let budget = self.budget(mutant.kind);
+        if mutant.variant.is_some() { SeedBudget { above: 0, ..budget } } else { budget }
     }
 
     /// The number of seeds for a correct solution in each lab of a crate.
@@ -366,7 +366,7 @@ impl<'a> Bench<'a> {
     /// A fingerprint of everything that the result depends on.
     fn key(&self, solution: &Solution, sources: &Sources<'_>) -> u64 {
         let how = match &solution.mutant {
-            Some(mutant) => format!("{:?}", self.pursuit_of(mutant)),
+            Some(mutant) => format!("{:?}", self.budget_of(mutant)),
             None => self.args.first_seed.to_string(),
         };
         let (Args { without, .. }, labs) = (self.args, &solution.labs);

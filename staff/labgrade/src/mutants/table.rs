@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::catalogue::SolutionKind;
 use super::exercised::{self, RunsByTest};
 use super::scratch_build::{REFERENCE, Solution};
-use super::trial::{CorrectTrial, Done, Measurement, Off, Pursuit, Role};
+use super::trial::{CorrectTrial, Done, Measurement, Off, Role, SeedBudget};
 use crate::workspace::short_name;
 
 /// The number of seeds within which a suite should detect a safety bug.
@@ -178,7 +178,7 @@ impl Table {
 
     /// The page in Markdown. `table` is the name of the file with the table, and `untried` lists the
     /// solutions without a result.
-    pub(super) fn page(&self, table: &str, pursuit: Pursuit, untried: &[String]) -> String {
+    pub(super) fn page(&self, table: &str, budget: SeedBudget, untried: &[String]) -> String {
         let safety: Vec<&Line> = self.0.iter().filter(|line| line.kind == SolutionKind::Safety).collect();
         let correct: Vec<&Line> = self.0.iter().filter(|line| line.kind == SolutionKind::Correct).collect();
         let mut page = format!(
@@ -225,7 +225,7 @@ impl Table {
             needed.iter().for_each(|(name, bugs)| page += &format!("| {name} | {} |\n", bugs.join(", ")));
         }
 
-        let Pursuit { first_seed, seeds, listed, above, turns, .. } = pursuit;
+        let SeedBudget { first_seed, seeds, listed, above, turns, .. } = budget;
         page += &format!(
             "\n## How it is measured\n\nEach bug runs with the suite of its own lab, with up to {seeds} seeds from {first_seed} \
              on: all tests with one seed, then with one more, two more, four more, until a test objects. The suites of other labs \
@@ -278,8 +278,9 @@ mod tests {
     }
 
     fn page(table: &Table) -> String {
-        let pursuit = Pursuit { first_seed: 1, seeds: 100, listed: 9, above: 4, every_test: false, turns: 7 };
-        table.page("t.csv", pursuit, &["9-new".into()])
+        let budget =
+            SeedBudget { first_seed: 1, seeds: 100, listed: 9, above: 4, every_test: false, turns: 7 };
+        table.page("t.csv", budget, &["9-new".into()])
     }
 
     #[test]

@@ -11,11 +11,11 @@ use labrecord::is_watched;
 
 use crate::labs::{Lab, Package};
 use crate::suite::{RunOptions, Seeds, Suite, TestResult};
-use crate::verdict::{Failure, Verdict};
+use crate::verdict::{FailedSeed, TestVerdict};
 
 /// How many seeds a mutant gets in each lab.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Pursuit {
+pub(crate) struct SeedBudget {
     pub(crate) first_seed: u64,
     /// Seeds in the mutant's own lab, which must kill it.
     pub(crate) seeds: u32,
@@ -81,7 +81,7 @@ pub(crate) struct Kill {
     /// User and system time of the suite until then, in seconds, as if the tests ran one after another.
     pub(crate) cpu_s: f64,
     #[serde(flatten)]
-    pub(crate) failure: Failure,
+    pub(crate) failure: FailedSeed,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -166,7 +166,7 @@ pub(crate) struct Control {
 pub(crate) struct Accusation {
     pub(crate) test: String,
     #[serde(flatten)]
-    pub(crate) failure: Failure,
+    pub(crate) failure: FailedSeed,
 }
 
 /// Runs one test over some seeds. The real implementation uses [`Suite::run`].
@@ -201,26 +201,26 @@ impl RunTests for Runnable {
 }
 
 /// Runs the suites of `labs`, which must kill the mutant, and those of later labs.
-pub(crate) fn pursue(on: &impl RunTests, labs: &[Lab], pursuit: Pursuit) -> io::Result<MutantTrial> {
+pub(crate) fn try_mutant(on: &impl RunTests, labs: &[Lab], budget: SeedBudget) -> io::Result<MutantTrial> {
     let mut trial = MutantTrial::default();
     let own = labs[0];
     let above = Lab::all().filter(|lab| *lab > own && lab.package() == own.package() && !labs.contains(lab));
-    let listed = labs[1..].iter().map(|lab| (*lab, Role::Listed, pursuit.listed));
-    let above = above.map(|lab| (lab, Role::Above, pursuit.above));
-    for (lab, role, seeds) in [(own, Role::Own, pursuit.seeds)].into_iter().chain(listed).chain(above) {
+    let listed = labs[1..].iter().map(|lab| (*lab, Role::Listed, budget.listed));
+    let above = above.map(|lab| (lab, Role::Above, budget.above));
+    for (lab, role, seeds) in [(own, Role::Own, budget.seeds)].into_iter().chain(listed).chain(above) {
         if seeds > 0 {
-            let every = role == Role::Own || pursuit.every_test;
+            let every = role == Role::Own || budget.every_test;
             let tests = on.tests_of(lab);
             if tests.is_empty() && role != Role::Above {
                 trial.troubles.push(format!("lab {lab} has no tests"));
             }
             let search = Search { tests, seeds: 1..=seeds, every, without: None };
-            let (tried, cpu, kills) = search.run(on, pursuit, &mut trial)?;
+            let (tried, cpu, kills) = search.run(on, budget, &mut trial)?;
             let tests = search.tests.len();
             trial.labs.push(LabTrial { lab, role, tests, seeds: tried, cpu_s: cpu.as_secs_f64(), kills });
         }
     }
-    if pursuit.turns > 0 {
+    if budget.turns > 0 {
         for off in alone(&trial.labs[0]) {
             let mut again = MutantTrial::default();
             let mut tests = on.tests_of(own);
@@ -234,9 +234,9 @@ pub(crate) fn pursue(on: &impl RunTests, labs: &[Lab], pursuit: Pursuit) -> io::
                 }
                 Off::Rule(rule) => (1, Some(rule.as_str())),
             };
-            let search = Search { tests, seeds: first..=pursuit.turns.max(tried), every: false, without };
-            let pursuit = Pursuit { every_test: false, ..pursuit };
-            let (seeds, _, kills) = search.run(on, pursuit, &mut again)?;
+            let search = Search { tests, seeds: first..=budget.turns.max(tried), every: false, without };
+            let budget = SeedBudget { every_test: false, ..budget };
+            let (seeds, _, kills) = search.run(on, budget, &mut again)?;
             let kill = kills.into_iter().next();
             trial.turns.push(Turn { off, seeds, kill, troubles: again.troubles });
         }
@@ -268,7 +268,7 @@ impl Search<'_> {
     fn run(
         &self,
         on: &impl RunTests,
-        pursuit: Pursuit,
+        budget: SeedBudget,
         trial: &mut MutantTrial,
     ) -> io::Result<(u32, Duration, Vec<Kill>)> {
         let mut left: Vec<(usize, &str)> = self.tests.iter().copied().enumerate().collect();
@@ -284,16 +284,16 @@ impl Search<'_> {
                     break;
                 }
                 let seeds =
-                    Seeds { first: pursuit.first_seed + u64::from(first) - 1, count: last - first + 1 };
+                    Seeds { first: budget.first_seed + u64::from(first) - 1, count: last - first + 1 };
                 let outcome = on.run_test(test, seeds, self.without)?;
                 cpu += outcome.cpu;
                 match outcome.verdict {
-                    Verdict::Passed => still_left.push((place, test)),
-                    Verdict::Failed(failure) => {
+                    TestVerdict::Passed => still_left.push((place, test)),
+                    TestVerdict::Failed(failure) => {
                         if trial.report.is_none() {
                             trial.report = Some(outcome.output);
                         }
-                        let seeds = (failure.seed - pursuit.first_seed + 1) as u32;
+                        let seeds = (failure.seed - budget.first_seed + 1) as u32;
                         if !self.every {
                             last = seeds - 1;
                         }
@@ -301,11 +301,11 @@ impl Search<'_> {
                         kills.push((place, kill));
                     }
                     // Further seeds would give the same result.
-                    Verdict::Unknown(why) => trial.troubles.push(format!("{test}, {seeds}: {why}")),
+                    TestVerdict::Unknown(why) => trial.troubles.push(format!("{test}, {seeds}: {why}")),
                 }
             }
             left = still_left;
-            if left.is_empty() || !(kills.is_empty() || pursuit.every_test) {
+            if left.is_empty() || !(kills.is_empty() || budget.every_test) {
                 break;
             }
         }
@@ -332,14 +332,14 @@ const ROUND: u32 = 50;
 
 /// Runs the suites of `labs` on a correct solution. Every test starts with `first_seed` and gets the number
 /// of seeds that `seeds` returns for its crate, or stops at its first failure. Continues where `trial` ended.
-/// Calls `tell` with the results after each lab's round.
-pub(crate) fn acquit(
+/// Calls `on_round` with the results after each lab's round.
+pub(crate) fn try_correct(
     on: &impl RunTests,
     labs: &[Lab],
     first_seed: u64,
     seeds: impl Fn(Package) -> u32,
     mut trial: CorrectTrial,
-    mut tell: impl FnMut(&CorrectTrial) -> io::Result<()>,
+    mut on_round: impl FnMut(&CorrectTrial) -> io::Result<()>,
 ) -> io::Result<CorrectTrial> {
     if trial.labs.is_empty() {
         let tests = |lab| on.tests_of(lab).into_iter().map(str::to_owned).collect();
@@ -365,19 +365,19 @@ pub(crate) fn acquit(
                 *trial.untested.entry(test.clone()).or_default() += outcome.untested_runs;
             }
             match outcome.verdict {
-                Verdict::Passed => continue,
-                Verdict::Failed(failure) => {
+                TestVerdict::Passed => continue,
+                TestVerdict::Failed(failure) => {
                     if trial.accusations.is_empty() {
                         trial.report = Some(outcome.output);
                     }
                     trial.accusations.push(Accusation { test: test.clone(), failure });
                 }
-                Verdict::Unknown(why) => trial.troubles.push(format!("{test}, {seeds}: {why}")),
+                TestVerdict::Unknown(why) => trial.troubles.push(format!("{test}, {seeds}: {why}")),
             }
             settled.insert(test);
         }
         trial.labs[place].seeds += seeds.count;
-        tell(&trial)?;
+        on_round(&trial)?;
     }
     Ok(trial)
 }
@@ -415,9 +415,9 @@ mod tests {
             let seed =
                 seeds.find(|seed| seed >= failing).filter(|_| rule.is_none() || without != rule.as_deref());
             let verdict = match seed {
-                _ if test.starts_with("silent") => Verdict::Unknown("it hangs".into()),
-                Some(seed) => Verdict::Failed(Failure { seed, rule, headline: "no".into() }),
-                None => Verdict::Passed,
+                _ if test.starts_with("silent") => TestVerdict::Unknown("it hangs".into()),
+                Some(seed) => TestVerdict::Failed(FailedSeed { seed, rule, headline: "no".into() }),
+                None => TestVerdict::Passed,
             };
             let (output, untested_runs) = (format!("{test} speaks"), u64::from(test == "b_2A"));
             Ok(TestResult { verdict, cpu: Duration::from_secs(1), output, untested_runs })
@@ -425,8 +425,8 @@ mod tests {
     }
 
     const NEVER: u64 = u64::MAX;
-    const PURSUIT: Pursuit =
-        Pursuit { first_seed: 1, seeds: 10, listed: 10, above: 0, every_test: false, turns: 0 };
+    const BUDGET: SeedBudget =
+        SeedBudget { first_seed: 1, seeds: 10, listed: 10, above: 0, every_test: false, turns: 0 };
 
     fn labs(names: &[&str]) -> Vec<Lab> {
         names.iter().map(|name| name.parse().unwrap()).collect()
@@ -441,7 +441,7 @@ mod tests {
     #[test]
     fn the_pursuit_ends_with_the_stage_of_the_first_kill() {
         let fake = Fake::new(&[("a_2B", NEVER), ("b_2B", 4), ("c_2B", 3), ("d_2A", 1)]);
-        let trial = pursue(&fake, &labs(&["2B"]), PURSUIT).unwrap();
+        let trial = try_mutant(&fake, &labs(&["2B"]), BUDGET).unwrap();
         let [lab] = &trial.labs[..] else { panic!("{trial:?}") };
         assert_eq!((lab.tests, lab.seeds, lab.cpu_s), (3, 4, 9.0));
         let kills: Vec<_> =
@@ -454,7 +454,7 @@ mod tests {
     #[test]
     fn every_test_continues_if_asked() {
         let fake = Fake::new(&[("a_2B", NEVER), ("b_2B", 1), ("c_2B", 9)]);
-        let trial = pursue(&fake, &labs(&["2B"]), Pursuit { every_test: true, ..PURSUIT }).unwrap();
+        let trial = try_mutant(&fake, &labs(&["2B"]), SeedBudget { every_test: true, ..BUDGET }).unwrap();
         let kills: Vec<_> = trial.labs[0].kills.iter().map(|kill| (kill.test.as_str(), kill.seeds)).collect();
         assert_eq!((kills, trial.labs[0].seeds), (vec![("b_2B", 1), ("c_2B", 9)], 10));
     }
@@ -462,8 +462,8 @@ mod tests {
     #[test]
     fn a_single_detector_is_switched_off() {
         let turns = |failing: &[(&'static str, u64)]| -> Vec<_> {
-            let pursuit = Pursuit { turns: 4, ..PURSUIT };
-            let trial = pursue(&Fake::new(failing), &labs(&["2B"]), pursuit).unwrap();
+            let budget = SeedBudget { turns: 4, ..BUDGET };
+            let trial = try_mutant(&Fake::new(failing), &labs(&["2B"]), budget).unwrap();
             let turns = trial.turns.into_iter();
             turns.map(|turn| (turn.off, turn.seeds, turn.kill.map(|kill| (kill.test, kill.seeds)))).collect()
         };
@@ -491,8 +491,8 @@ mod tests {
     #[test]
     fn only_its_own_lab_counts_and_labs_above_get_fewer_seeds() {
         let fake = Fake::new(&[("a_2B", NEVER), ("b_2C", 2), ("c_2D", 5), ("d_3A", 1), ("e_2A", 1)]);
-        let pursuit = Pursuit { first_seed: 101, above: 4, ..PURSUIT };
-        let trial = pursue(&fake, &labs(&["2B", "2C"]), pursuit).unwrap();
+        let budget = SeedBudget { first_seed: 101, above: 4, ..BUDGET };
+        let trial = try_mutant(&fake, &labs(&["2B", "2C"]), budget).unwrap();
         assert!(trial.first_kill().is_none());
         let tried: Vec<_> = trial.labs.iter().map(|lab| (lab.lab.name(), lab.role, lab.seeds)).collect();
         assert_eq!(tried, [("2B", Role::Own, 10), ("2C", Role::Listed, 1), ("2D", Role::Above, 1)]);
@@ -503,10 +503,10 @@ mod tests {
     #[test]
     fn an_inconclusive_run_is_not_a_kill() {
         let fake = Fake::new(&[("silent_2A", NEVER), ("b_2A", NEVER)]);
-        let trial = pursue(&fake, &labs(&["2A"]), PURSUIT).unwrap();
+        let trial = try_mutant(&fake, &labs(&["2A"]), BUDGET).unwrap();
         assert!(trial.first_kill().is_none());
         assert_eq!(trial.troubles, ["silent_2A, seed 1: it hangs"]);
-        let trial = pursue(&Fake::new(&[]), &labs(&["2A"]), PURSUIT).unwrap();
+        let trial = try_mutant(&Fake::new(&[]), &labs(&["2A"]), BUDGET).unwrap();
         assert_eq!(trial.troubles, ["lab 2A has no tests"]);
     }
 
@@ -516,7 +516,7 @@ mod tests {
             Fake::new(&[("a_2A", NEVER), ("b_3B", 7), ("silent_2B", 1), ("unit_test", 1), ("c_2C", 1)]);
         let seeds = |package| if package == Package::named("raft").unwrap() { 9 } else { 8 };
         let labs = labs(&["2A", "2B", "3B"]);
-        let trial = acquit(&fake, &labs, 1, seeds, CorrectTrial::default(), |_| Ok(())).unwrap();
+        let trial = try_correct(&fake, &labs, 1, seeds, CorrectTrial::default(), |_| Ok(())).unwrap();
         let tried: Vec<_> = trial.labs.iter().map(|it| (it.lab.name(), it.tests.len(), it.seeds)).collect();
         assert_eq!((tried, trial.cpu_s), (vec![("2A", 1, 9), ("2B", 1, 9), ("3B", 1, 8)], 3.0));
         let accusations: Vec<_> =
@@ -530,7 +530,7 @@ mod tests {
         let failing = [("a_2A", 70), ("b_2A", NEVER), ("c_2B", NEVER), ("silent_2B", 1)];
         let labs = labs(&["2A", "2B"]);
         let whole = Fake::new(&failing);
-        let all = acquit(&whole, &labs, 11, |_| 120, CorrectTrial::default(), |_| Ok(())).unwrap();
+        let all = try_correct(&whole, &labs, 11, |_| 120, CorrectTrial::default(), |_| Ok(())).unwrap();
         let rounds = all.labs.iter().map(|lab| lab.seeds).collect::<Vec<_>>();
         assert_eq!((rounds, all.accusations.len(), all.troubles.len()), (vec![120, 120], 1, 1));
         assert_eq!(all.untested, [("b_2A".to_owned(), 3)].into(), "one in each round");
@@ -538,12 +538,12 @@ mod tests {
         for interrupted_after in 1..6 {
             let fake = Fake::new(&failing);
             let (mut told, mut kept) = (0, CorrectTrial::default());
-            let tell = |trial: &CorrectTrial| {
+            let on_round = |trial: &CorrectTrial| {
                 (told, kept) = (told + 1, trial.clone());
                 if told == interrupted_after { Err(io::Error::other("killed")) } else { Ok(()) }
             };
-            acquit(&fake, &labs, 11, |_| 120, CorrectTrial::default(), tell).unwrap_err();
-            let rest = acquit(&fake, &labs, 11, |_| 120, kept, |_| Ok(())).unwrap();
+            try_correct(&fake, &labs, 11, |_| 120, CorrectTrial::default(), on_round).unwrap_err();
+            let rest = try_correct(&fake, &labs, 11, |_| 120, kept, |_| Ok(())).unwrap();
             assert_eq!((&rest.labs, &rest.accusations), (&all.labs, &all.accusations));
             let ran = |fake: &Fake| {
                 let ran = fake.ran.borrow().clone();

@@ -128,7 +128,7 @@ impl Roster {
     }
 
     /// Warnings about titles that say more than the grader has understood.
-    pub(super) fn unheeded_titles(&self) -> Vec<String> {
+    pub(super) fn ignored_titles(&self) -> Vec<String> {
         let header = self.header();
         let may_be_extensions = |column: &usize| {
             let words =

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use super::super::policy::Policy;
-use super::super::results::{Results, State, Status, TestResult};
+use super::super::results::{GradedTest, Results, State, Status};
 use super::super::submission::{Given, has_code, take};
 use super::super::table;
 use super::super::unpack::{self, SubmissionSource};
@@ -34,7 +34,7 @@ fn results(handed_in: &SubmissionSource) -> Results {
     results.state = taken.as_ref().map_or_else(|why| State::Refused(why.to_string()), |_| State::Graded);
     for (name, points_max) in TESTS {
         let visible = super::super::policy::Visibility::Visible;
-        let mut test = TestResult::waiting(name, "2A".parse().unwrap(), visible, points_max, 1);
+        let mut test = GradedTest::waiting(name, "2A".parse().unwrap(), visible, points_max, 1);
         let passes = raft.contains(&format!("{name:?}"));
         (test.status, test.points) =
             if passes { (Status::Passed, points_max) } else { (Status::Failed, 0.0) };

@@ -58,7 +58,7 @@ impl Class {
             students.iter().filter_map(|student| times.get(student)).max().copied()
         };
         let extensions = reader.extensions()?;
-        doubts.extend(deadline.iter().flat_map(|_| roster.unheeded_titles()));
+        doubts.extend(deadline.iter().flat_map(|_| roster.ignored_titles()));
         doubts.extend(roster_times::without_effect(&roster, deadline, &extensions));
         for (member, students) in members.iter_mut().zip(students) {
             member.deadline = deadline.map(|deadline| deadline.extended(latest(&extensions, &students)));

@@ -185,7 +185,8 @@ impl<'a> Owners<'a> {
             let end = plain(&name[at..]);
             // A short number may count attempts.
             let is_certain = at == 0 || latest == Some(at);
-            let team = if is_certain || is_telling(&end) { found(&self.by_team, &end) } else { Vec::new() };
+            let team =
+                if is_certain || is_identifying(&end) { found(&self.by_team, &end) } else { Vec::new() };
             if !team.is_empty() {
                 // A column of partners has the logins of other students in place of the names of teams.
                 return if self.known(&end).is_none_or(|student| team.contains(&student)) {
@@ -194,7 +195,7 @@ impl<'a> Owners<'a> {
                     Vec::new()
                 };
             }
-            if let Some(owner) = self.known(&end).filter(|_| is_certain || is_telling(&end)) {
+            if let Some(owner) = self.known(&end).filter(|_| is_certain || is_identifying(&end)) {
                 return vec![owner];
             }
         }
@@ -204,13 +205,17 @@ impl<'a> Owners<'a> {
     /// Finds the owner by the start of a name, up to any sign, trying the longest start first.
     fn by_start(&self, name: &str) -> Vec<usize> {
         let starts = name.rmatch_indices([' ', '-', '_']).map(|(at, _)| plain(&name[..at]));
-        starts.filter(|start| is_telling(start)).find_map(|start| self.known(&start)).into_iter().collect()
+        starts
+            .filter(|start| is_identifying(start))
+            .find_map(|start| self.known(&start))
+            .into_iter()
+            .collect()
     }
 
     /// The students whom single words of the name identify.
     fn by_words(&self, name: &str) -> impl Iterator<Item = usize> {
         let parts = name.split('_').chain(name.split([' ', '-', '_'])).map(plain);
-        parts.filter(|part| is_telling(part)).filter_map(|part| self.known(&part))
+        parts.filter(|part| is_identifying(part)).filter_map(|part| self.known(&part))
     }
 
     /// The only student whose row contains this text.
@@ -230,7 +235,7 @@ fn is_long(name: &str) -> bool {
 }
 
 /// Whether a part of a name can identify a student.
-fn is_telling(part: &str) -> bool {
+fn is_identifying(part: &str) -> bool {
     is_long(part)
         && !WORDS.contains(&part)
         && !Package::named(part).is_some_and(|it| it.written_in().is_graded())

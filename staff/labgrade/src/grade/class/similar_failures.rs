@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::super::formats::markdown::plain;
 use super::super::normalize_headline::without_numbers;
-use super::super::results::{Status, TestResult};
+use super::super::results::{GradedTest, Status};
 use super::lists::{listed, part};
 use super::{Class, Member};
 
@@ -21,7 +21,7 @@ enum Reason {
 }
 
 impl Reason {
-    fn of(test: &TestResult) -> Reason {
+    fn of(test: &GradedTest) -> Reason {
         test.diagnosis
             .clone()
             .map_or_else(|| Reason::Message(without_numbers(&test.headline)), Reason::Diagnosis)
@@ -47,7 +47,7 @@ const UNWRITTEN: &str = "not yet implemented";
 
 impl Member {
     /// The tests that ran and failed.
-    fn failures(&self) -> impl Iterator<Item = &TestResult> {
+    fn failures(&self) -> impl Iterator<Item = &GradedTest> {
         let tests = self.results.iter().flat_map(|results| &results.tests);
         tests.filter(|test| test.status == Status::Failed && test.known > 0)
     }

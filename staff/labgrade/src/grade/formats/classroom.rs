@@ -9,7 +9,7 @@
 
 use serde_json::{Value, json};
 
-use super::super::results::{Results, State, Status, TestResult};
+use super::super::results::{GradedTest, Results, State, Status};
 use super::super::text::shortened;
 use super::json::pretty;
 
@@ -47,7 +47,7 @@ fn value(results: &Results, message_max: usize) -> Value {
     json!({ "version": 1, "status": status, "max_score": results.points_max(), "tests": tests })
 }
 
-fn test_of(test: &TestResult, unfinished: bool, message_max: usize) -> Value {
+fn test_of(test: &GradedTest, unfinished: bool, message_max: usize) -> Value {
     let status = match test.status {
         Status::Passed => "pass",
         Status::Failed => "fail",

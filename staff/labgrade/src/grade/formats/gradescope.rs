@@ -12,7 +12,7 @@
 use serde_json::{Value, json};
 
 use super::super::policy::Visibility;
-use super::super::results::{Results, State, Status, TestResult};
+use super::super::results::{GradedTest, Results, State, Status};
 use super::json::pretty;
 
 /// Replaces the points if some tests are hidden. Students could otherwise compute the points of the hidden
@@ -42,7 +42,7 @@ pub(super) fn render(results: &Results) -> String {
     pretty(&value)
 }
 
-fn test_of(test: &TestResult, number: usize, unfinished: bool) -> Value {
+fn test_of(test: &GradedTest, number: usize, unfinished: bool) -> Value {
     let mut value = json!({
         "name": test.short_name(),
         "number": number.to_string(),

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use quick_junit::{NonSuccessKind, Report, SerializeError, TestCase, TestCaseStatus, TestSuite};
 
-use super::super::results::{Results, State, Status, TestResult};
+use super::super::results::{GradedTest, Results, State, Status};
 
 pub(super) fn render(results: &Results) -> Result<String, SerializeError> {
     let mut report = Report::new(results.assignment.as_str());
@@ -30,7 +30,7 @@ pub(super) fn render(results: &Results) -> Result<String, SerializeError> {
     report.to_string()
 }
 
-fn case_of(test: &TestResult) -> TestCase {
+fn case_of(test: &GradedTest) -> TestCase {
     let line = test.line();
     let (name, class) = (test.short_name(), test.lab.name());
     let objection = match test.status {

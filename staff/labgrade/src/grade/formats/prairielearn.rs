@@ -6,7 +6,7 @@
 
 use serde_json::{Value, json};
 
-use super::super::results::{Results, State, TestResult};
+use super::super::results::{GradedTest, Results, State};
 use super::json::pretty;
 
 /// The maximum size of the file, in bytes. Reports are left out if it would be larger.
@@ -39,7 +39,7 @@ fn value(results: &Results, with_reports: bool) -> Value {
     value
 }
 
-fn test_of(test: &TestResult, with_report: bool) -> Value {
+fn test_of(test: &GradedTest, with_report: bool) -> Value {
     json!({
         "name": test.short_name(),
         "description": format!("Lab {}", test.lab),
