@@ -26,7 +26,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo::rerun-if-changed=../Cargo.toml");
     let mut table = String::from("&[\n");
     if env::var("PROFILE")? == "release" {
-        for name in allow_list::carried(sources::names(root)?, &labs) {
+        for name in allow_list::embedded_files(sources::names(root)?, &labs) {
             let path = root.join(&name);
             table += &format!("    ({name:?}, include_bytes!({path:?})),\n");
             println!("cargo::rerun-if-changed={}", path.display());
@@ -38,6 +38,6 @@ fn main() -> Result<(), Box<dyn Error>> {
             println!("cargo::rerun-if-changed={}", index.display());
         }
     }
-    fs::write(out.join("carried.rs"), table + "]\n")?;
+    fs::write(out.join("embedded.rs"), table + "]\n")?;
     Ok(())
 }

@@ -55,7 +55,10 @@ pub(crate) mod of_starter {
     use crate::starter::{Files, StarterError, tree};
 
     #[doc(hidden)]
-    pub const ROOMS: [&str; 5] = ["raft/src", "kvraft/src", "shardctrler/src", "shardkv/src", "ping/src"];
+    pub mod parts {
+        pub const ROOMS: [&str; 5] = ["raft/src", "kvraft/src", "shardctrler/src", "shardkv/src", "ping/src"];
+    }
+
     #[doc(hidden)]
     pub const OF_LAB_3: [&str; 3] = ["kvraft", "labserve", "linearizability"];
     #[doc(hidden)]

@@ -160,23 +160,23 @@ fn shown(labs: &[LabStatus], open: impl Fn(Lab) -> bool) -> String {
         for step in &lab.steps {
             text += &format!("    {:<7} {}  {}\n", step.state.word(), step.step, step.title);
             let mut others: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-            let mut tell = |said: &str| text += &format!("                  {}\n", folded(said, 18));
+            let mut add_line = |said: &str| text += &format!("                  {}\n", folded(said, 18));
             for test in &step.tests {
                 if let State::Passed { seeds } = test.state {
                     let lines = test.warnings.lines(seeds.into());
-                    lines.for_each(|line| tell(&format!("warning: {}: {line}", test.test)));
+                    lines.for_each(|line| add_line(&format!("warning: {}: {line}", test.test)));
                 }
                 let State::Failed(failure) = &test.state else { continue };
                 match headlines.get(failure.headline.as_str()) {
                     Some(first) => others.entry(first).or_default().push(&test.test),
                     None => {
                         headlines.insert(&failure.headline, &test.test);
-                        tell(&format!("{}, seed {}: {}", test.test, failure.seed, failure.headline));
+                        add_line(&format!("{}, seed {}: {}", test.test, failure.seed, failure.headline));
                     }
                 }
             }
             for (first, tests) in others {
-                tell(&format!("{}: the same message as {first}", tests.join(", ")));
+                add_line(&format!("{}: the same message as {first}", tests.join(", ")));
             }
         }
     }

@@ -6,12 +6,12 @@ use std::path::Path;
 
 use crate::course::syllabus::Syllabus;
 use crate::sources;
-use crate::starter::parts::carried;
+use crate::starter::student_files::embedded_files;
 use crate::starter::{self, Files};
 use crate::system::files::write_source;
 
 /// File names and contents. Empty unless this is a release build.
-static CARRIED: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/carried.rs"));
+static EMBEDDED: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/embedded.rs"));
 
 /// The tree that `cargo lab new` writes.
 pub(crate) fn tree(syllabus: Syllabus) -> io::Result<Files> {
@@ -24,13 +24,16 @@ pub(crate) fn package() -> io::Result<Files> {
 }
 
 fn course() -> io::Result<Files> {
-    if !CARRIED.is_empty() {
-        return Ok(CARRIED.iter().map(|(name, contents)| ((*name).to_owned(), (*contents).into())).collect());
+    if !EMBEDDED.is_empty() {
+        return Ok(EMBEDDED
+            .iter()
+            .map(|(name, contents)| ((*name).to_owned(), (*contents).into()))
+            .collect());
     }
     // In a program built by `cargo run` or `cargo test`, read the repository, which may have changed since
     // the build.
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let names = carried(sources::names(&root)?);
+    let names = embedded_files(sources::names(&root)?);
     names.into_iter().map(|name| Ok((name.clone(), fs::read(root.join(&name))?.into()))).collect()
 }
 

@@ -189,7 +189,7 @@ impl Engine<'_> {
                     message = events.recv().ok();
                 }
                 if let Some((number, test, event)) = message {
-                    let heard = match event {
+                    let received = match event {
                         UnitEvent::Waits => {
                             waiting.insert(number);
                             // If some units are running, the others are waiting for those.
@@ -205,7 +205,7 @@ impl Engine<'_> {
                         }
                     };
                     waiting.remove(&number);
-                    end = match heard {
+                    end = match received {
                         Ok(()) => plan.has_enough().then_some(Ok(Over::Enough)),
                         Err(error) => Some(Err(error)),
                     };

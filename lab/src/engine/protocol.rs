@@ -44,25 +44,25 @@ pub fn order(to: &mut impl Write, nonce: [u8; 16], seeds: &[u64]) -> io::Result<
 /// Reads the answer up to its end or its first error. Blocks until then.
 pub fn hear(from: &mut impl Read, nonce: [u8; 16], seeds: &[u64]) -> Answer {
     let mut runs = BTreeMap::new();
-    let broken = hear_each(from, nonce, seeds, |seed, run| drop(runs.insert(seed, run)), || {});
+    let broken = read_each(from, nonce, seeds, |seed, run| drop(runs.insert(seed, run)), || {});
     Answer { runs, broken }
 }
 
 /// Like [`hear`], but passes each run to `each` as soon as it is read, and calls `waits` when the suite waits
 /// for processors. Returns the error in the answer, if any.
-pub(crate) fn hear_each(
+pub(crate) fn read_each(
     from: &mut impl Read,
     nonce: [u8; 16],
     seeds: &[u64],
     mut each: impl FnMut(u64, FinishedRun),
     waits: impl Fn(),
 ) -> Option<String> {
-    let mut heard = BTreeSet::new();
+    let mut received = BTreeSet::new();
     loop {
         match Message::read(from, nonce) {
             Ok(Message::Result(result)) => {
                 let seed = result.seed;
-                if !seeds.contains(&seed) || !heard.insert(seed) {
+                if !seeds.contains(&seed) || !received.insert(seed) {
                     return Some(format!(
                         "it reported seed {seed}, which was not requested or already reported"
                     ));
@@ -71,7 +71,7 @@ pub(crate) fn hear_each(
             }
             Ok(Message::Waiting) => waits(),
             Ok(Message::End(count)) => {
-                let complete = count == seeds.len() as u64 && heard.len() == seeds.len();
+                let complete = count == seeds.len() as u64 && received.len() == seeds.len();
                 return (!complete).then(|| "it ended before all seeds were tried".into());
             }
             Err(error) => {
@@ -184,7 +184,7 @@ mod tests {
         NONCE.into_iter().chain(numbers).chain(parts.bytes()).collect()
     }
 
-    fn told(messages: &[Vec<u8>]) -> Answer {
+    fn answer_to(messages: &[Vec<u8>]) -> Answer {
         hear(&mut &messages.concat()[..], NONCE, &[7, 8])
     }
 
@@ -194,9 +194,9 @@ mod tests {
 
     #[test]
     fn a_complete_answer_is_read() {
-        let told = told(&good());
-        assert_eq!(told.broken, None);
-        let (seven, eight) = (&told.runs[&7], &told.runs[&8]);
+        let answer = answer_to(&good());
+        assert_eq!(answer.broken, None);
+        let (seven, eight) = (&answer.runs[&7], &answer.runs[&8]);
         assert_eq!((seven.became, seven.text.as_str()), (RunResult::Passed, "ok"));
         assert_eq!(
             (eight.became, eight.text.as_str(), eight.output.as_str()),
@@ -210,11 +210,11 @@ mod tests {
         let [one, two, end] = good();
         let all = [one.clone(), two.clone(), end.clone()].concat();
         for cut in 0..all.len() {
-            let told = hear(&mut &all[..cut], NONCE, &[7, 8]);
-            assert_eq!(told.broken.as_deref(), Some("it ended before the tests did"), "cut at {cut}");
+            let answer = hear(&mut &all[..cut], NONCE, &[7, 8]);
+            assert_eq!(answer.broken.as_deref(), Some("it ended before the tests did"), "cut at {cut}");
         }
         let broken = |messages: &[Vec<u8>], what: &str| {
-            let why = told(messages).broken.unwrap();
+            let why = answer_to(messages).broken.unwrap();
             assert!(why.contains(what), "{why}");
         };
         broken(&[one.clone(), end.clone()], "before all seeds");

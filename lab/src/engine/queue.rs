@@ -49,7 +49,7 @@ struct QueuedTest {
     symptoms: BTreeMap<String, u32>,
     /// The number of processes that are running this test.
     units: u32,
-    told: bool,
+    is_reported: bool,
 }
 
 pub(crate) struct Queue {
@@ -75,7 +75,7 @@ impl Queue {
             let mut tally = batches.tally();
             let waiting = batches.next(&mut tally).unwrap_or_default().into();
             let (name, doubtful, symptoms) = (test.name.clone(), BTreeMap::new(), BTreeMap::new());
-            QueuedTest { name, tally, waiting, batches, doubtful, symptoms, units: 0, told: false }
+            QueuedTest { name, tally, waiting, batches, doubtful, symptoms, units: 0, is_reported: false }
         };
         let tests = selection.tests.iter().zip(seeds).map(test).collect();
         Queue { tests, time, causes: BTreeMap::new(), stop, board }
@@ -106,8 +106,8 @@ impl Queue {
         let Some(board) = &mut self.board else { return };
         let test = &mut self.tests[test];
         let name = short_name(&test.name).to_owned();
-        if test.is_over() && !test.told {
-            test.told = true;
+        if test.is_over() && !test.is_reported {
+            test.is_reported = true;
             board.idle(&name);
             let first = test.tally.first.as_ref();
             let known = first.map(|first| self.causes.entry(first.cause.clone()).or_insert(name.clone()));
@@ -118,7 +118,7 @@ impl Queue {
         let tests = &self.tests;
         board.whole(|| {
             let sum = |of: fn(&Tally) -> u32| tests.iter().map(|test| of(&test.tally)).sum::<u32>();
-            let over = tests.iter().filter(|test| test.told).count();
+            let over = tests.iter().filter(|test| test.is_reported).count();
             let (tried, failed) = (sum(|tally| tally.passed + tally.failed), sum(|tally| tally.failed));
             let wanted = sum(|tally| tally.wanted);
             format!("{over} of {} tests, {tried} of {wanted} runs, {failed} failed", tests.len())

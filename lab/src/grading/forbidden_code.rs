@@ -219,7 +219,7 @@ fn string(literal: &Literal) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::starter::parts::rooms;
+    use crate::starter::student_files::student_dirs;
 
     fn violations(text: &str) -> Vec<String> {
         let mut files = Files::from([("raft/src/lib.rs".to_owned(), text.as_bytes().into())]);
@@ -280,16 +280,16 @@ mod tests {
     #[test]
     fn the_solution_and_the_starter_are_accepted() {
         let root = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-        let rooms = rooms().flat_map(|room| [(*room).to_owned(), format!("staff/handout/{room}")]);
-        for room in rooms.chain(["staff/handout/examples".to_owned()]) {
+        let dirs = student_dirs().flat_map(|dir| [(*dir).to_owned(), format!("staff/handout/{dir}")]);
+        for dir in dirs.chain(["staff/handout/examples".to_owned()]) {
             let mut found = Vec::new();
-            crate::tracking::saved_results::collect(&root.join(&room), &mut found);
+            crate::tracking::saved_results::collect(&root.join(&dir), &mut found);
             let mut files: Files =
                 found.into_iter().map(|(name, text)| (name.replace("/../", "/"), text.into())).collect();
             assert!(!files.is_empty());
             let before = files.clone();
-            assert_eq!(check(&mut files), [], "{room}");
-            assert_eq!(files, before, "{room}");
+            assert_eq!(check(&mut files), [], "{dir}");
+            assert_eq!(files, before, "{dir}");
         }
     }
 

@@ -5,9 +5,9 @@ use std::fs::{self, File};
 use std::io;
 use std::path::Path;
 
-use super::submission::{Content, Handout, SKIPPED, Submission, leads_to_room};
-use crate::starter::list::LIST;
-use crate::starter::parts::in_room;
+use super::submission::{Content, Handout, SKIPPED, Submission, leads_to_student_dir};
+use crate::starter::checksums::LIST;
+use crate::starter::student_files::is_student_file;
 use crate::system::files::naming;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -34,8 +34,9 @@ impl Preview {
         let has_list = sums.is_some();
         let handout = Handout::Checksums(sums.unwrap_or_default());
         let mut files = Vec::new();
-        let is_wanted =
-            |name: &str| in_room(name) || leads_to_room(name) || has_list && handout.concerns(name);
+        let is_wanted = |name: &str| {
+            is_student_file(name) || leads_to_student_dir(name) || has_list && handout.concerns(name)
+        };
         collect(root, "", &is_wanted, &mut files)?;
         files.sort_by(|one, other| one.0.cmp(&other.0));
         let taken = Submission::of_tree(files.iter().map(|(name, is)| (name.as_str(), is)), &handout);
@@ -93,7 +94,11 @@ fn collect(
     let entries = match fs::read_dir(&directory) {
         Ok(entries) => entries,
         // Another directory may belong to a container's user, and is no part of the labs.
-        Err(_) if !at.is_empty() && !in_room(at) && !leads_to_room(at.trim_end_matches('/')) => return Ok(()),
+        Err(_)
+            if !at.is_empty() && !is_student_file(at) && !leads_to_student_dir(at.trim_end_matches('/')) =>
+        {
+            return Ok(());
+        }
         Err(error) => return Err(naming(&directory)(error)),
     };
     for entry in entries {
@@ -102,7 +107,7 @@ fn collect(
         let (name, kind) = (format!("{at}{last}"), entry.file_type()?);
         if kind.is_dir() {
             // A module may be called `target`.
-            if in_room(&name) || !SKIPPED.contains(&&*last) {
+            if is_student_file(&name) || !SKIPPED.contains(&&*last) {
                 collect(root, &format!("{name}/"), is_wanted, files)?;
             }
         } else if is_wanted(&name) {

@@ -13,8 +13,8 @@ use crate::course::embedded;
 use crate::course::labs::Package;
 use crate::course::syllabus::Syllabus;
 use crate::starter::Files;
-use crate::starter::list::checksum;
-use crate::starter::parts::{self, in_room};
+use crate::starter::checksums::checksum;
+use crate::starter::student_files::{self, is_student_file};
 
 /// The maximum length of a text, in bytes. Longer ones are not read.
 pub const TEXT_MAX: u64 = 1 << 20;
@@ -104,22 +104,22 @@ fn stands_alone(package: &Package) -> bool {
     package.is_graded() && package.builds_on().next().is_none()
 }
 
-fn rooms(syllabus: Syllabus) -> String {
+fn listed_dirs(syllabus: Syllabus) -> String {
     let packages = Package::all().filter(|it| syllabus.has(*it) && !it.is_optional());
     Vec::from_iter(packages.map(Package::sources)).join(", ")
 }
 
 fn many_entries(syllabus: Syllabus) -> String {
-    let rooms = rooms(syllabus);
+    let dirs = listed_dirs(syllabus);
     format!(
-        "there are too many files; hand in only those of your labs among {rooms}, without what the compiler has built"
+        "there are too many files; hand in only those of your labs among {dirs}, without what the compiler has built"
     )
 }
 
 fn no_entry(syllabus: Syllabus) -> String {
     let entries = Package::all().filter(|it| stands_alone(it) && syllabus.has(*it)).map(Package::library);
-    let (entries, rooms) = (Vec::from_iter(entries).join(" or "), rooms(syllabus));
-    format!("{entries} is missing; hand in the directories of your labs under these names: {rooms}")
+    let (entries, dirs) = (Vec::from_iter(entries).join(" or "), listed_dirs(syllabus));
+    format!("{entries} is missing; hand in the directories of your labs under these names: {dirs}")
 }
 
 impl Refusal {
@@ -159,9 +159,9 @@ impl Submission {
         let mut submission = Submission::default();
         let mut ignored = Vec::new();
         for (name, is) in files {
-            if in_room(name) {
+            if is_student_file(name) {
                 submission.add(name, is)?;
-            } else if *is == Content::NotAFile && leads_to_room(name) {
+            } else if *is == Content::NotAFile && leads_to_student_dir(name) {
                 return Err(Refusal::NotAFile(name.to_owned()));
             } else if handout.is_departure(name, is) {
                 let added = handout.added_crates(name, is);
@@ -242,9 +242,9 @@ fn missing_crate(manifest: &str, added: &str) -> String {
 }
 
 /// Whether this is a student's directory, or one above it.
-pub(super) fn leads_to_room(name: &str) -> bool {
-    parts::rooms()
-        .any(|room| room.strip_prefix(name).is_some_and(|rest| rest.is_empty() || rest.starts_with('/')))
+pub(super) fn leads_to_student_dir(name: &str) -> bool {
+    student_files::student_dirs()
+        .any(|dir| dir.strip_prefix(name).is_some_and(|rest| rest.is_empty() || rest.starts_with('/')))
 }
 
 /// Whether this is the entry of a tree inside the tree.
@@ -302,7 +302,7 @@ impl Handout<'_> {
 
     /// The dependencies that a student has added, if this is the manifest of a lab and its original is known.
     fn added_crates(&self, name: &str, is: &Content) -> Vec<String> {
-        let is_of_lab = name.strip_suffix("/Cargo.toml").is_some_and(leads_to_room);
+        let is_of_lab = name.strip_suffix("/Cargo.toml").is_some_and(leads_to_student_dir);
         let (true, Content::Text(theirs)) = (is_of_lab, is) else { return Vec::new() };
         let ours = match self {
             Handout::Files(trees) => trees.iter().find_map(|tree| tree.get(name).cloned()),

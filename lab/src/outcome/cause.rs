@@ -4,7 +4,7 @@
 //! nor the place of a check makes two failures alike.
 
 use super::run::FinishedRun;
-use crate::starter::parts::in_room;
+use crate::starter::student_files::is_student_file;
 
 /// Even equal causes may come from different bugs, so texts say what is equal: see [`Cause::shared`].
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -21,7 +21,7 @@ impl Cause {
     pub fn of(run: &FinishedRun) -> Cause {
         let (rule, diagnosis) = (run.objection.rule.clone(), run.diagnosis.clone());
         match (run.objection.place.clone(), diagnosis) {
-            (Some(place), diagnosis) if rule.is_none() && in_room(&place.replace('\\', "/")) => {
+            (Some(place), diagnosis) if rule.is_none() && is_student_file(&place.replace('\\', "/")) => {
                 Cause::Panic { place, diagnosis }
             }
             (_, Some(name)) => Cause::Diagnosis { rule, name },

@@ -60,8 +60,8 @@ pub(crate) fn has_solution<'a>(mut names: impl Iterator<Item = &'a str>) -> bool
     names.any(|name| name.starts_with(HANDOUT))
 }
 
-/// The files that `cargo lab` carries: its own sources, and those from which it makes a student's tree.
-pub(crate) fn carried(mut names: Vec<String>, labs: &[&str]) -> Vec<String> {
+/// The files that `cargo lab` embeds: its own sources, and those from which it makes a student's tree.
+pub(crate) fn embedded_files(mut names: Vec<String>, labs: &[&str]) -> Vec<String> {
     let has_solution = has_solution(names.iter().map(String::as_str));
     names.retain(|name| name.starts_with(COMMAND) || place(name, has_solution, labs).is_some());
     names

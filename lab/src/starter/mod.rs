@@ -7,12 +7,12 @@
 //! there. `make check_handout` checks this.
 
 mod allow_list;
+pub(crate) mod checksums;
 mod files;
-pub(crate) mod list;
 mod lock;
 mod manifests;
 mod pages;
-pub mod parts;
+pub mod student_files;
 mod unit_tests;
 
 use std::collections::BTreeSet;
@@ -20,7 +20,7 @@ use std::collections::BTreeSet;
 use allow_list::COMMAND;
 pub use files::{Files, StarterError};
 
-pub use crate::compat::of_starter::{Labs, OF_LAB_3, OF_LAB_4, starter};
+pub use crate::compat::of_starter::{Labs, OF_LAB_3, OF_LAB_4, parts, starter};
 use crate::course::labs::Package;
 use crate::course::syllabus::Syllabus;
 
@@ -63,9 +63,9 @@ fn cut(mut tree: Files, syllabus: Syllabus, last: Option<u32>) -> Result<Files, 
     tree.extend(
         syllabus.file().map(|it| (labindex::COURSE_FILE.to_owned(), it.to_string().into_bytes().into())),
     );
-    let courses = tree.iter().filter(|(name, _)| !parts::in_room(name));
-    let list = list::write(courses.map(|(name, contents)| (name.as_str(), &contents[..])));
-    tree.insert(list::LIST.to_owned(), list.into_bytes().into());
+    let courses = tree.iter().filter(|(name, _)| !student_files::is_student_file(name));
+    let list = checksums::write(courses.map(|(name, contents)| (name.as_str(), &contents[..])));
+    tree.insert(checksums::LIST.to_owned(), list.into_bytes().into());
     Ok(tree)
 }
 
@@ -87,13 +87,13 @@ pub fn for_grader(course: &Files) -> Result<Files, StarterError> {
 /// The files for students and those whose paths begin with one of `sources`, as a workspace without the
 /// packages `left_out`.
 fn with_sources(course: &Files, sources: &[&str], left_out: &[(&str, &str)]) -> Result<Files, StarterError> {
-    let labs = parts::labs();
+    let labs = student_files::labs();
     let has_solution = allow_list::has_solution(course.keys().map(String::as_str));
-    let carried = course.iter().filter_map(|(name, contents)| {
+    let placed = course.iter().filter_map(|(name, contents)| {
         let source = sources.iter().any(|it| name.starts_with(it)).then_some(name.as_str());
         Some((allow_list::place(name, has_solution, &labs).or(source)?.to_owned(), contents.clone()))
     });
-    let mut tree = carried.collect();
+    let mut tree = placed.collect();
     for needed in ["README.md", "Cargo.toml", "Cargo.lock"] {
         if !Files::contains_key(&tree, needed) {
             return Err(StarterError::Missing(needed));

@@ -5,7 +5,7 @@
 
 use super::allow_list::COMMAND;
 use super::files::{Files, StarterError};
-use super::{manifests, parts};
+use super::{manifests, student_files};
 
 /// Removes the unit tests from the sources, and tells Cargo not to look for any.
 pub(super) fn leave_out(tree: &mut Files) -> Result<(), StarterError> {
@@ -27,7 +27,7 @@ pub(super) fn leave_out(tree: &mut Files) -> Result<(), StarterError> {
 }
 
 fn is_of_harness(name: &str) -> bool {
-    !parts::in_room(name) && !name.starts_with(COMMAND)
+    !student_files::is_student_file(name) && !name.starts_with(COMMAND)
 }
 
 /// Removes the modules that are marked `#[cfg(test)]`: the declarations, and the modules that end the file.

@@ -17,7 +17,7 @@ pub(crate) struct Board {
     /// `None` if standard error is not a terminal.
     live: Option<Live>,
     /// When the last plain line was printed.
-    told: Instant,
+    last_printed: Instant,
     /// Whether the plain output has already mentioned that other test runs use all processors.
     has_waited: bool,
 }
@@ -37,7 +37,7 @@ impl Board {
             whole.enable_steady_tick(Duration::from_millis(120));
             Live { lines, tests: BTreeMap::new(), whole }
         });
-        Board { live, told: Instant::now(), has_waited: false }
+        Board { live, last_printed: Instant::now(), has_waited: false }
     }
 
     /// Shows the progress of a test on a live line of its own.
@@ -62,8 +62,8 @@ impl Board {
     pub(crate) fn whole(&mut self, how: impl FnOnce() -> String) {
         match &self.live {
             Some(live) => live.whole.set_message(how()),
-            None if self.told.elapsed() >= PLAIN_EVERY => {
-                self.told = Instant::now();
+            None if self.last_printed.elapsed() >= PLAIN_EVERY => {
+                self.last_printed = Instant::now();
                 eprintln!("{}", how());
             }
             None => {}
@@ -77,7 +77,7 @@ impl Board {
             Some(live) if !live.whole.message().starts_with(WAITING) => {
                 live.whole.set_message(format!("{WAITING}; {}", live.whole.message()));
             }
-            None if !self.has_waited || self.told.elapsed() >= PLAIN_EVERY => {
+            None if !self.has_waited || self.last_printed.elapsed() >= PLAIN_EVERY => {
                 self.has_waited = true;
                 self.print(WAITING);
             }
@@ -92,7 +92,7 @@ impl Board {
             Some(live) => drop(live.lines.println(line)),
             None => eprintln!("{line}"),
         }
-        self.told = Instant::now();
+        self.last_printed = Instant::now();
     }
 }
 

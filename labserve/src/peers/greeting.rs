@@ -38,7 +38,7 @@ pub enum Refusal {
     Secret,
     /// The called server has refused, with this text.
     #[error("{0}")]
-    Told(String),
+    ByPeer(String),
 }
 
 /// The keys for the two directions of a connection.
@@ -105,7 +105,7 @@ pub fn confirm(secret: &Secret, greeting: &[u8], answer: &[u8]) -> Result<(Strin
     if let Some(why) = answer.strip_prefix(b"-") {
         // The text is from an unknown program, and goes to a terminal.
         let why = String::from_utf8_lossy(why.strip_prefix(b"ERR ").unwrap_or(why));
-        return Err(Refusal::Told(why.trim_end().replace(char::is_control, " ")));
+        return Err(Refusal::ByPeer(why.trim_end().replace(char::is_control, " ")));
     }
     let (random, proof) = answer.split_at_checked("+ ".len() + 32).ok_or(Refusal::Secret)?;
     let transcript = Transcript([greeting, random].concat());

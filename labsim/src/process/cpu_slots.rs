@@ -46,9 +46,9 @@ pub(crate) fn count() -> usize {
 }
 
 /// The configured number of slots, if it is valid, up to the number of processors.
-fn at_most(told: Option<&str>, there_are: usize) -> usize {
-    let told = told.and_then(|told| told.parse().ok()).unwrap_or(there_are);
-    told.clamp(1, there_are)
+fn at_most(setting: Option<&str>, processors: usize) -> usize {
+    let slots = setting.and_then(|text| text.parse().ok()).unwrap_or(processors);
+    slots.clamp(1, processors)
 }
 
 /// Waits for a slot. Calls `waits` if this takes long and this process has no run in progress.
@@ -217,7 +217,7 @@ mod tests {
     use super::*;
 
     /// Passes a pool and a file to the child processes of a test.
-    const TOLD: &str = "LABSIM_TEST_OF_SLOTS";
+    const POOL_VARIABLE: &str = "LABSIM_TEST_OF_SLOTS";
     const LONG: Duration = Duration::from_secs(120);
 
     /// A separate pool for one test, removed at its end.
@@ -247,14 +247,14 @@ mod tests {
             let mut command = Command::new(std::env::current_exe().expect("this executable"));
             let (_, module) = module_path!().split_once("::").unwrap();
             command.args(["--exact", &format!("{module}::{test}"), "--nocapture"]);
-            command.env(TOLD, format!("{} {} {file}", self.0, self.1.size));
+            command.env(POOL_VARIABLE, format!("{} {} {file}", self.0, self.1.size));
             command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().expect("a process")
         }
 
         /// In such a process: returns the pool and the file.
-        fn told() -> Option<(Pool, String)> {
-            let told = std::env::var(TOLD).ok()?;
-            let mut words = told.splitn(3, ' ');
+        fn inherited() -> Option<(Pool, String)> {
+            let inherited = std::env::var(POOL_VARIABLE).ok()?;
+            let mut words = inherited.splitn(3, ' ');
             let mut word = || words.next().expect("three words");
             let [key, size, file] = [word(), word(), word()];
             let pool = Pool::open(key.parse().expect("a key"), size.parse().expect("a size"));
@@ -292,7 +292,7 @@ mod tests {
     /// Part of the test below: 40 threads take turns and record when each begins and ends.
     #[test]
     fn a_process_of_many() {
-        let Some((pool, file)) = Own::told() else { return };
+        let Some((pool, file)) = Own::inherited() else { return };
         let (sender, receiver) = mpsc::channel();
         for _ in 0..40 {
             let (sender, mut log) = (sender.clone(), OpenOptions::new().append(true).open(&file).unwrap());
@@ -335,7 +335,7 @@ mod tests {
     /// Part of the test below.
     #[test]
     fn a_process_that_hangs() {
-        let Some((pool, _)) = Own::told() else { return };
+        let Some((pool, _)) = Own::inherited() else { return };
         let _all = pool.take_all(&|| ()).unwrap();
         thread::sleep(LONG);
     }
@@ -353,7 +353,7 @@ mod tests {
     /// Part of the test below.
     #[test]
     fn a_process_that_waits() {
-        let Some((pool, _)) = Own::told() else { return };
+        let Some((pool, _)) = Own::inherited() else { return };
         drop(pool.take_one(&|| eprintln!("it waits")).unwrap());
     }
 
@@ -405,7 +405,8 @@ mod tests {
 
     #[test]
     fn the_number_of_slots_is_from_one_to_the_number_of_processors() {
-        let of_four = [None, Some("2"), Some("9"), Some("0"), Some("many")].map(|told| at_most(told, 4));
+        let of_four =
+            [None, Some("2"), Some("9"), Some("0"), Some("many")].map(|setting| at_most(setting, 4));
         assert_eq!(of_four, [4, 2, 4, 1, 4]);
     }
 }

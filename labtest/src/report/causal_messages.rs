@@ -25,7 +25,7 @@ pub(super) fn carriers<'a>(
     events: impl Iterator<Item = &'a Event>,
 ) -> Vec<Number> {
     // The term and the commit index of the last AppendEntries that each server received.
-    let mut told: LiteMap<usize, (u64, u64)> = LiteMap::new();
+    let mut last_delivered: LiteMap<usize, (u64, u64)> = LiteMap::new();
     let mut known_messages = BTreeSet::new();
     let (mut decisive, mut others) = (Vec::new(), Vec::new());
     let (mut restart, mut last) = (None, None);
@@ -55,7 +55,7 @@ pub(super) fn carriers<'a>(
         let (is_new, decides) = match (&*message.content, request) {
             (Content::AppendEntries(append), _) => {
                 let now = (append.term, append.leader_commit);
-                let before = told.insert(to.server, now);
+                let before = last_delivered.insert(to.server, now);
                 let commits = about.index.is_some_and(|index| {
                     before.is_none_or(|(_, commit)| commit < index) && index <= append.leader_commit
                 });

@@ -327,7 +327,7 @@ fn ran_last(ended: &labsim::RunFailure) -> Option<&ThreadDump> {
 /// Completes the report when the run is over. Adds the threads that wait, and the advice on the rule. Returns it in
 /// the colours of `style`.
 pub(crate) fn afterwards(
-    mut told: Report,
+    mut report: Report,
     run: &Run,
     preempted: &[Preemption],
     stuck: &Stuck,
@@ -335,18 +335,19 @@ pub(crate) fn afterwards(
 ) -> String {
     if let (Some(trim), Some(events)) = (run.trim(), run.shared.events.try_lock()) {
         let needed = required_faults::needed(trim, events.kept(), preempted);
-        told.needed = format!("\n{}", style.wrap_prose(&needed));
+        report.needed = format!("\n{}", style.wrap_prose(&needed));
     }
     let (rule, is_safety) = run.shared.progress.try_lock().map_or((None, false), |mut progress| {
         let Some(failure) = &mut progress.failure else { return (None, false) };
         let rule = failure.objection.rule;
         let is_safety = rule.is_some_and(rules::is_of_safety);
-        let blocker =
-            stuck.blocker().filter(|_| !is_safety && told.is_of_failure && rule != Some(&rules::NO_DEADLOCK));
+        let blocker = stuck
+            .blocker()
+            .filter(|_| !is_safety && report.is_of_failure && rule != Some(&rules::NO_DEADLOCK));
         if let Some(blocker) = blocker {
             failure.causes.insert(0, blocker);
             failure.diagnosis = Some("stuck::blocker");
-            told.head = in_full(failure, style);
+            report.head = in_full(failure, style);
         }
         (rule, is_safety)
     });
@@ -354,11 +355,11 @@ pub(crate) fn afterwards(
         threads("threads that wait while they hold a lock that other threads need", &stuck.holders, style);
     // If too little happened, the waiting threads are the likely cause, and come before the events.
     if is_safety {
-        told.rest += &keepers;
+        report.rest += &keepers;
     } else {
-        told.keepers = keepers;
+        report.keepers = keepers;
     }
-    let Report { rest, .. } = &mut told;
+    let Report { rest, .. } = &mut report;
     *rest += &threads("threads that have waited long for a lock", &stuck.at_lock, style);
     let title = "calls that have waited long for something other than a lock";
     *rest += &threads(title, &stuck.in_calls, style);
@@ -366,7 +367,7 @@ pub(crate) fn afterwards(
     if let Some(heart) = rule.and_then(|rule| rule_text::heart(rule.id)) {
         *rest += &format!("\n{}\n", style.wrap(heart.trim_end(), 4));
     }
-    told.painted(rule, style)
+    report.painted(rule, style)
 }
 
 /// The first line: the test that failed, the time and the phase.

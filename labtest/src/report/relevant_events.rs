@@ -20,10 +20,10 @@ use crate::text::{count, seconds, servers};
 type Reign = (usize, u64);
 
 /// How many events are shown.
-const TOLD: usize = 11;
+const MAX_SHOWN: usize = 11;
 /// How many events are shown if the failure is about answers to clients. It is lower because the report also lists the
 /// operations.
-const TOLD_OF_CLIENTS: usize = 9;
+const MAX_SHOWN_OF_CLIENTS: usize = 9;
 /// How many of the shown events may be evidence.
 pub(super) const EVIDENCE: usize = 8;
 /// How many answers to clients are shown. If more answers contradict each other, the last ones are shown.
@@ -107,7 +107,7 @@ pub(super) fn events_of(failure: &Failure, about: &About, events: &Events) -> Ve
         Kind::Leads(term) => beat.servers.iter().any(|&server| reigns.contains(&(server, term))),
         _ => false,
     };
-    let most = if about.answers.is_empty() { TOLD } else { TOLD_OF_CLIENTS };
+    let most = if about.answers.is_empty() { MAX_SHOWN } else { MAX_SHOWN_OF_CLIENTS };
     let mut spare = most.saturating_sub(beats.iter().filter(|beat| is_certain(beat)).count());
     let mut dropped = beats.len();
     // Keep the newest of the other events.
@@ -455,18 +455,18 @@ pub(super) fn traffic(failure: &Failure, events: &Events) -> Vec<String> {
         let fates = [Some("sent"), reply, lost];
         FATES.iter().zip(counts).for_each(|(fate, n)| *n += usize::from(fates.contains(&Some(fate))));
     }
-    let mut told: Vec<_> = pairs.into_iter().collect();
+    let mut pairs: Vec<_> = pairs.into_iter().collect();
     // If there are too many pairs, a leader's messages are more informative than requests for votes.
-    told.sort_by_key(|((.., name), counts)| (*name == "RequestVote", Reverse(counts[0])));
-    let more = told.len().saturating_sub(PAIRS);
-    told.truncate(PAIRS);
-    told.sort_by_key(|(pair, _)| *pair);
+    pairs.sort_by_key(|((.., name), counts)| (*name == "RequestVote", Reverse(counts[0])));
+    let more = pairs.len().saturating_sub(PAIRS);
+    pairs.truncate(PAIRS);
+    pairs.sort_by_key(|(pair, _)| *pair);
     let line = |((from, to, name), counts): &((usize, usize, &str), [usize; FATES.len()])| {
         let counts = FATES.iter().zip(counts).filter(|(_, n)| **n > 0);
         let counts: Vec<String> = counts.map(|(fate, n)| format!("{n} {fate}")).collect();
         format!("  server {from} -> server {to}  {name}: {}", counts.join(", "))
     };
-    let mut lines: Vec<String> = told.iter().map(line).collect();
+    let mut lines: Vec<String> = pairs.iter().map(line).collect();
     lines.extend((more > 0).then(|| format!("  ({} more)", count(more, "kind"))));
     lines
 }
@@ -484,9 +484,12 @@ mod tests {
         let events = Script::of("servers 2\n0>1 snapshot 2 upto 5/2\n0>1 snapshot 2 upto 9/2").recorder;
         let objection = Objection::new("server 1 applied a snapshot up to index 9").server(1).index(9);
         let failure = Failure::new(objection, Duration::ZERO);
-        let told = events_of(&failure, &About::of(&failure, &events), &events);
+        let shown = events_of(&failure, &About::of(&failure, &events), &events);
         let snapshot = "InstallSnapshot term 2, up to entry 9 of term 2";
-        assert!(told.len() == 1 && told[0].contains(snapshot) && told[0].ends_with("delivered"), "{told:?}");
+        assert!(
+            shown.len() == 1 && shown[0].contains(snapshot) && shown[0].ends_with("delivered"),
+            "{shown:?}"
+        );
     }
 
     /// The question is `? index 2`, and the answer lists the messages that decide about that entry.
@@ -495,17 +498,17 @@ mod tests {
         script::check("decisive.txt", |script, question| {
             let index = script::value(question, "index").expect("an index");
             let (mut picture, mut changes) = (ClusterState::default(), Changes::default());
-            let mut told = String::new();
+            let mut shown = String::new();
             for event in &script.events {
                 let before = Before::of(&picture, Some(index));
                 picture.see(event, &mut changes);
                 if let EventKind::Message(message) = &event.what {
                     if decisive(message, index, &before.cells, &picture).is_some() {
-                        told += &format!("{}\n", event.what);
+                        shown += &format!("{}\n", event.what);
                     }
                 }
             }
-            told
+            shown
         });
     }
 

@@ -13,7 +13,7 @@ use crate::events::{Event, EventKind, MessageStep};
 use crate::text::{seconds, servers};
 
 /// How many faults are described. Further ones are only counted.
-const TOLD: usize = 6;
+const MAX_LISTED: usize = 6;
 /// The delay from which a message counts as held up. Every message is a little late.
 const LATE: Duration = Duration::from_millis(100);
 
@@ -23,31 +23,31 @@ pub(super) fn needed<'a>(
     events: impl Iterator<Item = &'a Event>,
     preempted: &[Preemption],
 ) -> String {
-    let mut told = Vec::new();
+    let mut faults = Vec::new();
     let mut preempted_then = preempted.iter().filter_map(preemption).peekable();
     // Skip the changes of the network at the beginning, when the servers are connected one by one.
     let mut begun = false;
     let (mut there, mut crashed) = (BTreeSet::new(), BTreeSet::new());
     let mut apart: BTreeSet<usize> = BTreeSet::new();
     for event in events {
-        told.extend(iter::from_fn(|| Some(preempted_then.next_if(|(at, _)| *at < event.at)?.1)));
+        faults.extend(iter::from_fn(|| Some(preempted_then.next_if(|(at, _)| *at < event.at)?.1)));
         match &event.what {
             EventKind::Message(message) => {
                 begun = true;
-                told.extend(network_fault(message));
+                faults.extend(network_fault(message));
             }
             EventKind::Start { life, .. } => {
                 there.insert(life.server);
                 if life.incarnation > 0 {
                     crashed.remove(&life.server);
-                    told.push(format!("server {} restarts", life.server));
+                    faults.push(format!("server {} restarts", life.server));
                 }
             }
             EventKind::Crash { life, how } => {
                 crashed.insert(life.server);
-                told.push(format!("server {} crashes ({how})", life.server));
+                faults.push(format!("server {} crashes ({how})", life.server));
             }
-            EventKind::Freeze { .. } => told.push(event.what.to_string()),
+            EventKind::Freeze { .. } => faults.push(event.what.to_string()),
             EventKind::Links { groups } if begun => {
                 let most = groups.iter().max_by_key(|group| group.len());
                 let others = groups.iter().filter(|group| Some(*group) != most).flatten();
@@ -56,29 +56,29 @@ pub(super) fn needed<'a>(
                 let cut: Vec<usize> =
                     now.difference(&apart).copied().filter(|it| !crashed.contains(it)).collect();
                 if !cut.is_empty() {
-                    told.push(format!("{} cut off", are(&cut)));
+                    faults.push(format!("{} cut off", are(&cut)));
                 }
                 apart = now;
             }
             _ => {}
         }
     }
-    told.extend(preempted_then.map(|(_, text)| text));
-    let more = told.len().saturating_sub(TOLD);
-    told.truncate(TOLD);
+    faults.extend(preempted_then.map(|(_, text)| text));
+    let more = faults.len().saturating_sub(MAX_LISTED);
+    faults.truncate(MAX_LISTED);
     if more > 0 {
-        told.push(format!("{more} more of that kind"));
+        faults.push(format!("{more} more of that kind"));
     }
     let elsewhere = preempted.iter().filter(|it| it.thread.is_none()).count();
     if elsewhere > 0 {
-        told.push(format!("threads lose their processor {elsewhere} times"));
+        faults.push(format!("threads lose their processor {elsewhere} times"));
     }
-    let needed = if told.is_empty() {
+    let needed = if faults.is_empty() {
         "no faults: the run fails without any lost message or crash".to_string()
     } else {
-        told.join("; then ")
+        faults.join("; then ")
     };
-    let other = if told.is_empty() { "" } else { "other " };
+    let other = if faults.is_empty() { "" } else { "other " };
     let left_out = |part: &Part| match part {
         Part::Preemptions if preempted.is_empty() => "preemptions of threads".to_string(),
         Part::Preemptions => "all other preemptions of threads".to_string(),
@@ -141,12 +141,12 @@ mod tests {
         let thread = ThreadDump { node: "server 2".into(), stack, ..ThreadDump::default() };
         let at = script.events[4].at + Duration::from_micros(1);
         let between = Preemption { name: 1, at, thread: Some(thread) };
-        let told = needed(&"s64.p0001".parse().unwrap(), script.events.iter(), &[between]);
+        let faults = needed(&"s64.p0001".parse().unwrap(), script.events.iter(), &[between]);
         let needs = "needed: the AppendEntries of server 0 to server 2 in term 3 is lost; then a thread of server 2 loses its \
                      processor in raft::vote at /raft/src/lib.rs:7:5; then server 1 crashes (kill); then server 1 restarts\n";
-        assert_eq!(told, format!("{needs}not needed: all other preemptions of threads\n"));
+        assert_eq!(faults, format!("{needs}not needed: all other preemptions of threads\n"));
         let many = [(); 9].map(|()| Preemption { name: 1, at: Duration::ZERO, thread: None });
-        let told = needed(&Trim::default(), Script::of("servers 3").events.iter(), &many);
-        assert_eq!(told, "needed: threads lose their processor 9 times\n");
+        let faults = needed(&Trim::default(), Script::of("servers 3").events.iter(), &many);
+        assert_eq!(faults, "needed: threads lose their processor 9 times\n");
     }
 }

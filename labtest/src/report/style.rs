@@ -29,8 +29,8 @@ impl Style {
     /// `anstream`: it would add seven crates to a student's first build, and could not decide for the processes of the
     /// runs, whose output is never a terminal.
     pub(crate) fn of_output() -> Style {
-        if let Ok(told) = env::var(VARIABLE) {
-            return Style::decode(&told);
+        if let Ok(encoded) = env::var(VARIABLE) {
+            return Style::decode(&encoded);
         }
         // `NO_COLOR` with any value except an empty one forbids colours, even with 0 (no-color.org). `CLICOLOR_FORCE=0`
         // does not ask for colours.

@@ -195,11 +195,11 @@ fn prepare(
         trim.into_iter().for_each(|trim| run.leave_out(trim));
         match run_once(run, style, body) {
             Ok(summary) => summary,
-            Err(told) => {
+            Err(failure_report) => {
                 // This runs as an observer, because the report was made by one.
                 let text = labsim::observe(|| {
-                    let text = told.to_string();
-                    *within.lock() = Some(told);
+                    let text = failure_report.to_string();
+                    *within.lock() = Some(failure_report);
                     text
                 });
                 labsim::fail(text)
@@ -265,7 +265,7 @@ pub(crate) mod tests {
             body,
         );
         assert!(begun.elapsed() < SOON, "took {:?}", begun.elapsed());
-        outcome.map_err(|told| told.to_string())
+        outcome.map_err(|failed| failed.to_string())
     }
 
     /// The outcome of a run in virtual time, which must be [alone](alone) in its process.
@@ -280,7 +280,7 @@ pub(crate) mod tests {
                 body,
             )
         });
-        report.result.expect("the run ends").map_err(|told| told.to_string())
+        report.result.expect("the run ends").map_err(|failed| failed.to_string())
     }
 
     /// The outcomes in virtual and in real time. The test must be [alone](alone) in its process.

@@ -66,7 +66,7 @@ fn write_output(
         Some(Err(error)) => format!("{files}the log of events was not written: {error}\n"),
         None => files,
     };
-    let told = match &mut report.result {
+    let failure_report = match &mut report.result {
         Ok(_) => {
             // Use labsim's function: a thread of the run may have been stopped for good while it was printing.
             labsim::eprint(&written);
@@ -76,11 +76,12 @@ fn write_output(
             return;
         }
         Err(labsim::RunFailure::Reported(text)) => {
-            made.map_or_else(|| Report::of_text(std::mem::take(text)), |told| *told)
+            made.map_or_else(|| Report::of_text(std::mem::take(text)), |boxed| *boxed)
         }
         Err(_) => {
-            match (made.map(|told| *told).or_else(|| report::of_ended(run, report, style)), &report.result) {
-                (Some(told), _) => told,
+            match (made.map(|boxed| *boxed).or_else(|| report::of_ended(run, report, style)), &report.result)
+            {
+                (Some(failure_report), _) => failure_report,
                 (None, Err(ended)) if !written.is_empty() => {
                     Report::of_text(format!("{}\n", ended.to_string().trim_end()))
                 }
@@ -89,12 +90,12 @@ fn write_output(
             }
         }
     };
-    let mut told = report::afterwards(told, run, &run.preemptions(report), &stuck, style);
+    let mut failure_report = report::afterwards(failure_report, run, &run.preemptions(report), &stuck, style);
     report.stuck.clear();
     if !written.is_empty() {
-        told += &style.paint(&format!("\n{written}"));
+        failure_report += &style.paint(&format!("\n{written}"));
     }
-    report.result = Err(labsim::RunFailure::Reported(told));
+    report.result = Err(labsim::RunFailure::Reported(failure_report));
 }
 
 /// Calls the checks that follow a run. Returns one line for each file that they have written. A run that was ended from
@@ -115,9 +116,9 @@ fn judge(
         let elapsed = report.elapsed;
         run.progress(|progress| {
             let failure = progress.failure.get_or_insert_with(|| Failure::new(Objection::default(), elapsed));
-            let told = made.get_or_insert_with(|| Box::new(Report::when_over(run)));
-            told.add(&finding, failure, run, style);
-            report.result = Err(labsim::RunFailure::Reported(told.to_string()));
+            let failure_report = made.get_or_insert_with(|| Box::new(Report::when_over(run)));
+            failure_report.add(&finding, failure, run, style);
+            report.result = Err(labsim::RunFailure::Reported(failure_report.to_string()));
         });
     }
     files

@@ -32,7 +32,7 @@ fn root() -> PathBuf {
 }
 
 /// The files in the students' directories below a directory.
-fn rooms(below: &Path) -> Files {
+fn student_files(below: &Path) -> Files {
     let mut files = Files::new();
     let graded = Package::all().filter(|package| package.is_graded() && Syllabus::DEFAULT.has(*package));
     let mut waiting: Vec<_> = graded.map(|package| below.join(package.sources())).collect();
@@ -62,10 +62,10 @@ fn lay(files: &[(impl AsRef<str>, impl AsRef<[u8]>)], at: &Path) {
 /// The solution with a patch applied.
 fn patched(patch: &Path) -> Files {
     let place = tempfile::tempdir().unwrap();
-    lay(&rooms(&root()), place.path());
+    lay(&student_files(&root()), place.path());
     let applied = Command::new("git").arg("apply").arg(patch).current_dir(place.path()).status().unwrap();
     assert!(applied.success(), "{}", patch.display());
-    rooms(place.path())
+    student_files(place.path())
 }
 
 /// The patches in a directory, sorted by name, except those for another variant or another course.
@@ -118,12 +118,12 @@ fn passes(variant: &Path, labs: &[&str]) -> bool {
 fn make(class: &Path, size: usize, labs: &[&str]) -> BTreeMap<String, Worth> {
     let mut variants = patches("staff/mutants/correct");
     variants.retain(|variant| passes(variant, labs));
-    let correct: Vec<(String, Files)> = [("solution".to_owned(), rooms(&root()))]
+    let correct: Vec<(String, Files)> = [("solution".to_owned(), student_files(&root()))]
         .into_iter()
         .chain(variants.iter().map(|patch| (stem(patch), patched(patch))))
         .collect();
     let wrong = patches("staff/mutants");
-    let starter = rooms(&root().join("staff/handout"));
+    let starter = student_files(&root().join("staff/handout"));
     let mut expected = BTreeMap::new();
     for place in 0..size {
         let student = |kind: &str| format!("student {place:02} {kind}");

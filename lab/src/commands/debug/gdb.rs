@@ -7,7 +7,7 @@ use std::process::{Command, ExitCode, Stdio};
 
 use serde::Serialize;
 
-use crate::starter::parts::rooms;
+use crate::starter::student_files::student_dirs;
 use crate::system::exit;
 use crate::system::signals::run_in_foreground;
 
@@ -113,7 +113,7 @@ impl Session<'_> {
         let own = directory.join("suite");
         fs::hard_link(binary, &own).or_else(|_| fs::copy(binary, &own).map(drop))?;
         let mut settings = serde_json::to_value(self)?;
-        settings["sources"] = rooms().collect();
+        settings["sources"] = student_dirs().collect();
         fs::write(directory.join("session.json"), settings.to_string())?;
         SCRIPTS.iter().try_for_each(|(name, text)| fs::write(directory.join(name), text))
     }

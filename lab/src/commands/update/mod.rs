@@ -18,8 +18,8 @@ use crate::course::syllabus::Syllabus;
 use crate::engine::workspace::Workspace;
 use crate::grading::preview::{checksums, parse_checksums};
 use crate::sources;
-use crate::starter::list::{self, LIST};
-use crate::starter::parts::in_room;
+use crate::starter::checksums::{self, LIST};
+use crate::starter::student_files::is_student_file;
 use change::Changes;
 
 /// The list for trees from before there were lists, as of commit fcb3217.
@@ -92,18 +92,19 @@ fn plan(tree: &Path, syllabus: Syllabus) -> io::Result<Plan> {
     let old = checksums(tree)?.unwrap_or_else(|| parse_checksums(EARLIEST));
     let new = embedded::tree(syllabus)?;
     // A new lab comes with its starter files.
-    let is_new_room = |name: &str| {
-        let room = name.split_once("/src/").map(|(package, _)| tree.join(package).join("src"));
-        room.is_some_and(|room| !room.exists())
+    let is_in_new_lab = |name: &str| {
+        let dir = name.split_once("/src/").map(|(package, _)| tree.join(package).join("src"));
+        dir.is_some_and(|dir| !dir.exists())
     };
     let names: BTreeSet<String> = new.keys().cloned().collect();
     let removed = old.keys().filter(|name| !names.contains(*name)).map(|name| (name.clone(), None));
-    let given = new.into_iter().filter(|(name, _)| !in_room(name) || is_new_room(name));
+    let given = new.into_iter().filter(|(name, _)| !is_student_file(name) || is_in_new_lab(name));
     let written = given.map(|(name, contents)| (name, Some(contents)));
     let mut plan = Plan::default();
     for (name, after) in removed.chain(written) {
         let before = change::read(&tree.join(&name))?;
-        let sum = |contents: &Option<Arc<[u8]>>| contents.as_ref().map(|contents| list::checksum(contents));
+        let sum =
+            |contents: &Option<Arc<[u8]>>| contents.as_ref().map(|contents| checksums::checksum(contents));
         if sum(&before) == sum(&after) {
             continue;
         }
@@ -131,8 +132,8 @@ fn untouched_sources(tree: &Path, package: Package) -> io::Result<Option<Vec<Str
     }
     let (starter, names) = (embedded::package()?, sources::below(tree, package.sources())?);
     for name in &names {
-        let theirs = change::read(&tree.join(name))?.map(|it| list::checksum(&it));
-        if theirs.is_none() || theirs != starter.get(name).map(|it| list::checksum(it)) {
+        let theirs = change::read(&tree.join(name))?.map(|it| checksums::checksum(&it));
+        if theirs.is_none() || theirs != starter.get(name).map(|it| checksums::checksum(it)) {
             return Ok(None);
         }
     }

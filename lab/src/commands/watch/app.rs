@@ -147,22 +147,22 @@ impl App {
         Ok(match news {
             News::Building(package) => {
                 let name = package.name();
-                let told = format!("building {name}");
+                let message = format!("building {name}");
                 // The first build includes all dependencies. Without this text, a beginner may think that it
                 // hangs.
                 let first = format!("first build of {name}: one or two minutes");
-                self.doing = Some(if self.has_tried(package) { told.clone() } else { first });
-                Some(told)
+                self.doing = Some(if self.has_tried(package) { message.clone() } else { first });
+                Some(message)
             }
             News::NotBuilt(errors) => {
                 self.has_result();
-                let told = format!(
+                let message = format!(
                     "{}\n{} errors in all",
                     errors.first().cloned().unwrap_or_default(),
                     errors.len()
                 );
                 self.errors = errors;
-                Some(told)
+                Some(message)
             }
             News::Trying { test, over, of } => {
                 self.errors.clear();
@@ -538,8 +538,8 @@ mod tests {
     fn a_first_build_says_how_long_it_takes() {
         let (place, mut app) = app();
         let head = |app: &mut App| {
-            let told = app.receive((0, News::Building(Package::named("raft").unwrap()))).unwrap();
-            assert_eq!(told.as_deref(), Some("building raft"));
+            let message = app.receive((0, News::Building(Package::named("raft").unwrap()))).unwrap();
+            assert_eq!(message.as_deref(), Some("building raft"));
             screen(app).lines().next().unwrap().to_owned()
         };
         assert!(head(&mut app).contains("first build of raft: one or two minutes"));

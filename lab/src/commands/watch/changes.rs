@@ -28,13 +28,13 @@ impl Changes {
     /// Watches the labs' crates in the tree at `root`.
     pub(crate) fn of(root: &Path) -> io::Result<Changes> {
         let last: Arc<Mutex<Option<Instant>>> = Arc::default();
-        let heard = last.clone();
+        let last_event = last.clone();
         let on_event = move |event: notify::Result<Event>| {
             // Ignore read access. Treat an error as a change, because it may hide one.
             if event.is_ok_and(|event| event.kind.is_access()) {
                 return;
             }
-            *heard.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
+            *last_event.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
         };
         let config = Config::default().with_poll_interval(POLL);
         // A container gets no events for changes made outside.

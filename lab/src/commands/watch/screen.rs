@@ -32,11 +32,11 @@ impl Screen {
     pub(crate) fn enter() -> io::Result<Screen> {
         static HOOK: Once = Once::new();
         HOOK.call_once(|| {
-            let told = panic::take_hook();
+            let previous_hook = panic::take_hook();
             panic::set_hook(Box::new(move |panic| {
                 // Leave the screen first, so that the panic message stays visible.
                 leave();
-                told(panic);
+                previous_hook(panic);
             }));
         });
         let screen = Screen { drawn: Vec::new() };

@@ -104,9 +104,9 @@ impl Running {
         // The command holds the suite's end of the channel. While that is open, reading our end would never
         // finish.
         drop(command);
-        // A suite that does not read the request sends no answer either, and `hear_each` reports that.
+        // A suite that does not read the request sends no answer either, and `read_each` reports that.
         let _ = protocol::order(&mut ours, nonce, seeds);
-        let broken = protocol::hear_each(&mut ours, nonce, seeds, each, waits);
+        let broken = protocol::read_each(&mut ours, nonce, seeds, each, waits);
         if broken.is_some() {
             // The suite may be blocked because it wants to write more. It may also have ended already.
             let _ = child.kill();

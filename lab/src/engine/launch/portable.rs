@@ -82,11 +82,11 @@ impl Running {
                 return Ok((cpu, None));
             }
             let wrong = match protocol::witnessed(&result, &output) {
-                Ok((told, run)) if told == *seed => {
+                Ok((reported, run)) if reported == *seed => {
                     each(*seed, run);
                     continue;
                 }
-                Ok((told, _)) => format!("it reported seed {told}, which was not requested"),
+                Ok((reported, _)) => format!("it reported seed {reported}, which was not requested"),
                 Err(why) => why,
             };
             return Ok((cpu, Some(with_last_line(wrong, &output))));
@@ -168,13 +168,13 @@ mod tests {
                 "{TELL} echo to be seen; if [ $LAB_SEED = 2 ]; then tell 001; exit 101; fi; tell 000"
             ))
         };
-        let mut heard = Vec::new();
-        let each = |seed, run: FinishedRun| heard.push((seed, run.became, run.output));
+        let mut results = Vec::new();
+        let each = |seed, run: FinishedRun| results.push((seed, run.became, run.output));
         let (_, broken) = Running::default().try_seeds(&command, &[1, 2, 3], None, each, || {}).unwrap();
         assert_eq!(broken, None);
         let seen = |seed, became| (seed, became, "to be seen\n".to_owned());
         assert_eq!(
-            heard,
+            results,
             [seen(1, RunResult::Passed), seen(2, RunResult::Failed), seen(3, RunResult::Passed)]
         );
     }

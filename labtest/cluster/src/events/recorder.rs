@@ -424,9 +424,9 @@ mod tests {
                 format!("{last}\nfrom {life}; to {to}\n{}", begun.unwrap_or_default())
             }
             ("promises", _) => {
-                let told =
+                let describe =
                     |it: &Promise| format!("server {}, call {}: {}\n", it.life.server, it.call.0, it.what);
-                script.promises.iter().map(told).collect()
+                script.promises.iter().map(describe).collect()
             }
             _ => script.recorder.flights.len().to_string(),
         }

@@ -78,22 +78,22 @@ pub(super) fn deposed_during_call(case: &Case<'_>) -> Option<String> {
         }
         _ => false,
     };
-    let told = case.history.events.iter().find(receives_reply)?;
+    let reply_event = case.history.events.iter().find(receives_reply)?;
     // The handler may still have been running when the call began. A stalled one runs long after its message has arrived.
-    let may_overlap = case.stalls || case.at <= told.at + HANDLED;
-    Some(match (asked <= told.number, may_overlap) {
+    let may_overlap = case.stalls || case.at <= reply_event.at + HANDLED;
+    Some(match (asked <= reply_event.number, may_overlap) {
         (true, _) => format!(
             "the call began before a higher term reached the server, at {}, and returned afterwards: {lock}",
-            seconds(told.at)
+            seconds(reply_event.at)
         ),
         (false, true) => format!(
             "a higher term reached it at {}, just before the call. A leader steps down in the same step in which it adopts a term, and {lock}.",
-            seconds(told.at)
+            seconds(reply_event.at)
         ),
         (false, false) => format!(
             "a higher term reached it at {}, before the call: a leader that learns of a higher term must step down, whether from a request \
              or from an answer (figure 2, rules for all servers)",
-            seconds(told.at)
+            seconds(reply_event.at)
         ),
     })
 }

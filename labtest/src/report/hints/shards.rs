@@ -106,7 +106,7 @@ mod tests {
     use crate::run::Failure;
 
     /// The hint for a run with these calls, each with its time in seconds, and whether they were answered.
-    fn told(calls: &[(usize, usize, &'static str, u64)], answered: bool) -> String {
+    fn hint_for(calls: &[(usize, usize, &'static str, u64)], answered: bool) -> String {
         let before = ClusterState::default();
         let mut history = History::of(&before, []);
         let now = |number, at| Moment { number, at: Duration::from_secs(at) };
@@ -152,20 +152,20 @@ mod tests {
     #[test]
     fn a_group_without_a_leader_is_named() {
         let votes = [(0, 1, "request_vote", 25); 5];
-        let with = |call| told(&[&votes[..], &[call]].concat(), true);
+        let with = |call| hint_for(&[&votes[..], &[call]].concat(), true);
         let text = with((3, 4, "append_entries", 26));
         assert!(
             text.starts_with("server 0 has asked server 1 for its vote 5 times since 20.000 s"),
             "{text}"
         );
         assert_eq!(with((2, 1, "append_entries", 26)), "", "the group has a leader");
-        assert_eq!(told(&votes[1..], true), "", "the next election may succeed");
-        assert_eq!(told(&votes, false), "", "the candidate is cut off");
+        assert_eq!(hint_for(&votes[1..], true), "", "the next election may succeed");
+        assert_eq!(hint_for(&votes, false), "", "the candidate is cut off");
     }
 
     #[test]
     fn a_call_to_another_group_that_is_not_repeated_is_named() {
-        let text = told(&[(0, 3, "install", 2)], false);
+        let text = hint_for(&[(0, 3, "install", 2)], false);
         assert!(
             text.starts_with(
                 "server 0 called `install` of server 3, another group, at 2.000 s, got no answer"
@@ -173,24 +173,24 @@ mod tests {
             "{text}"
         );
         assert_eq!(
-            told(&[(0, 3, "install", 2), (1, 4, "install", 25)], false),
+            hint_for(&[(0, 3, "install", 2), (1, 4, "install", 25)], false),
             "",
             "another server repeats it"
         );
-        assert_eq!(told(&[(0, 1, "install_snapshot", 2)], false), "", "this is no other group");
+        assert_eq!(hint_for(&[(0, 1, "install_snapshot", 2)], false), "", "this is no other group");
     }
 
     #[test]
     fn groups_that_have_finished_and_groups_that_refuse_each_other_are_told_apart() {
-        let text = told(&[(0, 3, "install", 2)], true);
+        let text = hint_for(&[(0, 3, "install", 2)], true);
         assert!(text.starts_with("no group has sent another one anything since 2.000 s"), "{text}");
-        let text = told(&[(0, 3, "install", 25); 10], true);
+        let text = hint_for(&[(0, 3, "install", 25); 10], true);
         assert!(
             text.starts_with("server 0 has called `install` of server 3, another group, 10 times"),
             "{text}"
         );
-        assert_eq!(told(&[(0, 3, "install", 25); 9], true), "", "the shard may still arrive");
-        assert_eq!(told(&[(0, 3, "install", 25); 10], false), "", "the other group may be down");
-        assert_eq!(told(&[(0, 7, "query", 25); 10], true), "", "the controller has no shards");
+        assert_eq!(hint_for(&[(0, 3, "install", 25); 9], true), "", "the shard may still arrive");
+        assert_eq!(hint_for(&[(0, 3, "install", 25); 10], false), "", "the other group may be down");
+        assert_eq!(hint_for(&[(0, 7, "query", 25); 10], true), "", "the controller has no shards");
     }
 }

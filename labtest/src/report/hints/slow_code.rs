@@ -38,7 +38,7 @@ mod tests {
     #[test]
     fn calls_that_took_long_of_late_and_busy_threads_are_named() {
         let before = ClusterState::default();
-        let told = |slow: &[SlowCall], busy: u64| {
+        let hint_for = |slow: &[SlowCall], busy: u64| {
             let busy = Some(Busy { server: 2, thread: "timer".into(), time: Duration::from_millis(busy) });
             let failure = Failure::new("it is wrong", Duration::from_secs(25));
             let history = History::of(&before, []);
@@ -51,8 +51,10 @@ mod tests {
             since: Duration::from_secs(since),
             took: Duration::from_secs(took),
         };
-        assert!(told(&[call(1, 9), call(20, 2)], 0).starts_with("start() of server 1 took 2.000 s"));
-        assert_eq!(told(&[call(1, 2)], 30), "", "one is long ago, the other short");
-        assert!(told(&[], 3_200).starts_with("thread `timer` of server 2 has spent 3.200 s in a busy loop"));
+        assert!(hint_for(&[call(1, 9), call(20, 2)], 0).starts_with("start() of server 1 took 2.000 s"));
+        assert_eq!(hint_for(&[call(1, 2)], 30), "", "one is long ago, the other short");
+        assert!(
+            hint_for(&[], 3_200).starts_with("thread `timer` of server 2 has spent 3.200 s in a busy loop")
+        );
     }
 }

@@ -50,11 +50,11 @@ fn check(chosen: &[String]) -> Result<usize, Box<dyn Error>> {
             continue;
         }
         for test in &step.tests {
-            wrong += usize::from(!said(name, test, &verdict(&suite, name, test)?, None));
+            wrong += usize::from(!print_result(name, test, &verdict(&suite, name, test)?, None));
         }
         if let (Some(promised), Some((_, next))) = (&step.next, steps.get(place + 1)) {
             let test = &next.tests[0];
-            wrong += usize::from(!said(name, test, &verdict(&suite, name, test)?, Some(promised)));
+            wrong += usize::from(!print_result(name, test, &verdict(&suite, name, test)?, Some(promised)));
         }
     }
     Ok(wrong)
@@ -62,14 +62,14 @@ fn check(chosen: &[String]) -> Result<usize, Box<dyn Error>> {
 
 /// Prints the result of a test after a step. Returns whether it is right: the test must pass, or fail with
 /// the text `fails`.
-fn said(step: &str, test: &str, verdict: &TestVerdict, fails: Option<&str>) -> bool {
+fn print_result(step: &str, test: &str, verdict: &TestVerdict, fails: Option<&str>) -> bool {
     let good = match (verdict, fails) {
         (TestVerdict::Passed, None) => true,
         // Compare only the beginning, because the rest differs from seed to seed.
         (TestVerdict::Failed(failure), Some(promised)) => {
-            let [told, promised] =
+            let [printed, promised] =
                 [&failure.headline, promised].map(|text| masked(text).chars().take(50).collect::<String>());
-            told == promised
+            printed == promised
         }
         _ => false,
     };

@@ -13,12 +13,12 @@ const TOKENS_MIN: usize = 200;
 
 /// A digest that is equal for submissions with the same code. Empty if the code is hardly more than the
 /// course's own.
-pub(super) fn of(rooms: &Tree, course: &Tree) -> String {
+pub(super) fn of(handed_in: &Tree, course: &Tree) -> String {
     let given: BTreeSet<Vec<String>> = course.files.values().flat_map(|text| lines(text)).collect();
     // The distribution over files does not matter.
     let own =
         |text| lines(text).into_iter().filter(|line| !given.contains(line)).flatten().collect::<Vec<_>>();
-    let mut files: Vec<Vec<String>> = rooms.files.values().map(|text| own(text)).collect();
+    let mut files: Vec<Vec<String>> = handed_in.files.values().map(|text| own(text)).collect();
     files.retain(|tokens| !tokens.is_empty());
     files.sort();
     if files.iter().map(Vec::len).sum::<usize>() < TOKENS_MIN {
@@ -63,31 +63,31 @@ fn lines(text: &[u8]) -> Vec<Vec<String>> {
 mod tests {
     use super::*;
 
-    fn rooms(files: &[(&str, String)]) -> Tree {
+    fn tree(files: &[(&str, String)]) -> Tree {
         let files = files.iter().map(|(name, text)| (format!("raft/src/{name}"), text.as_bytes().into()));
         Tree { files: files.collect() }
     }
 
     #[test]
     fn layout_and_comments_do_not_change_the_digest() {
-        let course = rooms(&[("lib.rs", "mod raft;\nfn given() {}\n".into())]);
+        let course = tree(&[("lib.rs", "mod raft;\nfn given() {}\n".into())]);
         let work = |name: &'static str| {
             (0..30).map(move |n| format!("fn f{n}(x: u64) -> u64 {{ x + {n} * {name} }}\n"))
         };
         let one = of(
-            &rooms(&[("lib.rs", format!("mod raft;\nfn given() {{}}\n{}", work("7").collect::<String>()))]),
+            &tree(&[("lib.rs", format!("mod raft;\nfn given() {{}}\n{}", work("7").collect::<String>()))]),
             &course,
         );
         assert_eq!(one.len(), 32);
         let text: String = work("7")
             .map(|line| format!("/// Mine.\n{} // and mine\n", line.replace("{ ", "{\n    ")))
             .collect();
-        let again = rooms(&[("lib.rs", "mod raft;".into()), ("other.rs", text), ("old.rs", "half( ".into())]);
+        let again = tree(&[("lib.rs", "mod raft;".into()), ("other.rs", text), ("old.rs", "half( ".into())]);
         assert_eq!(of(&again, &course), one);
-        let other = rooms(&[("lib.rs", work("8").collect())]);
+        let other = tree(&[("lib.rs", work("8").collect())]);
         assert_ne!(of(&other, &course), one);
         // Students who have written hardly anything are not compared.
         assert_eq!(of(&course, &course), "");
-        assert_eq!(of(&rooms(&[("lib.rs", work("7").take(3).collect())]), &course), "");
+        assert_eq!(of(&tree(&[("lib.rs", work("7").take(3).collect())]), &course), "");
     }
 }

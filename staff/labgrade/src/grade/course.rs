@@ -5,7 +5,7 @@ use std::sync::OnceLock;
 use std::{fs, io};
 
 use lab::engine::workspace::has_lab;
-use lab::starter::parts::{self, in_room};
+use lab::starter::student_files::{self, is_student_file};
 use lab::starter::{all_trees, package};
 
 use crate::labs::{Lab, Package};
@@ -54,8 +54,8 @@ impl Course {
         let course = Course::of(root, files);
         let text =
             |name: &str| course.files.files.get(name).map(|text| String::from_utf8_lossy(text).into_owned());
-        let obeys = |room: &&str| {
-            let manifest = text(&format!("{}/Cargo.toml", room.trim_end_matches("/src")));
+        let obeys = |dir: &&str| {
+            let manifest = text(&format!("{}/Cargo.toml", dir.trim_end_matches("/src")));
             manifest.is_some_and(|manifest| manifest.contains("[lints]\nworkspace = true"))
         };
         let manifest =
@@ -64,9 +64,12 @@ impl Course {
             let problem = format!("its Cargo.toml does not say {FORBIDS_UNSAFE} in [workspace.lints.rust]");
             return Err(no_course(&problem));
         }
-        match parts::rooms().filter(|room| has_crate(&course.files, room)).find(|room| !obeys(room)) {
+        match student_files::student_dirs()
+            .filter(|dir| has_crate(&course.files, dir))
+            .find(|dir| !obeys(dir))
+        {
             None => Ok(course),
-            Some(room) => Err(no_course(&format!("the crate of {room} does not take the workspace's lints"))),
+            Some(dir) => Err(no_course(&format!("the crate of {dir} does not take the workspace's lints"))),
         }
     }
 
@@ -75,7 +78,8 @@ impl Course {
     pub(crate) fn of(root: &Path, files: Tree) -> Course {
         let given = package(&files.files).ok().map(|files| Tree { files }).filter(has_all_members);
         let mut workspace = given.unwrap_or_else(|| files.clone());
-        let is_needed = |name: &str| !in_room(name) && !NOT_NEEDED.iter().any(|it| name.starts_with(it));
+        let is_needed =
+            |name: &str| !is_student_file(name) && !NOT_NEEDED.iter().any(|it| name.starts_with(it));
         workspace.files.retain(|name, _| is_needed(name));
         Course { root: root.to_owned(), files, workspace, handed_out: OnceLock::new() }
     }
@@ -90,7 +94,7 @@ impl Course {
 
     /// The solution, if the course's repository contains it.
     pub(crate) fn solution(&self) -> Tree {
-        rooms(&self.files)
+        student_part(&self.files)
     }
 
     /// The correct variants of the solution that the course keeps among its mutants. Returns their names,
@@ -99,7 +103,7 @@ impl Course {
         let places = ["staff/mutants", "mutants"].map(|place| self.root.join(place));
         let place = places.iter().find(|place| place.is_dir()).unwrap_or(&places[0]);
         let variants = Catalogue::read(place, &self.files)?.variants.into_iter();
-        Ok(variants.map(|variant| (variant.name, rooms(&variant.tree), variant.labs)).collect())
+        Ok(variants.map(|variant| (variant.name, student_part(&variant.tree), variant.labs)).collect())
     }
 
     pub(crate) fn starter(&self) -> Tree {
@@ -108,16 +112,16 @@ impl Course {
             Some((name.to_owned(), text.clone()))
         });
         let mut starter = Tree { files: starter.collect() };
-        starter.files.retain(|name, _| in_room(name));
+        starter.files.retain(|name, _| is_student_file(name));
         starter
     }
 
-    /// The workspace to build, with the student's files from `rooms`. A missing lab becomes an empty crate.
-    pub(crate) fn with(&self, rooms: &Tree) -> Tree {
+    /// The workspace to build, with the student's files from `handed_in`. A missing lab becomes an empty crate.
+    pub(crate) fn with(&self, handed_in: &Tree) -> Tree {
         let mut tree = self.workspace.clone();
-        tree.files.extend(rooms.files.iter().map(|(name, text)| (name.clone(), text.clone())));
-        for room in parts::rooms().filter(|room| has_crate(&self.files, room)) {
-            tree.files.entry(format!("{room}/lib.rs")).or_insert_with(|| b"//! Not handed in.\n"[..].into());
+        tree.files.extend(handed_in.files.iter().map(|(name, text)| (name.clone(), text.clone())));
+        for dir in student_files::student_dirs().filter(|dir| has_crate(&self.files, dir)) {
+            tree.files.entry(format!("{dir}/lib.rs")).or_insert_with(|| b"//! Not handed in.\n"[..].into());
         }
         tree
     }
@@ -139,13 +143,13 @@ pub(crate) fn around(directory: &Path) -> io::Result<PathBuf> {
 }
 
 /// Whether a submission contains a crate for this package.
-pub(crate) fn has_room(rooms: &Tree, package: Package) -> bool {
-    rooms.files.contains_key(package.library())
+pub(crate) fn is_handed_in(handed_in: &Tree, package: Package) -> bool {
+    handed_in.files.contains_key(package.library())
 }
 
 /// Whether the course has the crate for a student's directory. A course without lab 4 has fewer crates.
-fn has_crate(course: &Tree, room: &str) -> bool {
-    course.files.contains_key(&format!("{}/Cargo.toml", room.trim_end_matches("/src")))
+fn has_crate(course: &Tree, dir: &str) -> bool {
+    course.files.contains_key(&format!("{}/Cargo.toml", dir.trim_end_matches("/src")))
 }
 
 /// Whether a tree has each member that its workspace's manifest names.
@@ -159,8 +163,8 @@ fn has_all_members(tree: &Tree) -> bool {
 }
 
 /// The files of a tree that belong to the student.
-fn rooms(tree: &Tree) -> Tree {
-    let files = tree.files.iter().filter(|(name, _)| in_room(name));
+fn student_part(tree: &Tree) -> Tree {
+    let files = tree.files.iter().filter(|(name, _)| is_student_file(name));
     Tree { files: files.map(|(name, text)| (name.clone(), text.clone())).collect() }
 }
 
@@ -210,8 +214,8 @@ mod tests {
     #[test]
     fn the_submission_replaces_the_whole_solution() {
         let course = course("unsafe_code = \"forbid\"").1.unwrap();
-        let rooms = Tree { files: [("raft/src/lib.rs".to_owned(), b"theirs"[..].into())].into() };
-        let tree = course.with(&rooms);
+        let handed_in = Tree { files: [("raft/src/lib.rs".to_owned(), b"theirs"[..].into())].into() };
+        let tree = course.with(&handed_in);
         let names = tree.files.keys().map(String::as_str).collect::<Vec<_>>().join(" ");
         let expected = "Cargo.toml kvraft/Cargo.toml kvraft/src/lib.rs raft/Cargo.toml raft/src/lib.rs \
                         raft/tests/suite.rs";
@@ -219,8 +223,8 @@ mod tests {
         assert_eq!(&tree.files["raft/src/lib.rs"][..], b"theirs");
         assert_eq!(&tree.files["kvraft/src/lib.rs"][..], b"//! Not handed in.\n");
         assert!(
-            has_room(&rooms, Package::named("raft").unwrap())
-                && !has_room(&rooms, Package::named("kvraft").unwrap())
+            is_handed_in(&handed_in, Package::named("raft").unwrap())
+                && !is_handed_in(&handed_in, Package::named("kvraft").unwrap())
         );
         assert_eq!(&course.starter().files["raft/src/lib.rs"][..], b"starter");
         assert_eq!(course.solution().files.len(), 3);

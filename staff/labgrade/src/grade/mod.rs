@@ -332,9 +332,9 @@ fn check(file: &Path, solutions: &[PathBuf], variants: bool, place: &Place) -> i
         ours.extend(course.variants()?);
     }
     ours.retain(|(.., labs)| graded.iter().any(|lab| labs.contains(lab)));
-    for (name, rooms, labs) in ours {
+    for (name, solution, labs) in ours {
         let at = own.path().join(name);
-        Scratch::open(&at)?.hold(&rooms)?;
+        Scratch::open(&at)?.hold(&solution)?;
         correct.push((at, labs));
     }
     let mut worst = 0;

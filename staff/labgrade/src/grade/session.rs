@@ -291,10 +291,10 @@ impl Session {
         Ok(())
     }
 
-    /// The workspace with `rooms`, and with the hidden tests if `hidden`. Returns `None` if the policy has no
+    /// The workspace with `handed_in`, and with the hidden tests if `hidden`. Returns `None` if the policy has no
     /// hidden tests.
-    fn tree(&self, rooms: &Tree, hidden: bool) -> io::Result<Option<Tree>> {
-        let mut tree = self.course.with(rooms);
+    fn tree(&self, handed_in: &Tree, hidden: bool) -> io::Result<Option<Tree>> {
+        let mut tree = self.course.with(handed_in);
         if !hidden {
             return Ok(Some(tree));
         }
@@ -302,7 +302,7 @@ impl Session {
         let overlay = Tree::of_directory(directory)?;
         let allowed = Vec::from_iter(Package::all().map(|package| format!("{}/tests/", package.directory())));
         if let Some(other) =
-            overlay.files.keys().find(|name| !allowed.iter().any(|room| name.starts_with(room.as_str())))
+            overlay.files.keys().find(|name| !allowed.iter().any(|dir| name.starts_with(dir.as_str())))
         {
             return Err(io::Error::other(format!(
                 "hidden tests must be in {}, but {other} is not",
@@ -418,7 +418,7 @@ impl Session {
 
     fn run_all(
         &mut self,
-        rooms: &Tree,
+        handed_in: &Tree,
         results: &mut Results,
         begun: Instant,
         watch: &Watch<'_>,
@@ -429,7 +429,7 @@ impl Session {
         // changes, because only they can explain a refusal.
         let mut reasons = Vec::new();
         for hidden in [false, true] {
-            let Some(tree) = self.tree(rooms, hidden)? else { continue };
+            let Some(tree) = self.tree(handed_in, hidden)? else { continue };
             self.scratch.hold(&tree)?;
             for package in self.packages() {
                 let mine = |place: &usize| {
@@ -441,7 +441,7 @@ impl Session {
                     continue;
                 }
                 // The suite, or the status of its tests without a run, with the reason.
-                let suite = if !course::has_room(rooms, package) {
+                let suite = if !course::is_handed_in(handed_in, package) {
                     let why = format!("{} was not handed in", package.library());
                     if !reasons.contains(&why) {
                         reasons.push(why.clone());

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lab::grading::submission::{Content, Handout, Refusal, Submission, entries};
-use lab::starter::parts::rooms;
+use lab::starter::student_files::student_dirs;
 
 use super::unpack::SubmittedFile;
 use crate::labs::Package;
@@ -100,7 +100,7 @@ fn rename_only_file(files: &mut [SubmittedFile]) -> Option<String> {
     let mut rust = files.iter_mut().filter(|file| file.name.ends_with(".rs"));
     let (Some(only), None) = (rust.next(), rust.next()) else { return None };
     let (place, name) = only.name.rsplit_once('/').unwrap_or(("", &only.name));
-    if name == "raft.rs" || rooms().any(|room| place.ends_with(room)) {
+    if name == "raft.rs" || student_dirs().any(|dir| place.ends_with(dir)) {
         return None;
     }
     let note = format!("{name}, the only Rust file, was taken for raft.rs");
@@ -116,7 +116,7 @@ fn add_missing_folders(files: &mut [SubmittedFile]) {
         let sources = format!("/{package}/src/");
         for file in files.iter_mut() {
             let Some(at) = format!("/{}", file.name).find(&sources) else { continue };
-            if !rooms().any(|room| file.name.contains(room)) {
+            if !student_dirs().any(|dir| file.name.contains(dir)) {
                 file.name.insert_str(at, &format!("{folder}/"));
             }
         }
@@ -160,13 +160,13 @@ fn from_root(
     let handout = Handout::Files(handed_out.iter().map(|tree| &tree.files).collect());
     let mut submission = Submission::of_tree(files, &handout)?;
     // Each lab may be in its own archive or directory.
-    for room in rooms() {
-        let entry = format!("{room}/lib.rs");
+    for dir in student_dirs() {
+        let entry = format!("{dir}/lib.rs");
         let places = Place::of(&entry, found);
         if !submission.files.contains_key(&entry) {
             if let Some(place) = places.iter().find(|place| place.is_beside(root)) {
-                let files = place.files_in(room, found);
-                if let Some(other) = place.rival(&places, |other| other.files_in(room, found) == files) {
+                let files = place.files_in(dir, found);
+                if let Some(other) = place.rival(&places, |other| other.files_in(dir, found) == files) {
                     return Err(unclear(place.at, other.at, &entry));
                 }
                 files.into_iter().try_for_each(|(name, is)| submission.add(name, is))?;
@@ -212,9 +212,9 @@ impl<'a> Place<'a> {
     }
 
     /// The files in one of the students' directories below this one.
-    fn files_in(self, room: &str, found: &'a [SubmittedFile]) -> BTreeMap<&'a str, &'a Content> {
+    fn files_in(self, dir: &str, found: &'a [SubmittedFile]) -> BTreeMap<&'a str, &'a Content> {
         let below = found.iter().filter_map(|file| Some((self.name_of(file)?, &file.is)));
-        below.filter(|(name, _)| name.strip_prefix(room).is_some_and(|rest| rest.starts_with('/'))).collect()
+        below.filter(|(name, _)| name.strip_prefix(dir).is_some_and(|rest| rest.starts_with('/'))).collect()
     }
 
     fn is_beside(self, other: Place<'_>) -> bool {
@@ -240,7 +240,7 @@ fn find_root(found: &[SubmittedFile]) -> Result<(Place<'_>, &'static str), Refus
     };
     let first = roots[0];
     let is_same =
-        |other: Place<'_>| rooms().all(|room| other.files_in(room, found) == first.files_in(room, found));
+        |other: Place<'_>| student_dirs().all(|dir| other.files_in(dir, found) == first.files_in(dir, found));
     match first.rival(&roots, is_same) {
         None => Ok((first, entry)),
         Some(other) => Err(unclear(first.at, other.at, entry)),
@@ -261,7 +261,7 @@ fn leads_to_entry(name: &str) -> bool {
 
 /// The files of one lab outside of its directory.
 struct LooseLab<'a> {
-    room: &'a str,
+    dir: &'a str,
     /// The name of a file by which we recognise the directory that has them.
     mark: &'a str,
     /// Whether a file in that directory belongs to this lab.
@@ -276,7 +276,7 @@ impl LooseLab<'_> {
         starter: &Tree,
         submission: &mut Submission,
     ) -> Result<(), Refusal> {
-        let LooseLab { room, mark, has } = self;
+        let LooseLab { dir, mark, has } = self;
         let places = Place::of(mark, found);
         let Some(first) = places.first() else { return Ok(()) };
         if let Some(other) = first.rival(&places, |other| other == *first) {
@@ -284,13 +284,13 @@ impl LooseLab<'_> {
         }
         for file in found {
             if let Some(name) = first.name_of(file).filter(|name| has(name)) {
-                submission.add(&format!("{room}/{name}"), &file.is)?;
+                submission.add(&format!("{dir}/{name}"), &file.is)?;
             }
         }
-        let mut note = format!("{}{mark} was taken for {room}/{mark}", first.at);
-        if !submission.files.contains_key(&format!("{room}/lib.rs")) {
+        let mut note = format!("{}{mark} was taken for {dir}/{mark}", first.at);
+        if !submission.files.contains_key(&format!("{dir}/lib.rs")) {
             for (name, text) in &starter.files {
-                if name.starts_with(&format!("{room}/")) && !submission.files.contains_key(name) {
+                if name.starts_with(&format!("{dir}/")) && !submission.files.contains_key(name) {
                     submission.files.insert(name.clone(), text.clone());
                     note += &format!("; {name} is the starter's");
                 }
@@ -313,9 +313,9 @@ fn loose_raft(found: &[SubmittedFile], starter: &Tree, submission: &mut Submissi
             other.name
         )));
     }
-    for (room, mark) in [("raft/src", "raft.rs"), ("kvraft/src", "server.rs")] {
+    for (dir, mark) in [("raft/src", "raft.rs"), ("kvraft/src", "server.rs")] {
         let has = |name: &str| !share || matches!(name, "server.rs" | "clerk.rs") == (mark == "server.rs");
-        LooseLab { room, mark, has: &has }.take(found, starter, submission)?;
+        LooseLab { dir, mark, has: &has }.take(found, starter, submission)?;
     }
     Ok(())
 }
@@ -327,11 +327,11 @@ fn loose(found: &[SubmittedFile], given: Given<'_>) -> Result<Submission, Refusa
     if given.has_raft() {
         loose_raft(found, given.starter, &mut submission)?;
     } else if let [package] = given.graded {
-        let room = package.sources();
-        let names = given.starter.files.keys().filter_map(|name| name.strip_prefix(room)?.strip_prefix('/'));
+        let dir = package.sources();
+        let names = given.starter.files.keys().filter_map(|name| name.strip_prefix(dir)?.strip_prefix('/'));
         let marks = names.filter_map(|name| Some((*Place::of(name, found).first()?, name)));
         if let Some((_, mark)) = marks.min() {
-            LooseLab { room, mark, has: &|_| true }.take(found, given.starter, &mut submission)?;
+            LooseLab { dir, mark, has: &|_| true }.take(found, given.starter, &mut submission)?;
         }
     }
     if entries().any(|entry| submission.files.contains_key(entry)) {
@@ -409,16 +409,16 @@ mod tests {
 
     #[test]
     fn a_lab_without_raft_is_found_however_it_is_packed() {
-        const ROOM: &str = "labs-2026/mapreduce/src";
-        let starter = ["lib.rs", "worker.rs"].map(|name| (format!("{ROOM}/{name}"), b"starter"[..].into()));
+        const DIR: &str = "labs-2026/mapreduce/src";
+        let starter = ["lib.rs", "worker.rs"].map(|name| (format!("{DIR}/{name}"), b"starter"[..].into()));
         let (starter, graded) = (Tree { files: starter.into() }, [Package::named("mapreduce").unwrap()]);
         let taken = |files: &[(&str, &str)]| {
             let place = directory(files);
             let found = unpack::read(&unpack::SubmissionSource::at(place.path()).parts)?;
             super::locate(&found, Given { trees: &[], starter: &starter, graded: &graded })
         };
-        let [lib, worker] = ["lib.rs", "worker.rs"].map(|name| format!("{ROOM}/{name}"));
-        for above in [ROOM, "amy/labs-2026/mapreduce/src", "mapreduce/src", "amy/mapreduce/src", "src"] {
+        let [lib, worker] = ["lib.rs", "worker.rs"].map(|name| format!("{DIR}/{name}"));
+        for above in [DIR, "amy/labs-2026/mapreduce/src", "mapreduce/src", "amy/mapreduce/src", "src"] {
             let files = taken(&[(&format!("{above}/lib.rs"), "a"), (&format!("{above}/worker.rs"), "b")])
                 .unwrap()
                 .files;

@@ -57,8 +57,8 @@ impl From<Rows> for Table {
 pub(super) fn read(path: &Path) -> io::Result<Table> {
     let text = text::read_any(path)?.replace("\r\n", "\n").replace('\r', "\n");
     // This first line tells Excel the separator.
-    let told = text.strip_prefix("sep=").and_then(|rest| rest.split_once('\n'));
-    let text = told.map_or(text.as_str(), |(_, rest)| rest);
+    let sep_line = text.strip_prefix("sep=").and_then(|rest| rest.split_once('\n'));
+    let text = sep_line.map_or(text.as_str(), |(_, rest)| rest);
     // The right separator gives the most rows of equal length.
     let alike = |table: &Table| {
         let mut counts = BTreeMap::new();

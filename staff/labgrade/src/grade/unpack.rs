@@ -19,7 +19,7 @@ use std::path::{Path, PathBuf};
 use std::process::{ExitCode, Stdio};
 
 use lab::grading::submission::{Content, DEPTH_MAX, Refusal, SKIPPED};
-use lab::starter::parts::rooms;
+use lab::starter::student_files::student_dirs;
 use nix::sys::resource::Resource;
 use nix::sys::signal::Signal;
 use serde::{Deserialize, Serialize};
@@ -223,10 +223,10 @@ fn place_of(name: &str) -> Result<Option<String>, Refusal> {
     if name.starts_with('/') || drive || parts.contains(&"..") || name.contains('\0') {
         return Err(Refusal::Traversal(name));
     }
-    let room = parts.iter().position(|part| *part == "src").unwrap_or(parts.len());
+    let src = parts.iter().position(|part| *part == "src").unwrap_or(parts.len());
     // A module may be called `target`, so only skip such directories above `src`. Also skip the files that
     // macOS adds, whose names may end in `.rs`.
-    let skipped = parts[..room].iter().any(|part| SKIPPED.contains(part))
+    let skipped = parts[..src].iter().any(|part| SKIPPED.contains(part))
         || parts.iter().any(|part| part.starts_with("._"));
     if skipped || parts.is_empty() {
         return Ok(None);
@@ -307,11 +307,11 @@ impl Unpacked {
             Content::Text(text) => text,
             other => return self.add(name, nested, other),
         };
-        let in_room = rooms().any(|room| name.contains(room));
-        let texts = &mut self.texts[usize::from(!in_room)];
+        let is_student_file = student_dirs().any(|dir| name.contains(dir));
+        let texts = &mut self.texts[usize::from(!is_student_file)];
         *texts += text.len();
         match *texts > TEXTS_MAX {
-            true if in_room => Err(Refusal::LargeTotal),
+            true if is_student_file => Err(Refusal::LargeTotal),
             true => self.add(name, nested, Content::Large),
             false => self.add(name, nested, Content::Text(text)),
         }

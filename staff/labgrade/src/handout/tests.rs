@@ -9,7 +9,7 @@ use crate::grade::course::{Course, without_git};
 use crate::tree::{Scratch, Tree};
 use lab::course::labs::Package;
 use lab::course::syllabus::Syllabus;
-use lab::starter::parts::{carried, in_room};
+use lab::starter::student_files::{embedded_files, is_student_file};
 use lab::starter::{self, StarterError};
 
 fn starter(course: &Tree, last: Option<u32>) -> Result<Tree, StarterError> {
@@ -56,9 +56,9 @@ fn leaked(tree: &Tree, course: &Tree) -> Vec<String> {
     };
     let others = ["staff/steps/", "staff/mutants/", "staff/handout/examples/"];
     let solutions = of_files(&|name| {
-        in_room(name) || name.ends_with(".rs") && others.iter().any(|it| name.starts_with(it))
+        is_student_file(name) || name.ends_with(".rs") && others.iter().any(|it| name.starts_with(it))
     });
-    let given = of_files(&|name| name.strip_prefix("staff/handout/").is_some_and(in_room));
+    let given = of_files(&|name| name.strip_prefix("staff/handout/").is_some_and(is_student_file));
     let mut found = Vec::new();
     for (name, text) in &tree.files {
         let secret = passages(text).into_iter().filter(|it| solutions.contains(it) && !given.contains(it));
@@ -76,7 +76,8 @@ fn only(course: &Tree, fits: impl Fn(&String) -> bool) -> Tree {
 #[test]
 fn no_line_of_a_solution_leaves_the_staffs_hands() {
     let course = course();
-    let embedded: BTreeSet<String> = carried(course.files.keys().cloned().collect()).into_iter().collect();
+    let embedded: BTreeSet<String> =
+        embedded_files(course.files.keys().cloned().collect()).into_iter().collect();
     for (what, tree) in [
         // The tree of each course is a part of it.
         ("the package of the command", Tree { files: starter::package(&course.files).unwrap() }),
@@ -86,7 +87,8 @@ fn no_line_of_a_solution_leaves_the_staffs_hands() {
     ] {
         assert_eq!(leaked(&tree, &course), [""; 0], "{what}");
     }
-    let solutions = leaked(&only(&course, |name| in_room(name) || name == "staff/steps/raft.rs"), &course);
+    let solutions =
+        leaked(&only(&course, |name| is_student_file(name) || name == "staff/steps/raft.rs"), &course);
     for place in Package::all().map(Package::sources).chain(["staff/steps/raft.rs"]) {
         assert!(
             solutions.iter().any(|found| found.starts_with(place)),

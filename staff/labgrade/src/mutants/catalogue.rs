@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::records;
 use crate::labs::Lab;
 use crate::tree::Tree;
-use lab::starter::parts::rooms;
+use lab::starter::student_files::student_dirs;
 
 /// The kind of a solution: the kind of its bug, or `Correct`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -332,9 +332,9 @@ impl Variant {
         let mut tree = solution.clone();
         if is_directory {
             let theirs = Tree::of_directory(path)?;
-            for room in rooms() {
-                if theirs.files.keys().any(|name| name.starts_with(&format!("{room}/"))) {
-                    tree.replace(room, &theirs);
+            for dir in student_dirs() {
+                if theirs.files.keys().any(|name| name.starts_with(&format!("{dir}/"))) {
+                    tree.replace(dir, &theirs);
                 }
             }
         }
@@ -342,7 +342,7 @@ impl Variant {
             if !is_directory {
                 variant.tree.apply(diff).map_err(|error| format!(": {error}"))?;
             } else if variant.tree == *solution {
-                return Err(": there is no raft/src and no other room of its own".to_owned());
+                return Err(": it has no sources of any lab, such as raft/src".to_owned());
             }
             Ok(variant)
         }))

@@ -322,14 +322,14 @@ impl<'a> Bench<'a> {
             _ => CorrectTrial::default(),
         };
         begun.build_s = build_s;
-        let mut told = begun.accusations.len();
+        let mut printed = begun.accusations.len();
         let on_round = |trial: &CorrectTrial| {
             progress.doing(&format!("{}: {}", solution.name, extent(trial)));
-            for Accusation { test, failure } in &trial.accusations[told..] {
+            for Accusation { test, failure } in &trial.accusations[printed..] {
                 let said = format!("{test} with seed {}: {}", failure.seed, failure.headline);
                 progress.print(&format!("accuses   {}: {said}", solution.name));
             }
-            told = trial.accusations.len();
+            printed = trial.accusations.len();
             self.keep(solution, key, Measurement::Correct(Done { done: trial.clone() })).map(drop)
         };
         let (first, seeds) = (self.args.first_seed, self.control_seeds());

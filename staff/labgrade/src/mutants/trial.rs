@@ -537,10 +537,10 @@ mod tests {
 
         for interrupted_after in 1..6 {
             let fake = Fake::new(&failing);
-            let (mut told, mut kept) = (0, CorrectTrial::default());
+            let (mut saves, mut kept) = (0, CorrectTrial::default());
             let on_round = |trial: &CorrectTrial| {
-                (told, kept) = (told + 1, trial.clone());
-                if told == interrupted_after { Err(io::Error::other("killed")) } else { Ok(()) }
+                (saves, kept) = (saves + 1, trial.clone());
+                if saves == interrupted_after { Err(io::Error::other("killed")) } else { Ok(()) }
             };
             try_correct(&fake, &labs, 11, |_| 120, CorrectTrial::default(), on_round).unwrap_err();
             let rest = try_correct(&fake, &labs, 11, |_| 120, kept, |_| Ok(())).unwrap();

@@ -41,13 +41,13 @@ class Stack:
 
 @dataclass
 class Sources:
-    """The student's files: the directories `rooms` of the tree at `root`."""
+    """The student's files: those in `directories` of the tree at `root`."""
 
     root: str
-    rooms: tuple[str, ...]
+    directories: tuple[str, ...]
 
     def crates(self) -> tuple[str, ...]:
-        return tuple(room.split("/")[-2].replace("-", "_") + "::" for room in self.rooms)
+        return tuple(path.split("/")[-2].replace("-", "_") + "::" for path in self.directories)
 
     def text(self, line: Line) -> str:
         return linecache.getline(os.path.join(self.root, line.file), line.number).strip()
@@ -57,7 +57,7 @@ class Sources:
         if place.symtab is None:
             return None
         line = Line(place.symtab.filename.removeprefix(self.root + "/"), place.line)
-        if not line.file.startswith(tuple(room + "/" for room in self.rooms)):
+        if not line.file.startswith(tuple(path + "/" for path in self.directories)):
             return None
         return None if self.text(line).startswith(("labrpc::service!", "service!", "#[derive")) else line
 

@@ -1,0 +1,24 @@
+//! Which files of a tree belong to the student, and which files `cargo lab` embeds to write one.
+
+use super::allow_list::{self, is_in};
+use crate::course::labs::Package;
+
+/// The directories that belong to the student, such as `raft/src`.
+pub fn student_dirs() -> impl Iterator<Item = &'static str> + Clone {
+    Package::all().filter(|package| !package.is_optional()).map(Package::sources)
+}
+
+/// Whether a file belongs to the student.
+pub fn is_student_file(name: &str) -> bool {
+    student_dirs().any(|dir| is_in(name, dir))
+}
+
+/// The directories of the labs' crates.
+pub(super) fn labs() -> Vec<&'static str> {
+    Package::all().map(Package::directory).collect()
+}
+
+/// The files that `cargo lab` embeds: its own sources, and those from which it makes a student's tree.
+pub fn embedded_files(names: Vec<String>) -> Vec<String> {
+    allow_list::embedded_files(names, &labs())
+}
