@@ -34,7 +34,6 @@ pub use interpose::alloc::Alloc;
 pub(crate) use {
     interpose::syscalls::end_rather_than_wait,
     os::arena::populate,
-    os::heap::heap_bytes,
     run::{debugged, run, unsupported},
     runtime::debugger::mark,
     runtime::scope::*,

@@ -9,6 +9,7 @@
 //! Run it with `make bench_peers`, or here with `cargo run --release -- [seconds per round]`.
 #![forbid(unsafe_code)]
 
+mod cluster;
 mod ours;
 mod with_openraft;
 mod with_raft_rs;
@@ -16,20 +17,13 @@ mod with_raft_rs;
 use std::time::{Duration, Instant};
 
 use futures::executor::LocalPool;
-use futures::future::{BoxFuture, join_all};
+use futures::future::join_all;
 use futures::stream::{FuturesOrdered, StreamExt};
 
-const PEERS: u64 = 3;
+use crate::cluster::Cluster;
+
 const COMMAND_BYTES: usize = 64;
 const ROUNDS: usize = 5;
-/// The number of commands after which a service makes a snapshot, so that logs stay short as in real use.
-const SNAPSHOT_INTERVAL: u64 = 20_000;
-
-/// A running cluster that has a leader.
-trait Cluster {
-    /// Proposes a command. The future is ready when the leader has applied it. Only one thread calls this.
-    fn write(&self, command: Vec<u8>) -> BoxFuture<'static, ()>;
-}
 
 /// The clients of a cluster.
 enum Load {

@@ -11,7 +11,7 @@ use futures::future::{BoxFuture, FutureExt};
 use labrpc::{Network, NetworkOptions, Server, Service, Spawn, Threads};
 use raft::{ApplyMsg, Persister, Raft, RaftClient, RaftService};
 
-use crate::{Cluster, PEERS, SNAPSHOT_INTERVAL};
+use crate::cluster::{Cluster, PEERS, SNAPSHOT_INTERVAL};
 
 pub(crate) struct Ours {
     network: Network,

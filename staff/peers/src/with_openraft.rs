@@ -23,7 +23,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::runtime::Runtime;
 
-use crate::{Cluster, PEERS, SNAPSHOT_INTERVAL};
+use crate::cluster::{Cluster, PEERS, SNAPSHOT_INTERVAL};
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Command(#[serde(with = "serde_bytes")] Vec<u8>);

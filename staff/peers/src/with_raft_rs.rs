@@ -14,7 +14,7 @@ use raft_rs::eraftpb::{Entry, Message};
 use raft_rs::storage::MemStorage;
 use raft_rs::{Config, RawNode, StateRole};
 
-use crate::{Cluster, PEERS, SNAPSHOT_INTERVAL};
+use crate::cluster::{Cluster, PEERS, SNAPSHOT_INTERVAL};
 
 /// The encoding of messages.
 pub(crate) trait Wire: 'static {

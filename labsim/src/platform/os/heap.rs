@@ -27,10 +27,13 @@ pub(crate) fn limit() -> usize {
     unsafe { (*ARENA.0.get()).limit }
 }
 
-/// The size of the run's heap in bytes, if the calling thread belongs to a run.
-pub(crate) fn heap_bytes() -> Option<usize> {
-    // SAFETY: a thread of a run holds the baton whenever it executes the program's code.
-    crate::is_simulated().then(|| unsafe { (*ARENA.0.get()).in_use })
+/// The size of the run's heap in bytes.
+///
+/// # Safety
+/// The calling thread holds the baton.
+pub(crate) unsafe fn in_use() -> usize {
+    // SAFETY: the caller's promise.
+    unsafe { (*ARENA.0.get()).in_use }
 }
 
 /// The maximum size of the heap of the last run in bytes; 0 if the program does not use

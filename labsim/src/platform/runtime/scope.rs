@@ -9,7 +9,7 @@ use super::diagnosis;
 use super::runtime_ops::Inside;
 use super::state::HAS_BEGUN;
 use super::thread::Thread;
-use crate::platform::os::raw;
+use crate::platform::os::{heap, raw};
 use crate::sim::ids::{Nanos, NodeId, ThreadId};
 use crate::sim::report::ThreadDump;
 use crate::sim::scheduler::{Stalls, State};
@@ -58,6 +58,11 @@ impl Drop for Scope {
 
 pub(crate) fn is_simulated() -> bool {
     Thread::current().is_some()
+}
+
+pub(crate) fn heap_bytes() -> Option<usize> {
+    // SAFETY: a thread of a run holds the baton whenever it executes the program's code.
+    is_simulated().then(|| unsafe { heap::in_use() })
 }
 
 pub(crate) fn now() -> Option<Duration> {

@@ -3,64 +3,11 @@
 //! An index and a term identify a whole log (Log Matching), and so its latest configuration. That is the last one which
 //! the leader of the term appended up to the index, or else the one with which that leader was elected.
 
-use std::fmt;
 use std::ops::Range;
 
-use labnode::membership::Members;
 use litemap::LiteMap;
-use serde::{Deserialize, Serialize};
 
-use super::{Command, Content, Event, EventKind, Seen};
-
-/// A set of at most 64 servers.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ServerSet(u64);
-
-impl ServerSet {
-    pub fn contains(self, server: usize) -> bool {
-        server < 64 && self.0 & (1 << server) != 0
-    }
-
-    pub fn iter(self) -> impl Iterator<Item = usize> {
-        (0..64 - self.0.leading_zeros() as usize).filter(move |&server| self.contains(server))
-    }
-
-    pub fn count(self) -> usize {
-        self.0.count_ones() as usize
-    }
-
-    /// The smallest number of servers that is more than half of the set.
-    pub fn majority(self) -> usize {
-        self.count() / 2 + 1
-    }
-
-    /// How many other members `server` needs for a majority. It counts itself only if it is a member.
-    pub(crate) fn needed_by(self, server: usize) -> usize {
-        self.majority() - usize::from(self.contains(server))
-    }
-}
-
-/// Servers beyond the 64th are left out.
-impl FromIterator<usize> for ServerSet {
-    fn from_iter<I: IntoIterator<Item = usize>>(servers: I) -> ServerSet {
-        ServerSet(
-            servers.into_iter().filter(|&server| server < 64).fold(0, |set, server| set | (1 << server)),
-        )
-    }
-}
-
-impl From<&Members> for ServerSet {
-    fn from(members: &Members) -> ServerSet {
-        members.iter().copied().collect()
-    }
-}
-
-/// Formats the set as `{0, 1, 3}`.
-impl fmt::Display for ServerSet {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_set().entries(self.iter()).finish()
-    }
-}
+use super::{Command, Content, Event, EventKind, Seen, ServerSet};
 
 /// The configurations of one Raft group, as far as the events show them. Methods return `None` for a configuration that
 /// is unknown, because its leader was elected with custom messages.
@@ -76,7 +23,7 @@ pub struct Configurations {
     /// The servers that were asked for a change, and have not answered yet.
     changing: Vec<usize>,
     /// The servers that were sent a custom message.
-    told_otherwise: ServerSet,
+    sent_custom: ServerSet,
 }
 
 /// The configurations of one term's leader.
@@ -131,14 +78,14 @@ impl Configurations {
                     self.appended(from.server, (index, entry.term), entry.command);
                 }
             }
-            Some((_, to, Content::Other)) => self.told_otherwise.0 |= 1 << to.server,
+            Some((_, to, Content::Other)) => self.sent_custom.insert(to.server),
             _ => {}
         }
     }
 
     fn reign(&mut self, leader: usize, term: u64) -> &mut Reign {
         // A leader that has asked for no vote is the only member, or has its votes from custom messages.
-        let alone = (!self.told_otherwise.contains(leader)).then(|| ServerSet::from_iter([leader]));
+        let alone = (!self.sent_custom.contains(leader)).then(|| ServerSet::from_iter([leader]));
         let elected_with = self.candidacies.get(&(term, leader)).copied().unwrap_or(alone);
         self.reigns.entry(term).or_insert_with(|| Reign { elected_with, appended: LiteMap::new() })
     }

@@ -27,6 +27,7 @@ mod recorder;
 #[doc(hidden)]
 pub mod script;
 pub mod seen_log;
+mod server_set;
 mod undecoded;
 
 use std::fmt;
@@ -42,7 +43,7 @@ use crate::text;
 #[doc(inline)]
 pub use crate::__raft_decoder as raft_decoder;
 pub use crate::compat::events::*;
-pub use configurations::{Configurations, ServerSet};
+pub use configurations::Configurations;
 pub use content::{
     AppendEntries, AppendEntriesReply, Command, Content, Entry, InstallSnapshot, RequestVote,
     RequestVoteReply,
@@ -53,6 +54,7 @@ pub use groups::Groups;
 pub use origins::{Origins, Place, Save};
 pub use recorder::{Consequences, Hook, Watcher};
 pub use recorder::{Events, Promise, Promised};
+pub use server_set::ServerSet;
 
 /// The number of an event: its place in the stream. An effect always has a greater number than its cause.
 pub type Number = u64;
