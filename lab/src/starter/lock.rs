@@ -1,72 +1,79 @@
 //! Removes workspace packages from `Cargo.lock`, together with the dependencies that only they need. Cargo
 //! with `--locked` accepts no superfluous packages.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-/// Removes the workspace packages `left_out`, also from the dependencies of other packages, and everything
-/// that only they need. Leaves the rest of the text as it is. The error says what cannot be parsed.
-pub(crate) fn without(lock: &str, left_out: &[&str]) -> Result<String, String> {
-    let mut blocks = lock.split("[[package]]\n");
-    let head = blocks.next().unwrap_or_default();
-    let packages = blocks.map(Package::read).collect::<Result<Vec<_>, _>>()?;
-    let by_name = packages.iter().enumerate().fold(BTreeMap::new(), |mut map, (place, package)| {
-        map.entry(package.name).or_insert_with(Vec::new).push(place);
-        map
-    });
+use serde::Deserialize;
+use toml_edit::{DocumentMut, Value};
+
+#[derive(Deserialize)]
+struct Lock {
+    package: Vec<Package>,
+}
+
+#[derive(Deserialize)]
+struct Package {
+    name: String,
+    version: String,
+    /// `None` for a package of the workspace.
+    source: Option<String>,
+    #[serde(default)]
+    dependencies: Vec<String>,
+}
+
+/// The name of a dependency, and its version if the lock file has several packages of that name.
+fn name_and_version(dependency: &str) -> (&str, Option<&str>) {
+    let mut words = dependency.split(' ');
+    (words.next().unwrap_or_default(), words.next())
+}
+
+/// The places of the workspace's packages other than `left_out`, and of everything that they need.
+fn needed(packages: &[Package], left_out: &[&str]) -> Result<BTreeSet<usize>, String> {
+    let places = |is_it: &dyn Fn(&Package) -> bool| -> Vec<usize> {
+        (0..packages.len()).filter(|&place| is_it(&packages[place])).collect()
+    };
     let mut needed = BTreeSet::new();
-    let mut waiting: Vec<usize> = (0..packages.len())
-        .filter(|place| packages[*place].is_ours && !left_out.contains(&packages[*place].name))
-        .collect();
+    let mut waiting = places(&|it| it.source.is_none() && !left_out.contains(&&*it.name));
     while let Some(place) = waiting.pop() {
         if !needed.insert(place) {
             continue;
         }
-        for (name, version) in packages[place].needs.iter().filter(|(name, _)| !left_out.contains(name)) {
-            let named = by_name.get(name).ok_or_else(|| format!("there is no package {name}"))?;
-            waiting.extend(
-                named.iter().filter(|place| version.is_none_or(|it| packages[**place].version == it)),
-            );
+        let dependencies = packages[place].dependencies.iter().map(|it| name_and_version(it));
+        for (name, version) in dependencies.filter(|(name, _)| !left_out.contains(name)) {
+            let found = places(&|it| it.name == name && version.is_none_or(|version| it.version == version));
+            if found.is_empty() {
+                return Err(format!("there is no package {name}"));
+            }
+            waiting.extend(found);
         }
     }
-    let without_it = |text: String, package: &&str| text.replace(&format!(" \"{package}\",\n"), "");
-    // Cargo adds a version to a dependency only if the lock file has several versions of that package.
-    let is_alone = |name: &str| needed.iter().filter(|place| packages[**place].name == name).count() == 1;
-    let text = |package: &Package<'_>| {
-        let text = left_out.iter().fold(package.text.to_owned(), without_it);
-        let versions = package.needs.iter().filter_map(|(name, version)| Some((name, (*version)?)));
-        versions.filter(|(name, _)| is_alone(name)).fold(text, |text, (name, version)| {
-            text.replace(&format!(" \"{name} {version}\",\n"), &format!(" \"{name}\",\n"))
-        })
-    };
-    let kept = needed.iter().map(|place| format!("[[package]]\n{}", text(&packages[*place])));
-    Ok(format!("{head}{}\n", kept.collect::<String>().trim_end()))
+    Ok(needed)
 }
 
-struct Package<'a> {
-    text: &'a str,
-    name: &'a str,
-    version: &'a str,
-    /// Whether the package belongs to the workspace. Only the others have a source.
-    is_ours: bool,
-    /// The names of the dependencies, with versions where the name alone is ambiguous.
-    needs: Vec<(&'a str, Option<&'a str>)>,
-}
+/// Removes the workspace packages `left_out`, also from the dependencies of other packages, and everything
+/// that only they need. Leaves the rest of the text as it is. The error says what cannot be parsed.
+pub(crate) fn without(lock: &str, left_out: &[&str]) -> Result<String, String> {
+    let Lock { package: packages } = toml::from_str(lock).map_err(|error| error.to_string())?;
+    let needed = needed(&packages, left_out)?;
+    let is_alone = |name: &str| needed.iter().filter(|&&place| packages[place].name == name).count() == 1;
 
-impl<'a> Package<'a> {
-    fn read(text: &'a str) -> Result<Package<'a>, String> {
-        let value = |key: &str| {
-            let line = text.lines().find_map(|line| line.strip_prefix(key)?.strip_prefix(" = \""));
-            line.and_then(|rest| rest.strip_suffix('"'))
-        };
-        let name = value("name").ok_or_else(|| format!("a package has no name: {text}"))?;
-        let version = value("version").ok_or_else(|| format!("package {name} has no version"))?;
-        let needs = text.lines().filter_map(|line| line.strip_prefix(" \"")?.strip_suffix("\","));
-        let needs = needs.map(|need| {
-            let mut words = need.split(' ');
-            (words.next().unwrap_or_default(), words.next())
-        });
-        Ok(Package { text, name, version, is_ours: value("source").is_none(), needs: needs.collect() })
+    let mut document: DocumentMut = lock.parse().map_err(|error| format!("{error}"))?;
+    let tables = document["package"].as_array_of_tables_mut().ok_or("there is no [[package]]")?;
+    for place in (0..packages.len()).rev().filter(|place| !needed.contains(place)) {
+        tables.remove(place);
     }
+    for dependencies in tables.iter_mut().filter_map(|table| table.get_mut("dependencies")?.as_array_mut()) {
+        dependencies.retain(|it| it.as_str().is_none_or(|name| !left_out.contains(&name)));
+        for dependency in dependencies.iter_mut() {
+            let (name, _) = name_and_version(dependency.as_str().unwrap_or_default());
+            if is_alone(name) {
+                let mut short = Value::from(name);
+                *short.decor_mut() = dependency.decor().clone();
+                *dependency = short;
+            }
+        }
+    }
+    Ok(document.to_string())
 }
 
 #[cfg(test)]
@@ -103,13 +110,13 @@ mod tests {
         let other = package("other", "1", true, &[]);
         let left = package("kept", "0", false, &["other"]);
         let [all, left] = [format!("{gone}{kept}{other}"), format!("{left}{other}")]
-            .map(|packages| format!("# by cargo\n\n{}\n", packages.trim_end()));
+            .map(|packages| format!("# by cargo\nversion = 4\n\n{}\n", packages.trim_end()));
         assert_eq!(without(&all, &["gone"]), Ok(left));
     }
 
     #[test]
     fn an_invalid_lock_file_is_an_error() {
-        assert!(without("[[package]]\nversion = \"1\"\n", &[]).unwrap_err().contains("no name"));
+        assert!(without("[[package]]\nversion = \"1\"\n", &[]).unwrap_err().contains("missing field `name`"));
         let dangling = package("a", "1", false, &["nowhere"]);
         assert!(without(&dangling, &[]).unwrap_err().contains("no package nowhere"));
     }
