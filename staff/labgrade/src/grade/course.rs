@@ -7,6 +7,7 @@ use std::{fs, io};
 use lab::engine::workspace::has_lab;
 use lab::starter::student_files::{self, is_student_file};
 use lab::starter::{all_trees, package};
+use toml::Value;
 
 use crate::labs::{Lab, Package};
 use crate::mutants::catalogue::Catalogue;
@@ -28,8 +29,6 @@ const NOT_NEEDED: [&str; 11] = [
     ".cargo/",
     ".devcontainer/",
 ];
-/// The lint setting that forbids unsafe code in a crate, regardless of its sources.
-const FORBIDS_UNSAFE: &str = "unsafe_code = \"forbid\"";
 
 pub(crate) struct Course {
     pub(crate) root: PathBuf,
@@ -52,25 +51,33 @@ impl Course {
         let files = Tree::of_workspace(root).or_else(|_| without_git(root));
         let files = files.map_err(|error| no_course(&format!("it cannot be read: {error}")))?;
         let course = Course::of(root, files);
-        let text =
-            |name: &str| course.files.files.get(name).map(|text| String::from_utf8_lossy(text).into_owned());
-        let obeys = |dir: &&str| {
-            let manifest = text(&format!("{}/Cargo.toml", dir.trim_end_matches("/src")));
-            manifest.is_some_and(|manifest| manifest.contains("[lints]\nworkspace = true"))
+        course.check_lints().map_err(|problem| no_course(&problem))?;
+        Ok(course)
+    }
+
+    /// Checks that the compiler refuses unsafe code in each of the student's crates.
+    fn check_lints(&self) -> Result<(), String> {
+        let setting = |manifest: &str, keys: &[&str]| {
+            let text = self.files.files.get(manifest);
+            let text = text.ok_or_else(|| format!("its {manifest} is not in its repository"))?;
+            let table =
+                toml::from_slice(text).map_err(|error| format!("its {manifest} is not valid: {error}"))?;
+            Ok::<_, String>(keys.iter().try_fold(&Value::Table(table), |value, key| value.get(key)).cloned())
         };
-        let manifest =
-            text("Cargo.toml").ok_or_else(|| no_course("its Cargo.toml is not in its repository"))?;
-        if !manifest.contains(FORBIDS_UNSAFE) {
-            let problem = format!("its Cargo.toml does not say {FORBIDS_UNSAFE} in [workspace.lints.rust]");
-            return Err(no_course(&problem));
+        let lint = setting("Cargo.toml", &["workspace", "lints", "rust", "unsafe_code"])?;
+        // A lint is a level, or a table with a level and a priority.
+        if lint.as_ref().and_then(|lint| lint.get("level").unwrap_or(lint).as_str()) != Some("forbid") {
+            return Err(
+                "its Cargo.toml does not say unsafe_code = \"forbid\" in [workspace.lints.rust]".into()
+            );
         }
-        match student_files::student_dirs()
-            .filter(|dir| has_crate(&course.files, dir))
-            .find(|dir| !obeys(dir))
-        {
-            None => Ok(course),
-            Some(dir) => Err(no_course(&format!("the crate of {dir} does not take the workspace's lints"))),
+        for dir in student_files::student_dirs().filter(|dir| has_crate(&self.files, dir)) {
+            let manifest = format!("{}/Cargo.toml", dir.trim_end_matches("/src"));
+            if setting(&manifest, &["lints", "workspace"])? != Some(Value::Boolean(true)) {
+                return Err(format!("the crate of {dir} does not take the workspace's lints"));
+            }
         }
+        Ok(())
     }
 
     /// Builds from the files that the grader's image has too, so that results and the check of a policy hold
@@ -213,7 +220,7 @@ mod tests {
 
     #[test]
     fn the_submission_replaces_the_whole_solution() {
-        let course = course("unsafe_code = \"forbid\"").1.unwrap();
+        let course = course("[workspace.lints.rust]\nunsafe_code = \"forbid\"").1.unwrap();
         let handed_in = Tree { files: [("raft/src/lib.rs".to_owned(), b"theirs"[..].into())].into() };
         let tree = course.with(&handed_in);
         let names = tree.files.keys().map(String::as_str).collect::<Vec<_>>().join(" ");
@@ -247,9 +254,31 @@ mod tests {
     }
 
     #[test]
+    fn the_lints_may_be_written_in_any_form_of_toml() {
+        let manifest = "\u{feff}[workspace.lints]\r\nrust.unsafe_code={level='forbid',priority=1}\r\n";
+        let place = course(manifest).0;
+        let with_crate = |manifest: &str| {
+            fs::write(place.path().join("raft/Cargo.toml"), manifest).unwrap();
+            Course::open(place.path()).map(drop).map_err(|error| error.to_string())
+        };
+        assert_eq!(with_crate("lints.workspace = true"), Ok(()));
+        assert_eq!(with_crate("[lints]\r\n# As the others.\r\nworkspace = true\r\n"), Ok(()));
+        let error = with_crate("# [lints]\nworkspace = true").unwrap_err();
+        assert!(error.ends_with("the crate of raft/src does not take the workspace's lints"), "{error}");
+        assert!(with_crate("[lints").unwrap_err().contains("its raft/Cargo.toml is not valid"));
+    }
+
+    #[test]
     fn a_workspace_that_does_not_forbid_unsafe_code_is_refused() {
-        let error = course("[workspace]").1.err().unwrap().to_string();
-        assert!(error.contains("does not say unsafe_code"), "{error}");
+        for manifest in [
+            "[workspace]",
+            "[workspace.lints.rust]\n# unsafe_code = \"forbid\"",
+            "[workspace.lints.rust]\nunsafe_code = \"deny\"",
+            "[workspace.lints.clippy]\nunsafe_code = \"forbid\"",
+        ] {
+            let error = course(manifest).1.err().expect(manifest).to_string();
+            assert!(error.contains("does not say unsafe_code"), "{error}");
+        }
         let error = Course::open(tempfile::tempdir().unwrap().path()).err().unwrap().to_string();
         assert!(error.ends_with("is not the labs' workspace: it has no Cargo.toml"), "{error}");
     }
