@@ -29,10 +29,6 @@ pub enum MessageFault {
     LongDelay,
 }
 
-/// The former name of [`MessageFault`].
-#[deprecated(note = "it is called `MessageFault` now")]
-pub type Mishap = MessageFault;
-
 /// The faults of a network or of a single link.
 ///
 /// Probabilities are in `0.0..=1.0`. Delays are added to the network's latency. Start from

@@ -100,6 +100,7 @@
 #![warn(missing_docs)]
 
 mod client;
+mod compat;
 mod debugger;
 mod draws;
 mod error;
@@ -122,9 +123,9 @@ mod timer;
 mod transit;
 
 pub use client::{Client, RpcFuture};
-pub use error::{Result, RpcError};
 #[allow(deprecated, reason = "it is the former name of `MessageFault`")]
-pub use faults::Mishap;
+pub use compat::Mishap;
+pub use error::{Result, RpcError};
 pub use faults::{Faults, MessageFault, Notice};
 pub use local::LocalServer;
 pub use message::{AnyMessage, Message, Method};

@@ -156,12 +156,6 @@ impl Network {
         drop(earlier);
     }
 
-    /// The former name of [`on_message_fault`](Self::on_message_fault).
-    #[deprecated(note = "it is called `on_message_fault` now")]
-    pub fn on_mishap(&self, f: impl Fn(u64, MessageFault) -> bool + Send + Sync + 'static) {
-        self.on_message_fault(f);
-    }
-
     /// Delivers a [held](Fate::Hold) message now, if the link is enabled and the server still exists. Returns
     /// false if no message with this id is held.
     pub fn release(&self, id: MessageId) -> bool {

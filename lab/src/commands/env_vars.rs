@@ -22,9 +22,9 @@ pub(crate) enum Command {
 }
 
 /// A variable: its name, a check of its value, and a description of valid values.
-type Knob = (&'static str, fn(&str) -> bool, &'static str);
+type Variable = (&'static str, fn(&str) -> bool, &'static str);
 
-const KNOBS: [Knob; 12] = [
+const VARIABLES: [Variable; 12] = [
     ("LAB_SEED", is_seed, "a whole number from 0 to 2^64 - 1"),
     ("LAB_RUNS", |value| value.parse::<u32>().is_ok_and(|runs| runs > 0), "a whole number of at least 1"),
     ("LAB_TIME", |value| ["sim", "real"].contains(&value), "`sim` or `real`"),
@@ -71,9 +71,9 @@ fn notes(set: impl Iterator<Item = (String, String)>, command: Command) -> io::R
     set.sort();
     let mut notes = Vec::new();
     for (name, value) in set {
-        let Some((name, is_good, takes)) = KNOBS.iter().find(|(known, ..)| *known == name) else {
-            let likeness = |knob: &&Knob| (1e6 * strsim::jaro_winkler(&name, knob.0)) as u64;
-            let nearest = KNOBS.iter().max_by_key(likeness).map_or("", |knob| knob.0);
+        let Some((name, is_good, takes)) = VARIABLES.iter().find(|(known, ..)| *known == name) else {
+            let likeness = |variable: &&Variable| (1e6 * strsim::jaro_winkler(&name, variable.0)) as u64;
+            let nearest = VARIABLES.iter().max_by_key(likeness).map_or("", |variable| variable.0);
             notes.push(format!("warning: {name} is set, but nothing reads it; did you mean {nearest}?"));
             continue;
         };
@@ -89,9 +89,9 @@ fn notes(set: impl Iterator<Item = (String, String)>, command: Command) -> io::R
 
 impl Command {
     /// If the command ignores a variable, returns what to use instead.
-    fn ignores(self, knob: &str) -> Option<&'static str> {
+    fn ignores(self, variable: &str) -> Option<&'static str> {
         use Command::{Debug, Replay, Run, RunPolicy, Simplify, Stress, Watch};
-        Some(match (self, knob) {
+        Some(match (self, variable) {
             (RunPolicy, "LAB_SEED" | "LAB_RUNS" | "LAB_TIMEOUT" | "LAB_MEMORY") => "the policy sets it",
             (_, "LAB_TIME" | "LAB_TIMEOUT" | "LAB_MEMORY" | "LAB_HANDOVER" | "LAB_CONTAINER") => return None,
             (Watch, "LAB_SEED" | "LAB_RUNS") => "`cargo lab run` has options for it",
@@ -159,7 +159,7 @@ mod tests {
     fn an_ignored_variable_is_reported_with_an_alternative() {
         let good = ["1", "1", "sim", "1", "1", "1", "fast", "1", "no", "debug", "never", "all"];
         for command in ALL {
-            for ((name, ..), value) in KNOBS.iter().zip(good) {
+            for ((name, ..), value) in VARIABLES.iter().zip(good) {
                 let notes = look_at(&[(name, value), ("PATH", "/")], command).unwrap();
                 let taken = command.ignores(name).is_none();
                 assert_eq!(notes.is_empty(), taken, "{command:?} {notes:?}");

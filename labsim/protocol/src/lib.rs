@@ -175,6 +175,14 @@ pub struct Warning {
     pub text: String,
 }
 
+impl Warning {
+    /// The line that shows the warning `text` of a test. The run and its supervisor both print it, and equal lines are
+    /// shown only once.
+    pub fn line(test: &str, text: &str) -> String {
+        format!("warning: {test}: {text}")
+    }
+}
+
 /// The meaning of a warning for the result of its run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum WarningKind {

@@ -7,7 +7,7 @@ use std::panic::resume_unwind;
 use std::sync::{Mutex, Once, PoisonError};
 use std::time::{Duration, Instant};
 
-use labsim_protocol::{Notes, WarningKind};
+use labsim_protocol::{Notes, Warning, WarningKind};
 
 use super::build_id::build_id;
 use super::child::{Assignment, Ended};
@@ -299,14 +299,14 @@ fn in_children(test: &Test, vars: &EnvVars, real: bool) -> Result<(), String> {
 fn warnings(test: &str, runs: &[(&Notes, &str)]) -> Vec<String> {
     let name = test.rsplit("::").next().unwrap_or(test);
     let noted = runs.iter().flat_map(|(notes, _)| &notes.warnings);
-    let noted = noted.map(|warning| format!("warning: {name}: {}", warning.text));
+    let noted = noted.map(|warning| Warning::line(name, &warning.text));
     let printed =
         runs.iter().flat_map(|(_, output)| output.lines()).filter(|line| line.starts_with("warning: "));
     let mut lines = Vec::from_iter(BTreeSet::from_iter(noted.chain(printed.map(str::to_owned))));
     let missed =
         |(notes, _): &(&Notes, &str)| notes.warnings.iter().any(|it| it.kind == WarningKind::NotExercised);
     if runs.iter().all(missed) {
-        lines.push(format!("warning: {name}: it passed, but no run reached the situation that it tests"));
+        lines.push(Warning::line(name, "it passed, but no run reached the situation that it tests"));
     }
     lines
 }

@@ -47,14 +47,6 @@ pub enum Part {
 }
 
 impl Part {
-    /// The former names of two parts.
-    #[deprecated(note = "it is called `MessageFaults` now")]
-    #[allow(non_upper_case_globals, missing_docs, reason = "it was a variant")]
-    pub const Mishaps: Part = Part::MessageFaults;
-    #[deprecated(note = "it is called `ServerFaults` now")]
-    #[allow(non_upper_case_globals, missing_docs, reason = "it was a variant")]
-    pub const Deeds: Part = Part::ServerFaults;
-
     /// All parts.
     pub const ALL: [Part; 5] =
         [Part::Preemptions, Part::Delays, Part::MessageFaults, Part::ServerFaults, Part::Waits];

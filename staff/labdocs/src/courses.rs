@@ -7,8 +7,8 @@ use lab::course::steps::{LabSteps, Language};
 use lab::course::syllabus::Syllabus;
 
 use crate::markdown::Page;
+use crate::mit_tests::Twins;
 use crate::steps::{self, MARKS};
-use crate::twins::Twins;
 use crate::workspace::{lab_tests, root};
 
 /// The text of the page at `path` with the parts about this course generated again.

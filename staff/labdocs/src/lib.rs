@@ -9,7 +9,7 @@
 //! | [`generated`] | the pages with generated parts: steps, counts, the index of the rules |
 //! | `counts` | counts tests and known bugs, for the pages that give their numbers |
 //! | `courses` | generates the tables of a course's labs and tests, and its part of the contents |
-//! | [`twins`] | finds our twin of each of MIT's tests |
+//! | [`mit_tests`] | finds our twin of each of MIT's tests |
 //! | `rules` | generates the index of the rules |
 //! | [`markdown`] | parses pages: headings, links, code, tables |
 //! | [`site`] | adds links for the website, and checks all links in it |
@@ -22,10 +22,10 @@ mod counts;
 mod courses;
 pub mod generated;
 pub mod markdown;
+pub mod mit_tests;
 mod rules;
 pub mod site;
 pub mod steps;
-pub mod twins;
 pub mod workspace;
 
 use serde::{Deserialize, Serialize};

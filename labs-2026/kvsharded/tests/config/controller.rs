@@ -14,7 +14,12 @@ use super::published::{Published, describe};
 use super::{Config, Server, connections};
 
 /// The beginning of each controller's name on the network.
-pub(super) const CONTROLLER: &str = "controller ";
+const CONTROLLER: &str = "controller ";
+
+/// Whether the machine with this name is a controller.
+pub(super) fn is_controller(name: &str) -> bool {
+    name.starts_with(CONTROLLER)
+}
 
 /// Time for a controller to return when nothing is in its way any more. A call that got lost fails within 7
 /// s.

@@ -11,7 +11,7 @@ use labrpc::{Client, Envelope, Event, Fate, Kind, Method, Observer, Step};
 use labtest::{Run, no_preempt, rules};
 use parking_lot::Mutex;
 
-use super::controller::{Background, CONTROLLER, TestController};
+use super::controller::{Background, TestController, is_controller};
 use super::{Config, Server, group_of, member};
 
 /// Time for a leader to answer a repeated call.
@@ -49,7 +49,7 @@ impl Traffic {
 impl Observer for Traffic {
     fn observe(&self, event: &Event<'_>) {
         let Envelope { from, to, method, args, .. } = event.envelope;
-        if event.step != Step::Sent || !from.starts_with(CONTROLLER) {
+        if event.step != Step::Sent || !is_controller(from) {
             return;
         }
         let Some(gid) = member(to).map(group_of) else { return };

@@ -27,7 +27,7 @@ mod tap;
 mod task;
 pub mod threads;
 pub mod timeline_setting;
-mod trimmed;
+mod trim_state;
 mod trimming;
 
 use std::fmt;
@@ -35,7 +35,7 @@ use std::panic;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-use labsim::{Notes, WarningKind};
+use labsim::{Notes, Warning, WarningKind};
 use parking_lot::{Condvar, Mutex};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
@@ -63,7 +63,7 @@ pub use speed::Speed;
 pub(crate) use tap::Tap;
 pub use task::Task;
 pub use timeline_setting::TimelineSetting;
-use trimmed::Trimmed;
+use trim_state::TrimState;
 
 /// Time limits of a run.
 #[derive(Clone, Copy)]
@@ -91,7 +91,7 @@ pub struct Shared {
     /// Whether and where files about the run are written.
     pub files: TimelineSetting,
     /// The random events to leave out, if this is a shortened run.
-    trimmed: OnceLock<Trimmed>,
+    trimmed: OnceLock<TrimState>,
     /// The number of the body's thread. Threads with lower numbers do not belong to the run.
     pub first_thread: OnceLock<u64>,
     pub progress: Mutex<Status>,
@@ -239,7 +239,7 @@ impl Run {
         labsim::observe(|| {
             let text = text.to_string();
             // The printed line shows when it happened, among the log lines.
-            labsim::eprint(&format!("warning: {}: {text}\n", self.shared.name));
+            labsim::eprint(&(Warning::line(&self.shared.name.to_string(), &text) + "\n"));
             self.shared.notes.lock().warn(kind, &text);
         });
     }

@@ -174,7 +174,8 @@ mod tests {
     #[test]
     fn it_decides_whether_a_run_is_written() {
         let always = TimelineSetting::Always(Some("x/y".into()));
-        let written = |knob: &TimelineSetting| [false, true].map(|failed| knob.directory(failed).is_some());
+        let written =
+            |setting: &TimelineSetting| [false, true].map(|failed| setting.directory(failed).is_some());
         assert_eq!(written(&TimelineSetting::OnFailure), [false, true]);
         assert_eq!((written(&always), written(&TimelineSetting::Never)), ([true, true], [false, false]));
         assert_eq!(always.directory(false).unwrap().unwrap(), PathBuf::from("x/y"));

@@ -1,4 +1,4 @@
-//! [`Trimmed`]: the state of a shortened run.
+//! [`TrimState`]: the state of a shortened run.
 
 use labrecord::{Course, Name, Part, Trim};
 use parking_lot::Mutex;
@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 const MADE_MAX: usize = 5_000;
 
 /// The events that a run leaves out, and a record of the others.
-pub(crate) struct Trimmed {
+pub(crate) struct TrimState {
     pub(super) trim: Trim,
     /// Only observers lock this.
     pub(super) progress: Mutex<Counters>,
@@ -22,10 +22,10 @@ pub(super) struct Counters {
     pub(super) commands: u64,
 }
 
-impl Trimmed {
-    pub(super) fn new(trim: Trim) -> Trimmed {
+impl TrimState {
+    pub(super) fn new(trim: Trim) -> TrimState {
         let course = Course { trim: trim.to_string(), ..Course::default() };
-        Trimmed { trim, progress: Mutex::new(Counters { course, ..Counters::default() }) }
+        TrimState { trim, progress: Mutex::new(Counters { course, ..Counters::default() }) }
     }
 
     /// Whether a random event happens. If it does, it is recorded.

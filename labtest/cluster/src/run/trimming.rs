@@ -10,7 +10,7 @@ use labrecord::{Course, Part, Trim, name_of};
 use labrpc::{MessageFault, Network};
 use labsim::Preemption;
 
-use super::trimmed::Trimmed;
+use super::trim_state::TrimState;
 use super::{Run, threads};
 
 /// Waits of the test that are shorter than this are never left out or recorded.
@@ -26,7 +26,7 @@ impl Run {
     /// Leaves out everything that `trim` names. Call it at the beginning of the run. The data is kept outside of the
     /// run's heap, because different addresses would change the run.
     pub fn leave_out(&self, trim: Trim) {
-        labsim::observe(|| drop(self.shared.trimmed.set(Trimmed::new(trim))));
+        labsim::observe(|| drop(self.shared.trimmed.set(TrimState::new(trim))));
     }
 
     /// The events to leave out, if this is a shortened run.

@@ -2,7 +2,7 @@
 
 use lab::course::labs::Lab;
 use labdocs::markdown::Page;
-use labdocs::twins::Twins;
+use labdocs::mit_tests::Twins;
 use labdocs::workspace::{guide, lab_tests, root};
 
 use crate::check;

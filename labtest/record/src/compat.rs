@@ -1,0 +1,13 @@
+//! The names of earlier releases. Our own code does not use them.
+
+use crate::trim::Part;
+
+impl Part {
+    /// The former names of two parts.
+    #[deprecated(note = "it is called `MessageFaults` now")]
+    #[allow(non_upper_case_globals, missing_docs, reason = "it was a variant")]
+    pub const Mishaps: Part = Part::MessageFaults;
+    #[deprecated(note = "it is called `ServerFaults` now")]
+    #[allow(non_upper_case_globals, missing_docs, reason = "it was a variant")]
+    pub const Deeds: Part = Part::ServerFaults;
+}
