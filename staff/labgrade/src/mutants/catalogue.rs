@@ -506,7 +506,7 @@ Labs: 2B, 2C
         let error = Catalogue::read(place.path(), &solution).err().expect("four are wrong").to_string();
         for mistake in [
             "broken.patch: raft/src/a.rs: hunk 1 does not apply",
-            "empty: there is no raft/src",
+            "empty: it has no sources of any lab",
             "named.patch:1: the file's name says that this is named, and not other",
             "some.patch:5: `Mutants:` may say yes, and not \"some\"",
         ] {
