@@ -3,6 +3,7 @@
 //! The suites use nothing else of the crate. If the crate does not compile with this file, the error names
 //! the item whose signature has changed. You may add anything. Students define the messages between servers
 //! and clerks.
+#![allow(dead_code, reason = "Rust 1.85 does not count a use in `const _`")]
 
 use std::collections::BTreeMap;
 

@@ -3,6 +3,7 @@
 //! The suite uses nothing else of the crate, and of the controller only the items in
 //! `shardctrler/tests/contract.rs`. You may add anything. Students define the messages between servers,
 //! clerks and groups.
+#![allow(dead_code, reason = "Rust 1.85 does not count a use in `const _`")]
 
 use labnode::Persister;
 use labrpc::{Client, Service};

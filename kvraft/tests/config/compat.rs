@@ -1,4 +1,5 @@
 //! Earlier names, which a course's hidden tests may still use.
+#![allow(dead_code, reason = "Rust 1.85 does not count a use in `const _`")]
 
 use labrpc::{Fate, Kind};
 

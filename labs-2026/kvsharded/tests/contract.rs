@@ -2,6 +2,7 @@
 //!
 //! The suite uses nothing else of the crate, and of the earlier labs only the items in their contracts. You
 //! may add anything. The messages between clerks, controllers and groups are yours.
+#![allow(dead_code, reason = "Rust 1.85 does not count a use in `const _`")]
 
 use std::collections::BTreeMap;
 
