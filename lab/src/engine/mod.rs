@@ -136,7 +136,7 @@ pub struct Engine<'a> {
     pub interrupts: &'a Receiver<()>,
 }
 
-/// What a unit sends to the engine.
+/// A message from a unit to the engine.
 #[allow(clippy::large_enum_variant, reason = "most events are runs")]
 enum UnitEvent {
     /// It waits for a processor.

@@ -148,7 +148,8 @@ fn verdicts_are_safe_without_namespaces() {
     let is_root = rustix::process::geteuid().is_root();
     assert!(
         !is_root || others_can_read_the_toolchain(),
-        "only root can read the toolchain: run this test as another user, or set RUSTUP_HOME to a copy that all can read"
+        "only root can read the toolchain or the crates: run this test as another user, or set RUSTUP_HOME and \
+         CARGO_HOME to copies that all can read"
     );
     let grader = Grader::new(true);
     grader.submission(&ATTACK.replace("PORT", "9"));
@@ -173,7 +174,8 @@ fn others_can_read_the_toolchain() -> bool {
     let asked = Command::new(rustc).args(["--print", "sysroot"]).output().unwrap();
     let toolchain = PathBuf::from(String::from_utf8(asked.stdout).unwrap().trim());
     let open = |path: &Path| fs::metadata(path).is_ok_and(|it| it.permissions().mode() & 0o5 == 0o5);
-    toolchain.ancestors().all(open)
+    let crates = std::env::var_os("CARGO_HOME").map(PathBuf::from).expect("cargo sets CARGO_HOME");
+    toolchain.ancestors().chain(crates.ancestors()).all(open)
 }
 
 /// A running process of a graded suite, if there is one.
