@@ -174,7 +174,9 @@ fn others_can_read_the_toolchain() -> bool {
     let asked = Command::new(rustc).args(["--print", "sysroot"]).output().unwrap();
     let toolchain = PathBuf::from(String::from_utf8(asked.stdout).unwrap().trim());
     let open = |path: &Path| fs::metadata(path).is_ok_and(|it| it.permissions().mode() & 0o5 == 0o5);
-    let crates = std::env::var_os("CARGO_HOME").map(PathBuf::from).expect("cargo sets CARGO_HOME");
+    let variable = |name| std::env::var_os(name).map(PathBuf::from);
+    let crates = variable("CARGO_HOME").or_else(|| Some(variable("HOME")?.join(".cargo")));
+    let crates = crates.expect("CARGO_HOME or HOME is set");
     toolchain.ancestors().chain(crates.ancestors()).all(open)
 }
 

@@ -239,7 +239,7 @@ impl Run {
         labsim::observe(|| {
             let text = text.to_string();
             // The printed line shows when it happened, among the log lines.
-            labsim::eprint(&(Warning::line(&self.shared.name.to_string(), &text) + "\n"));
+            labsim::eprint(&(Warning::line(self.shared.name.short(), &text) + "\n"));
             self.shared.notes.lock().warn(kind, &text);
         });
     }
