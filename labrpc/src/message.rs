@@ -7,6 +7,8 @@ use std::fmt;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use crate::fields::{self, Field};
+
 /// A type for the arguments or the reply of a call. It is implemented for every type that fits.
 pub trait Message: Serialize + DeserializeOwned + fmt::Debug + Send + 'static {}
 
@@ -16,11 +18,20 @@ impl<T: Serialize + DeserializeOwned + fmt::Debug + Send + 'static> Message for 
 pub trait AnyMessage: Any + fmt::Debug + Send {
     /// The message as [`Any`].
     fn as_any(&self) -> &dyn Any;
+
+    /// The values in the message, in the order in which they are encoded.
+    fn fields(&self) -> Vec<Field> {
+        Vec::new()
+    }
 }
 
 impl<T: Message> AnyMessage for T {
     fn as_any(&self) -> &dyn Any {
         self
+    }
+
+    fn fields(&self) -> Vec<Field> {
+        fields::of(self)
     }
 }
 
