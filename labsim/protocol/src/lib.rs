@@ -32,12 +32,16 @@
 //! not derive its format: three lengths come before their three parts, and one number holds version, status and flags.
 #![warn(missing_docs)]
 
+mod relaxed_check;
+
 use std::io::{self, Read};
 use std::time::Duration;
 
 use bincode::Options;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+
+pub use relaxed_check::RelaxedCheck;
 
 /// The version of the messages and of the records in them.
 pub const VERSION: u64 = 2;

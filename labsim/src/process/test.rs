@@ -7,7 +7,7 @@ use std::panic::resume_unwind;
 use std::sync::{Mutex, Once, PoisonError};
 use std::time::{Duration, Instant};
 
-use labsim_protocol::{Notes, Warning, WarningKind};
+use labsim_protocol::{Notes, RelaxedCheck, Warning, WarningKind};
 
 use super::build_id::build_id;
 use super::child::{Assignment, Ended};
@@ -299,6 +299,7 @@ fn in_children(test: &Test, vars: &EnvVars, real: bool) -> Result<(), String> {
 fn warnings(test: &str, runs: &[(&Notes, &str)]) -> Vec<String> {
     let name = test.rsplit("::").next().unwrap_or(test);
     let noted = runs.iter().flat_map(|(notes, _)| &notes.warnings);
+    let noted = noted.filter(|warning| RelaxedCheck::decode(&warning.text).is_none());
     let noted = noted.map(|warning| Warning::line(name, &warning.text));
     let printed =
         runs.iter().flat_map(|(_, output)| output.lines()).filter(|line| line.starts_with("warning: "));
@@ -311,10 +312,11 @@ fn warnings(test: &str, runs: &[(&Notes, &str)]) -> Vec<String> {
     lines
 }
 
-/// Prints each limitation once per process, because it is the same for most tests.
+/// Prints each limitation and each relaxed check once per process, because it is the same for most tests.
 fn show_limitations(finished: &Finished) {
     static SHOWN: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
-    for note in finished.limitation_notes() {
+    let relaxed = finished.notes.warnings.iter().filter_map(|warning| RelaxedCheck::decode(&warning.text));
+    for note in relaxed.map(|check| format!("note: {check}")).chain(finished.limitation_notes()) {
         if SHOWN.lock().unwrap_or_else(PoisonError::into_inner).insert(note.clone()) {
             show(&note);
         }

@@ -35,7 +35,7 @@ use std::panic;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-use labsim::{Notes, Warning, WarningKind};
+use labsim::{Notes, RelaxedCheck, Warning, WarningKind};
 use parking_lot::{Condvar, Mutex};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
@@ -46,7 +46,7 @@ use crate::events::{Consequences, EventKind, Events, Groups, Hook, Number, Promi
 use crate::name::TestName;
 use crate::oracles::timing::Uneven;
 use crate::oracles::{self, evidence};
-use crate::rule::Objection;
+use crate::rule::{Objection, Rule};
 use crate::text;
 pub use active::{active, set_active};
 use attachments::Attachments;
@@ -233,6 +233,16 @@ impl Run {
     /// Warns that the test checks nothing here, and `why`. The caller then returns from the test.
     pub fn skipped(&self, why: impl fmt::Display) {
         self.add_warning(WarningKind::Skipped, &why);
+    }
+
+    /// Notes that the check of `rule` is off in this run, or less strict than usual. `cargo test`, `cargo lab` and the
+    /// grader show it once: "the rule RULE was not fully checked: WHY". So `why` must not name a server, a term or a
+    /// time.
+    pub fn check_relaxed(&self, rule: &Rule, why: impl fmt::Display) {
+        labsim::observe(|| {
+            let warning = RelaxedCheck { rule: rule.id.to_owned(), why: why.to_string() }.encode();
+            self.shared.notes.lock().warn(warning.kind, &warning.text);
+        });
     }
 
     fn add_warning(&self, kind: WarningKind, text: &dyn fmt::Display) {
