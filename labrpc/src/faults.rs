@@ -8,7 +8,8 @@ use crate::draws::Draws;
 /// How a caller learns that its request or the reply was dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Notice {
-    /// The call resolves [`Lost`](crate::RpcError::Lost) at once.
+    /// The call resolves [`Lost`](crate::RpcError::Lost) without waiting for its timeout: after 20 ms, or after
+    /// the delay of the request if that is longer.
     AtOnce,
     /// The caller gets no notice: the call resolves [`TimedOut`](crate::RpcError::TimedOut) after its
     /// timeout.
@@ -79,7 +80,7 @@ impl Faults {
     }
 
     /// The labs' unreliable network: requests are delayed by up to 26 ms, and one in ten messages is lost,
-    /// which the caller learns at once.
+    /// which the caller learns within that time.
     pub fn unreliable() -> Self {
         Faults {
             request_delay_max: Duration::from_millis(26),

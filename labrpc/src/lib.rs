@@ -70,8 +70,8 @@
 //! moment. If the client is [closed](Network::close) or the network dropped, all calls of the client resolve
 //! [`Stopped`](RpcError::Stopped). The first event decides. Otherwise a call resolves `TimedOut` after
 //! [`call_timeout`](NetworkOptions::call_timeout). If its handler is still running then, the call waits until
-//! the handler ends, and after that only for the latency of the reply. A call that the network itself fails
-//! takes at least 0.1 ms.
+//! the handler ends, and after that only for the latency of the reply. A call that cannot be sent, or
+//! whose request or reply is dropped, takes at least 20 ms to fail. So a caller may repeat it without a pause.
 //!
 //! If a handler returns `Stopped`, the server sends no answer, and the caller sees an unreachable server, as
 //! in step 2. If a handler panics, the call resolves `Lost`. Other errors go to the caller unchanged.

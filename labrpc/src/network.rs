@@ -95,7 +95,7 @@ impl Network {
     }
 
     /// Closes a client: its pending calls resolve [`Stopped`](crate::RpcError::Stopped) now, later ones after
-    /// 0.1 ms. Requests already sent still arrive.
+    /// 20 ms. Requests already sent still arrive.
     pub fn close(&self, client: &Client) {
         let woken = self.core.state.lock().close(&client.port.route);
         woken.wake();

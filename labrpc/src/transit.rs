@@ -40,9 +40,13 @@ use crate::state::{FaultFilter, Interceptor, State};
 use crate::task::Task;
 use crate::timer::Timer;
 
-/// The minimum duration of a call that the network itself ends. Without it, a loop of retries would stop a
-/// clock that moves only while threads wait.
-const REFUSAL_TIME: Duration = Duration::from_micros(100);
+/// The minimum time until the network fails a call. A caller that repeats each failed call at once then makes 50
+/// calls a second, and not thousands.
+const FAILURE_TIME: Duration = Duration::from_millis(20);
+
+/// The minimum of a caller's own timeout. Without it, a loop of retries would stop a clock that moves only while
+/// threads wait.
+const TIMEOUT_MIN: Duration = Duration::from_micros(100);
 
 /// The internals of a [`Network`](crate::Network).
 pub(crate) struct Core {
@@ -119,7 +123,7 @@ impl Core {
             Err(error) => {
                 state.link(route).pending.push(id, pending);
                 drop(guard);
-                self.end_after(REFUSAL_TIME, route, id, error);
+                self.end_after(FAILURE_TIME, route, id, error);
                 return (id, mailbox);
             }
         };
@@ -151,7 +155,7 @@ impl Core {
         let mut draws = Draws::new(route.seed.at(number));
         match reached {
             Ok(_) => self.launch(request, &treatment, &mut draws),
-            Err(Reason::CallerClosed) => self.end_after(REFUSAL_TIME, route, id, RpcError::Stopped),
+            Err(Reason::CallerClosed) => self.end_after(FAILURE_TIME, route, id, RpcError::Stopped),
             Err(_) => {
                 let delay = self.unreachable_delay(&treatment.faults, &mut draws);
                 self.end_after(delay, route, id, RpcError::TimedOut);
@@ -208,7 +212,7 @@ impl Core {
     fn lose(&self, packet: &Packet, reason: Reason, notice: Notice, noticed: Duration) {
         self.state.lock().observe(packet, Step::Dropped(reason));
         if notice == Notice::AtOnce {
-            self.end_after(noticed.max(REFUSAL_TIME), &packet.call.route, packet.call.id, RpcError::Lost);
+            self.end_after(noticed.max(FAILURE_TIME), &packet.call.route, packet.call.id, RpcError::Lost);
         }
     }
 
@@ -430,7 +434,7 @@ impl Core {
         let mut draws = Draws::new(call.route.seed.at(call.number).at(request.copy.into()));
         match way {
             Ok(()) => self.launch(reply, &treatment, &mut draws),
-            Err(Reason::Panicked) => self.end_after(REFUSAL_TIME, &call.route, call.id, RpcError::Lost),
+            Err(Reason::Panicked) => self.end_after(FAILURE_TIME, &call.route, call.id, RpcError::Lost),
             Err(Reason::Unanswered) => {
                 let delay = self.unreachable_delay(&treatment.faults, &mut draws);
                 self.end_after(delay, &call.route, call.id, RpcError::TimedOut);
@@ -477,7 +481,7 @@ impl Core {
 
     /// Makes a call time out after `time`, even if its handler is still running.
     pub(crate) fn give_up_after(&self, route: &Arc<Route>, call: CallId, time: Duration) {
-        let Some(due) = self.options.clock.now().checked_add(time.max(REFUSAL_TIME)) else { return };
+        let Some(due) = self.options.clock.now().checked_add(time.max(TIMEOUT_MIN)) else { return };
         let mut state = self.state.lock();
         let link = state.link(route);
         let Some(pending) = link.pending.get_mut(call) else { return };
@@ -535,7 +539,7 @@ impl Core {
     }
 
     fn unreachable_delay(&self, faults: &Faults, draws: &mut Draws) -> Duration {
-        faults.unreachable_delay(draws).max(REFUSAL_TIME).min(self.options.call_timeout)
+        faults.unreachable_delay(draws).max(FAILURE_TIME).min(self.options.call_timeout)
     }
 
     fn of_allowed_size(&self, bytes: Vec<u8>) -> Outcome {

@@ -75,7 +75,10 @@ fn messages_can_be_dropped_with_either_notice() {
     for kind in [Kind::Request, Kind::Reply] {
         for (notice, error) in [(Notice::AtOnce, RpcError::Lost), (Notice::ByTimeout, RpcError::TimedOut)] {
             let (world, recorder) = fated(kind, Fate::Drop(notice));
-            assert_eq!(world.calls.next(&Number(0)).wait(), Err(error));
+            let (reply, time) = timed(|| world.calls.next(&Number(0)).wait());
+            assert_eq!(reply, Err(error));
+            // Regression test: the call failed after 0.1 ms, so a caller that repeated it at once made a storm.
+            assert!(time >= MS * 20, "{time:?}");
             assert_eq!(recorder.steps().last(), Some(&(kind, Step::Dropped(Reason::Intercepted))));
             recorder.check_conservation();
         }

@@ -31,7 +31,7 @@ fn a_lost_message_is_noticed_at_once_or_by_timeout() {
     let reply = Faults { reply_loss: 1.0, ..Faults::reliable() };
     for (kind, faults, handlers) in [(Kind::Request, request, 0), (Kind::Reply, reply, 1)] {
         for (loss_notice, error, time_range) in [
-            (Notice::AtOnce, RpcError::Lost, MS / 10..MS * 250),
+            (Notice::AtOnce, RpcError::Lost, MS * 20..MS * 250),
             (Notice::ByTimeout, RpcError::TimedOut, MS * 299..SOON),
         ] {
             let world = world(0, Faults { loss_notice, ..faults.clone() });

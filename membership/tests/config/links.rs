@@ -25,7 +25,7 @@ struct State {
     callers: Vec<usize>,
 }
 
-/// A lost message makes its call fail at once, so that a design which waits for each call is not held up.
+/// A lost message makes its call fail soon, so that a design which waits for each call is not held up.
 const LOST: Fate = Fate::Drop(Notice::AtOnce);
 
 impl Links {
