@@ -5,6 +5,7 @@
 use std::time::{Duration, Instant};
 
 use labrpc::{Fate, Faults, Notice};
+use labtest::events::Endpoint;
 use labtest::{Objection, rules};
 use raft::State;
 
@@ -445,15 +446,49 @@ fn catch_up_2B() {
                  of {SIZE} bytes: {why}"
             )
         });
+        check_loss_is_no_refusal(cfg, log);
     });
 }
 
-/// `start` and `state` do not wait for other servers. In this test no other server answers.
+/// Drops all messages of the leader, whose log is complete and has `log` bytes. Fails if the next leader floods it with
+/// that log.
+fn check_loss_is_no_refusal(cfg: &Config, log: u64) {
+    const SECONDS: u64 = 4;
+    // A leader needs to send no entry at all. This even allows the whole log with 30 heartbeats a second, and again
+    // after each of 50 failed calls.
+    let most = 100 * SECONDS * log;
+    let leader = cfg.check_one_leader();
+    cfg.phase(format!("all messages from and to server {leader}, the leader, are lost"));
+    cfg.network().intercept(move |message| {
+        let is_lost = [message.from, message.to].map(Endpoint::of).contains(&Endpoint::Server(leader));
+        if is_lost { Fate::Drop(Notice::AtOnce) } else { Fate::Default }
+    });
+    let before = cfg.bytes();
+    let too_many = || Some(cfg.bytes() - before).filter(|bytes| *bytes > most);
+    if let Some(bytes) = cfg.wait_until_asked(Duration::from_secs(SECONDS), too_many) {
+        let text = format!(
+            "the servers sent {bytes} bytes while the calls to server {leader} failed, although no server lacked an \
+             entry: a failed call is not a refusal, so the leader must not go back in its log after one"
+        );
+        cfg.fail_under(&rules::RPC_BUDGET, Objection::new(text).server(leader));
+    }
+}
+
+/// `start` and `state` wait neither for other servers, nor for a lock whose holder waits. This is the only test that
+/// such a holder fails. All others warn of it.
 #[test]
 fn calls_return_at_once_2B() {
     const AT_ONCE: Duration = Duration::from_millis(100);
     test(3, |cfg| {
+        cfg.forbid_waits_with_locks();
         cfg.one_retry("first", 3);
+        cfg.phase("the services are slow to take commands");
+        cfg.all().for_each(|server| cfg.set_busy(server, true));
+        call_all_servers(cfg);
+        cfg.all().for_each(|server| cfg.set_busy(server, false));
+        cfg.one_retry("second", 3);
+
+        cfg.phase("no server can reach another");
         let leader = cfg.check_one_leader();
         cfg.disconnect(cfg.after(leader, 1));
         cfg.disconnect(cfg.after(leader, 2));
@@ -479,7 +514,19 @@ fn calls_return_at_once_2B() {
             }
             cfg.sleep(Duration::from_millis(100));
         }
+        call_all_servers(cfg);
     });
+}
+
+/// Calls `start` and `state` of each server for a second, often enough to meet a thread that waits with their lock.
+fn call_all_servers(cfg: &Config) {
+    let until = Instant::now() + Duration::from_secs(1);
+    while Instant::now() < until {
+        for server in cfg.all() {
+            let _ = (cfg.start(server, cfg.random_command()), cfg.state(server));
+        }
+        cfg.sleep(Duration::from_millis(30));
+    }
 }
 
 /// Crashes, together with requests that come late or twice, and replies that overtake each other.

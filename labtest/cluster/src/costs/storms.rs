@@ -1,4 +1,5 @@
 //! [`Storms`]: finds a link on which far more calls are made than the work needs, in any lab and during any fault.
+//! A storm is a warning. Waste fails only the tests that have a budget of their own.
 //!
 //! Each link is a leaky bucket. Calls fill it, and time drains it at the rate that the link is allowed. A call is free
 //! if it is progress:
@@ -15,15 +16,12 @@ use std::time::Duration;
 use labrpc::Step;
 use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 
-use crate::events::{Content, Event, EventKind, Events, MessageStep, Number, Party};
-use crate::oracles::rules::RPC_BUDGET;
-use crate::rule::Objection;
-use crate::text::{seconds, thousands};
+use crate::events::{Content, Event, EventKind, Events, MessageStep, Party};
 
 /// Calls a second that a server may make to another of its group without progress, by its own clock. Heartbeats
 /// and repeated calls need up to 30: the noisiest correct variant, `quick-timeouts`, sends one every 35 ms. This rate
 /// also allows a pause of only 5 ms before each new attempt. A loop without a pause makes 500 calls a second if they
-/// are answered, and 10,000 if they fail at once.
+/// are answered, and at most 50 if they fail.
 const GROUP_RATE: u32 = 200;
 
 /// The same for any other link. A clerk that pauses for 10 ms after each round of the servers stays below it.
@@ -47,18 +45,6 @@ const WEIGHT_MAX: u32 = 4;
 
 /// How many different requests a link remembers. It then forgets them all, so a longer cycle is not noticed.
 const REQUESTS_MAX: usize = 4096;
-
-/// How many calls of a storm its report shows.
-const SHOWN: usize = 3;
-
-/// A link has exceeded its budget.
-#[derive(Debug)]
-pub(crate) enum Storm {
-    /// Between the servers of a group, which breaks the rule.
-    InGroup(Box<Objection>),
-    /// From a clerk, or to another group. The guides ask for no pause there, so this is the text of a warning.
-    OfClient(String),
-}
 
 /// The links of a run, by their callers.
 #[derive(Default)]
@@ -86,10 +72,6 @@ struct Link {
     credit: u64,
     /// When the bucket will be empty.
     empty_at: Duration,
-    /// When it last was empty, and the calls and bytes that have filled it since.
-    since: Duration,
-    calls: u64,
-    bytes: u64,
     is_reported: bool,
 }
 
@@ -99,8 +81,9 @@ impl Storms {
         slot(&mut self.servers, server).clock_excess = (ppm / 1_000_000).clamp(0, 1000) as u32;
     }
 
-    /// Looks at the latest event. `args` is the encoded request, if the event is a step of a message.
-    pub(crate) fn see(&mut self, event: &Event, args: &[u8], events: &Events) -> Option<Storm> {
+    /// Looks at the latest event. `args` is the encoded request, if the event is a step of a message. Returns
+    /// a warning if the event completes a storm.
+    pub(crate) fn see(&mut self, event: &Event, args: &[u8], events: &Events) -> Option<String> {
         match &event.what {
             EventKind::Accept { life, .. } => slot(&mut self.servers, life.server).work += 1,
             EventKind::Call { client, .. } => {
@@ -118,7 +101,7 @@ impl Storms {
         None
     }
 
-    fn call(&mut self, at: Duration, request: &MessageStep, args: &[u8], events: &Events) -> Option<Storm> {
+    fn call(&mut self, at: Duration, request: &MessageStep, args: &[u8], events: &Events) -> Option<String> {
         let caller = match request.from {
             Party::Server(from) if request.sender_lives => slot(&mut self.servers, from.server),
             Party::Server(_) => return None,
@@ -136,10 +119,7 @@ impl Storms {
             return None;
         }
         link.is_reported = true;
-        Some(match in_group {
-            true => Storm::InGroup(Box::new(objection(link, at, request, events))),
-            false => Storm::OfClient(warning(request)),
-        })
+        Some(warning(request, rate))
     }
 }
 
@@ -161,12 +141,7 @@ impl Link {
             self.credit = left;
             return false;
         }
-        if self.empty_at <= at {
-            (self.empty_at, self.since, self.calls, self.bytes) = (at, at, 0, 0);
-        }
-        self.empty_at += weight * interval;
-        self.calls += 1;
-        self.bytes += bytes as u64;
+        self.empty_at = self.empty_at.max(at) + weight * interval;
         self.empty_at - at > BURST * interval
     }
 }
@@ -207,43 +182,11 @@ fn digest(request: &MessageStep, args: &[u8]) -> u64 {
     }
 }
 
-fn objection(link: &Link, at: Duration, request: &MessageStep, events: &Events) -> Objection {
-    let (from, to, method) = (request.from, request.to, request.method);
-    let text = format!(
-        "{from} repeated its requests to {to} {} times in {}, with {} bytes, and made no progress. The last was \
-         `{method}`. Wait for a timer or for something new before you repeat a call.",
-        thousands(link.calls),
-        seconds(at - link.since),
-        thousands(link.bytes)
-    );
-    let servers = [from, to].into_iter().filter_map(server_of);
-    let objection = RPC_BUDGET.broken(text).servers(servers).shown_by(last_exchanges(request, events));
-    Objection { term: request.content.term(), ..objection }
-}
-
-/// The events of `request`, which was just sent, and of the last calls on its link that have ended: each request, and
-/// its reply or loss.
-fn last_exchanges(request: &MessageStep, events: &Events) -> Vec<Number> {
-    let (mut calls, mut shown) = (vec![request.call], Vec::new());
-    for event in events.kept().rev() {
-        let EventKind::Message(it) = &event.what else { continue };
-        let link = if it.is_reply { (it.to, it.from) } else { (it.from, it.to) };
-        let ends = matches!(it.step, Step::Dropped(_)) || it.is_reply && it.step == Step::Delivered;
-        if ends && link == (request.from, request.to) && calls.len() <= SHOWN && !calls.contains(&it.call) {
-            calls.push(it.call);
-            shown.push(event.number);
-        } else if !it.is_reply && it.step == Step::Sent && calls.contains(&it.call) {
-            shown.push(event.number);
-        }
-    }
-    shown
-}
-
 /// The text has no number of the run, so that the warnings of all seeds are shown as one.
-fn warning(request: &MessageStep) -> String {
+fn warning(request: &MessageStep, rate: u32) -> String {
     let caller = if request.from == Party::Client { "a clerk" } else { "a server" };
     format!(
-        "{caller} calls `{}` of one server more than {CLIENT_RATE} times a second and makes no progress: pause before \
+        "{caller} calls `{}` of one server more than {rate} times a second and makes no progress: pause before \
          you ask again (docs/rules/rpc-budget.md)",
         request.method
     )
@@ -257,28 +200,23 @@ mod tests {
 
     const HEARTBEAT: &str = "0>1 append 1 after 0/0 lost\n";
 
-    /// The first storm in a history of three servers, as a failure with its events or as a warning. Events are
+    /// The warning about the first storm in a history of three servers. Events are
     /// 0.1 ms apart, and a `wait` is a tenth as long as it says.
-    fn storm(history: &str) -> Option<Result<String, String>> {
+    fn storm(history: &str) -> Option<String> {
         storm_in(Groups::single(3), Storms::default(), history)
     }
 
-    fn storm_in(groups: Groups, mut storms: Storms, history: &str) -> Option<Result<String, String>> {
+    fn storm_in(groups: Groups, mut storms: Storms, history: &str) -> Option<String> {
         let mut script = Script::of("servers 3");
         script.recorder.set_groups(groups);
         for line in history.lines() {
             let known = script.events.len();
             script.line(line);
             for event in &script.events[known..] {
-                match storms.see(&Event { at: event.at / 10, ..event.clone() }, b"", &script.recorder) {
-                    None => {}
-                    Some(Storm::OfClient(warning)) => return Some(Ok(warning)),
-                    Some(Storm::InGroup(objection)) => {
-                        assert_eq!(objection.rule, Some(&RPC_BUDGET));
-                        let shown = |number: &u64| format!("\n{}", script.events[*number as usize].what);
-                        let shown: String = objection.evidence.iter().rev().map(shown).collect();
-                        return Some(Err(objection.text + &shown));
-                    }
+                let warning =
+                    storms.see(&Event { at: event.at / 10, ..event.clone() }, b"", &script.recorder);
+                if warning.is_some() {
+                    return warning;
                 }
             }
         }
@@ -290,18 +228,14 @@ mod tests {
     }
 
     #[test]
-    fn a_call_that_is_repeated_at_once_fails_and_the_exchange_is_shown() {
-        let report = storm(&HEARTBEAT.repeat(600)).unwrap().unwrap_err();
-        assert!(
-            report.starts_with("server 0 repeated its requests to server 1 521 times in 0.104 s"),
-            "{report}"
-        );
-        assert_eq!(report.matches("leader_commit 0: dropped").count(), SHOWN, "{report}");
-        let report = storm(&"0>1 vote 1 last 0/0 no\n".repeat(600)).unwrap().unwrap_err();
-        assert!(report.contains("server 1 -> server 0  vote refused"), "{report}");
-        assert!(storm(&"0>1 other lost\n".repeat(600)).unwrap().is_err());
+    fn a_call_that_is_repeated_without_a_pause_is_a_storm() {
+        let warning = storm(&HEARTBEAT.repeat(600)).unwrap();
+        assert!(warning.starts_with("a server calls") && warning.contains("200 times a second"), "{warning}");
+        assert_eq!(storm(&HEARTBEAT.repeat(500)), None);
+        assert!(storm(&"0>1 vote 1 last 0/0 no\n".repeat(600)).is_some());
+        assert!(storm(&"0>1 other lost\n".repeat(600)).is_some());
         let cycle = numbered(700, |it| format!("0>1 append 1 after {}/1 no\n", it % 50));
-        assert!(storm(&cycle).unwrap().is_err());
+        assert!(storm(&cycle).is_some());
     }
 
     #[test]
@@ -341,14 +275,14 @@ mod tests {
     }
 
     #[test]
-    fn a_storm_of_a_clerk_or_between_groups_is_a_warning() {
+    fn clerks_and_links_between_groups_have_a_lower_rate() {
         let (asks, calls) = ("clerk1: get k\n", "clerk1>0 other other\n");
-        let warning = storm(&(asks.to_owned() + &calls.repeat(600))).unwrap().unwrap();
+        let warning = storm(&(asks.to_owned() + &calls.repeat(600))).unwrap();
         assert!(warning.starts_with("a clerk calls `ask` of one server more than 100 times"), "{warning}");
         assert_eq!(storm(&format!("{asks}{calls}").repeat(2000)), None);
         let apart =
             storm_in(Groups::new(&[(0, 1), (100, 2)]), Storms::default(), &"0>1 other lost\n".repeat(600));
-        assert!(apart.unwrap().unwrap().starts_with("a server calls"));
+        assert!(apart.unwrap().contains("100 times a second"));
     }
 
     #[test]

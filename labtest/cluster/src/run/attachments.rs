@@ -13,6 +13,8 @@ pub struct Attachments {
     pub(crate) evidence: Vec<u8>,
     /// The summaries of the subjects, if the run passed.
     pub summary: Vec<String>,
+    /// Whether the test has called [`forbid_waits_with_locks`](super::Run::forbid_waits_with_locks).
+    pub forbids_waits_with_locks: bool,
 }
 
 /// An object that the run's reports describe. In the labs this is a [`Cluster`](crate::cluster::Cluster).

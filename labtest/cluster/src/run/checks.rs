@@ -62,6 +62,12 @@ impl Run {
         }
     }
 
+    /// Lets the run fail at its end if a thread has delayed a call of the test by waiting while it held a lock. Other
+    /// runs only warn of that. A test that calls this must provoke such waits with every seed.
+    pub fn forbid_waits_with_locks(&self) {
+        self.attached(|attached| attached.forbids_waits_with_locks = true);
+    }
+
     /// Fails the run because of something that a server did. It is called by threads of the harness, not by the test's
     /// own code. Does nothing if the server is already dead.
     pub fn fail_server(&self, incarnation: &Incarnation, objection: Objection) {

@@ -41,7 +41,7 @@ use rand::SeedableRng;
 use rand::rngs::StdRng;
 
 pub use crate::compat::run::*;
-use crate::costs::storms::{Storm, Storms};
+use crate::costs::storms::Storms;
 use crate::events::{Consequences, EventKind, Events, Groups, Hook, Number, Promise};
 use crate::name::TestName;
 use crate::oracles::timing::Uneven;
@@ -295,7 +295,8 @@ impl Run {
             let mut events = self.shared.events.lock();
             let number = events.next();
             let Consequences { objection, promise } = record(&mut events, at);
-            (objection.or_else(|| self.storm(&events, number, args)), promise)
+            self.warn_of_storm(&events, number, args);
+            (objection, promise)
         });
         if let Some(objection) = objection {
             self.object(*objection);
@@ -303,15 +304,12 @@ impl Run {
         promise
     }
 
-    /// The objection if this event completes a storm that breaks the rule. Warns of any other storm.
-    fn storm(&self, events: &Events, number: Number, args: &[u8]) -> Option<Box<Objection>> {
-        let storm = self.shared.storms.lock().see(events.get(number)?, args, events)?;
-        match storm {
-            _ if oracles::DisabledRules::here().all() => {}
-            Storm::InGroup(objection) => return Some(objection),
-            Storm::OfClient(warning) => self.warn(warning),
+    /// Warns if this event completes a storm.
+    fn warn_of_storm(&self, events: &Events, number: Number, args: &[u8]) {
+        let warning = events.get(number).and_then(|event| self.shared.storms.lock().see(event, args, events));
+        if let Some(warning) = warning.filter(|_| !oracles::DisabledRules::here().all()) {
+            self.warn(warning);
         }
-        None
     }
 
     /// Keeps a log line. Only an observer may call this.

@@ -1,7 +1,8 @@
 //! Judges the threads that have waited while they held a lock that others needed.
 //!
 //! A lock may be held during a wait on purpose, for example to keep the sends on the apply channel in order.
-//! So this is a warning, unless it also delays a call that must return at once.
+//! So this is a warning. It is a failure only if it also delays a call that must return at once, and only in a test that
+//! [exists for it](Run::forbid_waits_with_locks): one such mistake must not fail a whole lab.
 
 use std::time::Duration;
 
@@ -14,7 +15,7 @@ use crate::report::backtrace;
 use crate::rule::Objection;
 use crate::run::Run;
 
-/// A run fails if a call of the harness is delayed for this long: half of the usual time between two
+/// The rule is broken if a call of the harness is delayed for this long: half of the usual time between two
 /// heartbeats.
 const CALL_DELAY_MAX: Duration = Duration::from_millis(50);
 
@@ -25,11 +26,12 @@ pub(crate) fn judge(run: &Run, report: &RunReport<String>) {
     if !matches!(report.result, Ok(_) | Err(RunFailure::Reported(_))) {
         return;
     }
+    let is_forbidden = run.attached(|attached| attached.forbids_waits_with_locks);
     match objection(&report.blocking_holds) {
-        Some(objection) if report.result.is_ok() => run.judge_afterwards(|| Err(objection)),
         // The report of the failure names it as a cause.
-        Some(_) => {}
-        None => warnings(&report.blocking_holds).into_iter().for_each(|warning| run.warn(warning)),
+        Some(_) if report.result.is_err() => {}
+        Some(objection) if is_forbidden => run.judge_afterwards(|| Err(objection)),
+        _ => warnings(&report.blocking_holds).into_iter().for_each(|warning| run.warn(warning)),
     }
 }
 
@@ -50,17 +52,14 @@ pub(super) fn objection(holds: &[BlockingHold]) -> Option<Objection> {
     Some(Objection { place, ..objection })
 }
 
-/// One warning for each place. It has only the order of magnitude of the longest delay, so that the runs of a test
-/// share their warnings.
+/// One warning for each place. It has no number of the run, so that the warnings of all tests are shown as one.
 fn warnings(holds: &[BlockingHold]) -> Vec<String> {
     let mut shown: Vec<String> = Vec::new();
     let warning = |hold: &BlockingHold| {
         let (holder, _) = places(hold).filter(|(holder, _)| !shown.contains(holder))?;
         let text = format!(
-            "a thread {} while it holds a lock: {holder}. Another thread has waited at least {} ms for that lock \
-             (docs/rules/{}.md)",
+            "a thread {} while it holds a lock: {holder}. Other threads have had to wait for that lock (docs/rules/{}.md)",
             activity(hold),
-            10_u64.pow(hold.delay.as_millis().max(1).ilog10()),
             rules::NO_WAIT_WITH_LOCK.id,
         );
         shown.push(holder);
@@ -140,7 +139,8 @@ mod tests {
         let holds = [hold(900, &[LOCKS]), hold(49, &[LOCKS, CALLS])];
         assert!(objection(&holds).is_none());
         let [warning] = &warnings(&holds)[..] else { panic!("{:?}", warnings(&holds)) };
-        assert!(warning.contains("raft.rs:3:4. Another thread has waited at least 100 ms"), "{warning}");
+        assert!(warning.contains("raft.rs:3:4. Other threads have had to wait"), "{warning}");
+        assert_eq!(warnings(&holds), warnings(&[hold(2, &[LOCKS])]));
     }
 
     #[test]
