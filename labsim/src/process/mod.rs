@@ -15,6 +15,7 @@ mod child_portable;
 mod cpu_slots;
 pub mod debugger;
 pub(crate) mod env_vars;
+pub(crate) mod preflight;
 #[cfg(target_os = "linux")]
 pub(crate) mod protocol;
 mod real_time_slots;

@@ -13,6 +13,7 @@ use super::build_id::build_id;
 use super::child::{Assignment, Ended};
 use super::child_messages::Finished;
 use super::env_vars::EnvVars;
+use super::preflight;
 #[cfg(target_os = "linux")]
 use super::protocol::{Judge, Review, cpu_max};
 use super::result_file::write_result_file;
@@ -42,6 +43,7 @@ pub struct Test {
     notes: Option<Box<dyn FnOnce() -> Notes>>,
     variables: Vec<(&'static str, String)>,
     trims: bool,
+    preflight: Option<(String, Body)>,
     #[cfg(target_os = "linux")]
     review: Option<Review>,
 }
@@ -70,6 +72,7 @@ impl Test {
             notes: None,
             variables: Vec::new(),
             trims: false,
+            preflight: None,
             #[cfg(target_os = "linux")]
             review: None,
         }
@@ -115,6 +118,14 @@ impl Test {
         self
     }
 
+    /// Runs `check` before the first seed, in virtual time and in a process of its own. Every run can read the
+    /// [result](crate::preflight_result). Tests of one process with the same `key` share one such run. There is none in
+    /// real time, or without child processes.
+    pub fn preflight(mut self, key: String, check: impl FnOnce() -> String + Send + 'static) -> Test {
+        self.preflight = Some((key, Box::new(|_| check())));
+        self
+    }
+
     /// Declares that the harness applies [`trim`](crate::trim). Without this, a seed with a trim is refused.
     pub fn trims(mut self) -> Test {
         self.trims = true;
@@ -151,7 +162,7 @@ impl Test {
     }
 
     /// This function is not generic, so it is compiled once and not again for each test.
-    fn try_run_boxed(mut self, body: Body) -> Result<(), String> {
+    fn try_run_boxed(mut self, mut body: Body) -> Result<(), String> {
         let (vars, mut notes) = match EnvVars::read(self.known) {
             Ok(read) => read,
             Err(error) => fail(&error.to_string()),
@@ -182,6 +193,13 @@ impl Test {
             Assignment::received().filter(|assignment| assignment.task.test == self.name)
         {
             assignment.take_output();
+            if let Some((_, check)) = self.preflight.take().filter(|_| preflight::is_requested()) {
+                // The options of this test must not affect a result that other tests share.
+                let Options { handover, memory_max, .. } = self.options;
+                let options =
+                    Options { handover, memory_max, wall_max: preflight::WALL_MAX, ..Options::new(0) };
+                (self, body) = (Test::new(&self.name).options(options), check);
+            }
             self.options.seed = assignment.task.seed;
             self.options.record = assignment.task.record;
             let (finished, _) = self.run_here(real, Some(&assignment.task.locks), body);
@@ -189,6 +207,7 @@ impl Test {
         }
         #[cfg(target_os = "linux")]
         if let Some(judge) = Judge::asked() {
+            self.make_preflight(real);
             let seeds = self.seeds(real, false);
             let judged = judge.and_then(|judge| judge.run(&seeds, self.review.as_ref()));
             return judged.map_err(|error| format!("{}: no word with the grader: {error}", self.name));
@@ -197,6 +216,7 @@ impl Test {
         static ONCE: Once = Once::new();
         ONCE.call_once(|| notes.iter().for_each(|note| show(note)));
         if !vars.in_process && !platform::debugged() {
+            self.make_preflight(real);
             return in_children(&self, &vars, real);
         }
         self.options.seed = vars.seed.map_or_else(fresh_seed, |(seed, _)| seed);
@@ -217,6 +237,12 @@ impl Test {
         }
         println!("{}", success(&name, seed, 1, &finished));
         Ok(())
+    }
+
+    fn make_preflight(&mut self, real: bool) {
+        if let Some((key, _)) = self.preflight.take().filter(|_| !real) {
+            self.variables.extend(preflight::variable(&key, &self.name));
+        }
     }
 
     fn seeds(&self, real: bool, check: bool) -> Seeds<'_> {
