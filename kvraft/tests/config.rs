@@ -8,6 +8,7 @@
 mod clerk;
 mod compat;
 mod no_static_state;
+mod probe;
 
 use std::ops::Deref;
 use std::path::Path;
@@ -71,7 +72,10 @@ where
     F: Fn(&Config) + Send + Sync + 'static,
 {
     let setting = Setting { servers, net, max_raft_state, clerk: students };
-    labtest::run_reviewed(name, seeds, Some(kv::review), move |run| body(&Config::new(run, name, setting)));
+    let probes = vec![probe::probe(max_raft_state.is_some())];
+    labtest::run_probed(name, seeds, Some(kv::review), probes, move |run| {
+        body(&Config::new(run, name, setting))
+    });
 }
 
 /// Runs a test that must fail, and returns its report, or `None` if the test passes. Its files go into the

@@ -15,6 +15,7 @@
 //! | [`Run`] | one run of one test: clock, random streams, phases, interruptible waits, the first failure |
 //! | [`Cluster`] | servers on a simulated network that can be crashed, restarted, disconnected and connected |
 //! | [`Beside`] | a second cluster in the same process, with empty disks, which must start with an empty state |
+//! | [`Probe`] | how a lab stores and reads one value, for the check that its machines share no state |
 //! | [`Station`] | a machine for a client of the servers |
 //! | [`Incarnation`] | the life of a server between two crashes; knows which threads belong to it |
 //! | [`Applied`] | the record of applied commands, and the rules for applying |
@@ -60,6 +61,7 @@
 //! | layer | what it is |
 //! |---|---|
 //! | `runner` | the entry point of a test: runs its body for each seed, and reports the result |
+//! | `probe` | experiments that find state outside messages and disks |
 //! | `report` | everything that users see: reports, event logs, pages, log lines |
 //!
 //! No file here depends on a particular solution: the `tests/` folder of each lab tells the cluster how to make its
@@ -71,6 +73,7 @@
 #[path = "../tests/unit/clusters.rs"]
 mod clusters;
 mod compat;
+mod probe;
 mod report;
 mod runner;
 
@@ -101,9 +104,12 @@ pub use labsim::unsupported;
 pub use name::TestName;
 pub use oracles::evidence::Review;
 pub use oracles::{RULES, rules};
+pub use probe::{Probe, ProbeCluster, ProbeServer};
 pub use report::timeline_page::timeline_page;
 pub use rule::{Judged, Objection, Rule};
 pub use run::threads::shielded;
-pub use run::{ClientHost, Incarnation, Run, Speed, Subject, Task, panic_message};
-pub use runner::{objection, run, run_named, run_reviewed, run_seeds, skips_optional};
+pub use run::{ClientHost, Incarnation, RepliesSoFar, Run, Speed, Subject, Task, panic_message};
+pub use runner::{
+    DEFAULT_SEEDS, objection, run, run_named, run_probed, run_reviewed, run_seeds, skips_optional,
+};
 pub use text::{count, seconds, servers, show, thousands};

@@ -4,6 +4,7 @@
 
 mod agreement;
 mod links;
+mod probe;
 mod requests;
 
 use std::ops::{Deref, Range};
@@ -35,7 +36,9 @@ pub(crate) fn members_test<F: Fn(&Config) + Send + Sync + 'static>(members: usiz
 /// The body is boxed so that this function is compiled once, and not for each test.
 fn run(name: TestName, initial: Members, peers: usize, body: Box<dyn Fn(&Config) + Send + Sync>) {
     if !labtest::skips_optional(name, contract::is_begun()) {
-        labtest::run_named(name, move |run| body(&Config::new(run, initial.clone(), peers)));
+        labtest::run_probed(name, labtest::DEFAULT_SEEDS, None, vec![probe::probe()], move |run| {
+            body(&Config::new(run, initial.clone(), peers))
+        });
     }
 }
 

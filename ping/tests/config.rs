@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use labrpc::{Faults, Network, NetworkOptions};
 use labtest::events::{Content, Endpoint};
-use labtest::{ClientHost, Cluster, Node, NodeContext, Run, Task, TestName, no_preempt};
+use labtest::{ClientHost, Cluster, Node, NodeContext, Probe, ProbeServer, Run, Task, TestName, no_preempt};
 use parking_lot::Mutex;
 use ping::{PingClient, PingServer, PingService, Pinger, TallyReply};
 
@@ -72,7 +72,28 @@ pub(crate) fn ping_test<F>(faults: Faults, body: F)
 where
     F: Fn(&Config) + Send + Sync + 'static,
 {
-    labtest::run_named(TestName::of::<F>(), move |run| body(&Config::new(run, faults)));
+    labtest::run_probed(TestName::of::<F>(), labtest::DEFAULT_SEEDS, None, vec![probe()], move |run| {
+        body(&Config::new(run, faults))
+    });
+}
+
+/// The work by which the harness checks that machines share no state. The value is the name of a client.
+fn probe() -> Probe {
+    fn pinger(name: &str, mut servers: Vec<labrpc::Client>) -> Pinger {
+        Pinger::new(name, PingClient::new(servers.remove(SERVER)))
+    }
+    Probe {
+        work: "a ping and a tally",
+        // Only the last step makes the server save its counts.
+        is_due: false,
+        servers: 1,
+        holders: &[&[SERVER]],
+        durable: 0..1,
+        snapshots: false,
+        start: |context, _| ProbeServer::of(Server(PingServer::new(context.disk))),
+        write: |cluster, value| _ = pinger(value, cluster.clients()).ping(),
+        read: |cluster| pinger("reader", cluster.readers_clients()).tally().by_client.into_keys().collect(),
+    }
 }
 
 impl Config {
@@ -134,7 +155,9 @@ impl Client {
     pub(crate) fn ping(&mut self) -> u64 {
         let last = self.last();
         let asked = self.cfg.run.client_asks(&self.name, "ping", "", None);
+        let replies = self.cfg.replies_to(&self.name);
         let number = self.pinger.ping();
+        self.cfg.check_replied(&self.name, replies, &|| "`ping` returned".to_owned());
         self.cfg.run.client_told(asked, Some(&number.to_string()));
         let (before, crashes) = no_preempt(|| {
             let mut answers = self.cfg.answers.lock();

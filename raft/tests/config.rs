@@ -8,6 +8,7 @@ mod elections;
 mod final_catch_up;
 mod leaders;
 mod no_static_state;
+mod probe;
 
 use std::ops::{Deref, RangeInclusive};
 use std::sync::Arc;
@@ -23,6 +24,7 @@ use rand::rngs::StdRng;
 
 use crate::{shadow, wire};
 use elections::Elections;
+use probe::probes;
 
 /// Time in which a cluster should elect a leader. It is enough for several elections.
 pub(crate) const ELECTION: Duration = Duration::from_secs(1);
@@ -89,7 +91,7 @@ pub(crate) fn targeted_test<F>(
 type Body = Box<dyn Fn(&Config) + Send + Sync>;
 
 pub(crate) fn run_targeted(name: TestName, servers: usize, net: Net, snapshots: bool, body: Body) {
-    labtest::run_seeds(name, TARGETED_SEEDS, move |run| {
+    labtest::run_probed(name, TARGETED_SEEDS, None, probes(name, snapshots), move |run| {
         let cfg = Config::new(run, servers, net, snapshots);
         cfg.disturb();
         body(&cfg);
@@ -97,11 +99,9 @@ pub(crate) fn run_targeted(name: TestName, servers: usize, net: Net, snapshots: 
 }
 
 fn run(name: TestName, servers: usize, net: Net, snapshots: bool, body: Body) {
-    // Labs 2A and 2B come before persistence.
-    let persists = !["2A", "2B"].iter().any(|lab| name.short().ends_with(lab));
-    labtest::run_named(name, move |run| {
+    labtest::run_probed(name, labtest::DEFAULT_SEEDS, None, probes(name, snapshots), move |run| {
         let cfg = Config::new(run, servers, net, snapshots);
-        if persists {
+        if persists(name) {
             // Check one promise of each run. The seed decides whether it is an early or a late one.
             let sample = 1 << (run.seed() % 7);
             cfg.cluster.hold_to_promises(move |nth| nth == sample, shadow::question);
@@ -110,6 +110,11 @@ fn run(name: TestName, servers: usize, net: Net, snapshots: bool, body: Body) {
         cfg.check_no_needless_election();
         cfg.end_in_silence();
     });
+}
+
+/// Labs 2A and 2B come before persistence.
+fn persists(test: TestName) -> bool {
+    !["2A", "2B"].iter().any(|lab| test.short().ends_with(lab))
 }
 
 /// A cluster under test. Clones refer to the same cluster.

@@ -1,6 +1,8 @@
 //! The harness of the suite: the controller's servers, each with its Raft peer, and clerks that ask them. Most
 //! of it is [`labkit`].
 
+mod probe;
+
 use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::sync::Arc;
@@ -75,7 +77,7 @@ pub(crate) fn ctrler_test<F>(faults: Faults, body: F)
 where
     F: Fn(&Config) + Send + Sync + 'static,
 {
-    labtest::run_seeds(TestName::of::<F>(), SEEDS, move |run| {
+    labtest::run_probed(TestName::of::<F>(), SEEDS, None, vec![probe::probe()], move |run| {
         let cfg = Config::new(run, faults.clone());
         body(&cfg);
         cfg.check_all_servers();

@@ -8,6 +8,7 @@ mod clerk;
 mod compat;
 mod message_control;
 mod owners;
+mod probe;
 mod shard_trace;
 mod waiting_report;
 
@@ -153,7 +154,7 @@ where
     F: Fn(&Config) + Send + Sync + 'static,
 {
     let name = TestName::of::<F>();
-    labtest::run_reviewed(name, SEEDS, Some(kv::review), move |run| {
+    labtest::run_probed(name, SEEDS, Some(kv::review), vec![probe::probe(limit.is_some())], move |run| {
         let cfg = Config::new(run, name, net, limit);
         body(&cfg);
         cfg.phase("answers by group");

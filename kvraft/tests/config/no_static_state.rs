@@ -1,4 +1,5 @@
 //! Checks that servers keep no state in statics: a second cluster in the same process must begin empty.
+//! Unlike the probe, this works in real time too.
 
 use kvraft::{Clerk, KvClient};
 use labtest::{FreshCluster, rules, show};
@@ -22,7 +23,7 @@ impl Config {
             );
         }
         let value = value.join();
-        self.check_under(&rules::PERSIST_BEFORE_ANSWER, value.is_empty(), || {
+        self.check_under(&rules::NO_SHARED_STATE, value.is_empty(), || {
             format!(
                 "servers that started with empty disks returned {} for {key:?}, expected \"\": keep a server's \
                  state on its disk and nowhere else. A `static` survives a simulated crash, but not a real one.",

@@ -3,11 +3,13 @@
 //!
 //! All answers to clerks are recorded, and judged when the run is over.
 
+mod probe;
+
 use std::ops::Deref;
 
 use kvreplicated::{Clerk, KvClient, KvServer, KvService};
 use labkit::scenarios::ReplicatedStore;
-use labkit::versioned::{TestClerk, TestClerks};
+use labkit::versioned::{self, TestClerk, TestClerks};
 use labkit::{MessageControl, Setup, Testbed, raft_decoder, versioned_store};
 pub(crate) use labkit::{NO_SNAPSHOTS, Net};
 use labnode::State;
@@ -24,7 +26,10 @@ where
     F: Fn(&Config) + Send + Sync + 'static,
 {
     let name = TestName::of::<F>();
-    labtest::run_seeds(name, SEEDS, move |run| body(&Config::new(run, name, servers, net, max_raft_state)));
+    let probes = vec![probe::probe(max_raft_state.is_some())];
+    labtest::run_probed(name, SEEDS, Some(versioned::review), probes, move |run| {
+        body(&Config::new(run, name, servers, net, max_raft_state))
+    });
 }
 
 /// A cluster under test. Clones refer to the same cluster.
@@ -65,13 +70,17 @@ impl Node for Server {
     }
 }
 
+impl Server {
+    fn new(context: NodeContext, max_raft_state: Option<usize>) -> Server {
+        let peers = context.peers.into_iter().map(RaftClient::new).collect();
+        let kv = KvServer::new(peers, context.me, context.disk, max_raft_state);
+        Server { raft: kv.raft(), kv }
+    }
+}
+
 impl Config {
     fn new(run: &Run, name: TestName, servers: usize, net: Net, max_raft_state: Option<usize>) -> Config {
-        let make = move |context: NodeContext| {
-            let peers = context.peers.into_iter().map(RaftClient::new).collect();
-            let kv = KvServer::new(peers, context.me, context.disk, max_raft_state);
-            Server { raft: kv.raft(), kv }
-        };
+        let make = move |context| Server::new(context, max_raft_state);
         let testbed =
             Testbed::new(run, Setup { decoder: raft_decoder!(raft), ..Setup::new(servers, net) }, make);
         let clerks = TestClerks::new(&testbed, name);

@@ -7,6 +7,7 @@
 
 mod controller;
 mod message_control;
+mod probe;
 mod published;
 
 use std::ops::{Deref, Range};
@@ -15,7 +16,7 @@ use std::time::Duration;
 
 use kvsharded::{Clerk, Config as Configuration, Controller, Gid, Group, GroupService, MakeEnd};
 use kvsingle::{KvClient, KvServer, KvService};
-use labkit::versioned::{TestClerk, TestClerks};
+use labkit::versioned::{self, TestClerk, TestClerks};
 use labkit::{Endpoint, Groups, Setup, Testbed, raft_decoder, versioned_store};
 pub(crate) use labkit::{NO_SNAPSHOTS, Net};
 use labnode::State;
@@ -62,7 +63,7 @@ pub(crate) fn sharded_test<F>(net: Net, groups: usize, limit: Option<usize>, bod
 where
     F: Fn(&Config) + Send + Sync + 'static,
 {
-    labtest::run_seeds(TestName::of::<F>(), SEEDS, move |run| {
+    run(TestName::of::<F>(), limit, move |run| {
         let cfg = Config::new(run, TestName::of::<F>(), net, groups, limit);
         cfg.start_group(1);
         cfg.init();
@@ -76,7 +77,7 @@ pub(crate) fn targeted_test<F>(limit: Option<usize>, body: F)
 where
     F: Fn(&Config) + Send + Sync + 'static,
 {
-    labtest::run_seeds(TestName::of::<F>(), SEEDS, move |run| {
+    run(TestName::of::<F>(), limit, move |run| {
         let cfg = Config::new(run, TestName::of::<F>(), Net::Near, 2, limit);
         cfg.start_group(1);
         cfg.start_group(2);
@@ -94,7 +95,11 @@ where
     F: Fn(&Config) + Send + Sync + 'static,
 {
     let name = TestName::of::<F>();
-    labtest::run_seeds(name, SEEDS, move |run| body(&Config::new(run, name, Net::Near, 2, NO_SNAPSHOTS)));
+    run(name, NO_SNAPSHOTS, move |run| body(&Config::new(run, name, Net::Near, 2, NO_SNAPSHOTS)));
+}
+
+fn run(name: TestName, limit: Option<usize>, body: impl FnOnce(&Run) + Send + 'static) {
+    labtest::run_probed(name, SEEDS, Some(versioned::review), probe::probes(name, limit.is_some()), body);
 }
 
 /// The servers, clerks and controllers under test. Clones refer to the same ones.

@@ -3,14 +3,15 @@
 //! All answers to clerks are recorded, and judged when the run is over.
 
 mod locks;
+mod probe;
 
 use std::ops::Deref;
 
 use kvsingle::{Clerk, KvClient, KvServer, KvService};
 pub(crate) use labkit::Net;
-use labkit::versioned::{TestClerk, TestClerks};
+use labkit::versioned::{self, TestClerk, TestClerks};
 use labkit::{MessageControl, Setup, Testbed, versioned_store};
-use labtest::{Node, Run, TestName};
+use labtest::{Node, Probe, Run, TestName};
 
 pub(crate) use locks::{Answers, Locks};
 
@@ -19,8 +20,19 @@ const SEEDS: u32 = 10;
 
 /// Runs a test with an empty server on this network.
 pub(crate) fn server_test<F: Fn(&Config) + Send + Sync + 'static>(net: Net, body: F) {
+    run(net, probe::of_store(), body);
+}
+
+/// Like [`server_test`], for a test of the lock.
+pub(crate) fn lock_test<F: Fn(&Config) + Send + Sync + 'static>(net: Net, body: F) {
+    run(net, probe::of_lock(), body);
+}
+
+fn run<F: Fn(&Config) + Send + Sync + 'static>(net: Net, probe: Probe, body: F) {
     let name = TestName::of::<F>();
-    labtest::run_seeds(name, SEEDS, move |run| body(&Config::new(run, name, net)));
+    labtest::run_probed(name, SEEDS, Some(versioned::review), vec![probe], move |run| {
+        body(&Config::new(run, name, net))
+    });
 }
 
 /// A server under test. Clones refer to the same server.

@@ -5,12 +5,12 @@ use std::time::Duration;
 use kvsingle::{LockError, MAX_KEY_BYTES};
 use labkit::Workers;
 
-use crate::config::{Answers, Config, Locks, Net, server_test};
+use crate::config::{Answers, Config, Locks, Net, lock_test};
 
 /// A lock can be acquired again after its release, and `acquire` waits for that.
 #[test]
 fn lock_basic_KV2() {
-    server_test(Net::Reliable, |cfg| {
+    lock_test(Net::Reliable, |cfg| {
         let locks = Locks::new(cfg);
         let [mut first, mut second] = [(); 2].map(|()| locks.handle(&locks.clerk(Answers::Unchanged), "l"));
         first.acquire();
@@ -28,7 +28,7 @@ fn lock_basic_KV2() {
 /// Locks with different names are independent, even if they use the same clerk.
 #[test]
 fn lock_nested_KV2() {
-    server_test(Net::Reliable, |cfg| {
+    lock_test(Net::Reliable, |cfg| {
         let locks = Locks::new(cfg);
         let clerk = locks.clerk(Answers::Unchanged);
         let mut handles = ["a", "b"].map(|name| locks.handle(&clerk, name));
@@ -44,7 +44,7 @@ fn lock_nested_KV2() {
 /// A wrong use returns an error, and leaves the lock as it is.
 #[test]
 fn lock_misuse_KV2() {
-    server_test(Net::Reliable, |cfg| {
+    lock_test(Net::Reliable, |cfg| {
         let locks = Locks::new(cfg);
         let [mut holder, mut other] = [(); 2].map(|()| locks.handle(&locks.clerk(Answers::Unchanged), "l"));
         holder.acquire();
@@ -67,31 +67,31 @@ fn lock_misuse_KV2() {
 /// One client takes the lock again and again.
 #[test]
 fn lock_one_client_reliable_KV2() {
-    server_test(Net::Reliable, |cfg| contend(cfg, 1, Answers::Unchanged));
+    lock_test(Net::Reliable, |cfg| contend(cfg, 1, Answers::Unchanged));
 }
 
 /// At most one of many clients holds the lock.
 #[test]
 fn lock_many_clients_reliable_KV2() {
-    server_test(Net::Reliable, |cfg| contend(cfg, 10, Answers::Unchanged));
+    lock_test(Net::Reliable, |cfg| contend(cfg, 10, Answers::Unchanged));
 }
 
 /// A client must not wait for a lock that it has taken itself with an uncertain put.
 #[test]
 fn lock_one_client_unreliable_KV2() {
-    server_test(Net::Unreliable, |cfg| contend(cfg, 1, Answers::Unchanged));
+    lock_test(Net::Unreliable, |cfg| contend(cfg, 1, Answers::Unchanged));
 }
 
 /// At most one of many clients holds the lock, while messages are lost.
 #[test]
 fn lock_many_clients_unreliable_KV2() {
-    server_test(Net::Unreliable, |cfg| contend(cfg, 10, Answers::Unchanged));
+    lock_test(Net::Unreliable, |cfg| contend(cfg, 10, Answers::Unchanged));
 }
 
 /// `Maybe` is neither a success nor a failure. Here half of all puts return it.
 #[test]
 fn lock_often_maybe_KV2() {
-    server_test(Net::Reliable, |cfg| contend(cfg, 5, Answers::OftenMaybe));
+    lock_test(Net::Reliable, |cfg| contend(cfg, 5, Answers::OftenMaybe));
 }
 
 /// For 2 s, each client acquires the lock, holds it for 10 ms and releases it.

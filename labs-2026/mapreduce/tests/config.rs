@@ -5,6 +5,7 @@
 
 mod journal;
 mod machine;
+mod probe;
 mod shared;
 mod store;
 mod workload;
@@ -14,7 +15,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use labrpc::{Client, Faults, Network, NetworkOptions};
-use labtest::events::Content;
+use labtest::events::{Content, Endpoint};
 use labtest::{Cluster, Node, NodeContext, Run, TestName};
 use mapreduce::{Coordinator, CoordinatorClient, CoordinatorService};
 use rand::rngs::StdRng;
@@ -74,8 +75,11 @@ pub(crate) fn job_test<F>(workload: fn(&mut StdRng) -> Workload, workers: usize,
 where
     F: Fn(&Job) + Send + Sync + 'static,
 {
-    labtest::run_named(TestName::of::<F>(), move |run| {
-        body(&Job::new(run, workload(&mut run.rng("inputs")), workers));
+    let (name, probes) = (TestName::of::<F>(), vec![probe::probe()]);
+    labtest::run_probed(name, labtest::DEFAULT_SEEDS, Some(shared::review), probes, move |run| {
+        let job = Job::new(run, workload(&mut run.rng("inputs")), workers);
+        body(&job);
+        run.leave_evidence(job.shared.evidence());
     });
 }
 
@@ -183,7 +187,8 @@ impl Job {
         self.cluster.connect(worker);
         let Some((Server::Worker(client), life)) = self.cluster.node(worker) else { return };
         self.shared.state(|state| state.running.insert(worker));
-        let machine = Machine { shared: self.shared.clone(), life: life.clone() };
+        let replies = self.replies_to(&Endpoint::Server(worker).to_string());
+        let machine = Machine { shared: self.shared.clone(), life: life.clone(), replies };
         life.spawn("worker".into(), move || machine.run(CoordinatorClient::new(client)));
     }
 

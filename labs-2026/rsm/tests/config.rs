@@ -1,6 +1,7 @@
 //! The harness of the suite: three servers that replicate a counter with the student's library.
 
 mod counter;
+mod probe;
 mod submit;
 
 use std::ops::Deref;
@@ -27,7 +28,12 @@ const TRIES: usize = 5;
 
 /// Runs a test with three connected servers. They make a snapshot when their Raft state has `max_raft_state` bytes.
 pub(crate) fn rsm_test<F: Fn(&Config) + Send + Sync + 'static>(max_raft_state: Option<usize>, body: F) {
-    labtest::run_seeds(TestName::of::<F>(), SEEDS, move |run| body(&Config::new(run, max_raft_state)));
+    let probes = vec![probe::probe(max_raft_state.is_some())];
+    labtest::run_probed(TestName::of::<F>(), SEEDS, Some(counter::review), probes, move |run| {
+        let cfg = Config::new(run, max_raft_state);
+        body(&cfg);
+        run.leave_evidence(cfg.ledger.evidence());
+    });
 }
 
 /// A cluster under test.

@@ -31,6 +31,11 @@ pub trait Recordable: Model<Input: Clone + Send + 'static> + Default + 'static {
     /// The answer as the event log and the timeline show it. `None` if it only says that the operation is done.
     fn shown<'a>(input: &Self::Input, answer: &'a Answer<Self>) -> Option<Cow<'a, str>>;
 
+    /// Whether a clerk can give this answer only after a server's reply. It needs none to refuse a key that is too long.
+    fn needs_reply(_input: &Self::Input, _answer: &Answer<Self>) -> bool {
+        false
+    }
+
     /// Finds an operation that was executed twice, if that explains why the operations `core` contradict each
     /// other. Operations are given by their places in the history.
     fn executed_twice(_history: &History<Self::Input, Self::Output>, _core: &[usize]) -> Option<usize> {
@@ -198,9 +203,11 @@ impl<M: Recordable> ClerkLog<M> {
     /// Runs `operation`, which executes `input`. Records it in the history and in the run's stream of events.
     pub fn record(&self, input: &M::Input, operation: impl FnOnce() -> Answer<M>) -> Answer<M> {
         let ClerkHistory { run, recording, .. } = &*self.history;
+        let clerk = observe(|| Endpoint::Clerk(self.clerk).to_string());
+        let replies = run.replies_to(&clerk);
         let (number, call) = observe(|| {
             let Request { name, key, value } = M::request(input);
-            let number = run.client_asks(&Endpoint::Clerk(self.clerk).to_string(), name, key, value);
+            let number = run.client_asks(&clerk, name, key, value);
             recording.lock().event_numbers.entry(self.clerk as u64).or_default().push(number);
             (number, self.log.call(input.clone()).note(format!("from {}", seconds(run.elapsed()))))
         });
@@ -209,6 +216,11 @@ impl<M: Recordable> ClerkLog<M> {
             call.returned_with(|| recording.lock().answers.store(input, &answer));
             run.client_told(number, M::shown(input, &answer).as_deref());
         });
+        if M::needs_reply(input, &answer) {
+            run.check_replied(&clerk, replies, &|| {
+                format!("{} returned", M::default().describe(input, None))
+            });
+        }
         answer
     }
 }

@@ -57,6 +57,7 @@ mod log_sizes;
 mod message_control;
 mod network;
 mod recent_calls;
+mod review;
 pub mod scenarios;
 mod setup;
 pub mod shards;

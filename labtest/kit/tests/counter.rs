@@ -77,6 +77,10 @@ impl Recordable for Counter {
     fn shown<'a>((): &(), answer: &'a u64) -> Option<Cow<'a, str>> {
         Some(answer.to_string().into())
     }
+
+    fn needs_reply((): &(), _: &u64) -> bool {
+        true
+    }
 }
 
 // The harness.
@@ -205,6 +209,15 @@ fn a_clerk_without_an_answer_is_reported_at_the_line_of_the_test() {
         ["increment of clerk 0, called at", "tests/counter.rs:", "within 30 s", "it reaches no server"];
     assert_fails(true, &parts, |cfg| {
         cfg.clerk(&[]).increment();
+    });
+}
+
+#[test]
+fn a_right_answer_without_a_reply_has_no_cause() {
+    assert_fails(true, &["increment returned, although no call of clerk 0", "answers-have-causes"], |cfg| {
+        let mut clerk = cfg.clerk(&[0]);
+        clerk.increment();
+        clerk.clerk.execute(&(), || 2);
     });
 }
 

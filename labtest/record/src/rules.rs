@@ -95,6 +95,10 @@ rules! {
 CHECKED {
     safety APPLIED_IN_ORDER "applied-in-order", "section 5.3; figure 2, rules for all servers 1":
         "a server applies each entry exactly once, in log order, starting from index 1 or from its snapshot";
+    safety ANSWERS_HAVE_CAUSES "answers-have-causes", "the contract of the labs":
+        "every result follows from calls that went through the network or the given store";
+    safety NO_SHARED_STATE "no-shared-state", "the contract of the labs":
+        "machines share nothing but messages, and a server keeps nothing across a crash but its disk";
     progress CALLS_RETURN "calls-return", "section 5.3":
         "`start`, `state` and `snapshot` return at once";
     progress NO_DEADLOCK "no-deadlock", "the contract of the labs":

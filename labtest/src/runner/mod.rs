@@ -17,6 +17,7 @@ use parking_lot::Mutex;
 use crate::name::TestName;
 use crate::oracles;
 use crate::oracles::evidence::{self, Review};
+use crate::probe::{self, Probe};
 use crate::report::stuck::blocking_holds;
 use crate::report::style::{self, Style};
 use crate::report::{Report, logger};
@@ -34,7 +35,7 @@ const WALL_MAX: Duration = Duration::from_secs(150);
 
 /// How many seeds each test runs in virtual time, unless `LAB_RUNS` or `LAB_SEED` says otherwise. With this number, lab
 /// 2B passes in about a second.
-const RUNS: u32 = 20;
+pub const DEFAULT_SEEDS: u32 = 20;
 
 /// A schedule that preempts threads only where they wait.
 const CALM: Schedule = Schedule::Uniform { alloc_one_in: 0, sync_one_in: 0 };
@@ -85,7 +86,7 @@ pub fn run<F: FnOnce(&Run) + Send + 'static>(body: F) {
 
 /// Does the same as [`run`]. It is for wrappers, whose closure is not written in the test itself.
 pub fn run_named(name: TestName, body: impl FnOnce(&Run) + Send + 'static) {
-    run_seeds(name, RUNS, body);
+    run_seeds(name, DEFAULT_SEEDS, body);
 }
 
 /// Does the same as [`run_named`], with a different default for the number of seeds. It is for very long tests.
@@ -101,15 +102,34 @@ pub fn run_reviewed(
     review: Option<Review>,
     body: impl FnOnce(&Run) + Send + 'static,
 ) {
-    run_body_of(name, seeds, review, Box::new(body));
+    run_probed(name, seeds, review, Vec::new(), body);
+}
+
+/// Does the same as [`run_reviewed`]. Every run fails if one of the `probes` finds state outside messages and disks.
+pub fn run_probed(
+    name: TestName,
+    seeds: u32,
+    review: Option<Review>,
+    probes: Vec<Probe>,
+    body: impl FnOnce(&Run) + Send + 'static,
+) {
+    run_body_of(name, seeds, review, probes, Box::new(body));
 }
 
 type Body = Box<dyn FnOnce(&Run) + Send>;
 
 /// This function is not generic, so it is compiled once and not again for each test.
-fn run_body_of(name: TestName, seeds: u32, review: Option<Review>, body: Body) {
+fn run_body_of(name: TestName, seeds: u32, review: Option<Review>, probes: Vec<Probe>, body: Body) {
     filter::refuse_miswritten_lab(name);
+    let is_probed = !probes.is_empty();
+    let body = Box::new(move |run: &Run| {
+        if is_probed {
+            probe::enforce(run);
+        }
+        body(run);
+    });
     let (test, body) = prepare(name, seeds, Style::of_output(), None, body);
+    let test = if is_probed { probe::add_preflight(test, probes) } else { test };
     test.review(move |evidence| evidence::review(evidence, review)).run(body);
 }
 

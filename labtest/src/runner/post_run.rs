@@ -110,8 +110,12 @@ fn judge(
     if !matches!(report.result, Ok(_) | Err(labsim::RunFailure::Reported(_))) {
         return files;
     }
-    for judge in run.attached(|attached| std::mem::take(&mut attached.judges)) {
-        let Err(finding) = judge() else { continue };
+    let judges = run.attached(|attached| std::mem::take(&mut attached.judges));
+    let mut findings: Vec<Objection> = judges.into_iter().filter_map(|judge| judge().err()).collect();
+    if findings.is_empty() && report.result.is_ok() {
+        findings.extend(run.uncaused_result());
+    }
+    for finding in findings {
         files.extend(finding.file.iter().map(|file| format!("{file}\n")));
         let elapsed = report.elapsed;
         run.progress(|progress| {

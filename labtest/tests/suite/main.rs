@@ -4,6 +4,7 @@
 static ALLOC: labtest::Alloc = labtest::Alloc;
 
 mod crash;
+mod probe;
 mod reports;
 mod review;
 mod root;

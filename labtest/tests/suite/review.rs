@@ -47,7 +47,7 @@ fn warns() {
 
 /// The result that a grader receives for one seed of `test`, with these variables set. No oracle watches in the run
 /// itself.
-fn judged(test: &str, variables: &[&str]) -> SeedResult {
+pub(crate) fn judged(test: &str, variables: &[&str]) -> SeedResult {
     let request = Request { nonce: *b"sixteen bytes...", seeds: vec![5] };
     let (mut ours, theirs) = UnixStream::pair().unwrap();
     let mut command = Command::new(std::env::current_exe().unwrap());

@@ -1,4 +1,5 @@
 //! Checks that servers keep no state in statics: a second cluster in the same process must begin empty.
+//! Unlike the probe, this works in real time too.
 
 use crossbeam_channel::Receiver;
 use labnode::{ApplyMsg, State};
@@ -44,7 +45,7 @@ impl Config {
             Server { raft, applied }
         });
         for (server, begins) in fresh.nodes().iter().map(Node::state).enumerate() {
-            self.check_under(&rules::PERSIST_BEFORE_ANSWER, begins.term < term, || {
+            self.check_under(&rules::NO_SHARED_STATE, begins.term < term, || {
                 format!(
                     "server {server} started with an empty disk, but in term {}: {NOWHERE_ELSE}",
                     begins.term
@@ -60,7 +61,7 @@ impl Config {
                 "servers that started with empty disks elected no leader within 5 s",
             );
         };
-        self.check_under(&rules::PERSIST_BEFORE_ANSWER, start.index == 1, || {
+        self.check_under(&rules::NO_SHARED_STATE, start.index == 1, || {
             format!(
                 "servers that started with empty disks put their first command at index {}, expected 1: {NOWHERE_ELSE}",
                 start.index
@@ -75,7 +76,7 @@ impl Config {
                 );
             };
             let is_first = matches!(&first, ApplyMsg::Command { index: 1, command } if command == b"first");
-            self.check_under(&rules::PERSIST_BEFORE_ANSWER, is_first, || {
+            self.check_under(&rules::NO_SHARED_STATE, is_first, || {
                 format!(
                     "server {server} started with an empty disk and first applied {first:?}, expected the first command, at \
                      index 1: {NOWHERE_ELSE}"

@@ -92,7 +92,9 @@ impl TestController {
     #[track_caller]
     pub(crate) fn query(&mut self) -> Configuration {
         let before = self.cfg.latest().num;
+        let replies = self.cfg.replies_to(&self.name);
         let config = self.supervise("query", |controller| controller.query());
+        self.cfg.check_replied(&self.name, replies, &|| "`query` returned".to_owned());
         self.record("query returned", &config, before);
         config
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use kvsingle::{Lock, LockError, PutError, Store};
 use labkit::versioned::{self, TestClerk};
@@ -40,6 +41,8 @@ pub(crate) struct LockClerk {
     number: usize,
     answers: Answers,
     state: Mutex<(TestClerk, StdRng)>,
+    /// Number of its puts that may have taken effect.
+    writes: AtomicU64,
 }
 
 /// A handle to a lock.
@@ -47,6 +50,7 @@ pub(crate) struct TestLock {
     lock: Lock,
     name: String,
     clerk: usize,
+    store: Arc<LockClerk>,
     locks: Locks,
 }
 
@@ -59,12 +63,18 @@ impl Locks {
         let clerk = self.cfg.clerk();
         let number = clerk.number();
         let random = self.cfg.rng(&format!("answers to clerk {number}"));
-        Arc::new(LockClerk { number, answers, state: Mutex::new((clerk, random)) })
+        Arc::new(LockClerk { number, answers, state: Mutex::new((clerk, random)), writes: AtomicU64::new(0) })
     }
 
     pub(crate) fn handle(&self, clerk: &Arc<LockClerk>, name: &str) -> TestLock {
         let lock = Lock::new(clerk.clone(), name);
-        TestLock { lock, name: name.to_owned(), clerk: clerk.number, locks: self.clone() }
+        TestLock {
+            lock,
+            name: name.to_owned(),
+            clerk: clerk.number,
+            store: clerk.clone(),
+            locks: self.clone(),
+        }
     }
 }
 
@@ -76,7 +86,11 @@ impl Store for LockClerk {
     fn put(&self, key: &str, value: &str, version: u64) -> Result<(), PutError> {
         let (clerk, random) = &mut *self.state.lock();
         let doubts = self.answers == Answers::OftenMaybe && random.random_bool(0.5);
-        match clerk.put(key, value, version) {
+        let result = clerk.put(key, value, version);
+        if matches!(result, Ok(()) | Err(versioned::PutError::Maybe)) {
+            self.writes.fetch_add(1, Ordering::SeqCst);
+        }
+        match result {
             Ok(()) | Err(versioned::PutError::Version) if doubts => Err(PutError::Maybe),
             Ok(()) => Ok(()),
             Err(versioned::PutError::NoKey) => Err(PutError::NoKey),
@@ -88,17 +102,21 @@ impl Store for LockClerk {
 }
 
 impl TestLock {
-    /// Acquires the lock. Fails if another handle holds it then.
+    /// Acquires the lock. Fails if another handle holds it then, or if the store knows nothing of it.
     #[track_caller]
     pub(crate) fn acquire(&mut self) {
+        let writes = self.store.writes.load(Ordering::SeqCst);
         self.check_acquire(Ok(()));
-        let TestLock { name, clerk, locks, .. } = self;
+        let TestLock { name, clerk, store, locks, .. } = self;
         if let Some(other) = no_preempt(|| locks.holders.lock().insert(name.clone(), *clerk)) {
             locks.cfg.fail(format!(
                 "clerk {clerk} has acquired the lock {name:?} while clerk {other} holds it: each handle needs an id \
                  of its own, and after `Maybe` only a get can tell who has won"
             ));
         }
+        locks.cfg.check_under(&rules::ANSWERS_HAVE_CAUSES, store.writes.load(Ordering::SeqCst) > writes, || {
+            format!("clerk {clerk} has acquired the lock {name:?}, although no put of this `acquire` has taken effect")
+        });
     }
 
     #[track_caller]

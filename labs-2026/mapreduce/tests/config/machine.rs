@@ -4,7 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{io, thread};
 
-use labtest::{Incarnation, Objection, seconds};
+use labtest::events::Endpoint;
+use labtest::{Incarnation, Objection, RepliesSoFar, seconds};
 use mapreduce::{Application, CoordinatorClient, FileSystem};
 
 use super::journal::{Fate, Point};
@@ -21,6 +22,8 @@ const ATTEMPTS_MAX: u32 = 15;
 pub(super) struct Machine {
     pub(super) shared: Arc<Shared>,
     pub(super) life: Arc<Incarnation>,
+    /// The replies to its earlier lives.
+    pub(super) replies: RepliesSoFar,
 }
 
 impl Machine {
@@ -60,6 +63,12 @@ impl Machine {
         let run = self.life.run();
         let (event, released) =
             self.shared.state(|it| it.journal.enter(point, self.life.server(), run.elapsed()));
+        if point.is_task() {
+            let worker = self.life.server();
+            run.check_replied(&Endpoint::Server(worker).to_string(), self.replies, &|| {
+                format!("worker {worker} began {point}")
+            });
+        }
         if point.is_task() && event.attempt == ATTEMPTS_MAX {
             self.fail(&format!(
                 "runs {point} for the {ATTEMPTS_MAX}th time: does the coordinator learn of its end?"

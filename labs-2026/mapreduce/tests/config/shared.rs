@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 
 use super::journal::Journal;
 use super::store::Store;
-use super::workload::Workload;
+use super::workload::{Workload, check_lines};
 
 pub(super) struct Shared {
     pub(super) workload: Workload,
@@ -38,6 +38,18 @@ pub(super) fn task_of_output(name: &str) -> Option<usize> {
     name.strip_prefix("mr-out-")?.parse().ok().filter(|task| output(*task) == name)
 }
 
+/// For each reduce task of a job that is done: the lines of a sequential run, and the output.
+type Evidence = Vec<(BTreeSet<String>, Option<Vec<u8>>)>;
+
+/// The grader's second check of the output.
+pub(super) fn review(evidence: &[u8]) -> Result<(), String> {
+    let tasks: Evidence = labcodec::decode(evidence).map_err(|_| "the job's output cannot be read")?;
+    tasks.into_iter().enumerate().try_for_each(|(task, (lines, bytes))| {
+        let checked = bytes.map_or(Err("is missing".to_owned()), |bytes| check_lines(lines, &bytes));
+        checked.map_err(|what| format!("{} {what}", output(task)))
+    })
+}
+
 impl Shared {
     pub(super) fn new(workload: Workload) -> Shared {
         let state = State { store: Store::with(&workload.inputs), ..State::default() };
@@ -47,6 +59,16 @@ impl Shared {
     /// Reads or changes the state. A crash does not stop a worker's thread while it does so.
     pub(super) fn state<T>(&self, f: impl FnOnce(&mut State) -> T) -> T {
         shielded(|| f(&mut self.state.lock()))
+    }
+
+    /// The record for [`review`].
+    pub(super) fn evidence(&self) -> Vec<u8> {
+        let tasks: Evidence = self.state(|state| {
+            let file = |task| state.store.get(&output(task)).ok().map(|file| file.bytes.clone());
+            let tasks = (0..self.workload.n_reduce()).filter(|_| state.is_done);
+            tasks.map(|task| (self.workload.lines(task), file(task))).collect()
+        });
+        labcodec::encode(&tasks).unwrap_or_default()
     }
 
     /// The name of an input for which no call of `map` has returned.

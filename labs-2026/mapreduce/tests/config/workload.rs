@@ -107,16 +107,24 @@ impl Workload {
 
     /// Checks the output of a reduce task, whose lines may be in any order. The error says what the file has or lacks.
     pub(super) fn check_output(&self, task: usize, bytes: &[u8]) -> Result<(), String> {
-        let Some(keys) = self.buckets.get(task) else {
+        if task >= self.n_reduce() {
             return Err(format!("belongs to no task: the last is reduce task {}", self.n_reduce() - 1));
-        };
-        let line = |(key, values): (&String, &Vec<String>)| format!("{key} {}", (self.reduce)(values));
-        let mut missing: BTreeSet<String> = keys.iter().map(line).collect();
-        if let Some(wrong) = String::from_utf8_lossy(bytes).lines().find(|line| !missing.remove(*line)) {
-            return Err(format!("has the line {wrong:?}, which is wrong, repeated or another task's"));
         }
-        missing.first().map_or(Ok(()), |line| Err(format!("lacks the line {line:?}")))
+        check_lines(self.lines(task), bytes)
     }
+
+    /// The lines of a reduce task's output.
+    pub(super) fn lines(&self, task: usize) -> BTreeSet<String> {
+        self.buckets[task].iter().map(|(key, values)| format!("{key} {}", (self.reduce)(values))).collect()
+    }
+}
+
+/// Checks that a file has exactly these lines. The error says what it has or lacks.
+pub(super) fn check_lines(mut missing: BTreeSet<String>, bytes: &[u8]) -> Result<(), String> {
+    if let Some(wrong) = String::from_utf8_lossy(bytes).lines().find(|line| !missing.remove(*line)) {
+        return Err(format!("has the line {wrong:?}, which is wrong, repeated or another task's"));
+    }
+    missing.first().map_or(Ok(()), |line| Err(format!("lacks the line {line:?}")))
 }
 
 fn sorted(values: &[String]) -> Vec<&str> {

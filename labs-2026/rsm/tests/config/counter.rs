@@ -1,5 +1,6 @@
 //! [`Counter`]: the state machine of the tests. It checks that all servers apply the same operations.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use labtest::{Incarnation, Objection, Rule, no_preempt, rules};
@@ -39,6 +40,8 @@ struct Entries {
     submitted: u64,
     /// The numbers of the operations, in the order in which they were first applied.
     applied: Vec<u64>,
+    /// Each count that any server has reached, with the operation by which it did.
+    steps: BTreeSet<(usize, u64)>,
     /// The count of each server.
     counts: [usize; ALL.len()],
 }
@@ -56,6 +59,11 @@ impl Ledger {
         })
     }
 
+    /// The record for the grader's [`review`].
+    pub(super) fn evidence(&self) -> Vec<u8> {
+        self.with(|entries| labcodec::encode(&entries.steps).unwrap_or_default())
+    }
+
     /// Describes a server that does not have the newest count, if there is one.
     pub(super) fn straggler(&self) -> Option<String> {
         self.with(|Entries { applied, counts, .. }| {
@@ -67,6 +75,19 @@ impl Ledger {
             ))
         })
     }
+}
+
+/// Checks again that each count belongs to one operation, and each operation to one count.
+pub(super) fn review(evidence: &[u8]) -> Result<(), String> {
+    let steps: BTreeSet<(usize, u64)> =
+        labcodec::decode(evidence).map_err(|_| "the applied operations cannot be read")?;
+    let (counts, operations): (BTreeSet<_>, BTreeSet<_>) = steps.iter().copied().unzip();
+    if counts.len().min(operations.len()) < steps.len() {
+        return Err(
+            "the servers did not apply the same operations, once each and in the same order".to_owned()
+        );
+    }
+    Ok(())
 }
 
 impl Counter {
@@ -99,7 +120,8 @@ impl StateMachine for Counter {
 
     fn apply(&mut self, Increment { number, .. }: Increment) -> Counted {
         let count = self.count + 1;
-        let (expected, first) = self.ledger.with(|Entries { applied, .. }| {
+        let (expected, first) = self.ledger.with(|Entries { applied, steps, .. }| {
+            steps.insert((count, number));
             if applied.len() < count {
                 applied.push(number);
             }

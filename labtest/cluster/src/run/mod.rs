@@ -10,11 +10,12 @@
 //! | `threads` | finds the server that a thread belongs to |
 //! | `active`, `panics` | turn a panic in a thread of the active run into a failure |
 //! | `trimmed`, `trimming` | the state of a shortened run, and its decisions to leave out random events |
-//! | `checks`, `speed`, `calls`, `task`, `tap`, `client_host`, `files` | the actions of a run: fail, measure, call servers, start helpers, watch a network, write files |
+//! | `checks`, `causes`, `speed`, `calls`, `task`, `tap`, `client_host`, `files` | the actions of a run: fail, measure, call servers, start helpers, watch a network, write files |
 
 mod active;
 mod attachments;
 mod calls;
+mod causes;
 mod checks;
 mod client_host;
 mod failure;
@@ -51,6 +52,8 @@ use crate::text;
 pub use active::{active, set_active};
 use attachments::Attachments;
 pub use attachments::Subject;
+use causes::Causes;
+pub use causes::RepliesSoFar;
 pub use client_host::ClientHost;
 pub use failure::Failure;
 pub use incarnation::Incarnation;
@@ -103,6 +106,8 @@ pub struct Shared {
     pub lines: Mutex<LogBuffer>,
     pub notes: Mutex<Notes>,
     pub(crate) storms: Mutex<Storms>,
+    /// Only observers lock this field.
+    causes: Mutex<Causes>,
     /// Wakes threads in [`Run::wait_until`] when the epoch has changed or the run is over.
     changed: Condvar,
     /// Wakes threads in [`Run::sleep`] when the run is over.
@@ -151,6 +156,7 @@ impl Run {
             lines: Mutex::default(),
             notes: Mutex::default(),
             storms: Mutex::default(),
+            causes: Mutex::default(),
             changed: Condvar::new(),
             over: Condvar::new(),
             news: Condvar::new(),

@@ -14,6 +14,7 @@ pub(crate) struct Tap {
 impl Tap {
     /// `neutral` translates a message to the paper's terms.
     pub(crate) fn new(run: &Run, neutral: fn(&Method, &dyn AnyMessage) -> Content) -> Tap {
+        run.begin_counting_replies();
         Tap { run: run.clone(), neutral }
     }
 }
@@ -33,6 +34,7 @@ impl Tap {
         if event.step == Step::Sent {
             self.run.count_message();
         }
+        self.run.count_reply(event);
         let promise = self.run.note_with(event.envelope.args, |events, at| {
             place.into_iter().for_each(|place| events.called(event.envelope.call, place));
             events.message(at, event, self.neutral)

@@ -3,15 +3,12 @@
 
 use std::collections::HashMap;
 
-use labcodec::Limits;
 use linearizability::models::{KvInput, KvStore};
-use linearizability::{History, Operation, Options, Returned, Text, TextPool, Verdict, check};
+use linearizability::{History, Operation, Returned, Text, TextPool};
 use serde::{Deserialize, Serialize};
 
-use crate::history::CONFIGURATIONS;
+use crate::review::{self, LIMITS};
 
-/// Limits of the evidence. An operation takes some hundred bytes, so no run comes near them.
-const LIMITS: Limits = Limits::new().max_bytes(1 << 28).max_memory(1 << 29);
 /// Maximum length of a value, in bytes. No test has longer ones.
 const VALUE_MAX: usize = 1 << 24;
 
@@ -69,16 +66,7 @@ fn stored<'a>(op: &'a Operation<KvInput, Text>, last: &mut HashMap<&'a str, &'a 
 /// Checks whether the history in a run's evidence is linearizable, for [`labtest::run_reviewed`]. The error says
 /// why not.
 pub fn review(evidence: &[u8]) -> Result<(), String> {
-    let unreadable = || "the clerks' history cannot be read".to_owned();
-    let history = decode(evidence).ok_or_else(unreadable)?;
-    let options = Options { configurations: CONFIGURATIONS, ..Options::default() };
-    match check(&KvStore, &history, &options) {
-        Verdict::Linearizable(_) => Ok(()),
-        Verdict::Violation(violation) => {
-            Err(format!("the clerks' answers contradict each other: {}", violation.sentence))
-        }
-        Verdict::Unknown(why) => Err(format!("the check of the clerks' answers was inconclusive: {why}")),
-    }
+    review::check_again::<KvStore>(decode(evidence))
 }
 
 fn decode(evidence: &[u8]) -> Option<History<KvInput, Text>> {

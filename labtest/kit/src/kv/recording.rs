@@ -23,6 +23,10 @@ impl Recordable for KvStore {
         matches!(input, KvInput::Get { .. }).then(|| answer.into())
     }
 
+    fn needs_reply(input: &KvInput, _: &String) -> bool {
+        !matches!(input, KvInput::Append { value, .. } if value.is_empty())
+    }
+
     fn executed_twice(history: &History<KvInput, Text>, core: &[usize]) -> Option<usize> {
         executed_twice(history, core)
     }

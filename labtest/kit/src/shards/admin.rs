@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::sync::Arc;
 
+use labtest::events::Endpoint;
 use labtest::rules;
 
 use super::configurations::{Configuration, Configurations};
@@ -66,7 +67,12 @@ impl<K, C, R: Debug> Admin<K, C, R> {
     #[track_caller]
     pub fn query(&mut self, number: Option<u64>) -> C {
         let query = self.contract.query;
+        let replies = self.configurations.run.replies_to(&self.name);
         let answer = self.call(format!("query({number:?}) of {}", self.name), |clerk| query(clerk, number));
+        // A clerk may remember a numbered configuration, but must ask for the latest.
+        if number.is_none() && Endpoint::of(&self.name).clerk().is_some() {
+            self.configurations.run.check_replied(&self.name, replies, &|| "query(None) returned".to_owned());
+        }
         let config = (self.contract.configuration)(&answer);
         // A lower number is right if the configuration does not exist yet.
         if let Some(asked) = number.filter(|&asked| asked < config.number) {

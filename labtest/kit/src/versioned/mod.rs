@@ -2,6 +2,7 @@
 
 mod attempts;
 mod clerk;
+mod evidence;
 mod load;
 mod newest;
 pub mod scenarios;
@@ -9,6 +10,8 @@ pub mod scenarios;
 use std::borrow::Cow;
 
 pub use clerk::{TestClerk, TestClerks};
+pub use evidence::review;
+use linearizability::History;
 pub use linearizability::models::{PutError, VersionedInput, VersionedOutput, VersionedStore};
 pub use load::{Tally, keep_writing};
 
@@ -57,5 +60,13 @@ impl Recordable for VersionedStore {
             VersionedInput::Get { .. } => answer.to_string(),
             VersionedInput::Put { version, .. } => format!("{answer} at version {version}"),
         }))
+    }
+
+    fn needs_reply(_: &VersionedInput, answer: &VersionedOutput) -> bool {
+        matches!(answer, VersionedOutput::Get(Some(_)) | VersionedOutput::Put(Ok(())))
+    }
+
+    fn evidence(history: &History<VersionedInput, VersionedOutput>) -> Option<Vec<u8>> {
+        Some(evidence::encode(history))
     }
 }

@@ -1,0 +1,25 @@
+//! The work by which the harness checks that machines share no state: see [`Probe`].
+
+use kvreplicated::{Clerk, KvClient};
+use labrpc::Client;
+use labtest::{Probe, ProbeServer};
+
+use super::Server;
+
+pub(super) fn probe(snapshots: bool) -> Probe {
+    Probe {
+        work: "a put and a get",
+        is_due: true,
+        servers: 3,
+        holders: &[&[0, 1, 2]],
+        durable: 0..3,
+        snapshots,
+        start: |context, limit| ProbeServer::of(Server::new(context, limit)),
+        write: |cluster, value| _ = clerk(cluster.clients()).put("k", value, 0),
+        read: |cluster| clerk(cluster.readers_clients()).get("k").unwrap_or_default().0,
+    }
+}
+
+fn clerk(servers: Vec<Client>) -> Clerk {
+    Clerk::new(servers.into_iter().map(KvClient::new).collect())
+}

@@ -1,0 +1,88 @@
+//! The work by which the harness checks that machines share no state: see [`Probe`].
+
+use std::thread;
+
+use kvsharded::{Clerk, Config as Configuration, Controller, Gid};
+use labkit::{ELECTION, Endpoint};
+use labrpc::Client;
+use labtest::{Probe, ProbeCluster, ProbeServer, TestName};
+
+use super::{STORE, Server, connections, members};
+
+pub(super) fn probes(test: TestName, snapshots: bool) -> Vec<Probe> {
+    let recovers = !test.short().ends_with("5A");
+    [of_shard(snapshots)].into_iter().chain(recovers.then(of_change)).collect()
+}
+
+/// It needs the store and two groups.
+fn of_shard(snapshots: bool) -> Probe {
+    Probe {
+        work: "a put, a move of its shard and a get",
+        is_due: true,
+        servers: 7,
+        holders: &[&[1, 2, 3], &[4, 5, 6]],
+        durable: 1..7,
+        snapshots,
+        start: |context, limit| ProbeServer::of(Server::new(context, limit)),
+        write: put_and_move,
+        read: |cluster| clerk(&cluster.readers_clients()).get("k").unwrap_or_default().0,
+    }
+}
+
+fn put_and_move(cluster: &ProbeCluster, value: &str) {
+    let (mut controller, first) = (controller(&cluster.clients()), Configuration::first(names(1)));
+    controller.init_config(&first).expect("the store is empty");
+    _ = clerk(&cluster.clients()).put("k", value, 0);
+    let next = with_shard_moved(first, names(2));
+    controller.change_config_to(&next).expect("no controller competes");
+    assert!(controller.query() == next, "the change is published");
+}
+
+/// A change that one controller has begun must reach the next through the store.
+fn of_change() -> Probe {
+    Probe {
+        work: "a change that another controller has begun",
+        holders: &[&[STORE]],
+        durable: 0..0,
+        write: begin_change,
+        read: |cluster| {
+            let mut controller = controller(&cluster.readers_clients());
+            controller.init_controller();
+            format!("{:?}", controller.query().groups)
+        },
+        ..of_shard(false)
+    }
+}
+
+/// The value is part of the names of the new group's servers. The controller reaches only the store.
+fn begin_change(cluster: &ProbeCluster, value: &str) {
+    let (clients, first) = (cluster.clients(), Configuration::first(names(1)));
+    let mut controller = controller(&clients);
+    controller.init_config(&first).expect("the store is empty");
+    clients[STORE + 1..].iter().for_each(|client| cluster.network().enable(client, false));
+    let next = with_shard_moved(first, names(2).iter().map(|name| format!("{name}/{value}")).collect());
+    thread::spawn(move || controller.change_config_to(&next));
+    thread::sleep(ELECTION / 2);
+}
+
+/// The next configuration, in which group 2 has these servers and the shard of the key.
+fn with_shard_moved(mut config: Configuration, servers: Vec<String>) -> Configuration {
+    config.num += 1;
+    config.groups.insert(2, servers);
+    config.shards[kvsharded::shard_of("k")] = 2;
+    config
+}
+
+fn names(gid: Gid) -> Vec<String> {
+    members(gid).map(|server| Endpoint::Server(server).to_string()).collect()
+}
+
+/// It finds a server by the part of its name before a slash.
+fn controller(clients: &[Client]) -> Controller {
+    let (store, make_end) = connections(clients, |server| server);
+    Controller::new(store, std::sync::Arc::new(move |name| make_end(name.split('/').next().unwrap_or(name))))
+}
+
+fn clerk(clients: &[Client]) -> Clerk {
+    Clerk::new(controller(clients), connections(clients, |server| server).1)
+}

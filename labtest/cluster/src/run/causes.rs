@@ -1,0 +1,66 @@
+//! Checks that a client's result follows from a reply, and not from memory that all machines of a run share.
+
+use labrpc::{Event, Kind, Step};
+use litemap::LiteMap;
+
+use super::Run;
+use crate::events::is_of_the_paper;
+use crate::oracles::rules::ANSWERS_HAVE_CAUSES;
+use crate::rule::Objection;
+
+#[derive(Default)]
+pub(crate) struct Causes {
+    /// The number of replies by their receiver, without those of Raft. `None` if no network is watched.
+    replies: Option<LiteMap<String, u64>>,
+    /// The first result without a cause.
+    objection: Option<Objection>,
+}
+
+/// The number of replies that servers had sent to a machine at some moment.
+#[derive(Clone, Copy, Debug)]
+pub struct RepliesSoFar(Option<u64>);
+
+impl Run {
+    fn causes<T>(&self, f: impl FnOnce(&mut Causes) -> T) -> T {
+        labsim::observe(|| f(&mut self.shared.causes.lock()))
+    }
+
+    pub(super) fn begin_counting_replies(&self) {
+        self.causes(|causes| causes.replies = causes.replies.take().or(Some(LiteMap::new())));
+    }
+
+    /// A reply counts when it is sent, which is certainly before its receiver acts on it.
+    pub(super) fn count_reply(&self, Event { envelope, step }: &Event<'_>) {
+        if (envelope.kind, *step) == (Kind::Reply, Step::Sent) && !is_of_the_paper(envelope.method) {
+            self.causes(|causes| {
+                if let Some(replies) = &mut causes.replies {
+                    *replies.entry(envelope.to.to_owned()).or_default() += 1;
+                }
+            });
+        }
+    }
+
+    /// Counts the replies to the machine with this name. Call it before an operation, and
+    /// [`check_replied`](Run::check_replied) afterwards.
+    pub fn replies_to(&self, machine: &str) -> RepliesSoFar {
+        RepliesSoFar(
+            self.causes(|causes| Some(causes.replies.as_ref()?.get(machine).map_or(0, |count| *count))),
+        )
+    }
+
+    /// Makes the run fail at its end, unless a server has replied to `machine` since `before`. `result` describes the
+    /// result that needs a reply: "clerk 2's put returned". The run goes on, because a wrong answer says more.
+    pub fn check_replied(&self, machine: &str, before: RepliesSoFar, result: &dyn Fn() -> String) {
+        if before.0.is_some() && before.0 == self.replies_to(machine).0 {
+            let text = || format!("{}, although no call of {machine} was answered for it", result());
+            self.causes(|causes| {
+                causes.objection.get_or_insert_with(|| ANSWERS_HAVE_CAUSES.broken(text()));
+            });
+        }
+    }
+
+    /// The objection to the first result without a cause. Call it when the run is over.
+    pub fn uncaused_result(&self) -> Option<Objection> {
+        self.causes(|causes| causes.objection.take())
+    }
+}

@@ -1,0 +1,244 @@
+//! Three experiments that find state outside messages and disks, without reading the formats of either.
+//!
+//! Each runs in copies of a process in which no code under test has run. Copies have the same schedule and the same
+//! random numbers, so two of them differ only by the value that they store.
+//!
+//! 1. **Messages.** Two copies store different values. A machine that receives the same bytes in both has not learnt
+//!    its value from a message.
+//! 2. **Neighbours.** Two clusters in one copy store different values. Each must return its own.
+//! 3. **Disks.** One copy stores a value, and its servers restart. The other stores another value, and its servers
+//!    restart from the first copy's disks. They must return the first value too.
+//!
+//! Why they never accuse a correct solution: on separate machines, neither a neighbour nor the memory of a crashed
+//! server has any effect. A counter for ids is harmless, because it advances alike in both copies. Each experiment has a
+//! control, so a solution that is unfinished or has another bug is not accused either.
+
+use std::thread;
+use std::time::Duration;
+
+use super::plan::{MAX_RAFT_STATE, Probe, ProbeCluster, READER};
+use crate::events::Endpoint;
+use crate::oracles::rules::{ANSWERS_HAVE_CAUSES, NO_SHARED_STATE};
+use crate::rule::Rule;
+use crate::text;
+
+/// The two values consist of one of these letters. They are long enough to cause a snapshot.
+const FIRST: &str = "A";
+const SECOND: &str = "B";
+const VALUE_LETTERS: usize = MAX_RAFT_STATE + 200;
+
+/// Virtual time for the work of one cluster.
+const PATIENCE: Duration = Duration::from_secs(20);
+/// Time for followers to catch up and make their snapshots.
+const SETTLE: Duration = Duration::from_millis(300);
+
+/// With how many schedules an experiment must fail while its control works, if it only gets no value. A bug that
+/// depends on chance does that with a probability below 0.1 %, whatever its own probability is.
+const SCHEDULES: usize = 8;
+
+/// The reason why a solution has not passed.
+pub(super) enum Finding {
+    Broken(&'static Rule, String),
+    Undecided(String),
+}
+
+/// The result of a copy.
+enum Outcome {
+    /// The expected value was read. The data are the experiment's measurements.
+    Right(Vec<Vec<u8>>),
+    /// The other value was read, which no bug of a solution without shared state can do.
+    Foreign,
+    /// Neither value was read, or the solution has panicked or hung.
+    Nothing,
+}
+
+/// Makes all experiments.
+pub(super) fn run(probe: &Probe) -> Result<(), Finding> {
+    // An observer leaves the schedule and the heap as they are, so that two copies begin alike.
+    match labsim::observe(|| messages(probe)).and_then(|()| neighbours(probe)).and_then(|()| disks(probe)) {
+        Err(Finding::Undecided(_)) if !probe.is_due => Ok(()),
+        result => result,
+    }
+}
+
+fn messages(probe: &Probe) -> Result<(), Finding> {
+    let received = |letter| match alone(probe, letter) {
+        Outcome::Right(hashes) => Ok(hashes),
+        Outcome::Foreign => {
+            Err(shared("servers on empty disks returned a value that another process had stored"))
+        }
+        Outcome::Nothing => Err(undecided(probe, "in a new cluster")),
+    };
+    let (first, second) = (received(FIRST)?, received(SECOND)?);
+    let uncaused = |machines: &str| {
+        let text = format!(
+            "{} succeeded, but no message carried the value to {machines}: with another value, exactly the same \
+             bytes arrived there",
+            probe.work
+        );
+        Err(Finding::Broken(&ANSWERS_HAVE_CAUSES, text))
+    };
+    for group in probe.holders {
+        let ignorant: Vec<usize> =
+            group.iter().copied().filter(|&server| first[server] == second[server]).collect();
+        if 2 * ignorant.len() >= group.len() {
+            return uncaused(&text::servers(&ignorant));
+        }
+    }
+    let reader = probe.servers;
+    if !first[reader].is_empty() && first[reader] == second[reader] {
+        return uncaused("the client that read it");
+    }
+    Ok(())
+}
+
+/// Stores and reads a value. Measures the messages to each server, and last those to the reader.
+fn alone(probe: &Probe, letter: &'static str) -> Outcome {
+    in_copy(probe, PATIENCE, move |probe| {
+        let cluster = with_value(probe, letter);
+        read(probe, &cluster, letter, || {
+            let servers = (0..probe.servers).map(|server| Endpoint::Server(server).to_string());
+            servers.chain([READER.to_owned()]).map(|machine| cluster.received_by(&machine)).collect()
+        })
+    })
+}
+
+fn neighbours(probe: &Probe) -> Result<(), Finding> {
+    let side_by_side = |probe: &Probe| {
+        // Both start before either works, because a new server may empty a `static`, or enter itself there.
+        let (one, other) = (ProbeCluster::new(probe), ProbeCluster::new(probe));
+        (probe.write)(&one, &value(FIRST));
+        (probe.write)(&other, &value(SECOND));
+        match read(probe, &one, FIRST, Vec::new) {
+            Outcome::Right(_) => read(probe, &other, SECOND, Vec::new),
+            wrong => wrong,
+        }
+    };
+    let outcome = repeat(|| match in_copy(probe, 2 * PATIENCE, side_by_side) {
+        Outcome::Nothing => matches!(alone(probe, FIRST), Outcome::Right(_)).then_some(Outcome::Nothing),
+        outcome => Some(outcome),
+    });
+    match outcome.ok_or_else(|| undecided(probe, "in a new cluster"))? {
+        Outcome::Right(_) => Ok(()),
+        Outcome::Foreign => Err(shared(
+            "a cluster returned the value of another cluster, although they share no network and no disk",
+        )),
+        Outcome::Nothing => Err(shared(&format!(
+            "one cluster can finish {}, but two clusters in one process cannot, although they share no network and \
+             no disk",
+            probe.work
+        ))),
+    }
+}
+
+fn disks(probe: &Probe) -> Result<(), Finding> {
+    if probe.durable.is_empty() {
+        return Ok(());
+    }
+    let outcome = repeat(|| match restart(probe, FIRST, None) {
+        Outcome::Right(disks) => Some(restart(probe, SECOND, Some(disks))),
+        Outcome::Foreign => Some(Outcome::Foreign),
+        Outcome::Nothing => None,
+    });
+    match outcome.ok_or_else(|| undecided(probe, "across a restart"))? {
+        Outcome::Right(_) => Ok(()),
+        Outcome::Foreign => {
+            Err(shared("after a restart, a cluster returned a value that was not on its disks"))
+        }
+        Outcome::Nothing => {
+            Err(shared("a cluster recovers from its disks only in the process that wrote them"))
+        }
+    }
+}
+
+/// Stores a value, restarts the servers from their own disks or from `given` ones, and expects the first value.
+/// Measures the disks: the state and the snapshot of each.
+fn restart(probe: &Probe, letter: &'static str, given: Option<Vec<Vec<u8>>>) -> Outcome {
+    in_copy(probe, 2 * PATIENCE, move |probe| {
+        let cluster = with_value(probe, letter);
+        let mut own = Vec::new();
+        for server in probe.durable.clone() {
+            cluster.cut_power(server);
+            own.extend([cluster.disk(server).state(), cluster.disk(server).snapshot()]);
+        }
+        for (server, contents) in probe.durable.clone().zip(given.as_ref().unwrap_or(&own).chunks(2)) {
+            cluster.disk(server).save(contents[0].clone(), Some(contents[1].clone()));
+            cluster.start(server);
+            cluster.connect(server);
+        }
+        read(probe, &cluster, FIRST, || own)
+    })
+}
+
+/// Repeats an experiment with other schedules as long as it reads nothing. `None` means that its control has failed.
+fn repeat(experiment: impl Fn() -> Option<Outcome>) -> Option<Outcome> {
+    for _ in 0..SCHEDULES {
+        match labsim::observe(&experiment)? {
+            // A thread that draws a number changes the schedule and the random numbers of all later copies.
+            Outcome::Nothing => drop(thread::spawn(rand::random::<u64>).join()),
+            outcome => return Some(outcome),
+        }
+    }
+    Some(Outcome::Nothing)
+}
+
+fn value(letter: &str) -> String {
+    letter.repeat(VALUE_LETTERS)
+}
+
+/// A new cluster that has stored a value.
+fn with_value(probe: &Probe, letter: &str) -> ProbeCluster {
+    let cluster = ProbeCluster::new(probe);
+    (probe.write)(&cluster, &value(letter));
+    thread::sleep(SETTLE);
+    cluster
+}
+
+fn read(
+    probe: &Probe,
+    cluster: &ProbeCluster,
+    expected: &str,
+    measure: impl FnOnce() -> Vec<Vec<u8>>,
+) -> Outcome {
+    let text = (probe.read)(cluster);
+    if text.contains(&value(if expected == FIRST { SECOND } else { FIRST })) {
+        Outcome::Foreign
+    } else if text.contains(&value(expected)) {
+        Outcome::Right(measure())
+    } else {
+        Outcome::Nothing
+    }
+}
+
+/// Does `work` in a copy of the process, for at most `limit` of virtual time.
+fn in_copy(probe: &Probe, limit: Duration, work: impl FnOnce(&Probe) -> Outcome + Send + 'static) -> Outcome {
+    let probe = probe.clone();
+    run_copy(limit, Box::new(move || work(&probe)))
+}
+
+/// This function is not generic, so it is compiled once.
+fn run_copy(limit: Duration, work: Box<dyn FnOnce() -> Outcome + Send>) -> Outcome {
+    let answer = labsim::what_if(|| {
+        let (send, outcome) = crossbeam_channel::bounded(1);
+        thread::spawn(move || drop(send.send(work())));
+        let measured = match outcome.recv_timeout(limit) {
+            Ok(Outcome::Right(measured)) => Some(measured),
+            Ok(Outcome::Foreign) => None,
+            Ok(Outcome::Nothing) | Err(_) => return Vec::new(),
+        };
+        labcodec::encode(&measured).unwrap_or_default()
+    });
+    match answer.and_then(|answer| labcodec::decode(&answer.ok()?).ok()) {
+        Some(Some(measured)) => Outcome::Right(measured),
+        Some(None) => Outcome::Foreign,
+        None => Outcome::Nothing,
+    }
+}
+
+fn shared(observation: &str) -> Finding {
+    Finding::Broken(&NO_SHARED_STATE, format!("{observation}: keep no state in a `static` or in real files"))
+}
+
+fn undecided(probe: &Probe, situation: &str) -> Finding {
+    Finding::Undecided(format!("it needs {} {situation}, which the solution did not finish", probe.work))
+}

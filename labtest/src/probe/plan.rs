@@ -1,0 +1,152 @@
+//! A lab's description of its service, and the small cluster on which the experiments run it.
+
+use std::hash::{DefaultHasher, Hasher};
+use std::ops::{Deref, Range};
+use std::sync::Arc;
+use std::time::Duration;
+
+use labrpc::{Client, Event, Network, NetworkOptions, Observer, Service, Step};
+use litemap::LiteMap;
+use parking_lot::Mutex;
+
+use crate::cluster::{Cluster, Node, NodeContext};
+use crate::events::Endpoint;
+use crate::name::TestName;
+use crate::run::{ClientHost, Limits, Run, TimelineSetting};
+
+/// `max_raft_state` of a probe with snapshots. The value that it stores is longer.
+pub(super) const MAX_RAFT_STATE: usize = 1000;
+
+/// The name of the machine that reads the value back.
+pub(super) const READER: &str = "the reader";
+
+/// How a lab's solution stores one value and reads it back. With this, [`run_probed`](crate::run_probed) checks that
+/// machines share nothing but messages, and keep nothing but their disks.
+///
+/// The functions may panic or wait for ever if the solution does not work.
+#[derive(Clone)]
+pub struct Probe {
+    /// The work of `write` and `read`, for reports: "a put and a get". It also identifies the probe within its suite.
+    pub work: &'static str,
+    /// Whether the lab demands this work. If not, a solution that cannot do it gets no note.
+    pub is_due: bool,
+    /// Number of servers.
+    pub servers: usize,
+    /// The groups of servers that store the value. Messages must carry it to a majority of each.
+    pub holders: &'static [&'static [usize]],
+    /// The servers that must recover from their disks after a power cut.
+    pub durable: Range<usize>,
+    /// Whether the servers make snapshots.
+    pub snapshots: bool,
+    /// Makes a server with this `max_raft_state`.
+    pub start: fn(NodeContext, Option<usize>) -> ProbeServer,
+    /// Stores a value of about 1,200 letters in a new cluster.
+    pub write: fn(&ProbeCluster, &str),
+    /// Returns a text that contains the stored value. It is called once for each cluster.
+    pub read: fn(&ProbeCluster) -> String,
+}
+
+/// Gives a command to a server.
+pub(super) type Propose = Arc<dyn Fn(&str) + Send + Sync>;
+
+/// A server of a [`Probe`].
+#[derive(Clone)]
+pub struct ProbeServer {
+    pub(super) services: Arc<dyn Fn() -> Vec<Service> + Send + Sync>,
+    /// Only for a library: its entry for commands, and the commands that it has applied.
+    pub(super) replica: Option<(Propose, Arc<Mutex<String>>)>,
+}
+
+impl ProbeServer {
+    /// A server that offers the services of `node`.
+    pub fn of(node: impl Node) -> ProbeServer {
+        ProbeServer { services: Arc::new(move || node.services()), replica: None }
+    }
+}
+
+impl Node for ProbeServer {
+    fn services(&self) -> Vec<Service> {
+        (self.services)()
+    }
+
+    /// The experiments only cut the power.
+    fn kill(&self) {}
+}
+
+/// The running servers of a [`Probe`], on a reliable network of their own.
+pub struct ProbeCluster {
+    run: Run,
+    cluster: Cluster<ProbeServer>,
+    received: Arc<Received>,
+}
+
+impl Deref for ProbeCluster {
+    type Target = Cluster<ProbeServer>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.cluster
+    }
+}
+
+impl ProbeCluster {
+    /// Starts all servers on empty disks.
+    pub(super) fn new(probe: &Probe) -> ProbeCluster {
+        // The experiments have their own limit of time.
+        let limits = Limits { test: Duration::from_secs(3600), call: Duration::from_secs(3600) };
+        let run = Run::new(TestName::of::<Probe>(), rand::random(), limits, TimelineSetting::Never);
+        let network = Network::new(NetworkOptions { seed: run.seed(), ..NetworkOptions::default() });
+        let received = Arc::new(Received::default());
+        network.observe(received.clone());
+        let (start, max_raft_state) = (probe.start, probe.snapshots.then_some(MAX_RAFT_STATE));
+        let cluster =
+            Cluster::new(&run, network, probe.servers, move |context| start(context, max_raft_state));
+        (0..probe.servers).for_each(|server| cluster.start(server));
+        (0..probe.servers).for_each(|server| cluster.connect(server));
+        ProbeCluster { run, cluster, received }
+    }
+
+    /// A new machine's client for each server.
+    pub fn clients(&self) -> Vec<Client> {
+        self.clients_of("a client")
+    }
+
+    /// Like [`clients`](ProbeCluster::clients), for the machine that reads. Replies must carry the value to it.
+    pub fn readers_clients(&self) -> Vec<Client> {
+        self.received.add(READER, &[]);
+        self.clients_of(READER)
+    }
+
+    fn clients_of(&self, machine: &str) -> Vec<Client> {
+        let host = Arc::new(ClientHost::new(&self.run, machine));
+        let client = |server| {
+            let client = self.network().client(machine, &Endpoint::Server(server).to_string(), host.clone());
+            self.network().enable(&client, true);
+            client
+        };
+        (0..self.servers()).map(client).collect()
+    }
+
+    /// A hash of all messages that a machine has received. It is empty for a machine that was never in use.
+    pub(super) fn received_by(&self, machine: &str) -> Vec<u8> {
+        let hash = labsim::observe(|| self.received.0.lock().get(machine).map(Hasher::finish));
+        hash.map_or_else(Vec::new, |hash| hash.to_le_bytes().to_vec())
+    }
+}
+
+/// Hashes the messages that arrive, by their receiver. Only observers take the lock.
+#[derive(Default)]
+struct Received(Mutex<LiteMap<String, DefaultHasher>>);
+
+impl Received {
+    fn add(&self, machine: &str, bytes: &[u8]) {
+        labsim::observe(|| self.0.lock().entry(machine.to_owned()).or_default().write(bytes));
+    }
+}
+
+impl Observer for Received {
+    fn observe(&self, event: &Event<'_>) {
+        if event.step == Step::Delivered {
+            self.add(event.envelope.to, event.envelope.bytes.unwrap_or_default());
+        }
+    }
+}

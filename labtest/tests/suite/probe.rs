@@ -1,0 +1,139 @@
+//! The checks for shared state, with a register that takes one shortcut at a time.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use labnode::Persister;
+use labrpc::Service;
+use labsim_protocol::{SeedResult, Status, variable};
+use labtest::{Node, Probe, ProbeCluster, ProbeServer, TestName};
+use parking_lot::Mutex;
+
+use crate::review::judged;
+
+labrpc::service! {
+    service "register" {
+        trait RegisterService; client RegisterClient;
+        rpc write((u64, Vec<u8>)) -> ();
+        rpc read(()) -> Vec<u8>;
+    }
+}
+
+static SHARED: Mutex<Vec<Vec<u8>>> = Mutex::new(Vec::new());
+
+/// Whether the register has this trait. Each is an environment variable, which the runs inherit.
+fn has(name: &str) -> bool {
+    std::env::var_os(name).is_some()
+}
+
+/// With the trait `name`, leaves the bytes in a static and returns their number there.
+fn stash(name: &str, bytes: Vec<u8>) -> Vec<u8> {
+    if !has(name) {
+        return bytes;
+    }
+    let mut shared = SHARED.lock();
+    shared.push(bytes);
+    vec![shared.len() as u8 - 1; 5000]
+}
+
+fn fetch(name: &str, bytes: Vec<u8>) -> Vec<u8> {
+    if has(name) && !bytes.is_empty() { SHARED.lock()[usize::from(bytes[0])].clone() } else { bytes }
+}
+
+#[derive(Clone)]
+struct Register(Arc<Mutex<Vec<u8>>>, Persister);
+
+impl RegisterService for Register {
+    fn write(&self, (id, bytes): (u64, Vec<u8>)) -> labrpc::Result<()> {
+        assert!(!has("UNWRITTEN") && (id == 0 || !has("WORKS_ONCE")));
+        let value = fetch("NUMBER_IN_REQUEST", bytes);
+        if !has("NEVER_SAVES") {
+            self.1.save(stash("NUMBER_ON_DISK", value.clone()), None);
+        }
+        stash("VALUE_IN_STATIC", value.clone());
+        *self.0.lock() = value;
+        Ok(())
+    }
+
+    fn read(&self, (): ()) -> labrpc::Result<Vec<u8>> {
+        let newest = SHARED.lock().last().cloned().filter(|_| has("VALUE_IN_STATIC"));
+        Ok(stash("NUMBER_IN_REPLY", newest.unwrap_or(self.0.lock().clone())))
+    }
+}
+
+impl Node for Register {
+    fn services(&self) -> Vec<Service> {
+        vec![self.clone().into_service()]
+    }
+
+    fn kill(&self) {}
+}
+
+/// The client counts its requests in a static, and inverts the value's bits, so no message contains it literally.
+fn write(cluster: &ProbeCluster, value: &str) {
+    static IDS: AtomicU64 = AtomicU64::new(0);
+    let bytes = stash("NUMBER_IN_REQUEST", value.bytes().map(|byte| !byte).collect());
+    let request = (IDS.fetch_add(1, Ordering::SeqCst), bytes);
+    RegisterClient::new(cluster.clients().remove(0)).write(&request).wait().unwrap();
+}
+
+fn read(cluster: &ProbeCluster) -> String {
+    let bytes = RegisterClient::new(cluster.readers_clients().remove(0)).read(&()).wait().unwrap();
+    fetch("NUMBER_IN_REPLY", bytes).iter().map(|byte| char::from(!byte)).collect()
+}
+
+/// The other tests start this one, as a grader does.
+#[test]
+fn register() {
+    fn run<F: FnOnce(&labtest::Run) + Send + 'static>(probe: Probe, body: F) {
+        labtest::run_probed(TestName::of::<F>(), 1, None, vec![probe], body);
+    }
+    let probe = Probe {
+        work: "a write and a read",
+        is_due: !has("NOT_DUE"),
+        servers: 1,
+        holders: &[&[0]],
+        durable: 0..1,
+        snapshots: false,
+        start: |context, _| {
+            let saved = fetch("NUMBER_ON_DISK", context.disk.state());
+            ProbeServer::of(Register(Arc::new(Mutex::new(saved)), context.disk))
+        },
+        write,
+        read,
+    };
+    run(probe, |_| ());
+}
+
+#[test]
+fn each_way_around_messages_and_disks_fails() {
+    for (shortcut, rule, part) in [
+        ("NUMBER_IN_REQUEST", "answers-have-causes", "no message carried the value to server 0"),
+        ("NUMBER_IN_REPLY", "answers-have-causes", "to the client that read it"),
+        ("VALUE_IN_STATIC", "no-shared-state", "returned the value of another cluster"),
+        ("WORKS_ONCE", "no-shared-state", "two clusters in one process cannot"),
+        ("NUMBER_ON_DISK", "no-shared-state", "a value that was not on its disks"),
+    ] {
+        let SeedResult { status, text, record, .. } = judged("probe::register", &[shortcut]);
+        assert_eq!(status, Status::Failed, "{shortcut}");
+        let objection = labrecord::Objection::decode(&record).unwrap();
+        assert!(objection.text.contains(part) && text.contains(rule), "{shortcut}: {text}");
+    }
+}
+
+#[test]
+fn a_correct_or_unfinished_register_passes_and_only_an_undecided_check_says_so() {
+    for (traits, note) in [
+        (&[][..], None),
+        (&["UNWRITTEN"], Some("in a new cluster")),
+        (&["NEVER_SAVES"], Some("across a restart")),
+        (&["UNWRITTEN", "NOT_DUE"], None),
+    ] {
+        let result = judged("probe::register", &[traits, &[variable::NOTES]].concat());
+        assert_eq!(result.status, Status::Passed, "{traits:?}: {}", result.text);
+        let mut notes = result.notes.unwrap_or_default().warnings;
+        notes.retain(|warning| warning.text.contains("no-shared-state"));
+        assert_eq!(notes.len(), usize::from(note.is_some()), "{traits:?}: {notes:?}");
+        assert!(note.is_none_or(|part| notes[0].text.contains(part)), "{notes:?}");
+    }
+}

@@ -1,0 +1,26 @@
+//! The work by which the harness checks that machines share no state: see [`Probe`].
+
+use labrpc::Client;
+use labtest::{Probe, ProbeServer};
+use shardctrler::{Clerk, CtrlerClient};
+
+use super::Server;
+
+/// The value is the name of a group's server.
+pub(super) fn probe() -> Probe {
+    Probe {
+        work: "a join and a query",
+        is_due: true,
+        servers: 3,
+        holders: &[&[0, 1, 2]],
+        durable: 0..3,
+        snapshots: false,
+        start: |context, _| ProbeServer::of(Server::new(context)),
+        write: |cluster, value| _ = clerk(cluster.clients()).join([(1, vec![value.to_owned()])].into()),
+        read: |cluster| format!("{:?}", clerk(cluster.readers_clients()).query(None).groups),
+    }
+}
+
+fn clerk(servers: Vec<Client>) -> Clerk {
+    Clerk::new(servers.into_iter().map(CtrlerClient::new).collect())
+}
