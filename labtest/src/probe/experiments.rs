@@ -79,10 +79,11 @@ fn messages(probe: &Probe) -> Result<(), Finding> {
         Err(Finding::Broken(&ANSWERS_HAVE_CAUSES, text))
     };
     for group in probe.holders {
-        let ignorant: Vec<usize> =
-            group.iter().copied().filter(|&server| first[server] == second[server]).collect();
-        if 2 * ignorant.len() >= group.len() {
-            return uncaused(&text::servers(&ignorant));
+        let informed = group.iter().filter(|&&server| first[server] != second[server]).count();
+        // Together with their leader, half of the replicas are a majority.
+        if informed < (group.len() / 2).max(1) {
+            let among = if group.len() > 1 { "the followers among " } else { "" };
+            return uncaused(&format!("{among}{}", text::servers(group)));
         }
     }
     let reader = probe.servers;

@@ -32,7 +32,7 @@ pub struct Probe {
     pub is_due: bool,
     /// Number of servers.
     pub servers: usize,
-    /// The groups of servers that store the value. Messages must carry it to a majority of each.
+    /// The groups of servers that store the value. Each must spread it to a majority by its own messages.
     pub holders: &'static [&'static [usize]],
     /// The servers that must recover from their disks after a power cut.
     pub durable: Range<usize>,
@@ -95,7 +95,7 @@ impl ProbeCluster {
         let limits = Limits { test: Duration::from_secs(3600), call: Duration::from_secs(3600) };
         let run = Run::new(TestName::of::<Probe>(), rand::random(), limits, TimelineSetting::Never);
         let network = Network::new(NetworkOptions { seed: run.seed(), ..NetworkOptions::default() });
-        let received = Arc::new(Received::default());
+        let received = Arc::new(Received { holders: probe.holders, hashes: Mutex::default() });
         network.observe(received.clone());
         let (start, max_raft_state) = (probe.start, probe.snapshots.then_some(MAX_RAFT_STATE));
         let cluster =
@@ -126,26 +126,35 @@ impl ProbeCluster {
         (0..self.servers()).map(client).collect()
     }
 
-    /// A hash of all messages that a machine has received. It is empty for a machine that was never in use.
+    /// A hash of the messages that a machine has [received](Received). It is empty if the machine was never in use.
     pub(super) fn received_by(&self, machine: &str) -> Vec<u8> {
-        let hash = labsim::observe(|| self.received.0.lock().get(machine).map(Hasher::finish));
+        let hash = labsim::observe(|| self.received.hashes.lock().get(machine).map(Hasher::finish));
         hash.map_or_else(Vec::new, |hash| hash.to_le_bytes().to_vec())
     }
 }
 
-/// Hashes the messages that arrive, by their receiver. Only observers take the lock.
-#[derive(Default)]
-struct Received(Mutex<LiteMap<String, DefaultHasher>>);
+/// Hashes the messages that arrive, by their receiver. For a replica, only those of its group count, because a clerk
+/// that looks for the leader shows its request to every server.
+struct Received {
+    holders: &'static [&'static [usize]],
+    /// Only observers lock this field.
+    hashes: Mutex<LiteMap<String, DefaultHasher>>,
+}
 
 impl Received {
     fn add(&self, machine: &str, bytes: &[u8]) {
-        labsim::observe(|| self.0.lock().entry(machine.to_owned()).or_default().write(bytes));
+        labsim::observe(|| self.hashes.lock().entry(machine.to_owned()).or_default().write(bytes));
     }
 }
 
 impl Observer for Received {
     fn observe(&self, event: &Event<'_>) {
-        if event.step == Step::Delivered {
+        let is_in =
+            |group: &[usize], name| Endpoint::of(name).server().is_some_and(|server| group.contains(&server));
+        let enters = |group: &&[usize]| {
+            group.len() > 1 && is_in(group, event.envelope.to) && !is_in(group, event.envelope.from)
+        };
+        if event.step == Step::Delivered && !self.holders.iter().any(enters) {
             self.add(event.envelope.to, event.envelope.bytes.unwrap_or_default());
         }
     }
