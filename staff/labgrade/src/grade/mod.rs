@@ -60,7 +60,8 @@ mod secrets;
 mod session;
 
 mod normalize_headline;
-pub(crate) mod submission;
+pub(crate) mod statics;
+mod submission;
 mod table;
 pub(crate) mod text;
 pub(crate) mod unpack;
@@ -368,6 +369,7 @@ fn complain(results: &Results) -> u8 {
     }
     if matches!(results.state, State::Incomplete | State::Unread(_)) {
         results.staff_notes.iter().for_each(|note| println!("{note}"));
+        results.statics.iter().for_each(|place| println!("mutable static: {place}"));
         return 2;
     }
     println!("A correct solution must get full marks: choose other seeds, or correct the tests.");

@@ -41,6 +41,9 @@ pub(crate) struct Results {
     /// A digest that is equal for submissions with the same code, apart from comments and layout.
     #[serde(default)]
     pub(crate) likeness: String,
+    /// The mutable statics in the code, each as `FILE:LINE: CODE`. They cost no points.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) statics: Vec<String>,
     /// The names of the files, if the submission was exported as several.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) entries: Vec<String>,

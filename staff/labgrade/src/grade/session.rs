@@ -16,7 +16,6 @@ use rustix::io::Errno;
 use serde::{Deserialize, Serialize};
 
 use super::build::{self, BuildFailure, Builder, BuiltSuite};
-use super::code_similarity;
 use super::course::{self, Course};
 use super::jail::{self, Jail, Strength};
 use super::policy::{self, Policy};
@@ -24,6 +23,7 @@ use super::policy_check::Checked;
 use super::results::{GradedTest, Results, State, Status};
 use super::score;
 use super::secrets;
+use super::{code_similarity, statics};
 
 use super::submission::{self, Accepted, Given};
 use super::unpack::{self, SubmissionSource};
@@ -350,6 +350,7 @@ impl Session {
         match taken {
             Ok(submission) => {
                 results.likeness = code_similarity::of(&submission.files, &self.starter());
+                results.statics = statics::of(&submission.files);
                 results.notes.extend(submission.notes);
                 self.run_all(&submission.files, results, begun, watch)?;
             }

@@ -125,6 +125,7 @@ impl Class {
         text += &self.same();
         text += &self.common_causes();
         text += &self.pairs();
+        text += &self.statics();
         text.lines().map(|line| printable(line) + "\n").collect()
     }
 
@@ -144,6 +145,19 @@ impl Class {
             Some(format!("| {} | {} |\n", plain(&member.name), member.deadline?.due().naive_local()))
         });
         part("Extensions", "| submission | deadline |\n|---|---|\n", lines)
+    }
+
+    /// Unlike the other lists, this one is never cut, because any line may be the one that matters.
+    fn statics(&self) -> String {
+        let mut rows = String::new();
+        for member in &self.members {
+            for place in member.results.iter().flat_map(|results| &results.statics) {
+                rows += &format!("| {} | {} |\n", plain(&member.name), plain(place));
+            }
+        }
+        let text = "All machines of a test share these. A counter for ids or a logger is harmless.\n\n\
+                    | submission | place |\n|---|---|\n";
+        part("Mutable statics", text, [rows].into_iter())
     }
 
     fn notes(&self) -> String {
@@ -191,6 +205,17 @@ mod tests {
         assert_eq!(lines.len(), 3);
         assert!(!class.is_complete());
         assert_eq!(class.summary(), "2 submissions: 1 incomplete, 1 missing. Median: 1 points.");
+    }
+
+    #[test]
+    fn mutable_statics_are_listed_by_submission() {
+        let place = "raft/src/lib.rs:3: static A: Lazy<B> = Lazy::new(|| b());";
+        let text = class([member("amy", |results| results.statics = vec![place.into()])], None).markdown();
+        assert!(
+            text.contains("| amy | raft/src/lib.rs:3: static A: Lazy&lt;B> = Lazy::new(\\|\\| b()); |"),
+            "{text}"
+        );
+        assert!(!class([member("bob", |_| {})], None).markdown().contains("statics"));
     }
 
     #[test]
