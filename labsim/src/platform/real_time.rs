@@ -67,6 +67,7 @@ where
         stuck: Vec::new(),
         waiting: Vec::new(),
         blocking_holds: Vec::new(),
+        foreign_wakes: Vec::new(),
         panics: Vec::new(),
         limitations: Vec::new(),
         steps: Vec::new(),

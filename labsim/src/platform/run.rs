@@ -242,6 +242,11 @@ fn report<R>(
     } else {
         runtime.blocking_holds.report(&runtime.scheduler.borrow(), |id| runtime.name_of(id))
     };
+    let foreign_wakes = if unfinished || result.is_ok() {
+        Vec::new()
+    } else {
+        runtime.foreign_wakes.report(&runtime.scheduler.borrow(), |id| runtime.name_of(id))
+    };
     let preempted = runtime.preempted.take();
     let dump = |(id, stack): &(ThreadId, Backtrace)| diagnosis::dump(runtime, *id, Some(stack));
     let mut preempted = preempted.iter().map(dump).collect::<Vec<_>>().into_iter();
@@ -272,6 +277,7 @@ fn report<R>(
         stuck: at_lock,
         waiting: elsewhere,
         blocking_holds,
+        foreign_wakes,
         panics: runtime.panics.take(),
         limitations,
         steps: steps.iter().map(|s| RecordedStep { thread: s.thread, now: s.now, hash: s.hash }).collect(),

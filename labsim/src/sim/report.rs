@@ -39,6 +39,9 @@ pub struct RunReport<R> {
     /// The places at which threads of [watched](crate::node::Node::watch_locks) nodes have waited while they
     /// held a lock that others needed. The longest delay comes first.
     pub blocking_holds: Vec<BlockingHold>,
+    /// If the run failed: the first times that a thread of a watched node woke one of another watched node, outside
+    /// of [`no_preempt`](crate::no_preempt) scopes and not by releasing a lock.
+    pub foreign_wakes: Vec<ForeignWake>,
     /// All panics in order, including caught ones.
     pub panics: Vec<PanicNote>,
     /// The mechanisms that the run needed and could not use here. They do not change the result.
@@ -87,6 +90,7 @@ impl<R> RunReport<R> {
             stuck: self.stuck,
             waiting: self.waiting,
             blocking_holds: self.blocking_holds,
+            foreign_wakes: self.foreign_wakes,
             panics: self.panics,
             limitations: self.limitations,
             steps: self.steps,
@@ -111,6 +115,15 @@ pub struct BlockingHold {
     pub delay: Duration,
     /// The time on the run's clock at which the holder released the lock.
     pub at: Duration,
+}
+
+/// A thread has woken a thread of another node. Both have their stacks of that moment.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ForeignWake {
+    /// The thread that gave the signal.
+    pub waker: ThreadDump,
+    /// The thread that waited for it.
+    pub woken: ThreadDump,
 }
 
 /// The event that ends a wait.

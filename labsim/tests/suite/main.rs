@@ -11,6 +11,7 @@ mod compat;
 mod deadlocks;
 mod determinism;
 mod diagnosis;
+mod foreign_wakes;
 mod nodes;
 mod traps;
 mod waits;

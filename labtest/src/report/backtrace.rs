@@ -12,7 +12,7 @@ use crate::run::threads;
 const HARNESS: [&str; 3] = ["labrpc/src/", "labtest/src/", "labtest/cluster/src/"];
 
 /// Source folders of the standard library and of packages.
-const LIBRARIES: [&str; 3] = ["/rustc/", "/rustlib/src/", "/registry/src/"];
+const LIBRARIES: [&str; 4] = ["/rustc/", "/rustlib/src/", "/registry/src/", "/cargo/vendor/"];
 
 fn is_harness(place: &str) -> bool {
     lies_in(place, &HARNESS)

@@ -344,7 +344,8 @@ pub(crate) fn afterwards(
         let blocker = stuck
             .blocker()
             .filter(|_| !is_safety && report.is_of_failure && rule != Some(&rules::NO_DEADLOCK));
-        if let Some(blocker) = blocker {
+        // Shared threads disturb the clocks and crashes that any check relies on.
+        if let Some(blocker) = stuck.sharing.clone().filter(|_| report.is_of_failure).or(blocker) {
             failure.causes.insert(0, blocker);
             failure.diagnosis = Some("stuck::blocker");
             report.head = in_full(failure, style);

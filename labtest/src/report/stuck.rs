@@ -1,6 +1,7 @@
 //! Finds threads that hang, and shows where they wait.
 
 pub(crate) mod blocking_holds;
+mod shared_threads;
 
 use labsim::ThreadDump;
 
@@ -37,7 +38,8 @@ pub(crate) fn stuck(report: &labsim::RunReport<String>, overdue: &[(String, Stri
     };
     let overdue = overdue.iter().copied().filter(is_first_there);
     let delays = blocking_holds::objection(&report.blocking_holds).map(|objection| objection.text);
-    Stuck { overdue: overdue.map(backtrace::of_thread).collect(), delays, ..hanging }
+    let sharing = shared_threads::cause(&report.foreign_wakes);
+    Stuck { overdue: overdue.map(backtrace::of_thread).collect(), delays, sharing, ..hanging }
 }
 
 /// Selects the threads that hang from those that have waited long for a lock (`at_lock`) or for something else
@@ -64,6 +66,7 @@ fn hanging(at_lock: &[ThreadDump], waiting: &[ThreadDump]) -> Stuck {
         in_calls: in_calls.map(backtrace::of_thread).collect(),
         overdue: Vec::new(),
         delays: None,
+        sharing: None,
     }
 }
 
@@ -79,6 +82,8 @@ pub(crate) struct Stuck {
     pub(super) overdue: Vec<ThreadDump>,
     /// Describes a thread that has delayed a call earlier in the run, by waiting while it held a lock.
     delays: Option<String>,
+    /// Describes a thread that several servers share.
+    pub(super) sharing: Option<String>,
 }
 
 impl Stuck {

@@ -337,7 +337,9 @@ pub(crate) unsafe extern "C" fn socketpair(
 #[unsafe(no_mangle)]
 pub(crate) unsafe extern "C" fn epoll_create1(flags: c_int) -> c_int {
     if Inside::enter().is_some() {
-        refuse(c"labsim: a simulated run cannot wait for real input or output (epoll)\n");
+        refuse(c"labsim: a simulated run cannot wait for real input or output (epoll). With tokio, turn off the \
+            features `full`, `net`, `process` and `signal`, or create the runtime with \
+            `Builder::new_multi_thread().enable_time().build()`\n");
         return with_errno(-libc::EPERM as isize) as c_int;
     }
     // SAFETY: the caller's argument, passed on.

@@ -89,7 +89,14 @@ impl Frame {
     }
 
     fn is_in_users_source(&self) -> bool {
-        let elsewhere = ["/rustc/", "/registry/src/", "/library/std/", "/library/core/", "/library/alloc/"];
+        let elsewhere = [
+            "/rustc/",
+            "/registry/src/",
+            "/cargo/vendor/",
+            "/library/std/",
+            "/library/core/",
+            "/library/alloc/",
+        ];
         // Source folders of the C library.
         let libc = ["/nptl/", "/sysdeps/", "/csu/"];
         !self.place.is_empty()
@@ -108,7 +115,9 @@ impl Frame {
     }
 
     fn show(&self) -> String {
-        let place = ["/registry/src/", "/library/"].iter().find_map(|part| self.place.split_once(part));
+        let place = ["/registry/src/", "/cargo/vendor/", "/library/"]
+            .iter()
+            .find_map(|part| self.place.split_once(part));
         match place.map_or(self.place.as_str(), |(_, rest)| rest) {
             "" => self.name.clone(),
             place => format!("{} at {place}", self.name),
@@ -153,6 +162,18 @@ pub(crate) fn at_bucket_lock(stack: &Backtrace) -> bool {
 #[cfg(test)]
 mod tests {
     use super::{parse, trim};
+
+    /// Regression test: in the grader's image, reports took lines of libraries for those of the student.
+    #[test]
+    fn vendored_crates_are_libraries() {
+        let text = "   0: park\n      at /usr/local/cargo/vendor/a-1.0.0/src/a.rs:1:2\n   \
+                    1: send\n      at /usr/local/cargo/vendor/a-1.0.0/src/a.rs:3:4\n   \
+                    2: apply\n      at ./src/raft.rs:5:6\n";
+        assert_eq!(
+            trim(&parse(text, "/raft")),
+            ["send at a-1.0.0/src/a.rs:3:4", "apply at /raft/src/raft.rs:5:6"]
+        );
+    }
 
     #[test]
     fn a_stack_shows_the_call_that_waits_and_the_users_frames() {

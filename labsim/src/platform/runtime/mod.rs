@@ -3,12 +3,14 @@
 //! Its [`state`] and the record of each [`thread`] refer to each other. A thread that enters the runtime
 //! waits, switches or ends the run through [`runtime_ops`], and [`scope`] offers this to the crate's public
 //! functions. The other files find out why a run is stuck: [`lock_holders`], [`deadlock`], [`watchdog`] and
-//! [`diagnosis`]. [`blocking_holds`] finds threads that wait while they hold a lock.
+//! [`diagnosis`]. [`blocking_holds`] finds threads that wait while they hold a lock, and [`foreign_wakes`]
+//! threads that several nodes share.
 
 mod blocking_holds;
 mod deadlock;
 pub(super) mod debugger;
 pub(super) mod diagnosis;
+mod foreign_wakes;
 mod lock_holders;
 pub(super) mod runtime_ops;
 pub(super) mod scope;

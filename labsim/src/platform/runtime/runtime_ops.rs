@@ -113,6 +113,9 @@ impl Inside {
         if runtime.end_of_copy.get().is_none() {
             let threads = Threads { scheduler: &runtime.scheduler, stack_of: &|id| self.stack_of(id) };
             runtime.blocking_holds.wake(self.thread.id, futex, &threads);
+            if self.preemptible() {
+                runtime.foreign_wakes.wake(self.thread.id, futex, &threads);
+            }
         }
     }
 

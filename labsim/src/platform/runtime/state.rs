@@ -13,6 +13,7 @@ use rustc_hash::FxHashMap;
 
 use super::blocking_holds::BlockingHolds;
 use super::deadlock::DeadlockSearch;
+use super::foreign_wakes::ForeignWakes;
 use super::lock_holders::LockHolders;
 use super::thread::Thread;
 use crate::platform::os::carrier::Idle;
@@ -82,6 +83,7 @@ pub(crate) struct Runtime {
     pub(crate) waits: RefCell<Option<Waits>>,
     pub(crate) lock_holders: LockHolders,
     pub(crate) blocking_holds: BlockingHolds,
+    pub(crate) foreign_wakes: ForeignWakes,
     /// Whether the holders of any locks are tracked.
     pub(crate) watches: bool,
     pub(crate) unlock_points: UnlockPoints,
@@ -136,6 +138,7 @@ impl Runtime {
             waits: RefCell::default(),
             lock_holders: LockHolders::new(locks.unwrap_or_default()),
             blocking_holds: BlockingHolds::default(),
+            foreign_wakes: ForeignWakes::default(),
             watches: locks.is_some_and(|locks| !locks.is_empty()),
             unlock_points: UnlockPoints::new(debugged),
             deadlock_search: locks.filter(|_| options.deadlocks).map(|_| DeadlockSearch::new()),
