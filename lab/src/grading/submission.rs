@@ -12,9 +12,9 @@ use super::forbidden_code;
 use crate::course::embedded;
 use crate::course::labs::Package;
 use crate::course::syllabus::Syllabus;
-use crate::starter::Files;
 use crate::starter::checksums::checksum;
 use crate::starter::student_files::{self, is_student_file};
+use crate::starter::{Files, tokio};
 
 /// The maximum length of a text, in bytes. Longer ones are not read.
 pub const TEXT_MAX: u64 = 1 << 20;
@@ -288,19 +288,23 @@ impl Handout<'_> {
         }
         // The course's sources and manifests are short texts. Its other files may be anything.
         let Content::Text(text) = is else { return name.ends_with(".rs") || name.ends_with(".toml") };
-        let theirs = text.as_bytes();
+        !self.is_original(name, text.as_bytes())
+            && !self.is_original(name, &tokio::without(name, text.as_bytes()))
+    }
+
+    fn is_original(&self, name: &str, theirs: &[u8]) -> bool {
         match self {
             Handout::Files(trees) => {
                 let mut forms = trees.iter().filter_map(|tree| tree.get(name));
                 // Checksums take longer, and are equal if only the line ends differ.
-                !(forms.clone().any(|ours| **ours == *theirs)
-                    || forms.any(|ours| checksum(ours) == checksum(theirs)))
+                forms.clone().any(|ours| **ours == *theirs)
+                    || forms.any(|ours| checksum(ours) == checksum(theirs))
             }
-            Handout::Checksums(sums) => sums[name] != checksum(theirs),
+            Handout::Checksums(sums) => sums[name] == checksum(theirs),
         }
     }
 
-    /// The dependencies that a student has added, if this is the manifest of a lab and its original is known.
+    /// The added dependencies that the grader lacks, if this is the manifest of a lab and its original is known.
     fn added_crates(&self, name: &str, is: &Content) -> Vec<String> {
         let is_of_lab = name.strip_suffix("/Cargo.toml").is_some_and(leads_to_student_dir);
         let (true, Content::Text(theirs)) = (is_of_lab, is) else { return Vec::new() };
@@ -313,7 +317,9 @@ impl Handout<'_> {
             }
         };
         match (dependencies(theirs), ours.and_then(|ours| dependencies(&String::from_utf8_lossy(&ours)))) {
-            (Some(theirs), Some(ours)) => theirs.difference(&ours).cloned().collect(),
+            (Some(theirs), Some(ours)) => {
+                theirs.difference(&ours).filter(|it| *it != tokio::NAME).cloned().collect()
+            }
             // The note on the manifest itself remains.
             _ => Vec::new(),
         }
@@ -355,6 +361,14 @@ mod tests {
             assert_eq!(taken.notes[0].ends_with("cargo remove -p raft itoa"), adds_crates, "{more}");
             assert!(taken.notes.last().unwrap().starts_with("raft/Cargo.toml was ignored"));
         }
+    }
+
+    #[test]
+    fn tokio_may_be_added_but_no_features_of_it() {
+        let with = |line: &str| taken(&[("raft/Cargo.toml", &format!("{MANIFEST}{line}\r\n"))]);
+        assert_eq!(with("tokio.workspace = true").notes, [""; 0]);
+        let full = with("tokio = { workspace = true, features = [\"full\"] }");
+        assert!(!full.adds_crates && full.notes[0].ends_with("features that you added"), "{full:?}");
     }
 
     /// Regression test: with the line ends of Windows, every file of the course counted as changed.

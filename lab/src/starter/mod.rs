@@ -13,6 +13,7 @@ mod lock;
 mod manifests;
 mod pages;
 pub mod student_files;
+pub mod tokio;
 mod unit_tests;
 
 use std::collections::BTreeSet;

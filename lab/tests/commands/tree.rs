@@ -176,3 +176,24 @@ fn a_tree_changes_its_course_and_loses_no_work() {
     let (said, done) = lab(&tree, &["update", "--course", "2023", "--yes"], &[]);
     assert!(done && contents(&tree) == before, "{said}");
 }
+
+#[test]
+fn an_update_keeps_tokio() {
+    let place = tempfile::tempdir().unwrap();
+    assert!(lab(place.path(), &["new", "tree"], &[]).1);
+    let tree = place.path().join("tree");
+    let cargo = |args: &[&str]| {
+        let output = Command::new(env!("CARGO")).args(args).current_dir(&tree).output().unwrap();
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        String::from_utf8(output.stdout).unwrap()
+    };
+    let has_tokio = || cargo(&["tree", "--locked", "-p", "raft"]).contains("tokio-macros");
+    assert!(!has_tokio());
+    cargo(&["add", "-p", "raft", "tokio"]);
+    // An earlier cargo updates the lock file only now.
+    cargo(&["tree", "-p", "raft"]);
+    assert_says(&lab(&tree, &["update", "--yes"], &[]).0, &["of the labs already"]);
+    let (said, done) = lab(&tree, &["update", "--yes", "--course", "2026"], &[]);
+    assert!(done && !said.contains("You had changed"), "{said}");
+    assert!(has_tokio());
+}

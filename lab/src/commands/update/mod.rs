@@ -20,6 +20,7 @@ use crate::grading::preview::{checksums, parse_checksums};
 use crate::sources;
 use crate::starter::checksums::{self, LIST};
 use crate::starter::student_files::is_student_file;
+use crate::starter::tokio;
 use change::Changes;
 
 /// The list for trees from before there were lists, as of commit fcb3217.
@@ -90,7 +91,13 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
 /// Plans the update to this release of a course.
 fn plan(tree: &Path, syllabus: Syllabus) -> io::Result<Plan> {
     let old = checksums(tree)?.unwrap_or_else(|| parse_checksums(EARLIEST));
-    let new = embedded::tree(syllabus)?;
+    let mut new = embedded::tree(syllabus)?;
+    for package in Package::all() {
+        let manifest = change::read(&tree.join(package.directory()).join("Cargo.toml"))?;
+        if manifest.is_some_and(|it| tokio::is_added(&it)) {
+            tokio::add(&mut new, package).map_err(io::Error::other)?;
+        }
+    }
     // A new lab comes with its starter files.
     let is_in_new_lab = |name: &str| {
         let dir = name.split_once("/src/").map(|(package, _)| tree.join(package).join("src"));
@@ -108,7 +115,8 @@ fn plan(tree: &Path, syllabus: Syllabus) -> io::Result<Plan> {
         if sum(&before) == sum(&after) {
             continue;
         }
-        if name != LIST && before.is_some() && sum(&before).as_ref() != old.get(&name) {
+        let theirs = before.map(|it| checksums::checksum(&tokio::without(&name, &it)));
+        if name != LIST && theirs.is_some() && theirs.as_ref() != old.get(&name) {
             plan.yours.push(name.clone());
         }
         plan.changes.insert(name, after);

@@ -10,6 +10,7 @@ use std::io;
 use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::sync::Once;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -32,6 +33,7 @@ pub(crate) struct Builder {
     toolchain: PathBuf,
     pub(super) compiler: String,
     crates: Crates,
+    fetched: Once,
     /// The user that runs the compiler if the grader is root. This is the owner of the build directory, which
     /// a grader without root may have created.
     user: u32,
@@ -122,7 +124,28 @@ impl Builder {
             }
         }
         let crates = Crates::lend(&cargo_home, cargo)?;
-        Ok(Builder { strength, work: work.to_owned(), toolchain, compiler, crates, user, limit })
+        Ok(Builder {
+            strength,
+            work: work.to_owned(),
+            toolchain,
+            compiler,
+            crates,
+            fetched: Once::new(),
+            user,
+            limit,
+        })
+    }
+
+    /// Downloads the crates in the lock file of the course at `root`, unless they are here already. A build cannot do
+    /// that, and the staff may never have needed a crate that is optional for students.
+    pub(crate) fn fetch(&self, root: &Path) {
+        self.fetched.call_once(|| {
+            let host = self.compiler.lines().find_map(|line| line.strip_prefix("host: "));
+            let mut cargo = Command::new(self.toolchain.join("bin/cargo"));
+            cargo.args(["fetch", "--locked"]).args(host.map(|host| format!("--target={host}")));
+            // If a crate is still missing, the build reports that as a failure of the grader.
+            let _ = cargo.current_dir(root).output();
+        });
     }
 
     /// The directory for the workspace to build.

@@ -11,6 +11,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use lab::grading::submission::Refusal;
+use lab::starter::tokio;
 use rustix::fs::{FlockOperation, flock};
 use rustix::io::Errno;
 use serde::{Deserialize, Serialize};
@@ -295,6 +296,7 @@ impl Session {
     /// hidden tests.
     fn tree(&self, handed_in: &Tree, hidden: bool) -> io::Result<Option<Tree>> {
         let mut tree = self.course.with(handed_in);
+        tokio::add_where_used(&mut tree.files).map_err(io::Error::other)?;
         if !hidden {
             return Ok(Some(tree));
         }
@@ -424,6 +426,9 @@ impl Session {
         begun: Instant,
         watch: &Watch<'_>,
     ) -> io::Result<()> {
+        if !tokio::users(&handed_in.files).is_empty() {
+            self.builder.fetch(&self.course.root);
+        }
         let mut built = 0;
         let mut not_compiled = Vec::new();
         // The reasons why tests of a package did not run. They are kept apart from the notes about ignored

@@ -120,7 +120,14 @@ fn the_image_has_only_the_package_and_the_graders_sources() {
 fn the_lock_file_fits_each_tree() {
     let course = course();
     let starters = starter::all_trees(&course.files).unwrap().into_iter().map(Ok);
-    for files in starters.chain([starter::package(&course.files), starter::for_grader(&course.files)]) {
+    let mut on_tokio = starter::package(&course.files).unwrap();
+    for dir in starter::student_files::student_dirs() {
+        on_tokio.insert(format!("{dir}/task.rs"), b"use tokio;"[..].into());
+    }
+    starter::tokio::add_where_used(&mut on_tokio).unwrap();
+    for files in
+        starters.chain([starter::package(&course.files), starter::for_grader(&course.files), Ok(on_tokio)])
+    {
         let place = tempfile::tempdir().unwrap();
         Scratch::open(place.path()).unwrap().hold(&Tree { files: files.unwrap() }).unwrap();
         let mut cargo = Command::new(env!("CARGO"));

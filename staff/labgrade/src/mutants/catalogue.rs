@@ -14,6 +14,7 @@ use super::records;
 use crate::labs::Lab;
 use crate::tree::Tree;
 use lab::starter::student_files::student_dirs;
+use lab::starter::tokio;
 
 /// The kind of a solution: the kind of its bug, or `Correct`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -344,6 +345,7 @@ impl Variant {
             } else if variant.tree == *solution {
                 return Err(": it has no sources of any lab, such as raft/src".to_owned());
             }
+            tokio::add_where_used(&mut variant.tree.files).map_err(|error| format!(": {error}"))?;
             Ok(variant)
         }))
     }
