@@ -14,7 +14,7 @@ PYTHON_FILES = $(shell git ls-files '*.py'; git grep -l '^.!/usr/bin/env python'
 with = @if command -v $(1) >/dev/null; then $(MAKE) --no-print-directory $(2); \
     else echo 'SKIPPED: `make $(2)` needs $(1)' >&2; [ -z "$(NO_SKIP)" ]; fi
 
-.PHONY: lint generate costs check_browser check_debugger check_workflows lint_python type_check_python
+.PHONY: check_solutions lint generate costs check_browser check_debugger check_workflows lint_python type_check_python
 .PHONY: help test test_fresh test_real seeds mutants check_patches check_mutants page check_page screenshots measure_page check_docs sentences steps check_steps recording recording_serve mdbook book site starter check check_layout check_handout check_attacks check_class check_packages check_aarch64 check_targets fix bench bench_growth bench_labs bench_peers bench_stores check_store fuzz_store bench_first_result bench_edit_and_test bench_recording package check_update
 
 help: ## this list
@@ -48,6 +48,15 @@ check_patches: ## checks that the patch of every mutant and variant applies and 
 
 check_mutants: ## checks that the tests kill a sample of the mutants
 	$(CARGO) run -q -p labgrade -- mutants --sample 4 --above 0 --control 0
+
+# The releases whose solutions must keep passing, and the variants that are least like our solution.
+RELEASES := fcb3217 d803b68 927c4da 1f7e7de8
+UNLIKE := event-loop files-of-one-attempt one-call one-thread plain pre-vote retries-at-once tokio
+IN_CLONE = $(shell for commit in $(RELEASES); do git cat-file -e $$commit 2>/dev/null && echo $$commit; done)
+
+check_solutions: ## checks that the solutions of earlier releases and several correct variants pass, with one seed
+	@[ "$(IN_CLONE)" = "$(RELEASES)" ] || echo 'SKIPPED: this clone lacks the releases $(filter-out $(IN_CLONE),$(RELEASES))' >&2
+	$(CARGO) run -q -p labgrade -- mutants --correct --changed-labs --seeds 1 $(UNLIKE) $(addprefix --release ,$(IN_CLONE))
 
 page: ## builds the timeline page from labtest/page/src; nothing else needs Node.js
 	cd labtest/page && npm ci --silent --prefer-offline && npm run --silent check && node build.mjs
@@ -103,7 +112,7 @@ measure_page: ## CHROMIUM=program PAGES="/a.html /b.html": measures how long pag
 	cd labtest/page && npm ci --silent --prefer-offline && node build.mjs --tests && node build/measure.mjs $(PAGES)
 
 check_attacks: ## hostile submissions, each of which must get the right verdict: some minutes
-	$(CARGO) test -p labgrade --test attacks -- --test-threads=1 --nocapture
+	staff/labgrade/check_attacks
 
 check_class: ## N=40 ALL_OF=2A,2B: grades a class of N submissions, packed as people pack them, with one command that is interrupted twice
 	CLASS_SIZE=$(or $(N),40) CLASS_LABS="$(ALL_OF)" $(CARGO) test -p labgrade --test class -- --nocapture

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::io;
+use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
@@ -17,6 +17,16 @@ pub(crate) struct Tree {
     pub(crate) files: BTreeMap<String, Arc<[u8]>>,
 }
 
+/// The output of a git command in `root`.
+fn git(root: &Path, arguments: &[&str]) -> io::Result<Vec<u8>> {
+    let output = Command::new("git").args(arguments).current_dir(root).output()?;
+    if !output.status.success() {
+        let why = String::from_utf8_lossy(&output.stderr).trim().to_owned();
+        return Err(io::Error::other(format!("git {} in {}: {why}", arguments[0], root.display())));
+    }
+    Ok(output.stdout)
+}
+
 impl Tree {
     /// Reads the files in the working tree at `root` that git tracks, and new files that it does not ignore.
     /// Returns an error if there is no git repository.
@@ -29,13 +39,23 @@ impl Tree {
         Tree::listed_by_git(root, &["--cached"])
     }
 
-    fn listed_by_git(root: &Path, which: &[&str]) -> io::Result<Tree> {
-        let listed = Command::new("git").args(["ls-files", "-z"]).args(which).current_dir(root).output()?;
-        if !listed.status.success() {
-            let why = String::from_utf8_lossy(&listed.stderr).trim().to_owned();
-            return Err(io::Error::other(format!("git ls-files in {}: {why}", root.display())));
+    /// Reads the files of a commit.
+    pub(crate) fn of_commit(root: &Path, commit: &str) -> io::Result<Tree> {
+        let archive = git(root, &["archive", "--format=tar", "--end-of-options", commit])?;
+        let mut tree = Tree::default();
+        for entry in tar::Archive::new(&archive[..]).entries()? {
+            let (mut entry, mut contents) = (entry?, Vec::new());
+            if entry.header().entry_type().is_file() {
+                entry.read_to_end(&mut contents)?;
+                tree.files.insert(entry.path()?.to_string_lossy().into_owned(), contents.into());
+            }
         }
-        let names = String::from_utf8(listed.stdout).map_err(io::Error::other)?;
+        Ok(tree)
+    }
+
+    fn listed_by_git(root: &Path, which: &[&str]) -> io::Result<Tree> {
+        let names = String::from_utf8(git(root, &[&["ls-files", "-z"], which].concat())?)
+            .map_err(io::Error::other)?;
         let mut tree = Tree::default();
         for name in names.split_terminator('\0') {
             match fs::read(root.join(name)) {

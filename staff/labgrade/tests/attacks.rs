@@ -3,7 +3,6 @@
 
 use std::fs;
 use std::net::TcpListener;
-use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
@@ -11,6 +10,9 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 
 const ATTACK: &str = include_str!("attacks/attack.rs");
+
+/// The variable by which `check_attacks` names a directory that all users can read, with a toolchain and crates.
+const HOME: &str = "ATTACKS_HOME";
 
 struct Grader {
     place: tempfile::TempDir,
@@ -60,6 +62,11 @@ impl Grader {
         command.args(["--submission", &at("submission")]);
         if self.weak {
             command.arg("--without-namespaces");
+        }
+        if let Some(home) = std::env::var_os(HOME).map(PathBuf::from) {
+            command.env("RUSTC", home.join("toolchain/bin/rustc")).env("CARGO_HOME", home.join("cargo"));
+            // The compiler finds its toolchain by its libraries, and cargo has put the original ones on this path.
+            command.env_remove("LD_LIBRARY_PATH").arg("--work").arg(home.join("target/grade"));
         }
         let output = command.output().unwrap();
         let text = fs::read_to_string(at("out/grade.json")).unwrap();
@@ -146,11 +153,7 @@ fn every_attack_ends_in_the_right_verdict() {
 #[test]
 fn verdicts_are_safe_without_namespaces() {
     let is_root = rustix::process::geteuid().is_root();
-    assert!(
-        !is_root || others_can_read_the_toolchain(),
-        "only root can read the toolchain or the crates: run this test as another user, or set RUSTUP_HOME and \
-         CARGO_HOME to copies that all can read"
-    );
+    assert!(!is_root || std::env::var_os(HOME).is_some(), "as root, run this test by `make check_attacks`");
     let grader = Grader::new(true);
     grader.submission(&ATTACK.replace("PORT", "9"));
     let (results, _) = grader.grade(100, 3);
@@ -166,18 +169,6 @@ fn verdicts_are_safe_without_namespaces() {
         assert!(verdict.starts_with("failed: "), "attack {seed}: {verdict}");
         assert_eq!(stray(), None, "attack {seed}");
     }
-}
-
-/// Another user builds and runs the code under test.
-fn others_can_read_the_toolchain() -> bool {
-    let rustc = std::env::var_os("RUSTC").unwrap_or_else(|| "rustc".into());
-    let asked = Command::new(rustc).args(["--print", "sysroot"]).output().unwrap();
-    let toolchain = PathBuf::from(String::from_utf8(asked.stdout).unwrap().trim());
-    let open = |path: &Path| fs::metadata(path).is_ok_and(|it| it.permissions().mode() & 0o5 == 0o5);
-    let variable = |name| std::env::var_os(name).map(PathBuf::from);
-    let crates = variable("CARGO_HOME").or_else(|| Some(variable("HOME")?.join(".cargo")));
-    let crates = crates.expect("CARGO_HOME or HOME is set");
-    toolchain.ancestors().chain(crates.ancestors()).all(open)
 }
 
 /// A running process of a graded suite, if there is one.

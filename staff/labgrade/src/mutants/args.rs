@@ -56,6 +56,12 @@ pub(crate) struct Args {
     /// Try only the correct variants
     #[arg(long)]
     pub(super) correct: bool,
+    /// With --correct: try each variant only in the labs whose sources it changes
+    #[arg(long, requires = "correct")]
+    pub(super) changed_labs: bool,
+    /// With --correct: also try the solution of this commit; may be repeated
+    #[arg(long, value_name = "COMMIT", requires = "correct")]
+    pub(super) release: Vec<String>,
     /// Print the patch of this mutant, by name or number, for `git apply`, and run nothing
     #[arg(long, value_name = "MUTANT", conflicts_with_all = ["filter", "correct", "sample", "check"])]
     pub(super) print: Option<String>,

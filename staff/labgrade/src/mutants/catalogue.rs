@@ -323,6 +323,18 @@ impl Variant {
         Variant { name: name.to_owned(), differs_in: String::new(), labs, mutants: false, tree }
     }
 
+    /// The solution of a commit in the repository at `root`, with today's tests of the labs that it had.
+    pub(super) fn of_release(root: &Path, commit: &str, solution: &Tree) -> io::Result<Variant> {
+        let name = format!("release-{}", commit.replace('/', "-"));
+        let earlier = Variant::reference(&name, Tree::of_commit(root, commit)?);
+        if earlier.labs.is_empty() {
+            return Err(io::Error::other(format!("commit {commit} has no solution of any lab")));
+        }
+        let mut tree = solution.clone();
+        earlier.labs.iter().for_each(|lab| tree.replace(lab.package().sources(), &earlier.tree));
+        Ok(Variant { tree, ..earlier })
+    }
+
     /// Reads a variant. This is either `NAME.patch`, with a header and the difference from `solution`, or a
     /// directory `NAME`. The directory contains the header in `variant.txt`, and its own `raft/src` or the
     /// sources of another lab. The inner error is a mistake in these files.
