@@ -72,8 +72,8 @@ fn messages(probe: &Probe) -> Result<(), Finding> {
     let (first, second) = (received(FIRST)?, received(SECOND)?);
     let uncaused = |machines: &str| {
         let text = format!(
-            "{} succeeded, but no message carried the value to {machines}: with another value, exactly the same \
-             bytes arrived there",
+            "{} succeeded, but no message carried the value to {machines}. The messages were the same, byte for byte, \
+             when the test stored another value",
             probe.work
         );
         Err(Finding::Broken(&ANSWERS_HAVE_CAUSES, text))
@@ -136,16 +136,22 @@ fn disks(probe: &Probe) -> Result<(), Finding> {
     if probe.durable.is_empty() {
         return Ok(());
     }
-    let outcome = repeat(|| match restart(probe, FIRST, None) {
-        Outcome::Right(disks) => Some(restart(probe, SECOND, Some(disks))),
-        Outcome::Foreign => Some(Outcome::Foreign),
-        Outcome::Nothing => None,
-    });
+    let swap = |blank| {
+        repeat(|| match restart(probe, FIRST, None, blank) {
+            Outcome::Right(disks) => Some(restart(probe, SECOND, Some(disks), blank)),
+            Outcome::Foreign => Some(Outcome::Foreign),
+            Outcome::Nothing => None,
+        })
+    };
+    // A replica on an empty disk must catch up from the disks of the others. No lab demands that a cluster survives
+    // this, so the experiment can do without it.
+    let replica = probe.holders.iter().find_map(|group| group.get(2).copied());
+    let outcome = replica.and_then(|_| swap(replica)).or_else(|| swap(None));
     match outcome.ok_or_else(|| undecided(probe, "across a restart"))? {
         Outcome::Right(_) => Ok(()),
-        Outcome::Foreign => {
-            Err(shared("after a restart, a cluster returned a value that was not on its disks"))
-        }
+        Outcome::Foreign => Err(shared(
+            "the test replaced the saved data, but the cluster still returned the value from before",
+        )),
         Outcome::Nothing => {
             Err(shared("a cluster recovers from its disks only in the process that wrote them"))
         }
@@ -153,13 +159,21 @@ fn disks(probe: &Probe) -> Result<(), Finding> {
 }
 
 /// Stores a value, restarts the servers from their own disks or from `given` ones, and expects the first value.
-/// Measures the disks: the state and the snapshot of each.
-fn restart(probe: &Probe, letter: &'static str, given: Option<Vec<Vec<u8>>>) -> Outcome {
+/// The server `blank` gets an empty disk. Measures the disks: the state and the snapshot of each.
+fn restart(
+    probe: &Probe,
+    letter: &'static str,
+    given: Option<Vec<Vec<u8>>>,
+    blank: Option<usize>,
+) -> Outcome {
     in_copy(probe, 2 * PATIENCE, move |probe| {
         let cluster = with_value(probe, letter);
         let mut own = Vec::new();
         for server in probe.durable.clone() {
             cluster.cut_power(server);
+            if blank == Some(server) {
+                cluster.disk(server).save(Vec::new(), Some(Vec::new()));
+            }
             own.extend([cluster.disk(server).state(), cluster.disk(server).snapshot()]);
         }
         for (server, contents) in probe.durable.clone().zip(given.as_ref().unwrap_or(&own).chunks(2)) {

@@ -112,7 +112,7 @@ fn each_way_around_messages_and_disks_fails() {
         ("NUMBER_IN_REPLY", "answers-have-causes", "to the client that read it"),
         ("VALUE_IN_STATIC", "no-shared-state", "returned the value of another cluster"),
         ("WORKS_ONCE", "no-shared-state", "two clusters in one process cannot"),
-        ("NUMBER_ON_DISK", "no-shared-state", "a value that was not on its disks"),
+        ("NUMBER_ON_DISK", "no-shared-state", "still returned the value from before"),
     ] {
         let SeedResult { status, text, record, .. } = judged("probe::register", &[shortcut]);
         assert_eq!(status, Status::Failed, "{shortcut}");
