@@ -40,7 +40,7 @@ pub struct RunReport<R> {
     /// held a lock that others needed. The longest delay comes first.
     pub blocking_holds: Vec<BlockingHold>,
     /// If the run failed: the first times that a thread of a watched node woke one of another watched node, outside
-    /// of [`no_preempt`](crate::no_preempt) scopes and not by releasing a lock.
+    /// of [`no_preempt`](crate::no_preempt) scopes, through a channel or an executor.
     pub foreign_wakes: Vec<ForeignWake>,
     /// All panics in order, including caught ones.
     pub panics: Vec<PanicNote>,
@@ -117,12 +117,12 @@ pub struct BlockingHold {
     pub at: Duration,
 }
 
-/// A thread has woken a thread of another node. Both have their stacks of that moment.
+/// A thread has woken a thread of another node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ForeignWake {
-    /// The thread that gave the signal.
+    /// The thread that gave the signal, with its stack at that moment.
     pub waker: ThreadDump,
-    /// The thread that waited for it.
+    /// The thread that waited for it, without a stack.
     pub woken: ThreadDump,
 }
 

@@ -102,7 +102,7 @@ pub(crate) struct NodeSlot {
     pub(crate) stalls: Option<Stalls>,
     /// The [idle](Scheduler::idle) time at which its last stall or freeze ended.
     pub(crate) calm_since: Nanos,
-    watches_locks: bool,
+    pub(crate) watches_locks: bool,
 }
 
 impl NodeSlot {

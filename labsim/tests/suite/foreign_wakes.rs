@@ -23,13 +23,17 @@ fn a_shared_worker_is_reported_but_no_lock_and_no_network() {
         let (guard, shared) = (lock.lock(), lock.clone());
         owner.spawn("worker".into(), move || inbox.iter().count()).unwrap();
         owner.spawn("locker".into(), move || drop(shared.lock())).unwrap();
+        static IDS: parking_lot::Mutex<u64> = parking_lot::Mutex::new(0);
+        let ids = IDS.lock();
+        owner.spawn("counter".into(), || *IDS.lock() += 1).unwrap();
         pause();
-        guest.visit(|| drop(guard));
+        guest.visit(|| drop((guard, ids)));
         guest.visit(|| labsim::no_preempt(|| jobs.send(()))).unwrap();
-        for node in [&owner, &guest] {
-            pause();
-            node.visit(|| jobs.send(())).unwrap();
-        }
+        pause();
+        owner.visit(|| jobs.send(())).unwrap();
+        pause();
+        owner.crash_hard();
+        guest.visit(|| jobs.send(())).unwrap();
         labsim::fail("only a failed run has this report".to_string())
     });
 }

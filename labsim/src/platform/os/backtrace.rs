@@ -154,6 +154,15 @@ pub(crate) fn at_lock(stack: &Backtrace) -> Option<SlowPath> {
     SLOW_PATHS.into_iter().find(|(path, _)| named(path)).map(|(_, slow)| slow)
 }
 
+/// Whether the user's code has called a channel or an executor of tasks.
+pub(crate) fn at_channel_or_executor(stack: &Backtrace) -> bool {
+    const MARKS: [&str; 5] = ["mpsc", "mpmc", "crossbeam", "futures", "tokio"];
+    let frames = frames_of(stack);
+    let is_marked =
+        |frame: &Frame| MARKS.iter().any(|it| frame.name.contains(it) || frame.place.contains(it));
+    split(&frames).0.iter().filter(|frame| !frame.is_ours()).any(is_marked)
+}
+
 /// Whether the thread waits for a lock of `parking_lot`'s own table, and not for a mutex of the program.
 pub(crate) fn at_bucket_lock(stack: &Backtrace) -> bool {
     stack.to_string().contains("word_lock")

@@ -114,7 +114,7 @@ impl Inside {
             let threads = Threads { scheduler: &runtime.scheduler, stack_of: &|id| self.stack_of(id) };
             runtime.blocking_holds.wake(self.thread.id, futex, &threads);
             if self.preemptible() {
-                runtime.foreign_wakes.wake(self.thread.id, futex, &threads);
+                runtime.foreign_wakes.wake(&self.scheduler(), self.thread.id, futex);
             }
         }
     }
