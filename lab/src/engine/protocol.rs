@@ -17,6 +17,8 @@ pub const ASKS: (&str, &str) = (variable::JUDGE, "2");
 const _: () = assert!(labsim_protocol::VERSION == 2);
 /// The environment variable that makes a suite send warnings and diagnoses.
 pub const ASKS_FOR_NOTES: (&str, &str) = (variable::NOTES, "1");
+/// The environment variable that tells a suite that its preflight has found nothing.
+pub const PASSED_PREFLIGHT: (&str, &str) = (variable::PREFLIGHT_RESULT, "");
 /// How often a run is tried while it is inconclusive.
 pub const ATTEMPTS: usize = 3;
 

@@ -38,6 +38,10 @@ pub struct Suite {
     /// The open binary. We run and read this file even if the student rebuilds the code in the meantime,
     /// because the same seed gives another run with another build.
     built: Arc<File>,
+    /// A file without a name, in which the suite's processes share the results of their preflights. Only virtual time
+    /// has those.
+    #[cfg(target_os = "linux")]
+    preflights: Arc<File>,
     package: Package,
     /// The working directory of the tests: the crate's directory, as under `cargo test`.
     directory: PathBuf,
@@ -91,7 +95,15 @@ impl Suite {
         if !listed.status.success() || tests.is_empty() {
             return Err(io::Error::other(format!("{} lists no tests", binary.display())));
         }
-        Ok(Suite { binary, built, package, directory: root.join(package.directory()), tests })
+        Ok(Suite {
+            binary,
+            built,
+            #[cfg(target_os = "linux")]
+            preflights: Arc::new(tempfile::tempfile()?),
+            package,
+            directory: root.join(package.directory()),
+            tests,
+        })
     }
 
     pub fn package(&self) -> Package {
@@ -138,6 +150,11 @@ impl Suite {
             .current_dir(&self.directory)
             .env("CARGO_PKG_NAME", self.package.name())
             .env("CARGO_MANIFEST_DIR", &self.directory);
+        #[cfg(target_os = "linux")]
+        command.env(
+            labsim_protocol::variable::PREFLIGHT_CACHE,
+            format!("/proc/{}/fd/{}", std::process::id(), std::os::fd::AsRawFd::as_raw_fd(&self.preflights)),
+        );
         command
     }
 }

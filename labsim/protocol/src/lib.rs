@@ -67,6 +67,11 @@ pub mod variable {
     /// The limit of CPU time for a run, in seconds. A run that reaches its limit of real time first is
     /// [`Starved`](crate::Status::Starved).
     pub const CPU: &str = "LABSIM_CPU";
+    /// The result of the test's preflight. If a program sets this, the test makes none.
+    pub const PREFLIGHT_RESULT: &str = "LABSIM_PREFLIGHT_RESULT";
+    /// A file, at first empty, in which all processes of one test binary share the results of their preflights. The
+    /// code under test can write to it, so a grader must not set this.
+    pub const PREFLIGHT_CACHE: &str = "LABSIM_PREFLIGHT_CACHE";
 }
 
 /// The maximum number of seeds in a request.

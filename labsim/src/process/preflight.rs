@@ -1,45 +1,65 @@
-//! A preflight: a run that examines the code under test once, for all tests and seeds of a process.
+//! A preflight: a run that examines the code under test once, for all tests and seeds.
 
-use std::collections::BTreeMap;
+use std::env;
+use std::fs::{self, File};
+use std::io::Write;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
+
+use labsim_protocol::variable::{PREFLIGHT_CACHE, PREFLIGHT_RESULT};
 
 use super::child;
 use super::child_messages::Task;
 
 /// Tells a child process to make the preflight.
 const REQUEST: &str = "LABSIM_PREFLIGHT";
-/// Gives the preflight's result to the other child processes.
-const RESULT: &str = "LABSIM_PREFLIGHT_RESULT";
 /// Maximum length of a result, in characters. The system limits the length of a variable.
 const RESULT_MAX: usize = 2000;
+
+/// A record of a preflight is `BEGIN key END`, followed by `result END` unless the preflight has failed.
+const BEGIN: char = '\x01';
+const END: char = '\0';
 
 /// Limit of real time. All runs wait for the preflight, which normally takes milliseconds.
 pub(super) const WALL_MAX: Duration = Duration::from_secs(10);
 
 /// Whether this process was started to make the preflight.
 pub(super) fn is_requested() -> bool {
-    std::env::var_os(REQUEST).is_some()
+    env::var_os(REQUEST).is_some()
 }
 
-/// Makes the preflight `key` in a child process of `test`, unless another test has done so. Returns the variable
-/// that carries its result, if it has one.
+/// Makes the preflight `key` in a child process of `test`, unless its result is known. Returns the variable that the
+/// runs need in order to see the result.
 pub(super) fn variable(key: &str, test: &str) -> Option<(&'static str, String)> {
-    static RESULTS: Mutex<BTreeMap<String, Option<String>>> = Mutex::new(BTreeMap::new());
-    let mut results = RESULTS.lock().unwrap_or_else(PoisonError::into_inner);
-    let result = results.entry(key.to_owned()).or_insert_with(|| {
-        // The seed is fixed, so that the replay of a run gets the same result.
-        let task = Task { test: test.to_owned(), seed: 0, record: false, locks: Vec::new() };
-        // The output is never shown, and one backtrace takes longer than the whole preflight.
-        let variables = [(REQUEST, key.to_owned()), ("RUST_BACKTRACE", "0".to_owned())];
-        let finished = child::run(&task, WALL_MAX, &variables).finished;
-        finished.ok.then(|| finished.text.chars().filter(|&letter| letter != '\0').take(RESULT_MAX).collect())
-    });
-    Some((RESULT, result.clone()?))
+    static RECORDS: Mutex<String> = Mutex::new(String::new());
+    if preflight_result().is_some() {
+        return None;
+    }
+    let mut records = RECORDS.lock().unwrap_or_else(PoisonError::into_inner);
+    // A cache that cannot be read or written only costs time.
+    let cache = env::var_os(PREFLIGHT_CACHE);
+    records.extend(cache.as_ref().and_then(|cache| fs::read_to_string(cache).ok()));
+    let head = format!("{BEGIN}{key}{END}");
+    if !records.contains(&head) {
+        let record = run(key, test).map_or(head.clone(), |result| format!("{head}{result}{END}"));
+        let _ = cache.map(|cache| File::options().append(true).open(cache)?.write_all(record.as_bytes()));
+        records.push_str(&record);
+    }
+    let result = records.split_once(&head)?.1.split(BEGIN).next()?.strip_suffix(END)?;
+    Some((PREFLIGHT_RESULT, result.to_owned()))
+}
+
+fn run(key: &str, test: &str) -> Option<String> {
+    // The seed is fixed, so that the replay of a run gets the same result.
+    let task = Task { test: test.to_owned(), seed: 0, record: false, locks: Vec::new() };
+    // The output is never shown, and one backtrace takes longer than the whole preflight.
+    let variables = [(REQUEST, key.to_owned()), ("RUST_BACKTRACE", "0".to_owned())];
+    let finished = child::run(&task, WALL_MAX, &variables).finished;
+    finished.ok.then(|| finished.text.replace([BEGIN, END], "").chars().take(RESULT_MAX).collect())
 }
 
 /// The text that this run's [preflight](crate::Test::preflight) has returned, cut to 2,000 characters. `None` if the
 /// preflight has failed, or if there was none. Call it as an [observer](crate::observe).
 pub fn preflight_result() -> Option<String> {
-    std::env::var(RESULT).ok()
+    env::var(PREFLIGHT_RESULT).ok()
 }

@@ -122,6 +122,25 @@ fn each_way_around_messages_and_disks_fails() {
 }
 
 #[test]
+fn processes_share_a_finding_through_the_cache() {
+    let cache = format!("{}/preflights-{}", env!("CARGO_TARGET_TMPDIR"), std::process::id());
+    let passes = |traits: &[&str]| {
+        let mut suite = std::process::Command::new(std::env::current_exe().unwrap());
+        suite
+            .args(["--exact", "probe::register"])
+            .env(variable::PREFLIGHT_CACHE, &cache)
+            .env("LAB_TIMELINE", "never");
+        suite.envs(traits.iter().map(|name| (name, "1"))).output().unwrap().status.success()
+    };
+    std::fs::write(&cache, "").unwrap();
+    assert!(!passes(&["VALUE_IN_STATIC"]));
+    assert!(passes(&["NOT_DUE"]), "another probe has another record");
+    assert!(!passes(&[]), "the finding is in the cache");
+    std::fs::remove_file(&cache).unwrap();
+    assert!(passes(&[]) && !passes(&["VALUE_IN_STATIC"]), "a missing cache changes no verdict");
+}
+
+#[test]
 fn a_correct_or_unfinished_register_passes_and_only_an_undecided_check_says_so() {
     for (traits, note) in [
         (&[][..], None),

@@ -11,6 +11,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use lab::grading::submission::Refusal;
+use lab::outcome::run::RunResult;
 use lab::starter::tokio;
 use rustix::fs::{FlockOperation, flock};
 use rustix::io::Errno;
@@ -508,7 +509,15 @@ impl Session {
     /// Runs a test over the seeds of the policy.
     fn judge(&self, suite: &BuiltSuite, test: &mut GradedTest) -> io::Result<()> {
         let name = test.name.clone();
-        score::judge(test, self.policy.batches_of(&name), |seeds| self.run(suite, &name, seeds))
+        // A finding of the preflight fails every run. So once a run has passed, later batches need no preflight.
+        let mut known = None;
+        score::judge(test, self.policy.batches_of(&name), |seeds| {
+            let (answer, cpu) = self.run(suite, &name, seeds, known.as_slice())?;
+            if answer.runs.values().any(|run| run.became == RunResult::Passed) {
+                known = Some(protocol::PASSED_PREFLIGHT);
+            }
+            Ok((answer, cpu))
+        })
     }
 
     /// Asks a suite for its tests. No student's code is in it at that time.
@@ -540,7 +549,13 @@ impl Session {
     }
 
     /// Runs a test over some seeds, as long as there is time for the submission.
-    fn run(&self, suite: &BuiltSuite, test: &str, seeds: &[u64]) -> io::Result<(Answer, Duration)> {
+    fn run(
+        &self,
+        suite: &BuiltSuite,
+        test: &str,
+        seeds: &[u64],
+        variables: &[(&str, &str)],
+    ) -> io::Result<(Answer, Duration)> {
         if !suite.is_intact() {
             return Err(io::Error::other(format!("{} is not what was built", suite.binary.display())));
         }
@@ -549,7 +564,7 @@ impl Session {
         jail.command.extend(test_arguments(test).map(str::to_owned));
         let slots = build::at_once().to_string();
         let own = [("LABSIM_SLOTS", &*slots), ("CARGO_PKG_NAME", suite.package.name())];
-        let variables = [[protocol::ASKS, protocol::ASKS_FOR_NOTES], UNRECORDED, own].concat();
+        let variables = [&[protocol::ASKS, protocol::ASKS_FOR_NOTES], &UNRECORDED, &own, variables].concat();
         jail.environment =
             variables.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
         jail.environment
