@@ -2,7 +2,8 @@
 //! made a promise.
 //!
 //! A question is a request that the server received, with some fields changed. It therefore carries any
-//! fields that a student has added. An AppendEntries is not used if such fields could change its meaning.
+//! fields that a student has added. Such a field, a checksum for example, may make the server refuse a changed
+//! AppendEntries. So a refusal counts only if a control experiment shows that the missing entry is its cause.
 
 use labrpc::Client;
 use labtest::events::Promised;
@@ -71,20 +72,35 @@ fn votes_again(
 /// Sends a heartbeat of the same leader, directly after the last entry that was acknowledged.
 fn holds(shadow: &Shadow<Server>, request: &[u8], index: u64, entry_term: u64) -> Result<(), String> {
     let covered = ServiceSnapshot::decode(&shadow.snapshot).map_or(0, |snapshot| snapshot.index());
-    if !PLAIN_APPEND || index <= covered {
+    if index <= covered {
         return Ok(());
     }
-    let Ok(mut args) = labcodec::decode::<AppendEntriesArgs>(request) else { return Ok(()) };
-    args.prev_log_index = index;
-    args.prev_log_term = entry_term;
-    args.entries.clear();
-    args.leader_commit = 0;
-    match raft(&shadow.client).append_entries(&args).wait() {
-        Ok(reply) if !reply.success && reply.term == args.term => {
-            Err(format!("it has no entry of term {entry_term} at index {index}."))
-        }
-        _ => Ok(()),
+    let decode = || labcodec::decode::<AppendEntriesArgs>(request).ok();
+    let accepts = |args: AppendEntriesArgs| {
+        let reply = raft(&shadow.client).append_entries(&args).wait().ok()?;
+        (reply.term == args.term).then_some(reply.success)
+    };
+    let has = |index, term| {
+        let mut args = decode()?;
+        (args.prev_log_index, args.prev_log_term, args.leader_commit) = (index, term, 0);
+        args.entries.clear();
+        accepts(args)
+    };
+    let lost = || Err(format!("it has no entry of term {entry_term} at index {index}."));
+    let refuses = || has(index, entry_term) == Some(false);
+    if PLAIN_APPEND {
+        return if refuses() { lost() } else { Ok(()) };
     }
+    shadow.experiment(|| {
+        // Ask twice, because a server may refuse the first request after a restart.
+        if !(0..2).all(|_| refuses()) {
+            return Some(Ok(()));
+        }
+        // The control asks for an entry that the server certainly has: the same one, after the original request has
+        // brought it again, or else the start of the log.
+        let control = if accepts(decode()?)? { has(index, entry_term) } else { has(0, 0) };
+        control?.then(lost)
+    })
 }
 
 fn raft(client: &Client) -> RaftClient {

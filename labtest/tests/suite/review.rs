@@ -41,6 +41,7 @@ fn warns() {
             }
             run.not_exercised("no luck");
             run.skipped("not here");
+            run.check_relaxed(&labtest::rules::COMMIT, "too dark");
         });
     }
 }
@@ -97,6 +98,7 @@ fn warnings_reach_a_program_that_asks_for_them() {
         (WarningKind::Suspicious, "it is odd"),
         (WarningKind::NotExercised, "no luck"),
         (WarningKind::Skipped, "not here"),
+        (WarningKind::Suspicious, "[relaxed commit-rule] too dark"),
     ];
     assert_eq!(warnings, expected);
     assert_eq!(judged("review::warns", &[]).notes, None, "an earlier command could not read them");

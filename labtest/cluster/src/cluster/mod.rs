@@ -156,7 +156,9 @@ impl<N: Node> Cluster<N> {
     /// paper's terms, by its procedure and type.
     pub fn watch(&self, neutral: fn(&Method, &dyn AnyMessage) -> Content) {
         let Inner { run, network, .. } = &*self.inner;
-        if !DisabledRules::here().events() {
+        let off = DisabledRules::here();
+        off.with_reasons().for_each(|(rule, why)| run.check_relaxed(rule, why));
+        if !off.events() {
             run.judge_events(self.servers(), self.inner.uneven.clone());
             labsim::observe(|| network.observe(Arc::new(Tap::new(run, neutral))));
         }
@@ -265,7 +267,7 @@ impl<N: Node> Cluster<N> {
         if !run.gives() {
             return Err(NotLeader);
         }
-        let asked = run.events(|events| events.next());
+        let asked = labsim::observe(|| run.shared.events.lock().offer(command));
         let start = run.calling(incarnation, "start()", start).ok_or(NotLeader)??;
         self.accepted(incarnation, asked, start, command);
         Ok(start)

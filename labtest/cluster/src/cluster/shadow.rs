@@ -10,6 +10,7 @@
 //! everything that the answer relies on must be saved. The questions are asked by the suite of the lab, which knows how
 //! a server may have changed in the meantime.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, mpsc};
 use std::thread;
 use std::time::Duration;
@@ -17,6 +18,7 @@ use std::time::Duration;
 use labrpc::{Client, Network, NetworkOptions, Server, Spawn};
 use litemap::LiteMap;
 use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
 
 use super::{Applied, Cluster, Node, NodeContext};
 use crate::events::{Promise, Promised};
@@ -44,6 +46,28 @@ pub struct Shadow<N> {
     pub client: Client,
     /// The network, which ends when this value is dropped.
     _network: Network,
+    /// Whether [`experiment`](Shadow::experiment) runs its closure.
+    experiments: bool,
+    is_undecided: AtomicBool,
+}
+
+impl<N> Shadow<N> {
+    /// Asks with a changed request that the server may find malformed, because it has added fields. If `ask` returns
+    /// `None` or the server panics, the promise counts as kept, and the run notes that the check was relaxed.
+    pub fn experiment(&self, ask: impl FnOnce() -> Option<Result<(), String>>) -> Result<(), String> {
+        let answer = self.experiments.then(ask).flatten();
+        self.is_undecided.fetch_or(answer.is_none(), Ordering::Relaxed);
+        answer.unwrap_or(Ok(()))
+    }
+}
+
+/// The result of a question, as the copy of the run returns it.
+#[derive(Serialize, Deserialize)]
+enum Verdict {
+    Kept,
+    Forgotten(String),
+    Undecided,
+    Silent,
 }
 
 /// A check of a server's shadow. The error says what the shadow has forgotten. It completes a sentence that begins with
@@ -86,14 +110,15 @@ impl<N: Node> Cluster<N> {
         });
     }
 
-    fn hold_to(
+    /// Asks the question in a copy of the run. Returns `None` in real time.
+    fn ask_shadow(
         &self,
         promise: &Promise,
         request: &[u8],
         vote: Option<(Promised, Vec<u8>)>,
         question: Question<N>,
-    ) {
-        let server = promise.life.server;
+        experiments: bool,
+    ) -> Option<Result<Verdict, labsim::NoAnswer>> {
         let answer = labsim::what_if(|| {
             // Only this thread exists in the copy. If another thread held a lock when the copy was made, the lock is
             // never released, so starting or asking the server may take for ever. It would also start threads until the
@@ -103,18 +128,44 @@ impl<N: Node> Cluster<N> {
             thread::spawn(move || {
                 // If another thread held the lock on the list of servers, it is held for ever in the copy, and there is
                 // no shadow.
-                if let Some(shadow) = cluster.shadow(&promise, &request, vote) {
-                    let _ = answers.send(question(&shadow));
-                }
+                let Some(shadow) = cluster.shadow(&promise, &request, vote) else { return };
+                let shadow = Shadow { experiments, ..shadow };
+                let _ = answers.send(match question(&shadow) {
+                    Err(forgotten) => Verdict::Forgotten(forgotten),
+                    Ok(()) if shadow.is_undecided.load(Ordering::Relaxed) => Verdict::Undecided,
+                    Ok(()) => Verdict::Kept,
+                });
             });
-            let answer = answer.recv_timeout(PATIENCE).unwrap_or(Ok(()));
-            answer.err().unwrap_or_default().into_bytes()
+            let verdict = answer.recv_timeout(PATIENCE).unwrap_or_else(|why| match why {
+                mpsc::RecvTimeoutError::Timeout => Verdict::Silent,
+                mpsc::RecvTimeoutError::Disconnected => Verdict::Kept,
+            });
+            labcodec::encode(&verdict).unwrap_or_default()
         });
+        Some(answer?.map(|bytes| labcodec::decode(&bytes).unwrap_or(Verdict::Silent)))
+    }
+
+    fn hold_to(
+        &self,
+        promise: &Promise,
+        request: &[u8],
+        vote: Option<(Promised, Vec<u8>)>,
+        question: Question<N>,
+    ) {
+        const SILENT: &str = "a server that was started from a copy of a disk gave no answer";
+        const UNDECIDED: &str = "the tests ask with a changed request, which its added fields make invalid";
+        let server = promise.life.server;
+        let ask = |experiments| self.ask_shadow(promise, request, vote.clone(), question, experiments);
+        let answer = match ask(true) {
+            // A panic counts only if it also happens without the experiments.
+            Some(Err(labsim::NoAnswer::Panicked(_))) => ask(false),
+            answer => answer,
+        };
         let forgotten = match answer {
-            None => return,
-            Some(Ok(text)) if text.is_empty() => return,
-            Some(Ok(text)) => {
-                let forgotten = String::from_utf8_lossy(&text);
+            None | Some(Ok(Verdict::Kept)) => return,
+            Some(Ok(Verdict::Undecided)) => return self.run().check_relaxed(&RULE, UNDECIDED),
+            Some(Ok(Verdict::Silent)) => return self.run().check_relaxed(&RULE, SILENT),
+            Some(Ok(Verdict::Forgotten(forgotten))) => {
                 format!("{forgotten} Save everything before the answer leaves, and restore it in `new`.")
             }
             Some(Err(labsim::NoAnswer::Panicked(panic))) => format!("it panics: {panic}"),
@@ -122,7 +173,7 @@ impl<N: Node> Cluster<N> {
                 log::warn!(target: "labtest::cluster",
                     "server {server} was restarted from its disk to check what it had saved, but gave no answer: {why}"
                 );
-                return;
+                return self.run().check_relaxed(&RULE, SILENT);
             }
         };
         let promised = promise.what;
@@ -167,6 +218,8 @@ impl<N: Node> Cluster<N> {
             node,
             client,
             _network: network,
+            experiments: true,
+            is_undecided: AtomicBool::new(false),
         })
     }
 }

@@ -78,7 +78,9 @@ impl Configurations {
                     self.appended(from.server, (index, entry.term), entry.command);
                 }
             }
-            Some((_, to, Content::Other)) => self.sent_custom.insert(to.server),
+            Some((_, to, _)) if seen.extra().is_some_and(|(.., it)| it.is_custom) => {
+                self.sent_custom.insert(to.server)
+            }
             _ => {}
         }
     }

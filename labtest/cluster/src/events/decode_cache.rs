@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use labrpc::{AnyMessage, Envelope, Kind, Method};
 
-use super::Content;
+use super::{Content, Extra, is_pre_vote};
 
 /// How many messages are remembered. Nearly every message that comes again is among the last 12.
 const KNOWN_MAX: usize = 12;
@@ -20,11 +20,15 @@ pub(crate) struct DecodeCache {
     other: Arc<Content>,
 }
 
+/// A decoded message.
+pub(crate) type Decoded = (Arc<Content>, Extra);
+
 struct Read {
     method: &'static Method,
     kind: Kind,
     bytes: Vec<u8>,
-    content: Arc<Content>,
+    answers_pre_vote: bool,
+    content: Decoded,
 }
 
 impl Default for DecodeCache {
@@ -35,32 +39,42 @@ impl Default for DecodeCache {
 
 impl DecodeCache {
     /// The content of a message that is not to be decoded.
-    pub(crate) fn opaque(&self) -> Arc<Content> {
-        self.other.clone()
+    pub(crate) fn opaque(&self) -> Decoded {
+        (self.other.clone(), Extra::default())
     }
 
-    /// Decodes a message; `neutral` converts it to the paper's terms.
+    /// Decodes a message; `neutral` converts it to the paper's terms. A pre-vote and its reply are opaque, even if
+    /// they are sent as a RequestVote.
     pub(crate) fn read(
         &mut self,
         envelope: &Envelope<'_>,
+        answers_pre_vote: bool,
         neutral: fn(&Method, &dyn AnyMessage) -> Content,
-    ) -> Arc<Content> {
+    ) -> Decoded {
         let Some(bytes) = envelope.bytes else { return self.opaque() };
         let (method, kind) = (envelope.method, envelope.kind);
-        let is_it = |read: &Read| ptr::eq(read.method, method) && read.kind == kind && read.bytes == bytes;
+        let is_it = |read: &Read| {
+            ptr::eq(read.method, method)
+                && (read.kind, read.answers_pre_vote) == (kind, answers_pre_vote)
+                && read.bytes == bytes
+        };
         if let Some(at) = self.known.iter().position(is_it) {
             self.known[..=at].rotate_right(1);
             return self.known[0].content.clone();
         }
-        let content =
-            envelope.message().map_or(self.other.clone(), |message| Arc::new(neutral(method, &*message)));
+        let Some(message) = envelope.message() else { return self.opaque() };
+        let fields = message.fields();
+        let pre_vote = answers_pre_vote || kind == Kind::Request && is_pre_vote(method, &fields);
+        let content = if pre_vote { self.other.clone() } else { Arc::new(neutral(method, &*message)) };
+        let extra = Extra::of(&content, &fields, pre_vote);
+        let content = (content, extra);
         if bytes.len() > BYTES_MAX {
             return content;
         }
         let oldest = if self.known.len() < KNOWN_MAX { None } else { self.known.pop() };
         let mut its = oldest.map_or_else(Vec::new, |read| read.bytes);
         bytes.clone_into(&mut its);
-        self.known.insert(0, Read { method, kind, bytes: its, content: content.clone() });
+        self.known.insert(0, Read { method, kind, bytes: its, answers_pre_vote, content: content.clone() });
         content
     }
 }
@@ -89,10 +103,12 @@ mod tests {
                 args: &[],
                 bytes,
             };
-            reader.read(&envelope, |_, message| Content::InstallSnapshotReply {
-                term: message.downcast_ref::<u64>().copied().unwrap_or(0),
-                plain: true,
-            })
+            reader
+                .read(&envelope, false, |_, message| Content::InstallSnapshotReply {
+                    term: message.downcast_ref::<u64>().copied().unwrap_or(0),
+                    plain: true,
+                })
+                .0
         };
         let term = |content: &Content| match content {
             Content::InstallSnapshotReply { term, .. } => Some(*term),

@@ -2,7 +2,8 @@
 //!
 //! Students may add fields and calls. A message means what the paper says, whatever other fields it has. The
 //! reply to a snapshot is the exception: its other fields may say that the follower could not take the
-//! snapshot. A call that is not in the paper is opaque, even if it uses the types of one that is.
+//! snapshot. A call that is not in the paper is opaque, even if it uses the types of one that is. `extra.rs`
+//! judges what the rest of a message can carry, and recognises pre-votes.
 
 use labrpc::Method;
 

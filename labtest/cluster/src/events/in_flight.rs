@@ -1,13 +1,12 @@
 //! [`InFlight`]: the calls that have not ended. For each it stores the decoded messages, so that they are decoded only
 //! once, and the server and the event at which its handler began.
 
-use std::sync::Arc;
-
 use labrpc::{CallId, Envelope, Kind, MessageId, Step};
 use rustc_hash::FxHashMap;
 use smallvec::SmallVec;
 
-use super::{Answered, Content, Number, Party};
+use super::decode_cache::Decoded;
+use super::{Answered, Number, Party};
 
 /// Calls that have a message on its way or a running handler.
 #[derive(Default)]
@@ -16,18 +15,18 @@ pub(crate) struct InFlight {
 }
 
 struct Call {
-    request: Arc<Content>,
+    request: Decoded,
     /// The server that handles the call, in the life in which its first handler started, and the event of that start.
     handled: Option<(Party, Number)>,
     /// How many messages are on their way and how many handlers are running, added up.
     under_way: u32,
     /// The contents of the replies. There are several if the request was duplicated.
-    replies: SmallVec<[(MessageId, Arc<Content>); 1]>,
+    replies: SmallVec<[(MessageId, Decoded); 1]>,
 }
 
 /// The known facts about a message.
 pub(crate) struct Known {
-    pub(crate) content: Arc<Content>,
+    pub(crate) content: Decoded,
     /// For a reply: the server that handled the request, and the request.
     pub(crate) answered: Option<(Party, Answered)>,
 }
@@ -40,18 +39,19 @@ impl InFlight {
     }
 
     /// Records a step of a message, at event `number`. `callee` is the called server in its present life, and `read`
-    /// decodes the message. Returns `None` for a message that was sent before recording began.
+    /// decodes the message, given whether it answers a pre-vote. Returns `None` for a message that was sent before
+    /// recording began.
     pub(crate) fn step(
         &mut self,
         number: Number,
         callee: Party,
         envelope: &Envelope<'_>,
         step: Step,
-        read: impl FnOnce() -> Arc<Content>,
+        read: impl FnOnce(bool) -> Decoded,
     ) -> Option<Known> {
         let is_request = envelope.kind == Kind::Request;
         if is_request && step == Step::Sent {
-            let request = read();
+            let request = read(false);
             let call =
                 Call { request: request.clone(), handled: None, under_way: 1, replies: SmallVec::new() };
             self.calls.insert(envelope.call, call);
@@ -62,7 +62,7 @@ impl InFlight {
             call.request.clone()
         } else {
             let reply = match step {
-                Step::Sent => read(),
+                Step::Sent => read(call.request.1.is_pre_vote),
                 Step::Duplicated { of } => call.reply(of)?,
                 _ => call.reply(envelope.id)?,
             };
@@ -83,7 +83,7 @@ impl InFlight {
         }
         let answered = match call.handled {
             Some((party, begun)) if !is_request => {
-                Some((party, Answered { request: call.request.clone(), begun }))
+                Some((party, Answered { request: call.request.0.clone(), begun }))
             }
             _ => None,
         };
@@ -95,7 +95,7 @@ impl InFlight {
 }
 
 impl Call {
-    fn reply(&self, id: MessageId) -> Option<Arc<Content>> {
+    fn reply(&self, id: MessageId) -> Option<Decoded> {
         self.replies.iter().find(|(its, _)| *its == id).map(|(_, content)| content.clone())
     }
 }

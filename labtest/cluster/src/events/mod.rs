@@ -19,6 +19,7 @@ mod content;
 mod decode_cache;
 mod decoder;
 mod endpoint;
+mod extra;
 mod groups;
 mod in_flight;
 mod origins;
@@ -50,6 +51,8 @@ pub use content::{
 };
 pub use decoder::is_of_the_paper;
 pub use endpoint::Endpoint;
+pub(crate) use extra::Extra;
+pub use extra::is_pre_vote;
 pub use groups::Groups;
 pub use origins::{Origins, Place, Save};
 pub use recorder::{Consequences, Hook, Watcher};
@@ -271,6 +274,8 @@ pub struct MessageStep {
     pub bytes: usize,
     /// The content of the message.
     pub content: Arc<Content>,
+    /// What the message can carry beyond its content.
+    pub(crate) extra: Extra,
     /// For a reply: the request that it answers.
     pub answers: Option<Answered>,
     /// The step: what happened to the message.
@@ -370,6 +375,12 @@ impl Event {
 }
 
 impl Seen<'_> {
+    /// For a message that one server sends to another: sender, receiver, and what it can carry beyond its content.
+    pub(crate) fn extra(&self) -> Option<(usize, usize, Extra)> {
+        let (Some((from, to, _)), EventKind::Message(message)) = (self.sent, self.what) else { return None };
+        (from.server != to.server).then_some((from.server, to.server, message.extra))
+    }
+
     /// Whether oracles need to look at the event. Many steps of a message tell them nothing.
     pub(crate) fn is_evidence(&self) -> bool {
         self.sent.is_some() || self.arrival.is_some() || !matches!(self.what, EventKind::Message(_))
@@ -465,6 +476,7 @@ impl fmt::Display for MessageStep {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} -> {}  ", self.from, self.to)?;
         match &*self.content {
+            Content::Other if self.extra.is_pre_vote => f.write_str("pre-vote")?,
             Content::Other => f.write_str(self.method)?,
             content => content.fmt(f)?,
         }

@@ -5,14 +5,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use labrpc::{AnyMessage, CallId, Kind, Method, Step};
+use rustc_hash::FxHashSet;
 
 use super::cluster_state::{Changes, ClusterState};
 use super::decode_cache::DecodeCache;
 use super::in_flight::{InFlight, Known};
 use super::recent_events::RecentEvents;
 use super::{
-    Content, Death, Endpoint, Event, EventKind, Groups, Life, MessageStep, Number, Origins, Party, Place,
-    Save,
+    Command, Content, Death, Endpoint, Event, EventKind, Groups, Life, MessageStep, Number, Origins, Party,
+    Place, Save,
 };
 use crate::oracles::rules;
 use crate::rule::{Judged, Objection};
@@ -50,6 +51,8 @@ pub struct Events {
     /// The state of the servers before the first event that is kept.
     before: ClusterState,
     origins: Origins,
+    /// The commands that the test has given to `start`, whatever the answer was.
+    offered: FxHashSet<Command>,
     /// A server, and the entry of its inferred log that the failure contradicts.
     disproved: Option<(usize, u64)>,
 }
@@ -173,6 +176,17 @@ impl Events {
         }
     }
 
+    /// Records that the test is about to give a command to `start`. Returns the number of the next event.
+    pub(crate) fn offer(&mut self, command: &[u8]) -> Number {
+        self.offered.insert(Command::of(command));
+        self.next
+    }
+
+    /// The commands that the test itself has given to `start`.
+    pub fn offered(&self) -> impl Iterator<Item = Command> {
+        self.offered.iter().copied()
+    }
+
     /// Records that a server writes to its disk.
     pub(crate) fn saved(&mut self, at: Duration, server: usize, place: Place, state_bytes: usize) {
         if !self.closed {
@@ -288,10 +302,18 @@ impl Events {
         };
         // No rule depends on messages from or to a clerk, so they are not decoded.
         let reader = &mut self.reader;
-        let read = || if stranger.is_none() { reader.read(envelope, neutral) } else { reader.opaque() };
+        let read = |answers_pre_vote| {
+            if stranger.is_none() {
+                reader.read(envelope, answers_pre_vote, neutral)
+            } else {
+                reader.opaque()
+            }
+        };
         let callee = if envelope.kind == Kind::Request { to } else { from };
         let known = self.flights.step(self.next, callee, envelope, step, read);
-        let Some(Known { content, answered }) = known else { return Consequences::default() };
+        let Some(Known { content: (content, extra), answered }) = known else {
+            return Consequences::default();
+        };
         let (from, answers) = match answered {
             Some((handler, answered)) => (handler, Some(answered)),
             None => (from, None),
@@ -310,6 +332,7 @@ impl Events {
                 sender_lives,
                 bytes: envelope.size(),
                 content,
+                extra,
                 answers,
                 step,
             }),
@@ -440,7 +463,9 @@ mod tests {
     #[test]
     fn an_objection_names_its_evidence_and_is_the_last_event() {
         let mut script = Script::of("servers 3");
-        script.recorder.judge(3, crate::oracles::watcher(&Groups::single(3), Default::default()));
+        script
+            .recorder
+            .judge(3, crate::oracles::watcher(&Groups::single(3), Default::default(), Default::default()));
         ["0>2 vote 5 last 0/0 yes", "1>2 vote 5 last 0/0 yes", "wait 1"]
             .iter()
             .for_each(|it| script.line(it));
@@ -458,7 +483,9 @@ mod tests {
     #[test]
     fn an_entry_that_the_failure_disproves_is_not_in_the_picture() {
         let mut script = Script::of("servers 3");
-        script.recorder.judge(3, crate::oracles::watcher(&Groups::single(3), Default::default()));
+        script
+            .recorder
+            .judge(3, crate::oracles::watcher(&Groups::single(3), Default::default(), Default::default()));
         script.line("0>1 vote 1 last 0/0 yes");
         script.line("0>1 append 1 after 0/0 1:a 1:b yes");
         assert_eq!(script.recorder.picture().servers[1].log.last(), 2);

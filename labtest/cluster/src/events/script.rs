@@ -14,6 +14,7 @@
 //! | `0>1 vote 4 last 2/1` | server 0 asks server 1 for its vote in term 4, with a log that ends with entry 2 of term 1 |
 //! | `0>1 append 4 after 2/1 4:a 4:b commit 1` | a leader sends two entries of term 4 |
 //! | `0>1 snapshot 4 upto 2/1 [empty]`, `0>1 other` | a leader sends a snapshot; a server sends a custom message |
+//! | `0>1 other +data`, `0>1 vote 4 last 2/1 +pre +2` | the request has added fields: bytes, the flag of a pre-vote, a number |
 //! | `0<1 yes`, `0<1 no 5`, `0<1 other` | server 0 receives the answer of server 1; `no 5` refuses with term 5 |
 //! | `clerk1: append k ab`, `clerk1>0`, `clerk1<0`, `clerk1: returns` | a clerk begins an operation, sends a request, receives the answer, and returns |
 //! | `for i 9..5`, `... {i} {i-1} ...`, `end` | the lines in between, repeated for each number |
@@ -42,11 +43,23 @@ use crate::rule::Objection;
 /// The environment variable that makes the tests overwrite the expected answers in the histories.
 const ANEW: &str = "LABTEST_NEW_REPORTS";
 
-/// The only method of the servers in a history. Its messages need no translation.
+/// The usual method of the servers in a history. Its messages need no translation.
 static METHOD: Method = Method::new::<Content, Content>("script", "ask");
 
+/// The fields that a request has beside its content.
+#[derive(Clone, Debug, Default, PartialEq, serde::Serialize, serde::Deserialize)]
+struct Added {
+    data: Vec<u8>,
+    pre: bool,
+    number: u64,
+}
+
+/// The method of requests with added fields.
+static EXTENDED: Method = Method::new::<(Content, Added), Content>("script", "ask");
+
 fn neutral(_: &Method, message: &dyn AnyMessage) -> Content {
-    message.downcast_ref::<Content>().cloned().unwrap_or(Content::Other)
+    let extended = message.downcast_ref::<(Content, Added)>().map(|(content, _)| content);
+    extended.or(message.downcast_ref()).cloned().unwrap_or(Content::Other)
 }
 
 #[derive(Default)]
@@ -71,6 +84,7 @@ struct Request {
     from: String,
     to: String,
     content: Content,
+    added: Option<Added>,
 }
 
 /// Compares the expected answers in a file of histories with those of `answer`, or overwrites them.
@@ -312,7 +326,16 @@ impl Script {
         };
         let name = what.iter().find(|word| word.starts_with('@')).map(|name| (*name).to_owned());
         let (from, to) = (Script::party(from), Script::party(to));
-        self.requests.push(Request { name, from, to, content });
+        let mut added = None::<Added>;
+        for word in what.iter().filter_map(|word| word.strip_prefix('+')) {
+            let added = added.get_or_insert_default();
+            match word {
+                "data" => added.data.push(1),
+                "pre" => added.pre = true,
+                _ => added.number = number(word),
+            }
+        }
+        self.requests.push(Request { name, from, to, content, added });
         let place = self.requests.len() - 1;
         self.step(place, Step::Sent, None);
         if what.contains(&"copied") {
@@ -367,16 +390,19 @@ impl Script {
 
     /// Records a step of a request, or of its reply with this number.
     fn step(&mut self, place: usize, step: Step, reply: Option<(u64, &Content)>) {
-        let Request { from, to, content, .. } = self.requests[place].clone();
+        let Request { from, to, content, added, .. } = self.requests[place].clone();
         let encode = |content: &Content| labcodec::encode(content).expect("it has a small size");
-        let args = encode(&content);
+        let (method, args) = match added {
+            Some(added) => (&EXTENDED, labcodec::encode(&(content, added)).expect("it has a small size")),
+            None => (&METHOD, encode(&content)),
+        };
         let (kind, from, to) = match reply {
             None => (Kind::Request, &from, &to),
             Some(_) => (Kind::Reply, &to, &from),
         };
         let (id, bytes) = reply.map_or((place as u64, args.clone()), |(id, reply)| (id, encode(reply)));
         let (id, call, bytes) = (MessageId(id), CallId(place as u64), Some(&bytes[..]));
-        let envelope = Envelope { id, call, from, to, method: &METHOD, kind, args: &args, bytes };
+        let envelope = Envelope { id, call, from, to, method, kind, args: &args, bytes };
         self.record(|events, at| events.message(at, &labrpc::Event { envelope, step }, neutral));
     }
 }

@@ -18,7 +18,7 @@
 //!   the request's prev_log_index is the last acknowledged index. Earlier entries may be in a snapshot, and some
 //!   solutions refuse a request that starts there. For the same reason the refusal does not count if the server has
 //!   applied more, was sent a snapshot that reaches further (even one that it has not acknowledged yet), or was sent a
-//!   custom message, which may have brought a snapshot.
+//!   custom message that can have brought such a snapshot.
 //! - an answer to InstallSnapshot acknowledges nothing. A majority already has what the snapshot covers and does not
 //!   need this server, which may install the snapshot later. Once the server accepts entries that follow the snapshot,
 //!   those count.
@@ -26,8 +26,8 @@
 //!
 //! *Assumed:* success acknowledges all entries of the request, as in figure 2, not a part of them.
 
-use super::Judged;
 use super::rules::{ACKNOWLEDGED as KEPT, CONSISTENCY_CHECK, ELECTION_RESTRICTION as RESTRICTION};
+use super::{CustomMessages, Judged};
 use crate::events::{AppendEntries, Arrival, Content, EventKind, Life, Number, RequestVote, Seen};
 use crate::text::end_of_log;
 
@@ -97,7 +97,7 @@ impl AcknowledgedEntries {
         AcknowledgedEntries { servers: (0..servers).map(|_| Server::default()).collect() }
     }
 
-    pub(crate) fn see(&mut self, seen: &Seen<'_>) -> Judged {
+    pub(crate) fn see(&mut self, seen: &Seen<'_>, custom: &CustomMessages) -> Judged {
         match *seen.what {
             EventKind::Start { life, .. } => {
                 let server = &mut self.servers[life.server];
@@ -112,11 +112,6 @@ impl AcknowledgedEntries {
             let stood_in = &mut self.servers[from.server].stood_in;
             *stood_in = asked.term.max(*stood_in);
         }
-        if let Some((from, to, Content::Other)) = seen.sent {
-            if from.server != to.server {
-                self.servers[to.server].covers(u64::MAX);
-            }
-        }
         if let Some(arrival) = seen.arrival {
             self.arrives(arrival)?;
         }
@@ -129,7 +124,7 @@ impl AcknowledgedEntries {
             (Content::AppendEntries(asked), Content::AppendEntriesReply(reply))
                 if reply.term == asked.term =>
             {
-                return server.refuses(answer.from, answer.to, asked, answer.begun);
+                return server.refuses(answer.from, answer.to, asked, answer.begun, custom);
             }
             (Content::RequestVote(asked), Content::RequestVoteReply(reply)) if reply.granted => {
                 server.voted = Some((asked.term, answer.to.server, answer.number));
@@ -225,13 +220,21 @@ impl Server {
 
     /// Objects to a refusal that the paper does not allow. A follower may refuse the leader of its own term for one
     /// reason only: it lacks the entry before the new ones.
-    fn refuses(&self, follower: Life, leader: Life, asked: &AppendEntries, begun: Number) -> Judged {
+    fn refuses(
+        &self,
+        follower: Life,
+        leader: Life,
+        asked: &AppendEntries,
+        begun: Number,
+        custom: &CustomMessages,
+    ) -> Judged {
         let rests_on = (asked.term, asked.prev_log_index, asked.prev_log_term);
         let acknowledged = self.acknowledged.filter(|tip| {
             (tip.under, tip.index, tip.term) == rests_on
                 && tip.event < begun
                 && self.newest_leader <= tip.under
                 && self.covered <= tip.index
+                && !custom.excuse_entry(&KEPT, follower.server, (tip.index, tip.term))
         });
         let why = |tip: &Tip| match self.stood_in > asked.term {
             true => format!(

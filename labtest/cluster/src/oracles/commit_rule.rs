@@ -25,17 +25,20 @@
 //! - A message counts for a follower as soon as it arrives, before its handler has processed it.
 //! - The bound never falls, not even in a crash, since a solution may save its commit index.
 //! - Old messages only carry lower indexes.
-//! - A custom message may acknowledge or commit any entry that an earlier message has named.
+//!
+//! A server may go beyond its bound if a custom message or an added field can have told it more. A custom message can
+//! speak of any entry that an earlier message has named. An added field can pass on its sender's commit index, as the
+//! votes of TiKV's `raft` crate do. But no message makes an entry committed: the entry, or a later one, must still have
+//! reached a majority in its own term. Only if custom messages can have carried the entry is that not checked.
 //!
 //! *Assumed:* without custom messages, a leader learns what its followers have only from success replies, not from
-//! hints in refusals, and commit indexes travel only in leader_commit and snapshots.
+//! hints in refusals.
 
 use std::collections::BTreeMap;
 use std::fmt;
 
-use super::Judged;
-use super::rules::APPLY;
-use super::rules::COMMIT;
+use super::rules::{APPLY, COMMIT, ONE_CHANGE};
+use super::{CustomMessages, Judged};
 use crate::events::{
     Answer, AppendEntries, Arrival, Configurations, Content, EventKind, InstallSnapshot, Life, Number, Seen,
     ServerSet,
@@ -68,6 +71,8 @@ pub(crate) struct CommitRule {
     reigns: BTreeMap<(usize, u64), Reign>,
     /// The highest index of an entry that any message named.
     highest: u64,
+    /// The index and term of the last entry that the paper's messages have committed.
+    committed: (u64, u64),
 }
 
 /// The oracle's knowledge of one server.
@@ -79,8 +84,10 @@ struct Server {
     event: Option<Number>,
     /// The leaders' messages that reached this server, ordered by term.
     received: Vec<Received>,
-    /// Whether a custom message has reached the server.
-    told_otherwise: bool,
+    /// Whether a custom message was sent to the server.
+    has_custom: bool,
+    /// The highest index of which a custom message or an added field can have told it.
+    told: u64,
     /// Whether the server has restarted and has not heard from a leader since.
     is_new: bool,
     /// The term and index of the last entry that the server has committed together with other members.
@@ -99,6 +106,8 @@ struct Received {
 struct Reign {
     /// The last entry that each server has acknowledged.
     acknowledged: Vec<Ack>,
+    /// The last entry that has reached each server. A custom message may acknowledge it.
+    reached: Vec<Ack>,
     /// How many entries each server has acknowledged more than once. A leader that adds up the answers counts these
     /// twice.
     again: Vec<u64>,
@@ -117,7 +126,7 @@ struct Ack {
 impl CommitRule {
     pub(crate) fn new(servers: usize) -> CommitRule {
         let servers = (0..servers).map(|_| Server::default()).collect();
-        CommitRule { servers, reigns: BTreeMap::new(), highest: 0 }
+        CommitRule { servers, reigns: BTreeMap::new(), highest: 0, committed: (0, 0) }
     }
 
     /// Whether a leader can have committed an entry of its term, at `index` or later, with a majority of `members`.
@@ -126,32 +135,36 @@ impl CommitRule {
         (leader, term): (usize, u64),
         index: u64,
         members: ServerSet,
+        custom: &CustomMessages,
     ) -> bool {
-        let held =
-            self.reigns.get(&(leader, term)).and_then(|reign| reign.held_by_majority(leader, Some(members)));
-        held.is_some_and(|held| held.term == term && held.index >= index)
-            || members.needed_by(leader) == 0
-            || self.servers[leader].told_otherwise
+        let reign = self.reigns.get(&(leader, term));
+        let holds = |acks: &[Ack]| commits(acks, (leader, term), index, Some(members));
+        if reign.is_some_and(|reign| holds(&reign.acknowledged)) || members.needed_by(leader) == 0 {
+            return true;
+        }
+        let may_be =
+            reign.is_some_and(|reign| holds(&reign.reached)) || custom.may_hide_entries_after(self.committed);
+        custom.allowances.allow(may_be && self.servers[leader].has_custom, &ONE_CHANGE, "acknowledgements")
     }
 
-    pub(crate) fn see(&mut self, seen: &Seen<'_>, configurations: &Configurations) -> Judged {
-        if let Some((from, to, content)) = seen.sent {
-            match content {
-                Content::AppendEntries(append) => self.highest = self.highest.max(append.last_index()),
-                Content::InstallSnapshot(install) => {
-                    self.highest = self.highest.max(install.last_included_index);
-                }
-                Content::Other if from.server != to.server => {
-                    let highest = self.highest;
-                    let server = &mut self.servers[to.server];
-                    server.told_otherwise = true;
-                    server.raise(highest, seen.number);
-                }
-                _ => {}
-            }
+    pub(crate) fn see(
+        &mut self,
+        seen: &Seen<'_>,
+        configurations: &Configurations,
+        custom: &CustomMessages,
+    ) -> Judged {
+        if let Some((_, _, content)) = seen.sent {
+            self.names(content, custom);
+        }
+        if let Some((from, to, extra)) = seen.extra() {
+            let of_sender = self.servers[from].bound.max(self.servers[from].told);
+            let told = if extra.is_custom { self.highest } else { extra.commit.min(of_sender) };
+            let server = &mut self.servers[to];
+            server.told = server.told.max(told);
+            server.has_custom |= extra.is_custom;
         }
         if let Some(arrival) = seen.arrival {
-            self.sender(arrival, configurations)?;
+            self.sender(arrival, configurations, custom)?;
             self.receiver(arrival);
         }
         if let Some(answer) = seen.answer {
@@ -163,10 +176,10 @@ impl CommitRule {
                 Ok(())
             }
             EventKind::Apply { life, index, .. } => {
-                self.applies(life, index, Claim::AppliedEntry, configurations)
+                self.applies(life, index, Claim::AppliedEntry, configurations, custom)
             }
             EventKind::ApplySnapshot { life, index, .. } => {
-                self.applies(life, index, Claim::AppliedSnapshot, configurations)
+                self.applies(life, index, Claim::AppliedSnapshot, configurations, custom)
             }
             // A smaller majority may have acknowledged enough already.
             EventKind::Accept { life, term, command, .. } if command.members().is_some() => {
@@ -177,8 +190,29 @@ impl CommitRule {
         }
     }
 
+    /// Notes the entries that a message names.
+    fn names(&mut self, content: &Content, custom: &CustomMessages) {
+        let (base, last) = match content {
+            Content::AppendEntries(append) => (append.prev_log_index, append.last_index()),
+            Content::InstallSnapshot(install) => (install.last_included_index, install.last_included_index),
+            _ => return,
+        };
+        // None of the paper's messages has carried the entry at `base`, so earlier custom messages may have.
+        if base > self.highest && custom.may_hide_entries_after(self.committed) {
+            for server in self.servers.iter_mut().filter(|server| server.has_custom) {
+                server.told = server.told.max(base);
+            }
+        }
+        self.highest = self.highest.max(last);
+    }
+
     /// Objects if a leader's message claims that more is committed than the leader can know.
-    fn sender(&mut self, arrival: Arrival<'_>, configurations: &Configurations) -> Judged {
+    fn sender(
+        &mut self,
+        arrival: Arrival<'_>,
+        configurations: &Configurations,
+        custom: &CustomMessages,
+    ) -> Judged {
         let (term, index, what) = match arrival.request {
             Content::AppendEntries(AppendEntries { term, leader_commit, .. }) => {
                 (*term, *leader_commit, Claim::Committed)
@@ -190,31 +224,62 @@ impl CommitRule {
         };
         let leader = arrival.from.server;
         self.reign(leader, term);
-        if self.may_know(leader, index, configurations) {
+        if self.may_know(leader, index, configurations)
+            || self.is_excused(leader, index, configurations, custom)
+        {
             return Ok(());
         }
         self.unjustified((leader, term), what, index, configurations)
     }
 
-    /// Whether a server can know that `index` is committed.
+    /// Whether a server can know from the paper's messages that `index` is committed.
     fn may_know(&self, server: usize, index: u64, configurations: &Configurations) -> bool {
         let known = &self.servers[server];
         index <= known.bound
-            || known.told_otherwise && index > self.highest
             || configurations.is_changing(server)
             // A single member commits without a message.
             || configurations.last_alone(server).is_some_and(|alone| alone >= known.in_company)
     }
 
+    /// Whether `index` may be committed, and a custom message or an added field can have told the server so.
+    fn is_excused(
+        &self,
+        server: usize,
+        index: u64,
+        configurations: &Configurations,
+        custom: &CustomMessages,
+    ) -> bool {
+        let known = &self.servers[server];
+        if index > known.told && !(known.has_custom && index > self.highest) {
+            return false;
+        }
+        let has_majority = |(&(leader, term), reign): (&(usize, u64), &Reign)| {
+            configurations
+                .of_reign(term)
+                .any(|(_, members)| commits(&reign.reached, (leader, term), index, members))
+        };
+        let is_committed = (0..self.servers.len()).any(|any| self.may_know(any, index, configurations))
+            || self.reigns.iter().any(has_majority);
+        custom.allowances.allow(is_committed, &COMMIT, "acknowledgements or a commit index")
+            || custom.allowances.allow(custom.may_hide_entries_after(self.committed), &COMMIT, "entries")
+    }
+
     /// Raises the bound of the server that receives a leader's message.
     fn receiver(&mut self, arrival: Arrival<'_>) {
-        let (term, matched, leader_commit) = match arrival.request {
-            Content::AppendEntries(append) => (append.term, append.last_index(), append.leader_commit),
-            Content::InstallSnapshot(install) => {
-                (install.term, install.last_included_index, install.last_included_index)
+        let (term, matched, last_term, leader_commit) = match arrival.request {
+            Content::AppendEntries(append) => {
+                (append.term, append.last_index(), append.last_term(), append.leader_commit)
             }
+            Content::InstallSnapshot(install) => (
+                install.term,
+                install.last_included_index,
+                install.last_included_term,
+                install.last_included_index,
+            ),
             _ => return,
         };
+        let reached = &mut self.reign(arrival.from.server, term).reached[arrival.to.server];
+        *reached = Ack { index: matched, term: last_term, event: arrival.number }.max(*reached);
         let server = &mut self.servers[arrival.to.server];
         server.is_new = false;
         let at = server.received.partition_point(|received| received.term < term);
@@ -265,7 +330,7 @@ impl CommitRule {
         let mut all = configurations.of_reign(term).peekable();
         while let Some((from, members)) = all.next() {
             let reign = self.reign(leader, term);
-            let Some(majority) = reign.held_by_majority(leader, members) else { continue };
+            let Some(majority) = held_by_majority(&reign.acknowledged, leader, members) else { continue };
             reign.majority = majority;
             if majority.term == term {
                 let index =
@@ -273,6 +338,7 @@ impl CommitRule {
                 let server = &mut self.servers[leader];
                 server.raise(index, event);
                 if index >= from && members.is_some() {
+                    self.committed = self.committed.max((index, term));
                     server.in_company = server.in_company.max((term, index));
                 }
             }
@@ -283,13 +349,23 @@ impl CommitRule {
         let servers = self.servers.len();
         self.reigns.entry((leader, term)).or_insert_with(|| Reign {
             acknowledged: vec![Ack::default(); servers],
+            reached: vec![Ack::default(); servers],
             again: vec![0; servers],
             majority: Ack::default(),
         })
     }
 
-    fn applies(&self, life: Life, index: u64, what: Claim, configurations: &Configurations) -> Judged {
-        if self.may_know(life.server, index, configurations) {
+    fn applies(
+        &self,
+        life: Life,
+        index: u64,
+        what: Claim,
+        configurations: &Configurations,
+        custom: &CustomMessages,
+    ) -> Judged {
+        if self.may_know(life.server, index, configurations)
+            || self.is_excused(life.server, index, configurations, custom)
+        {
             return Ok(());
         }
         let server = &self.servers[life.server];
@@ -429,18 +505,20 @@ impl CommitRule {
     }
 }
 
-impl Reign {
-    /// The last entry that enough other members have acknowledged. `None` if the leader is a majority by itself.
-    fn held_by_majority(&self, leader: usize, members: Option<ServerSet>) -> Option<Ack> {
-        let counts =
-            |server: usize| server != leader && members.is_none_or(|members| members.contains(server));
-        let acks = self.acknowledged.iter().enumerate().filter(|(server, _)| counts(*server));
-        let mut acks: Vec<Ack> = acks.map(|(_, ack)| *ack).collect();
-        acks.sort_unstable();
-        // Of an unknown configuration, any other server may complete the majority.
-        let needed = members.map_or(1, |members| members.needed_by(leader));
-        acks.get(acks.len().checked_sub(needed)?).copied()
-    }
+/// The last entry that enough other members have. `None` if the leader is a majority by itself.
+fn held_by_majority(acks: &[Ack], leader: usize, members: Option<ServerSet>) -> Option<Ack> {
+    let counts = |server: usize| server != leader && members.is_none_or(|members| members.contains(server));
+    let acks = acks.iter().enumerate().filter(|(server, _)| counts(*server));
+    let mut acks: Vec<Ack> = acks.map(|(_, ack)| *ack).collect();
+    acks.sort_unstable();
+    // Of an unknown configuration, any other server may complete the majority.
+    let needed = members.map_or(1, |members| members.needed_by(leader));
+    acks.get(acks.len().checked_sub(needed)?).copied()
+}
+
+/// Whether enough other members have an entry of the leader's own term, at `index` or later.
+fn commits(acks: &[Ack], (leader, term): (usize, u64), index: u64, members: Option<ServerSet>) -> bool {
+    held_by_majority(acks, leader, members).is_some_and(|held| held.term == term && held.index >= index)
 }
 
 impl Server {

@@ -5,14 +5,14 @@
 //! by making it as the leader of the entry's term. The oracle counts everything that ever reached the server, in any of
 //! its lives, including entries that have been deleted since. A leader may save an entry and crash before it shows that
 //! it leads, so an entry also counts for the server that first sent it, even in a later term. Everything inside a
-//! snapshot that reached the server is committed and matches every leader. A custom message may have brought entries
-//! that the oracle cannot see, so it does not judge a server that received one.
+//! snapshot that reached the server is committed and matches every leader. An entry also counts if a custom message
+//! can have brought it.
 
 use std::collections::BTreeSet;
 
-use super::Judged;
 use super::log_matching::LogMatching;
 use super::rules::CONSISTENCY_CHECK as RULE;
+use super::{CustomMessages, Judged};
 use crate::events::{Content, Seen};
 
 pub(crate) struct ConsistencyCheck {
@@ -25,8 +25,6 @@ struct Server {
     led: BTreeSet<u64>,
     /// The last index of the newest snapshot that reached the server.
     snapshot: u64,
-    /// Whether a custom message has reached the server.
-    told_otherwise: bool,
 }
 
 impl ConsistencyCheck {
@@ -34,12 +32,7 @@ impl ConsistencyCheck {
         ConsistencyCheck { servers: (0..servers).map(|_| Server::default()).collect() }
     }
 
-    pub(crate) fn see(&mut self, seen: &Seen<'_>, log: &LogMatching) -> Judged {
-        if let Some((from, to, Content::Other)) = seen.sent {
-            if from.server != to.server {
-                self.servers[to.server].told_otherwise = true;
-            }
-        }
+    pub(crate) fn see(&mut self, seen: &Seen<'_>, log: &LogMatching, custom: &CustomMessages) -> Judged {
         if let Some((life, term)) = seen.leads {
             self.servers[life.server].led.insert(term);
         }
@@ -61,9 +54,8 @@ impl ConsistencyCheck {
         let may_have = index <= server.snapshot
             || server.led.contains(&term)
             || log.was_made_by(follower, index, term)
-            || log.has_reached(follower, index, term)
-            || server.told_otherwise;
-        if reply.success && !may_have {
+            || log.has_reached(follower, index, term);
+        if reply.success && !may_have && !custom.excuse_entry(&RULE, follower, (index, term)) {
             let instead = match log.terms_at(follower, index)[..] {
                 // Only leaders make entries, and no server leads term 0.
                 _ if term == 0 => {

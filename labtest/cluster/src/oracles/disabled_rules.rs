@@ -2,6 +2,7 @@
 
 use std::env;
 
+use super::rules::{ELECTION_TIMEOUT, HEARTBEATS, PERSIST_BEFORE_ANSWER};
 use super::{Judged, RULES, Rule};
 
 /// The environment variable that names the rules to switch off, separated by commas.
@@ -29,6 +30,13 @@ impl DisabledRules {
     /// Whether this rule is switched off.
     pub(crate) fn has(&self, rule: &Rule) -> bool {
         self.rules.contains(&rule.id)
+    }
+
+    /// The rules that are switched off, or cannot be checked in this run, each with the reason.
+    pub(crate) fn with_reasons(&self) -> impl Iterator<Item = (&'static Rule, &'static str)> {
+        let off = RULES.into_iter().filter(|rule| self.has(rule)).map(|rule| (rule, "LAB_WITHOUT names it"));
+        let timed = [&ELECTION_TIMEOUT, &HEARTBEATS, &PERSIST_BEFORE_ANSWER].into_iter();
+        off.chain(timed.filter(|_| !labsim::is_simulated()).map(|rule| (rule, "that needs virtual time")))
     }
 
     /// Whether all rules are switched off.

@@ -3,24 +3,24 @@
 //!
 //! Why it never accuses a correct solution: a leader has counted votes that were given before. Each reply that grants a
 //! vote in that term counts from the moment it is sent, whether or not it arrives and even if the voter or the
-//! candidate has crashed since. Votes count if they are from members of the configuration in the candidate's log, and its own vote always does if it is one. A server that leads a term in which it sent no
-//! RequestVote may have collected its votes with custom messages, so the oracle does not judge it if it received any.
+//! candidate has crashed since. Votes count if they are from members of the configuration in the candidate's log, and
+//! its own vote always does if it is one. A server that leads a term in which it sent no RequestVote is not judged if
+//! custom messages can have brought it the votes.
 //! *Assumed:* a candidate that asks for votes with RequestVote counts only the answers to RequestVote.
 
 use std::collections::BTreeMap;
 
 use litemap::LiteMap;
 
-use super::Judged;
 use super::rules::ELECTION_MAJORITY as RULE;
+use super::{CustomMessages, Judged};
 use crate::events::{Configurations, Content, EventKind, Life, Number, Seen, ServerSet};
 use crate::text;
 
+#[derive(Default)]
 pub(crate) struct ElectionMajority {
     /// Elections by candidate and term.
     elections: BTreeMap<(usize, u64), Election>,
-    /// Whether each server has been sent a custom message.
-    told_otherwise: Vec<bool>,
 }
 
 #[derive(Default)]
@@ -42,19 +42,14 @@ impl Election {
 }
 
 impl ElectionMajority {
-    pub(crate) fn new(servers: usize) -> ElectionMajority {
-        ElectionMajority { elections: BTreeMap::new(), told_otherwise: vec![false; servers] }
-    }
-
-    pub(crate) fn see(&mut self, seen: &Seen<'_>, configurations: &Configurations) -> Judged {
-        match seen.sent {
-            Some((from, _, Content::RequestVote(asked))) => {
-                self.elections.entry((from.server, asked.term)).or_default();
-            }
-            Some((from, to, Content::Other)) if from.server != to.server => {
-                self.told_otherwise[to.server] = true;
-            }
-            _ => {}
+    pub(crate) fn see(
+        &mut self,
+        seen: &Seen<'_>,
+        configurations: &Configurations,
+        custom: &CustomMessages,
+    ) -> Judged {
+        if let Some((from, _, Content::RequestVote(asked))) = seen.sent {
+            self.elections.entry((from.server, asked.term)).or_default();
         }
         if let Some(answer) = seen.answer {
             if let (Content::RequestVote(asked), Content::RequestVoteReply(reply)) =
@@ -74,7 +69,7 @@ impl ElectionMajority {
             }
         }
         match seen.leads {
-            Some((life, term)) => self.leads(life, term, seen.what, configurations),
+            Some((life, term)) => self.leads(life, term, seen.what, configurations, custom),
             None => Ok(()),
         }
     }
@@ -85,6 +80,7 @@ impl ElectionMajority {
         term: u64,
         shown_by: &EventKind,
         configurations: &Configurations,
+        custom: &CustomMessages,
     ) -> Judged {
         let server = life.server;
         // The server read its term first and its role a while later.
@@ -101,7 +97,7 @@ impl ElectionMajority {
             .term(term)
         });
         let Some(election) = self.elections.get_mut(&(server, term)) else {
-            if configurations.last_alone(server).is_some() || self.told_otherwise[server] {
+            if configurations.last_alone(server).is_some() || custom.excuse_leader(&RULE, server, term) {
                 return Ok(());
             }
             if let Some(torn) = torn {

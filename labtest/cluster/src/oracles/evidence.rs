@@ -17,10 +17,10 @@ use labnode::membership::Refused;
 use labrpc::{CallId, MessageId, Step};
 use serde::{Deserialize, Serialize};
 
-use super::{DisabledRules, Oracles, PerGroup};
+use super::{Allowances, DisabledRules, Oracles, PerGroup};
 use crate::events::{
-    Answered, Command, Content, Death, Event, EventKind, Groups, Life, MessageStep, Number, Party, Request,
-    ServerSet,
+    Answered, Command, Content, Death, Event, EventKind, Extra, Groups, Life, MessageStep, Number, Party,
+    Request, ServerSet,
 };
 use crate::rule;
 
@@ -64,6 +64,8 @@ enum Shown {
         to: Life,
         sender_lives: bool,
         content: usize,
+        /// `None` for most messages, which keeps the record short.
+        extra: Option<Extra>,
         answers: Option<(usize, Number)>,
         arrives: bool,
     },
@@ -100,7 +102,9 @@ pub fn review(evidence: &[u8], of_suite: Option<Review>) -> Result<(), String> {
         return Err("its beginning is missing".to_owned());
     }
     let groups = Groups::of_sizes(&record.sizes);
-    let mut oracles = PerGroup::new(&groups, |members| Oracles::new(members, DisabledRules::default()));
+    let mut oracles = PerGroup::new(&groups, |members| {
+        Oracles::new(members, DisabledRules::default(), Allowances::default())
+    });
     events
         .iter()
         .try_for_each(|event| oracles.show(event, Oracles::see))
@@ -141,7 +145,9 @@ impl Shown {
             EventKind::Members { initial } => Shown::Members(*initial),
             EventKind::Ask { life, request } => Shown::Ask(*life, *request),
             EventKind::Refuse { life, .. } => Shown::Refuse(*life),
-            EventKind::Message(MessageStep { from, to, sender_lives, content, answers, step, .. }) => {
+            EventKind::Message(MessageStep {
+                from, to, sender_lives, content, extra, answers, step, ..
+            }) => {
                 let (Party::Server(from), Party::Server(to)) = (*from, *to) else { return None };
                 let arrives = *step == Step::Delivered && answers.is_none();
                 if !arrives && *step != Step::Sent {
@@ -153,6 +159,7 @@ impl Shown {
                     to,
                     sender_lives: *sender_lives,
                     content: place(content),
+                    extra: Some(*extra).filter(|extra| *extra != Extra::default()),
                     answers,
                     arrives,
                 }
@@ -183,7 +190,7 @@ impl Shown {
             Shown::Members(initial) => EventKind::Members { initial },
             Shown::Ask(life, request) => EventKind::Ask { life: is_there(life)?, request },
             Shown::Refuse(life) => EventKind::Refuse { life: is_there(life)?, why: Refused::Invalid },
-            Shown::Message { from, to, sender_lives, content, answers, arrives } => {
+            Shown::Message { from, to, sender_lives, content, extra, answers, arrives } => {
                 let answered = |(request, begun): (usize, Number)| {
                     Some(Answered { request: contents.get(request)?.clone(), begun })
                 };
@@ -199,6 +206,7 @@ impl Shown {
                     is_reply: answers.is_some(),
                     sender_lives,
                     content: contents.get(content)?.clone(),
+                    extra: extra.unwrap_or_default(),
                     answers: match answers {
                         Some(answers) => Some(answered(answers)?),
                         None => None,

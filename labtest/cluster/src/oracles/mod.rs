@@ -13,10 +13,10 @@
 //! - *A server must remember its answers* across crashes if other servers may rely on them: votes and acknowledgements
 //!   (figure 2, "updated on stable storage before responding to RPCs"). It need not yet have saved the state
 //!   that its own requests show.
-//! - *Custom messages, which the paper does not define, are opaque.* They may carry votes, entries or commit indexes,
-//!   so an oracle that would need to know all of these makes allowance for them. The given messages mean what the paper
-//!   says, whatever fields a student adds. A field that could reverse that meaning, such as a mark for pre-votes, would
-//!   make every vote impossible to judge. The starter files say so beside the messages.
+//! - *Custom messages, which the paper does not define, are opaque.* An oracle allows for what such a message can have
+//!   carried (`custom_messages`, `commit_rule`), and says so whenever that decides its verdict (`allowances`).
+//! - *The given messages mean what the paper says*, whatever fields a student adds. The exception is a pre-vote.
+//!   `events/extra.rs` recognises it, and lists what added fields can carry.
 //! - *A message between two servers is not delivered if its sender crashed*, except a reply that was already on its
 //!   way.
 //! - *A majority is one of the configuration in the server's log* ([`Configurations`]). Only lab 2E changes it.
@@ -26,10 +26,12 @@
 //! It sees an AppendEntries when it arrives, in `seen.arrival`, and not when it is sent.
 
 mod acknowledged_entries;
+mod allowances;
 mod append_only;
 mod by_index;
 mod commit_rule;
 mod consistency_check;
+mod custom_messages;
 mod disabled_rules;
 mod election_majority;
 pub mod evidence;
@@ -49,6 +51,8 @@ pub(crate) mod timing;
 use std::ops::Range;
 
 use acknowledged_entries::AcknowledgedEntries;
+pub(crate) use allowances::Allowances;
+use custom_messages::CustomMessages;
 pub use disabled_rules::{DisabledRules, VARIABLE};
 use per_group::PerGroup;
 pub use rules::RULES;
@@ -58,15 +62,16 @@ use crate::events::{Configurations, Content, Event, Groups, Life, Seen, Watcher}
 pub(crate) use crate::rule::{Judged, Rule};
 
 /// The watcher for a cluster with these groups, or `None` if every rule is off.
-pub(crate) fn watcher(groups: &Groups, uneven: timing::Uneven) -> Option<Watcher> {
+pub(crate) fn watcher(groups: &Groups, uneven: timing::Uneven, allowances: Allowances) -> Option<Watcher> {
     let off = DisabledRules::here();
     if off.all() {
         return None;
     }
-    let mut oracles = PerGroup::new(groups, |members| Oracles::new(members, off.clone()));
+    let mut oracles = PerGroup::new(groups, |members| Oracles::new(members, off.clone(), allowances.clone()));
     // Timing is judged only in virtual time, because real time depends on the machine.
-    let mut timing = labsim::is_simulated()
-        .then(|| PerGroup::new(groups, |members| timing::Timing::new(members, uneven.clone())));
+    let mut timing = labsim::is_simulated().then(|| {
+        PerGroup::new(groups, |members| timing::Timing::new(members, uneven.clone(), allowances.clone()))
+    });
     Some(Box::new(move |event| {
         oracles.show(event, Oracles::see)?;
         timing.as_mut().map_or(Ok(()), |timing| timing.show(event, timing::Timing::see))
@@ -81,6 +86,7 @@ macro_rules! oracles {
         pub(crate) struct Oracles {
             $($($name: $oracle,)?)*
             configurations: Configurations,
+            custom: CustomMessages,
             /// The last term that each server showed to lead.
             leading: Vec<Option<u64>>,
             off: DisabledRules,
@@ -88,12 +94,13 @@ macro_rules! oracles {
 
         impl Oracles {
             /// Creates the oracles for the group with these servers. They ignore the rules that are `off`.
-            pub(crate) fn new($members: Range<usize>, off: DisabledRules) -> Oracles {
+            pub(crate) fn new($members: Range<usize>, off: DisabledRules, allowances: Allowances) -> Oracles {
                 // The length of a table that is indexed by server.
                 let $servers = $members.end;
                 assert!($servers <= 64, "the oracles watch clusters of at most 64 servers");
                 let configurations = Configurations::new($members);
-                Oracles { $($($name: $new,)?)* configurations, leading: vec![None; $servers], off }
+                let custom = CustomMessages::new($servers, allowances);
+                Oracles { $($($name: $new,)?)* configurations, custom, leading: vec![None; $servers], off }
             }
 
             /// Shows the event to each oracle, in the order of the table.
@@ -111,22 +118,23 @@ oracles! { members, servers, all, seen:
     => stale_term::see(seen, &all.terms);
     one_vote: one_vote::OneVote = Default::default() => all.one_vote.see(seen);
     terms: terms::Terms = terms::Terms::new(servers) => all.terms.see(seen);
-    election_majority: election_majority::ElectionMajority = election_majority::ElectionMajority::new(servers)
-        => all.election_majority.see(seen, &all.configurations);
+    election_majority: election_majority::ElectionMajority = Default::default()
+        => all.election_majority.see(seen, &all.configurations, &all.custom);
     one_leader: one_leader::OneLeader = Default::default() => all.one_leader.see(seen);
-    acknowledged: AcknowledgedEntries = AcknowledgedEntries::new(servers) => all.acknowledged.see(seen);
+    acknowledged: AcknowledgedEntries = AcknowledgedEntries::new(servers)
+        => all.acknowledged.see(seen, &all.custom);
     consistency_check: consistency_check::ConsistencyCheck = consistency_check::ConsistencyCheck::new(servers)
-        => all.consistency_check.see(seen, &all.log_matching);
+        => all.consistency_check.see(seen, &all.log_matching, &all.custom);
     log_matching: log_matching::LogMatching = Default::default() => all.log_matching.see(seen);
     append_only: append_only::AppendOnly = Default::default() => all.append_only.see(seen);
     commit_rule: commit_rule::CommitRule = commit_rule::CommitRule::new(servers)
-        => all.commit_rule.see(seen, &all.configurations);
-    => one_change::see(seen, &all.configurations, &all.commit_rule);
+        => all.commit_rule.see(seen, &all.configurations, &all.custom);
+    => one_change::see(seen, &all.configurations, &all.commit_rule, &all.custom);
     leader_completeness: leader_completeness::LeaderCompleteness = Default::default()
         => all.leader_completeness.see(seen, &all.log_matching, &all.append_only);
     => state_machine::see(seen, &all.log_matching, &all.leader_completeness);
     snapshot_bounds: snapshot_bounds::SnapshotBounds = snapshot_bounds::SnapshotBounds::new(servers)
-        => all.snapshot_bounds.see(seen);
+        => all.snapshot_bounds.see(seen, &all.custom);
 }
 
 impl Oracles {
@@ -140,8 +148,9 @@ impl Oracles {
         if let (Some((_, _, Content::AppendEntries(_))), None) = (seen.sent, &seen.answer) {
             // An AppendEntries that has not arrived yet matters only to the commit rule. This shortcut pays, because
             // there are many of them.
-            return self.off.pass(self.commit_rule.see(&seen, &self.configurations));
+            return self.off.pass(self.commit_rule.see(&seen, &self.configurations, &self.custom));
         }
+        self.custom.see(&seen);
         // Show the oracles only the first of many events by which a server leads the same term.
         seen.leads = seen.leads.filter(|&leads| self.is_news(leads));
         self.ask(&seen)
@@ -159,13 +168,15 @@ impl Oracles {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
     use std::fs;
 
     use super::*;
     use crate::events::script::{self, Script};
     use crate::rule::{self, Objection};
 
-    /// The first objection to a history, with its rule's name. `? oracles 3 5` asks about groups of these sizes.
+    /// The first objection to a history, with its rule's name, or else the rules that were relaxed.
+    /// `? oracles 3 5` asks about groups of these sizes.
     fn objection(script: &Script, question: &str) -> String {
         let sizes: Vec<usize> = question.split(' ').filter_map(|word| word.parse().ok()).collect();
         let groups = if sizes.is_empty() {
@@ -173,11 +184,16 @@ mod tests {
         } else {
             Groups::of_sizes(&sizes)
         };
-        let mut oracles = PerGroup::new(&groups, |members| Oracles::new(members, DisabledRules::default()));
+        let (relaxes, relaxed) = std::sync::mpsc::channel();
+        let allowances =
+            Allowances::new(move |rule, why| relaxes.send(format!("relaxed {}: {why}\n", rule.id)).unwrap());
+        let mut oracles = PerGroup::new(&groups, |members| {
+            Oracles::new(members, DisabledRules::default(), allowances.clone())
+        });
         let objection = script.events.iter().find_map(|event| oracles.show(event, Oracles::see).err());
         let said = objection.as_ref().map(|objection| rule::in_words(objection));
         is_seen_again(script, &groups, said);
-        objection.map_or(String::new(), |objection| {
+        objection.map_or(String::from_iter(BTreeSet::from_iter(relaxed.try_iter())), |objection| {
             let Objection { rule, text, evidence, .. } = *objection;
             assert!(evidence.iter().all(|&event| event < script.events.len() as u64));
             format!("{}: {text}", rule.expect("an oracle's rule").id)

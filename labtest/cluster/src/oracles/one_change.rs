@@ -5,12 +5,17 @@
 //! Why it never accuses a correct solution: it asks the oracle of the commit rule what the leader can know to be
 //! committed, and that is generous. It is judged when `change` returns, by the configuration before the change.
 
-use super::Judged;
 use super::commit_rule::CommitRule;
 use super::rules::ONE_CHANGE as RULE;
+use super::{CustomMessages, Judged};
 use crate::events::{Configurations, EventKind, Seen};
 
-pub(crate) fn see(seen: &Seen<'_>, configurations: &Configurations, commits: &CommitRule) -> Judged {
+pub(crate) fn see(
+    seen: &Seen<'_>,
+    configurations: &Configurations,
+    commits: &CommitRule,
+    custom: &CustomMessages,
+) -> Judged {
     let EventKind::Accept { life, index, term, command, .. } = *seen.what else { return Ok(()) };
     let Some(members) = command.members().filter(|_| configurations.can_change()) else { return Ok(()) };
     let leader = life.server;
@@ -21,7 +26,7 @@ pub(crate) fn see(seen: &Seen<'_>, configurations: &Configurations, commits: &Co
     let differences = (0..64).filter(|&server| before.contains(server) != members.contains(server)).count();
     let why = if differences != 1 {
         format!("the latest configuration in its log is {before}. Does `members` return that one?")
-    } else if commits.can_have_committed((leader, term), at, before) {
+    } else if commits.can_have_committed((leader, term), at, before, custom) {
         return Ok(());
     } else if at == 0 {
         format!(

@@ -24,7 +24,7 @@ impl<T> PerGroup<T> {
     }
 
     /// Shows an event to the group that it concerns, or to all groups if it names no server. No group sees a message
-    /// between two groups: the oracles would take it for a custom message of Raft, and stop judging its receiver.
+    /// between two groups: the oracles would take it for a custom message of Raft.
     #[inline]
     pub(crate) fn show(&mut self, event: &Event, see: impl Fn(&mut T, &Event) -> Judged) -> Judged {
         if let [only] = &mut self.observers[..] {

@@ -6,8 +6,8 @@
 //! cannot judge a service that keeps no record of what it applies. (The commit rule checks that applied entries are
 //! committed, and that committed entries are in the log.)
 
-use super::Judged;
 use super::rules::SNAPSHOT_BOUNDS as RULE;
+use super::{CustomMessages, Judged};
 use crate::events::{Content, EventKind, Seen};
 
 pub(crate) struct SnapshotBounds {
@@ -22,7 +22,7 @@ impl SnapshotBounds {
         SnapshotBounds { highest: vec![0; servers], recorded: false }
     }
 
-    pub(crate) fn see(&mut self, seen: &Seen<'_>) -> Judged {
+    pub(crate) fn see(&mut self, seen: &Seen<'_>, custom: &CustomMessages) -> Judged {
         if let EventKind::Apply { life, index, .. } | EventKind::ApplySnapshot { life, index, .. } =
             *seen.what
         {
@@ -30,16 +30,13 @@ impl SnapshotBounds {
             let highest = &mut self.highest[life.server];
             *highest = index.max(*highest);
         }
-        if let Some((from, to, Content::Other)) = seen.sent {
-            if from.server != to.server {
-                // The custom message may have brought a snapshot of any length.
-                self.highest[to.server] = u64::MAX;
-            }
-        }
         let Some(arrival) = seen.arrival else { return Ok(()) };
         let Content::InstallSnapshot(install) = arrival.request else { return Ok(()) };
         let (from, index) = (arrival.from.server, install.last_included_index);
-        if self.recorded && index > self.highest[from] {
+        if self.recorded
+            && index > self.highest[from]
+            && !custom.excuse_entry(&RULE, from, (index, install.last_included_term))
+        {
             return RULE
                 .broken(format!(
                     "server {from} sent a snapshot up to index {index}, but has applied entries only up to index {}",

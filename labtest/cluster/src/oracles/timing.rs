@@ -12,6 +12,8 @@
 //!   takes `CALL_TIMEOUT` to fail. The leader's silence counts only after that. It must be longer than a second, and
 //!   three times as long as this solution's usual pause between heartbeats.
 //! - A leader owes heartbeats only to its members. The target of a transfer may start an election at any later time.
+//! - A server may also start one within a second after a custom call of its own, which may be a pre-vote, or after one
+//!   of its leader, which may be a TimeoutNow.
 //! - A server is not judged if its threads stall, its clock is wrong or its machine stood still. In real time no server
 //!   is judged.
 
@@ -23,8 +25,8 @@ use std::time::Duration;
 
 use labrpc::{CallId, Step};
 
-use super::Judged;
 use super::rules::{ELECTION_TIMEOUT, HEARTBEATS};
+use super::{Allowances, Judged};
 use crate::events::{
     AppendEntriesReply, Configurations, Content, Event, EventKind, Life, MessageStep, Number, Party, Request,
     RequestVoteReply,
@@ -73,6 +75,7 @@ pub(crate) struct Timing {
     pauses: Pauses,
     configurations: Configurations,
     uneven: Uneven,
+    allowances: Allowances,
 }
 
 /// How long idle leaders pause between the end of one AppendEntries call and the next call to the same follower: the
@@ -120,6 +123,8 @@ struct Server {
     is_successor: bool,
     /// When the server last sent a custom message, which may be a pre-vote.
     opaque_at: Option<Duration>,
+    /// When a leader may last have told it to start an election.
+    ordered_at: Option<Duration>,
     /// When the server last accepted a command.
     accepted_at: Duration,
     /// The latest term that the server showed to lead, and when it first did.
@@ -154,7 +159,7 @@ struct Calls {
 }
 
 impl Timing {
-    pub(crate) fn new(group: Range<usize>, uneven: Uneven) -> Timing {
+    pub(crate) fn new(group: Range<usize>, uneven: Uneven, allowances: Allowances) -> Timing {
         let servers = group.end;
         let server = |_| Server {
             life: None,
@@ -164,6 +169,7 @@ impl Timing {
             stood_in: 0,
             is_successor: false,
             opaque_at: None,
+            ordered_at: None,
             accepted_at: Duration::ZERO,
             leads: (0, Duration::ZERO),
             calls: (0..servers).map(|_| Calls::default()).collect(),
@@ -175,6 +181,7 @@ impl Timing {
             pauses: Pauses([0; 300]),
             configurations: Configurations::new(group),
             uneven,
+            allowances,
         }
     }
 
@@ -266,6 +273,11 @@ impl Timing {
             (Step::Delivered, None) => {
                 self.arrivals[self.arrived % ARRIVALS] = (event.number, event.at);
                 self.arrived += 1;
+                let led = self.servers[from.server].calls[to.server].term;
+                let server = &mut self.servers[to.server];
+                if message.extra.may_order && server.heard.is_none_or(|heard| heard.term <= led) {
+                    server.ordered_at = Some(event.at);
+                }
                 Ok(())
             }
             (Step::Sent, Some(answered)) => {
@@ -312,12 +324,14 @@ impl Timing {
         let Some(heard) = server.heard.filter(|heard| heard.term < term) else { return Ok(()) };
         let is_early = at >= heard.answered + RACE
             && at < heard.begun + self.pauses.median().map_or(Duration::ZERO, |pause| pause.min(TIMEOUT_MIN));
-        let may_know_more = server.opaque_at.is_some_and(|asked| at < asked + SILENCE_MAX)
-            || at < server.runs_since + SILENCE_MAX
+        let may_know_more = at < server.runs_since + SILENCE_MAX
             || server.is_successor
             || server.life != Some(life)
             || self.uneven.has(life.server);
-        if !is_early || may_know_more {
+        let is_prompted =
+            server.opaque_at.max(server.ordered_at).is_some_and(|since| at < since + SILENCE_MAX);
+        let reason = "a reason for an early election";
+        if !is_early || may_know_more || self.allowances.allow(is_prompted, &ELECTION_TIMEOUT, reason) {
             return Ok(());
         }
         ELECTION_TIMEOUT
@@ -389,7 +403,7 @@ mod tests {
 
     fn judge_with(uneven: Uneven, history: &str) -> Judged {
         let script = Script::of(&format!("servers 3\nlinks 0,1,2\n{history}"));
-        let mut timing = Timing::new(0..3, uneven);
+        let mut timing = Timing::new(0..3, uneven, Allowances::default());
         script.events.iter().try_for_each(|event| timing.see(event))
     }
 
@@ -423,6 +437,14 @@ mod tests {
         for late in [3, 5, 90, 300] {
             judge(&(heartbeats(100) + &election_after(late))).unwrap();
         }
+    }
+
+    /// Regression test: a removed leader sent TimeoutNow without a call of `transfer`, and its heir was accused.
+    #[test]
+    fn only_a_recent_custom_call_of_the_leader_excuses_an_election() {
+        let after = |lines: &str| judge(&(heartbeats(100) + lines + &election_after(30)));
+        after("0>1 other\n").unwrap();
+        assert!(after("2>1 other\n").is_err() && after("0>1 other\nwait 1000\n").is_err());
     }
 
     #[test]

@@ -275,8 +275,12 @@ impl Run {
     /// From now on, lets the oracles judge the events of a cluster of `servers` servers, each of its groups separately.
     pub fn judge_events(&self, servers: usize, uneven: Uneven) {
         labsim::observe(|| {
+            let run = Arc::downgrade(&self.shared);
+            let allowances = oracles::Allowances::new(move |rule, why| {
+                run.upgrade().into_iter().for_each(|shared| Run { shared }.check_relaxed(rule, why));
+            });
             let mut events = self.shared.events.lock();
-            let watcher = oracles::watcher(&groups_of(&events, servers), uneven);
+            let watcher = oracles::watcher(&groups_of(&events, servers), uneven, allowances);
             events.judge(servers, watcher);
         });
     }

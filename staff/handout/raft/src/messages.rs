@@ -2,8 +2,9 @@
 //!
 //! The tests use the fields below, so keep their names and types. You may add fields and calls of your own. A
 //! message must keep the paper's meaning, whatever fields you add. Anything with another meaning, such as a
-//! pre-vote or a part of a snapshot, needs a call of its own. Every struct must keep its `Default`. The
-//! attribute `#[serde(with = "serde_bytes")]` makes byte strings about eight times faster to encode.
+//! part of a snapshot, needs a call of its own. A pre-vote is a call, or a flag in RequestVote, with the name
+//! `pre_vote`. Every struct must keep its `Default`. The attribute `#[serde(with = "serde_bytes")]` makes byte
+//! strings about eight times faster to encode.
 
 use serde::{Deserialize, Serialize};
 
