@@ -18,6 +18,7 @@ mod rule_text;
 pub(crate) mod stuck;
 pub(crate) mod style;
 pub(crate) mod timeline_page;
+mod unasked_entry;
 
 use std::fmt::{self, Write};
 use std::time::Duration;
@@ -176,6 +177,7 @@ pub(crate) fn explain(run: &Run) {
         let Some(failure) = &mut progress.failure else { return };
         let (slow, stalls) = run.lives(|lives| (lives.slow.clone(), lives.all.iter().any(|it| it.stalls())));
         let events = run.shared.events.lock();
+        unasked_entry::explain(failure, &events);
         let found = with_history(&events, |history| {
             cause(&Case { slow: &slow, busy, stalls, ..Case::of(failure, history) })
         });
