@@ -33,6 +33,9 @@
 //! | `hoard A ..` | the services of these servers make no snapshots until the attempt is over |
 //! | `busy A ..` | the services of these servers take 100 ms for each command until the attempt is over |
 //! | `stall A ..` | the threads of these servers lose the processor now and then, for up to 20 ms, until the attempt is over |
+//! | `with pre-vote` STATEMENT, `without pre-vote` STATEMENT | the statement applies only if a server has sent a pre-vote, or only if none has |
+//! | `nominate A by B` | server `A` wins a pre-vote. Its RequestVote to `B` is held, and `A` is isolated |
+//! | `campaign A by B` | delivers that request, once `B` has heard from no leader for a while |
 //! | `sleep 300ms` | lets time pass |
 //! | `never` MESSAGE | such a message is wrong from now on |
 //! | `expect` FACT | the fact must hold now: `leads A in T`, `not leads A`, `not leads A in T`, `nowhere x`, `applied x by N`, `not applied x by A` |
@@ -43,6 +46,7 @@
 
 pub(crate) mod message;
 pub(crate) mod pattern;
+pub(crate) mod pre_vote;
 pub(crate) mod stage;
 
 use std::time::Duration;
@@ -69,6 +73,8 @@ const MUST_LIMIT: Duration = Duration::from_secs(5);
 struct Line {
     number: usize,
     statement: Statement,
+    /// Whether the line is only for solutions with a pre-vote, or only for those without.
+    pre_vote: Option<bool>,
     /// The message if the statement does not hold, and the rule that is broken then.
     objection: String,
     rule: Option<&'static Rule>,
@@ -83,6 +89,8 @@ enum Statement {
     Rule(Fate, Pattern),
     Isolate(Vec<String>),
     Calm,
+    Nominate { candidate: String, voter: String },
+    Campaign { candidate: String, voter: String },
     Release(Pattern),
     Wait(Vec<Pattern>),
     WaitFact(Fact),
@@ -163,8 +171,19 @@ impl Scenario {
                 }
                 ["snapshots"] => scenario.snapshots = true,
                 _ => {
-                    let statement = Statement::parse(&words).map_err(at)?;
-                    scenario.lines.push(Line { number, statement, objection: String::new(), rule: None });
+                    let (pre_vote, words) = match &words[..] {
+                        ["with", "pre-vote", rest @ ..] => (Some(true), rest),
+                        ["without", "pre-vote", rest @ ..] => (Some(false), rest),
+                        all => (None, all),
+                    };
+                    let statement = Statement::parse(words).map_err(at)?;
+                    scenario.lines.push(Line {
+                        number,
+                        statement,
+                        pre_vote,
+                        objection: String::new(),
+                        rule: None,
+                    });
                 }
             }
         }
@@ -242,6 +261,12 @@ impl Statement {
             ["copy", of @ ..] => rule(Fate::Keep, of),
             ["pass", of @ ..] => rule(Fate::Deliver, of),
             ["isolate", of @ ..] => Ok(Statement::Isolate(names(of)?)),
+            ["nominate", candidate, "by", voter] => {
+                Ok(Statement::Nominate { candidate: candidate.to_string(), voter: voter.to_string() })
+            }
+            ["campaign", candidate, "by", voter] => {
+                Ok(Statement::Campaign { candidate: candidate.to_string(), voter: voter.to_string() })
+            }
             ["calm"] => Ok(Statement::Calm),
             ["release", of @ ..] => Ok(Statement::Release(Pattern::parse(of)?)),
             ["wait", "applied", of @ ..] => Ok(Statement::WaitFact(Fact::parse("applied", of)?)),
@@ -279,7 +304,7 @@ impl Statement {
             _ => Err(format!(
                 "expected a statement, found `{}`: leader, agree, fill, start, hold, drop, lose, copy, pass, isolate, calm, \
                  release, wait, trap, crash, restart, cut, join, fast, slow, steady, hoard, busy, stall, sleep, never, \
-                 expect, must",
+                 expect, must, nominate, campaign",
                 words.join(" ")
             )),
         }
@@ -407,6 +432,9 @@ impl<'a> Scene<'a> {
     fn perform(&mut self, scenario: &Scenario) -> Result<(), NotSo> {
         self.cfg.phase(format!("attempt {}", self.attempt));
         for line in &scenario.lines {
+            if line.pre_vote.is_some_and(|wanted| wanted != self.stage.has_pre_vote()) {
+                continue;
+            }
             log::info!("{}:{}: {:?}", self.file, line.number, line.statement);
             let done = self.step(line);
             self.judge();
@@ -454,14 +482,16 @@ impl<'a> Scene<'a> {
                 self.learn(pattern)?;
                 self.stage.rule(pattern.clone(), &self.names, *fate);
             }
-            Statement::Isolate(of) => {
-                for name in of {
-                    for way in [["any", name, "->", "*"], ["any", "*", "->", name]] {
-                        let pattern = Pattern::parse(&way)?;
-                        self.learn(&pattern)?;
-                        self.stage.rule(pattern, &self.names, Fate::Drop(Notice::AtOnce));
-                    }
-                }
+            Statement::Isolate(of) => of.iter().try_for_each(|name| self.isolate(name))?,
+            Statement::Nominate { candidate, voter } => {
+                let won = pre_vote::nominate(cfg, &self.stage, self.server(candidate)?, self.server(voter)?);
+                won.then_some(()).ok_or("it did not win the pre-vote")?;
+                self.isolate(candidate)?;
+            }
+            Statement::Campaign { candidate, voter } => {
+                let heard =
+                    pre_vote::campaign(cfg, &self.stage, self.server(candidate)?, self.server(voter)?);
+                heard.then_some(()).ok_or("the voter did not adopt its term")?;
             }
             Statement::Calm => self.stage.calm(),
             Statement::Release(pattern) => {
@@ -542,6 +572,15 @@ impl<'a> Scene<'a> {
                     None => cfg.fail(self.objection(line)),
                 }
             }
+        }
+        Ok(())
+    }
+
+    fn isolate(&self, name: &str) -> Result<(), String> {
+        for way in [["any", name, "->", "*"], ["any", "*", "->", name]] {
+            let pattern = Pattern::parse(&way)?;
+            self.learn(&pattern)?;
+            self.stage.rule(pattern, &self.names, Fate::Drop(Notice::AtOnce));
         }
         Ok(())
     }

@@ -9,6 +9,7 @@ use labtest::Task;
 use crate::config::{Config, Net, SNAPSHOT_INTERVAL, targeted_test};
 use crate::real_cluster::{snapshot_test, test};
 use crate::scene::pattern::{Command, Names, pattern};
+use crate::scene::pre_vote;
 use crate::scene::stage::Stage;
 
 /// The reason why these tests need virtual time.
@@ -428,6 +429,9 @@ fn stalled_voter_2B() {
             let lost = Fate::Drop(Notice::AtOnce);
             for (words, fate) in [("any L -> C", lost), ("any C -> L", lost), ("vote C -> V", Fate::Hold)] {
                 stage.rule(pattern(words), &names, fate);
+            }
+            if stage.has_pre_vote() {
+                pre_vote::nominate(cfg, stage, candidate, voter);
             }
             cfg.set_drift(candidate, 2_000_000);
             let request = pattern("vote C -> V held");

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use labrpc::{CallId, Envelope, MessageId};
-use labtest::events::Endpoint;
+use labrpc::{CallId, Envelope, Field, FieldValue, MessageId};
+use labtest::events::{Endpoint, is_pre_vote};
 use raft::{
     AppendEntriesArgs, AppendEntriesReply, InstallSnapshotArgs, InstallSnapshotReply, RequestVoteArgs,
     RequestVoteReply,
@@ -11,7 +11,7 @@ use raft::{
 
 use crate::wire;
 
-/// The paper's kinds of messages.
+/// The paper's kinds of messages, and the pre-vote of the thesis (section 9.6).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
     Vote,
@@ -20,17 +20,21 @@ pub(crate) enum Kind {
     AppendReply,
     Snapshot,
     SnapshotReply,
+    PreVote,
+    PreVoteReply,
 }
 
 impl Kind {
     /// The names of the kinds in scenarios.
-    pub(crate) const NAMES: [(&'static str, Kind); 6] = [
+    pub(crate) const NAMES: [(&'static str, Kind); 8] = [
         ("vote", Kind::Vote),
         ("vote-reply", Kind::VoteReply),
         ("append", Kind::Append),
         ("append-reply", Kind::AppendReply),
         ("snapshot", Kind::Snapshot),
         ("snapshot-reply", Kind::SnapshotReply),
+        ("pre-vote", Kind::PreVote),
+        ("pre-vote-reply", Kind::PreVoteReply),
     ];
 }
 
@@ -76,14 +80,11 @@ pub(crate) struct Message {
 }
 
 impl Message {
-    /// Reads the message in `envelope`, if it is one of the paper's. `request` finds the request of a call.
+    /// Reads the message in `envelope`, if it is of a known kind. `request` finds the request of a call.
     pub(crate) fn read<'a>(
         envelope: &Envelope<'_>,
         request: impl FnOnce(CallId) -> Option<&'a Message>,
     ) -> Option<Message> {
-        if !wire::is_of_the_paper(envelope.method) {
-            return None;
-        }
         let number = |name| Endpoint::of(name).server();
         let mut message = Message {
             id: envelope.id,
@@ -102,7 +103,20 @@ impl Message {
             at: Duration::ZERO,
         };
         let decoded = envelope.message()?;
-        if let Some(args) = decoded.downcast_ref::<RequestVoteArgs>() {
+        let asked = request(envelope.call).filter(|_| envelope.kind == labrpc::Kind::Reply);
+        let may_be_pre_vote = !matches!(envelope.method.method, "append_entries" | "install_snapshot");
+        let fields = if may_be_pre_vote { decoded.fields() } else { Vec::new() };
+        if let Some(asked) = asked.filter(|asked| asked.kind == Kind::PreVote) {
+            let yes =
+                fields.iter().any(|it| it.value == FieldValue::Flag(true) && !it.name.ends_with("pre_vote"));
+            let (kind, term) = (Kind::PreVoteReply, number_in(&fields, false, "term"));
+            return Some(Message { kind, term, asked_in: asked.term, last: asked.last, yes, ..message });
+        } else if envelope.kind == labrpc::Kind::Request && is_pre_vote(envelope.method, &fields) {
+            (message.kind, message.term) = (Kind::PreVote, number_in(&fields, false, "term"));
+            message.last = (number_in(&fields, true, "index"), number_in(&fields, true, "term"));
+        } else if !wire::is_of_the_paper(envelope.method) {
+            return None;
+        } else if let Some(args) = decoded.downcast_ref::<RequestVoteArgs>() {
             (message.kind, message.term) = (Kind::Vote, args.term);
             message.last = (args.last_log_index, args.last_log_term);
         } else if let Some(args) = decoded.downcast_ref::<AppendEntriesArgs>() {
@@ -115,7 +129,7 @@ impl Message {
             (message.kind, message.term) = (Kind::Snapshot, args.term);
             message.last = (args.last_included_index, args.last_included_term);
         } else {
-            let asked = request(envelope.call)?;
+            let asked = asked?;
             (message.asked_in, message.prev, message.last) = (asked.term, asked.prev, asked.last);
             if let Some(reply) = decoded.downcast_ref::<RequestVoteReply>() {
                 (message.kind, message.term, message.yes) = (Kind::VoteReply, reply.term, reply.vote_granted);
@@ -130,5 +144,17 @@ impl Message {
         }
         message.asked_in = message.term;
         Some(message)
+    }
+}
+
+/// A number in a pre-vote, which may have a struct of its own: the one whose name ends in `what`, and begins with
+/// `last` if it is `of_last_entry`. Returns 0 unless there is exactly one.
+fn number_in(fields: &[Field], of_last_entry: bool, what: &str) -> u64 {
+    let is_it = |name: &str| {
+        name.ends_with(what) && name.starts_with("last") == of_last_entry && !name.contains("commit")
+    };
+    match fields.iter().filter(|field| is_it(field.name)).collect::<Vec<_>>()[..] {
+        [&Field { value: FieldValue::Number(number), .. }] => number,
+        _ => 0,
     }
 }

@@ -7,6 +7,9 @@
 //! A pattern has a kind, a sender, a receiver and conditions. In a line that waits, a name without a meaning
 //! gets the server or the term of the message that matches. Elsewhere all names must be known. Different
 //! names mean different servers.
+//!
+//! The kind `candidacy` selects a RequestVote, or a pre-vote that names the last entry of its sender's log. The
+//! term of a pre-vote is the one in which its sender wants to stand.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -74,11 +77,17 @@ enum Condition {
     At(Place),
 }
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Kinds {
+    Any,
+    Candidacy,
+    Only(Kind),
+}
+
 /// Selects messages.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Pattern {
-    /// `None`: any of the paper's kinds.
-    kind: Option<Kind>,
+    kind: Kinds,
     /// `None`: any server.
     from: Option<String>,
     to: Option<String>,
@@ -103,10 +112,16 @@ impl Pattern {
         };
         let known = || Kind::NAMES.map(|(name, _)| name).join(", ");
         let kind = match *kind {
-            "any" => None,
+            "any" => Kinds::Any,
+            "candidacy" => Kinds::Candidacy,
             name => match Kind::NAMES.iter().find(|(known, _)| *known == name) {
-                Some(&(_, kind)) => Some(kind),
-                None => return Err(format!("expected a kind of message, found `{name}`: any, {}", known())),
+                Some(&(_, kind)) => Kinds::Only(kind),
+                None => {
+                    return Err(format!(
+                        "expected a kind of message, found `{name}`: any, candidacy, {}",
+                        known()
+                    ));
+                }
             },
         };
         let server = |name: &str| (name != "*").then(|| name.to_string());
@@ -201,13 +216,23 @@ impl Pattern {
         let is = |name: &Option<String>, server: usize| {
             name.as_ref().is_none_or(|name| names.servers.get(name) == Some(&server))
         };
-        self.kind.is_none() && self.conditions.is_empty() && is(&self.from, from) && is(&self.to, to)
+        self.kind == Kinds::Any && self.conditions.is_empty() && is(&self.from, from) && is(&self.to, to)
+    }
+
+    fn matches_kind(&self, message: &Message) -> bool {
+        match (self.kind, message.kind) {
+            // A condition would take the term of a pre-vote for its sender's.
+            (Kinds::Any, Kind::PreVote | Kind::PreVoteReply) => self.conditions.is_empty(),
+            (Kinds::Any, _) => true,
+            (Kinds::Candidacy, Kind::PreVote) => message.last.0 > 0 && message.last.1 > 0,
+            (Kinds::Candidacy, kind) => kind == Kind::Vote,
+            (Kinds::Only(wanted), kind) => kind == wanted,
+        }
     }
 
     /// Whether the pattern may select `message`, whatever the names without a meaning come to mean.
     pub(crate) fn may_match(&self, message: &Message, names: &Names) -> bool {
-        self.kind.is_none_or(|kind| kind == message.kind)
-            && (self.check_names(names).is_err() || self.matches(message, names))
+        self.matches_kind(message) && (self.check_names(names).is_err() || self.matches(message, names))
     }
 
     /// Whether the pattern selects `message`.
@@ -217,7 +242,7 @@ impl Pattern {
 
     /// If the pattern selects `message`, returns `names` with a meaning for each name that had none.
     pub(crate) fn bind<'a>(&self, message: &Message, names: &'a Names) -> Option<Cow<'a, Names>> {
-        if self.kind.is_some_and(|kind| kind != message.kind) {
+        if !self.matches_kind(message) {
             return None;
         }
         let mut given = Cow::Borrowed(names);

@@ -9,7 +9,7 @@
 //! records the place of every message anyway. What the two have in common is in `labrpc`: [`Fate::Hold`] and
 //! `Network::release`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
@@ -43,6 +43,10 @@ struct Inner {
     changes: Vec<MessageId>,
     /// The objection to the first forbidden message.
     objection: Option<Objection>,
+    /// Sender, term and last entry of each pre-vote so far.
+    pre_votes: BTreeSet<(usize, u64, (u64, u64))>,
+    /// Whether the solution's pre-votes name the sender's present term, and not the next one.
+    pre_votes_lag: bool,
 }
 
 /// A moment at which a server loses its power.
@@ -68,6 +72,19 @@ impl Stage {
     /// Sets the fate of the messages that the pattern selects.
     pub(crate) fn rule(&self, pattern: Pattern, names: &Names, fate: Fate) {
         self.with(|inner| inner.rules.push((pattern, names.clone(), fate)));
+    }
+
+    /// Calls `f`, and then ends the rules that it has set.
+    pub(crate) fn temporarily<T>(&self, f: impl FnOnce() -> T) -> T {
+        let before = self.with(|inner| inner.rules.len());
+        let result = f();
+        self.with(|inner| inner.rules.truncate(before));
+        result
+    }
+
+    /// Whether a server has sent a pre-vote.
+    pub(crate) fn has_pre_vote(&self) -> bool {
+        self.with(|inner| !inner.pre_votes.is_empty())
     }
 
     /// Forbids the messages that the pattern selects. Sending one is a failure with this `objection`.
@@ -276,12 +293,20 @@ impl Inner {
     /// Records a message that a server sends, whether or not it can arrive.
     fn enter(&mut self, envelope: &Envelope<'_>, now: Duration) {
         let Some(message) = Message::read(envelope, |call| self.requests.get(&call)) else { return };
-        let message = Message { at: now, ..message };
+        let mut message = Message { at: now, ..message };
+        let mut is_news = true;
+        if message.kind == Kind::PreVote {
+            self.pre_votes_lag |= message.term == 0;
+            message.term = message.term.saturating_add(self.pre_votes_lag.into());
+            message.asked_in = message.term;
+            // A server may repeat a pre-vote that it built before its log changed, since its term is still the same.
+            is_news = self.pre_votes.insert((message.from, message.term, message.last));
+        }
         if envelope.kind == labrpc::Kind::Request {
             self.requests.insert(message.call, message.clone());
         }
         for (pattern, names, objection) in &self.forbidden {
-            if self.objection.is_none() && pattern.matches(&message, names) {
+            if is_news && self.objection.is_none() && pattern.matches(&message, names) {
                 self.objection = Some(objection.clone());
             }
         }
