@@ -143,8 +143,11 @@ fn shown(labs: &[LabStatus], open: impl Fn(Lab) -> bool) -> String {
         let done = lab.steps.iter().filter(|step| step.state == Done::Done).count();
         let stale = lab.steps.iter().filter(|step| step.state == Done::Stale).count();
         let again = if stale > 0 { format!(", {stale} to run again") } else { String::new() };
-        let warned =
-            lab.steps.iter().filter(|step| step.tests.iter().any(|it| !it.warnings.is_empty())).count();
+        let warned = lab
+            .steps
+            .iter()
+            .filter(|step| step.tests.iter().any(|it| it.warnings.ordinary().next().is_some()))
+            .count();
         let warned = if warned > 0 { format!(", {warned} with warnings") } else { String::new() };
         text += &format!(
             "{:<width$}  {done} of {} steps{again}{warned}: {}\n",

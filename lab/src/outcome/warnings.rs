@@ -1,11 +1,13 @@
 //! [`Warnings`]: the warnings of the runs of a test that passed, counted. The report of a failure shows its own.
 
 use labsim_protocol::Warning;
-pub use labsim_protocol::WarningKind;
+pub use labsim_protocol::{RelaxedCheck, WarningKind};
 use serde::{Deserialize, Serialize};
 
 /// The number of different texts that are kept of each kind. Texts may differ only in a number.
 const TEXTS_MAX: usize = 4;
+/// The number of relaxed checks that are kept. A run sends no more.
+const RELAXED_MAX: usize = 16;
 /// The maximum length of a text, in characters.
 const TEXT_MAX: usize = 400;
 
@@ -13,7 +15,7 @@ const TEXT_MAX: usize = 400;
 pub struct Warnings {
     /// The number of runs that passed although they were skipped or did not reach the test's situation.
     pub untested_runs: u64,
-    /// Ordered by kind and text.
+    /// Ordered by kind and text. It includes the [relaxed checks](Warnings::relaxed).
     pub list: Vec<CountedWarning>,
 }
 
@@ -37,6 +39,12 @@ enum KindName {
     Skipped,
 }
 
+impl CountedWarning {
+    fn is_relaxed_check(&self) -> bool {
+        RelaxedCheck::decode(&self.text).is_some()
+    }
+}
+
 impl Warnings {
     /// Adds the warnings of a run that passed.
     pub fn add(&mut self, seed: u64, warnings: &[Warning]) {
@@ -55,7 +63,10 @@ impl Warnings {
     }
 
     fn count(&mut self, new: &CountedWarning) {
-        let has_room = self.list.iter().filter(|known| known.kind == new.kind).count() < TEXTS_MAX;
+        let has_room = match new.is_relaxed_check() {
+            true => self.relaxed().count() < RELAXED_MAX,
+            false => self.ordinary().filter(|known| known.kind == new.kind).count() < TEXTS_MAX,
+        };
         match self.list.binary_search_by(|known| (known.kind, &known.text).cmp(&(new.kind, &new.text))) {
             Ok(at) => {
                 let known = &mut self.list[at];
@@ -64,6 +75,23 @@ impl Warnings {
             Err(at) if has_room => self.list.insert(at, new.clone()),
             Err(_) => {}
         }
+    }
+
+    /// The checks that were off or relaxed. They are alike for most tests, so show them once and not with each.
+    pub fn relaxed(&self) -> impl Iterator<Item = RelaxedCheck> + '_ {
+        self.list.iter().filter_map(|warning| RelaxedCheck::decode(&warning.text))
+    }
+
+    /// All other warnings.
+    pub fn ordinary(&self) -> impl Iterator<Item = &CountedWarning> {
+        self.list.iter().filter(|warning| !warning.is_relaxed_check())
+    }
+
+    /// Removes the relaxed checks, and returns them.
+    pub fn take_relaxed(&mut self) -> Vec<RelaxedCheck> {
+        let relaxed = self.relaxed().collect();
+        self.list.retain(|warning| !warning.is_relaxed_check());
+        relaxed
     }
 
     pub fn is_empty(&self) -> bool {
@@ -78,7 +106,7 @@ impl Warnings {
     /// A few words to put after the result of a test with `passed` runs that passed. `None` without warnings.
     pub fn remark(&self, passed: u64) -> Option<String> {
         let is_skipped = self.list.iter().any(|warning| warning.kind == WarningKind::Skipped);
-        Some(match self.list.len() {
+        Some(match self.ordinary().count() {
             0 => return None,
             _ if self.is_untested(passed) && is_skipped => "skipped, so nothing was tested".to_owned(),
             _ if self.is_untested(passed) => "no run reached the situation that it tests".to_owned(),
@@ -89,7 +117,7 @@ impl Warnings {
 
     /// A line for each warning of a test with `passed` runs that passed.
     pub fn lines(&self, passed: u64) -> impl Iterator<Item = String> + '_ {
-        self.list.iter().map(move |CountedWarning { text, runs, seed, .. }| {
+        self.ordinary().map(move |CountedWarning { text, runs, seed, .. }| {
             format!("{text} (in {runs} of {passed} runs, first with seed {seed})")
         })
     }
@@ -119,6 +147,17 @@ mod tests {
         let stored = serde_json::to_string(&warnings).unwrap();
         assert!(stored.contains(r#""kind":"not_exercised""#), "{stored}");
         assert_eq!(serde_json::from_str::<Warnings>(&stored).unwrap(), warnings);
+    }
+
+    #[test]
+    fn relaxed_checks_neither_count_as_warnings_nor_hide_any() {
+        let checks = ["a", "b", "c", "d", "e"]
+            .map(|rule| RelaxedCheck { rule: rule.into(), why: "[it] is so".into() });
+        let mut warnings = Warnings::default();
+        (1..3).for_each(|seed| warnings.add(seed, &checks.each_ref().map(RelaxedCheck::encode)));
+        assert_eq!((warnings.remark(2), warnings.lines(2).count()), (None, 0));
+        warnings.add(3, &warning(WarningKind::Suspicious, "it is odd"));
+        assert_eq!((warnings.take_relaxed(), warnings.list.len()), (checks.to_vec(), 1));
     }
 
     #[test]

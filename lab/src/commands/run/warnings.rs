@@ -1,6 +1,6 @@
 //! The warnings after all runs: each text once, with the tests that gave it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::engine::workspace::{Selection, Test};
 use crate::outcome::tally::Tally;
@@ -10,11 +10,11 @@ use crate::terminal::text::folded;
 /// The number of tests that are named for a warning. One mistake may cause it in every test.
 const TESTS_MAX: usize = 6;
 
-/// The warnings of the runs that passed, those about the code first. Empty if there are none.
+/// The warnings of the runs that passed, those about the code first, and the relaxed checks. Empty if there are none.
 pub(super) fn report(selection: &Selection, tallies: &[Tally]) -> String {
     let mut by_text: BTreeMap<_, Vec<(&Test, &CountedWarning, u32)>> = BTreeMap::new();
     for (test, tally) in selection.tests.iter().zip(tallies) {
-        for warning in &tally.warnings.list {
+        for warning in tally.warnings.ordinary() {
             by_text.entry((warning.kind, &warning.text)).or_default().push((test, warning, tally.passed));
         }
     }
@@ -31,6 +31,9 @@ pub(super) fn report(selection: &Selection, tallies: &[Tally]) -> String {
             folded(&named.chain(more).collect::<Vec<_>>().join(", "), 10),
             test.short_name()
         );
+    }
+    for check in BTreeSet::from_iter(tallies.iter().flat_map(|tally| tally.warnings.relaxed())) {
+        report += &format!("\nnote: {}\n", folded(&check.to_string(), 6));
     }
     report
 }

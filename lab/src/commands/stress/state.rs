@@ -4,7 +4,7 @@
 //! run with another build. The file is written to a temporary name and then renamed, so that killing the
 //! command loses no more than a few seconds of work.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -122,6 +122,9 @@ impl State {
     /// The warnings and failures of the selected tests, with the total numbers of seeds and failures.
     pub(crate) fn summary(&self) -> String {
         let mut text = String::new();
+        for check in BTreeSet::from_iter(self.tests().flat_map(|(_, found)| found.warnings.relaxed())) {
+            text += &format!("\nnote: {}\n", folded(&check.to_string(), 6));
+        }
         let (mut tried, mut failed) = (0, 0);
         for (name, found) in self.tests() {
             tried += found.tried.count();

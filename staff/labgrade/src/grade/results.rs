@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 pub(crate) use lab::grading::policy::points_text as number;
-use lab::outcome::warnings::{WarningKind, Warnings};
+use lab::outcome::warnings::{RelaxedCheck, WarningKind, Warnings};
 use serde::{Deserialize, Serialize};
 
 use super::jail::Strength;
@@ -12,6 +12,8 @@ use super::text::printable;
 use crate::labs::Lab;
 use crate::workspace::short_name;
 
+/// The number of relaxed checks that a summary quotes.
+const RELAXED_MAX: usize = 8;
 /// The number of different warnings that a summary quotes.
 const QUOTED_MAX: usize = 3;
 
@@ -106,6 +108,9 @@ pub(crate) struct GradedTest {
     /// The warnings of the runs that passed. They cost no points. Their seeds may be secret.
     #[serde(default, skip_serializing_if = "Warnings::is_empty")]
     pub(crate) warnings: Warnings,
+    /// The checks that were off, or less strict than usual, in a run that passed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) relaxed_checks: Vec<RelaxedCheck>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -192,6 +197,10 @@ impl Results {
             warnings.filter(|it| it.kind == WarningKind::Suspicious).map(|it| &it.text).collect();
         remarks.extend(
             of_code.iter().take(QUOTED_MAX).map(|text| format!("Warning, which costs no points: {text}")),
+        );
+        let relaxed = BTreeSet::from_iter(visible().flat_map(|test| &test.relaxed_checks));
+        remarks.extend(
+            relaxed.iter().take(RELAXED_MAX).map(|check| format!("Note, which costs no points: {check}")),
         );
         let untested: Vec<_> =
             visible().filter(|test| test.is_untested()).map(GradedTest::short_name).collect();
@@ -285,6 +294,7 @@ impl GradedTest {
             report: String::new(),
             cpu_s: 0.0,
             warnings: Warnings::default(),
+            relaxed_checks: Vec::new(),
         }
     }
 

@@ -60,6 +60,7 @@ pub(crate) fn judge(
     };
     test.points = if test.status == Status::Passed { test.points_max } else { 0.0 };
     (test.known, test.passed, test.cpu_s) = (tally.tried(), tally.passed, cpu.as_secs_f64());
+    test.relaxed_checks = tally.warnings.take_relaxed();
     test.warnings = mem::take(&mut tally.warnings);
     Ok(())
 }

@@ -1,6 +1,6 @@
 //! The staff's tables of a class: class.csv for programs, class.md for people. Both show hidden tests.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
 use super::super::formats::markdown::plain;
@@ -123,6 +123,7 @@ impl Class {
         text += &self.extensions();
         text += &self.notes();
         text += &self.same();
+        text += &self.relaxed_checks();
         text += &self.common_causes();
         text += &self.pairs();
         text += &self.statics();
@@ -138,6 +139,25 @@ impl Class {
             format!("| {name} | {time} | {late} | {points} of {of} |\n")
         });
         part("Late work", "| submission | handed in | late | points that count |\n|---|---|---|---|\n", lines)
+    }
+
+    fn relaxed_checks(&self) -> String {
+        let mut of: BTreeMap<_, BTreeSet<&str>> = BTreeMap::new();
+        for member in &self.members {
+            let tests = member.results.iter().flat_map(|it| &it.tests);
+            for check in tests.flat_map(|test| &test.relaxed_checks) {
+                of.entry(check).or_default().insert(&member.name);
+            }
+        }
+        let lines = of.iter().map(|(check, names)| {
+            format!(
+                "| {} | {} | {} |\n",
+                plain(&check.rule),
+                plain(&check.why),
+                listed(names.iter().copied())
+            )
+        });
+        part("Rules that were not fully checked", "| rule | why | submissions |\n|---|---|---|\n", lines)
     }
 
     fn extensions(&self) -> String {
@@ -216,6 +236,17 @@ mod tests {
             "{text}"
         );
         assert!(!class([member("bob", |_| {})], None).markdown().contains("statics"));
+    }
+
+    #[test]
+    fn a_check_that_was_relaxed_in_many_tests_has_one_line() {
+        let mut amy = member("amy", |_| {});
+        for test in &mut amy.results.as_mut().unwrap().tests {
+            test.relaxed_checks
+                .push(lab::outcome::warnings::RelaxedCheck { rule: "a".into(), why: "b".into() });
+        }
+        let text = class([amy, member("bob", |_| {})], None).markdown();
+        assert_eq!(text.matches("| a | b | amy |").count(), 1, "{text}");
     }
 
     #[test]

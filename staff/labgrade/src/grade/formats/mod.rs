@@ -118,7 +118,7 @@ mod tests {
     /// Regression test: if all tests passed, some formats left out the notes, and none had the warnings.
     #[test]
     fn notes_and_warnings_of_a_submission_with_full_marks_are_in_every_format() {
-        use lab::outcome::warnings::{CountedWarning, WarningKind, Warnings};
+        use lab::outcome::warnings::{CountedWarning, RelaxedCheck, WarningKind, Warnings};
         let mut results = Results { state: State::Graded, ..example() };
         results.tests.truncate(1);
         let warning = |kind, text: &str| CountedWarning { kind, text: text.into(), runs: 30, seed: 424_242 };
@@ -127,8 +127,11 @@ mod tests {
             warning(WarningKind::NotExercised, "no luck"),
         ];
         results.tests[0].warnings = Warnings { untested_runs: 30, list };
+        results.tests[0].relaxed_checks = vec![RelaxedCheck { rule: "a".into(), why: "too dark".into() }];
         for (name, text) in texts(&results).filter(|(name, _)| *name != "grade.json") {
-            for part in ["Cargo.toml was ignored", "it is odd", "no luck", "no run reached the situation"] {
+            for part in
+                ["Cargo.toml was ignored", "it is odd", "too dark", "no luck", "no run reached the situation"]
+            {
                 assert!(text.contains(part), "{part:?} is missing in {name}: {text}");
             }
             assert!(!text.contains("424242"), "{name} has a seed that may be secret");
