@@ -3,6 +3,9 @@
 use std::thread;
 use std::time::Duration;
 
+use labrpc::RpcError;
+
+use crate::limits::MAX_OP_BYTES;
 use crate::messages::{KvClient, Op, Reply, Request, RequestId};
 
 /// How long a clerk waits for an answer before it asks another server. An operation takes a few milliseconds,
@@ -11,9 +14,6 @@ const ANSWER_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// How long a clerk waits after no server has accepted its request. An election takes several times as long.
 const ROUND_PAUSE: Duration = Duration::from_millis(50);
-
-/// The largest total length of key and value, in bytes: Raft's limit for a command, minus the rest of the request.
-pub const MAX_OP_BYTES: usize = (1 << 20) - 64;
 
 /// A client of the service. It executes one operation at a time, which `&mut self` guarantees.
 ///
@@ -40,7 +40,11 @@ impl Clerk {
     }
 
     /// The value of `key`, empty if it has none.
+    ///
+    /// # Panics
+    /// If the key is longer than [`MAX_OP_BYTES`], or if the value has outgrown a message.
     pub fn get(&mut self, key: &str) -> String {
+        check_size(key, "");
         self.execute(Op::Get { key: key.to_owned() })
     }
 
@@ -72,6 +76,9 @@ impl Clerk {
                 if let Ok(Reply::Done(value)) = answer {
                     return value;
                 }
+                if let Err(RpcError::Encode(why)) = answer {
+                    panic!("Clerk: the request was refused: {why}");
+                }
                 // This server does not lead or cannot be reached, so try the next one.
                 self.leader = (self.leader + 1) % self.servers.len();
             }
@@ -92,7 +99,7 @@ fn check_size(key: &str, value: &str) {
 mod tests {
     use std::sync::Arc;
 
-    use labrpc::{Network, NetworkOptions, RpcError, Server, Spawn, Threads};
+    use labrpc::{Network, NetworkOptions, Server, Spawn, Threads};
     use parking_lot::Mutex;
 
     use super::*;
@@ -113,6 +120,7 @@ mod tests {
         Lost,
         /// The answer takes longer than the clerk waits.
         Late,
+        Refused,
     }
 
     impl KvService for Fake {
@@ -126,6 +134,7 @@ mod tests {
                 Answer::Done => Ok(Reply::Done("value".to_owned())),
                 Answer::WrongLeader => Ok(Reply::WrongLeader),
                 Answer::Lost => Err(RpcError::Lost),
+                Answer::Refused => Err(labcodec::EncodeError::TooLarge { limit: 1 }.into()),
                 Answer::Late => {
                     thread::sleep(2 * ANSWER_TIMEOUT);
                     Ok(Reply::WrongLeader)
@@ -229,6 +238,14 @@ mod tests {
         assert!(asked.len() <= raft::MAX_COMMAND_BYTES);
         let long = std::panic::AssertUnwindSafe(|| clerk.append("k", &value));
         assert!(std::panic::catch_unwind(long).is_err());
+        assert_eq!(service.asked(), [1]);
+    }
+
+    #[test]
+    fn a_refused_request_is_not_repeated() {
+        let service = Service::new(&[&[Answer::Refused, Answer::Done]]);
+        let mut clerk = service.clerk();
+        assert!(thread::spawn(move || clerk.get("k")).join().is_err());
         assert_eq!(service.asked(), [1]);
     }
 }

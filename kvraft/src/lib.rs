@@ -23,10 +23,12 @@
 //! | `messages` | a [`Request`], which is also the command in the log, and its [`Reply`] |
 //! | `clerk` | [`Clerk`]: finds the leader, and repeats a request until it is answered |
 //! | `server` | [`KvServer`]: the handlers, which wait for results, and the thread that applies commands |
+//! | `limits` | the requests and snapshots that Raft cannot take |
 //! | `state_machine` | the values, and the latest write of each client; a snapshot contains both |
 //! | `waiters` | the requests that wait to be applied |
 //!
-//! The last two are public because lab 4 uses them: a shard is a [`StateMachine`], and both services have [`Waiters`].
+//! The last three are public because lab 4 uses them: a shard is a [`StateMachine`], and both services have
+//! [`Waiters`] and the same limits.
 //!
 //! # Exactly once
 //!
@@ -52,10 +54,17 @@
 //! leader that has not committed anything yet sends the read through the log like a write, as [`Reads::ByLog`] does
 //! with all reads.
 //!
-//! We compared both with five servers and five clerks in virtual time, while all of Raft's rules were checked. Half of
-//! the operations were reads. With reads by index, an operation costs a sixth less CPU time (60 against 73 us with one
-//! seed, 55 against 63 us with another) and a sixth fewer switches between threads, and the log grows half as fast. The
-//! latency is the same. `cargo bench -p kvraft` compares both in real time.
+//! Both ways take one round trip to a majority. `cargo bench -p kvraft` compares their costs.
+//!
+//! # Limits
+//!
+//! A server refuses a request above [`MAX_OP_BYTES`] before it proposes anything. It also refuses the one
+//! client id with which a command would look like a configuration of lab 2E. A refusal is a
+//! [`labrpc::RpcError::Encode`]. The network gives the same error for a `Get` whose value has been appended
+//! beyond one message, 64 MiB. Asking again would not help, so the clerk panics.
+//!
+//! A store above 32 MiB does not fit into a snapshot. Its servers keep answering and log an error, and their
+//! logs grow until the store has shrunk.
 //!
 //! # Locks
 //!
@@ -64,13 +73,12 @@
 //! own lock held, and its applier holds no lock while it waits for the channel. The service's applier thread releases
 //! the mutex before it calls `Raft::snapshot`, and handlers do not hold it while they wait for their answers.
 //!
-//! The handler is an `async` function, so a waiting request does not occupy a thread of the network's pool. With 256
-//! clerks the service executes 1.5 to 2 times as many operations per second as with a blocking handler, and with 16
-//! clerks no fewer.
+//! The handler is an `async` function, so a waiting request does not occupy a thread of the network's pool.
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
 
 mod clerk;
+mod limits;
 mod messages;
 mod server;
 mod state_machine;
@@ -79,7 +87,8 @@ mod waiters;
 pub use labnode::Persister;
 pub use raft::{Raft, RaftClient};
 
-pub use crate::clerk::{Clerk, MAX_OP_BYTES};
+pub use crate::clerk::Clerk;
+pub use crate::limits::{MAX_COMMAND_BYTES, MAX_OP_BYTES, SnapshotLimit};
 pub use crate::messages::{KvClient, KvService, Op, Reply, Request, RequestId};
 pub use crate::server::{KvServer, Reads};
 pub use crate::state_machine::StateMachine;

@@ -11,6 +11,7 @@ use labrpc::RpcError;
 use parking_lot::{Mutex, MutexGuard};
 use raft::{Raft, RaftClient, ReadIndexError};
 
+use crate::limits::SnapshotLimit;
 use crate::messages::{KvService, Op, Reply, Request};
 use crate::state_machine::StateMachine;
 use crate::waiters::Waiters;
@@ -52,6 +53,7 @@ struct State {
 impl KvServer {
     /// Starts server `me` of `servers` from the state on its disk, and returns at once. When the persisted Raft state
     /// exceeds `max_raft_state` bytes, the server makes a snapshot; without a limit it never does.
+    /// Neither does it while the store is [too large](crate#limits).
     ///
     /// # Panics
     /// If `servers` is empty or has no position `me`, and if the state on disk cannot be read: a server that does not
@@ -75,7 +77,7 @@ impl KvServer {
     ) -> KvServer {
         let disk = persister.clone();
         let start = |apply_ch| Raft::new(servers, me, disk, apply_ch);
-        KvServer { reads, ..KvServer::with_raft(me, persister, max_raft_state, start) }
+        KvServer::launch(me, persister, max_raft_state, reads, start)
     }
 
     /// Like [`new`](KvServer::new), on the Raft peer that `start` creates with the apply channel. With this optional
@@ -86,11 +88,21 @@ impl KvServer {
         max_raft_state: Option<usize>,
         start: impl FnOnce(crossbeam_channel::Sender<ApplyMsg>) -> Raft,
     ) -> KvServer {
+        KvServer::launch(me, persister, max_raft_state, Reads::default(), start)
+    }
+
+    fn launch(
+        me: usize,
+        persister: Persister,
+        max_raft_state: Option<usize>,
+        reads: Reads,
+        start: impl FnOnce(crossbeam_channel::Sender<ApplyMsg>) -> Raft,
+    ) -> KvServer {
         // Read the snapshot before Raft starts, because Raft may replace it with a newer one.
         let machine = restore(me, &persister.snapshot());
         let state = Arc::new(Mutex::new(State { machine, ..State::default() }));
         let (apply_ch, messages) = bounded(APPLY_CAPACITY);
-        let (raft, reads) = (start(apply_ch), Reads::default());
+        let raft = start(apply_ch);
         let given_up = Arc::clone(&state);
         raft.on_deposed(move || given_up.lock().waiters.clear());
         let server = KvServer { raft, state, reads };
@@ -157,6 +169,8 @@ impl KvServer {
 
     /// The applier thread: executes committed commands in order, until Raft stops.
     fn apply_all(&self, messages: &Receiver<ApplyMsg>, persister: &Persister, max_raft_state: Option<usize>) {
+        let _guard = KillOnPanic(self);
+        let mut snapshots = SnapshotLimit::default();
         // Like `messages.recv()`, but it sleeps at once instead of spinning and yielding for a while.
         let mut arrival = Select::new();
         arrival.recv(messages);
@@ -166,7 +180,7 @@ impl KvServer {
             for message in iter::once(first).chain(messages.try_iter().take(APPLY_CAPACITY)) {
                 let index = state.apply(message);
                 if max_raft_state.is_some_and(|limit| persister.state_size() > limit) {
-                    let snapshot = state.machine.to_snapshot();
+                    let Some(snapshot) = snapshots.attempt(|| state.machine.to_snapshot()) else { continue };
                     // Release the lock, so that clerks need not wait for the disk.
                     MutexGuard::unlocked(&mut state, || self.raft.snapshot(index, snapshot));
                 }
@@ -179,6 +193,7 @@ impl KvServer {
 impl KvService for KvServer {
     /// `async`, so that a waiting request does not occupy a thread.
     async fn execute(&self, request: Request) -> labrpc::Result<Reply> {
+        request.check()?;
         let value = match (&request.op, self.reads) {
             (Op::Get { key }, Reads::ByIndex) => match self.raft.read_index() {
                 Ok(index) => self.read_at(index, key).await,
@@ -237,6 +252,18 @@ impl State {
         if let Some(waiter) = waiter {
             // The handler may have stopped waiting.
             let _ = waiter.send(value);
+        }
+    }
+}
+
+/// Stops the server if its applier panics. Otherwise it would go on leading, and never answer.
+struct KillOnPanic<'a>(&'a KvServer);
+
+impl Drop for KillOnPanic<'_> {
+    fn drop(&mut self) {
+        if thread::panicking() {
+            log::error!("stops, because its applier has panicked");
+            self.0.kill();
         }
     }
 }
@@ -513,5 +540,44 @@ mod tests {
         assert_eq!((&state.machine, state.applied), (&other, 5));
         assert_eq!(passed.try_recv(), Err(oneshot::Canceled));
         assert_eq!((later.try_recv(), read.try_recv()), (Ok(None), Ok(Some(()))));
+    }
+
+    /// A long key made the handler panic, and Raft took the commands of one client for configurations.
+    #[test]
+    fn a_request_that_raft_cannot_take_is_refused() {
+        let cluster = Cluster::blank(1);
+        let client = &cluster.clients()[cluster.leader(&[0])];
+        let long = "x".repeat(2 << 20);
+        let marked = append(u64::from_le_bytes(*b"\xffmembers"), 1, "x");
+        assert!(labnode::membership::decode(&labcodec::encode(&marked).unwrap()).is_some());
+        let before = cluster.disks[0].state_size();
+        for request in [append(7, 1, &long), Request { op: Op::Get { key: long }, ..get(7, 2) }, marked] {
+            assert!(matches!(client.execute(&request).timeout(SOON).wait(), Err(RpcError::Encode(_))));
+        }
+        assert_eq!(cluster.disks[0].state_size(), before);
+        assert_eq!(client.execute(&get(7, 3)).wait(), done(""));
+    }
+
+    /// The applier panicked: above 32 MiB in Raft, and above 64 MiB in the encoder.
+    #[test]
+    fn a_store_that_has_outgrown_its_snapshot_keeps_answering() {
+        for bytes in [32 << 20, 64 << 20] {
+            let cluster = Cluster::start(vec![Persister::new()], Some(1));
+            let server = &cluster.servers[cluster.leader(&[0])];
+            server.state.lock().machine.apply(append(7, 1, &"x".repeat(bytes)));
+            (2..5).for_each(|seq| assert_eq!(ask(server, append(7, seq, "x")), done("")));
+            assert_eq!(cluster.disks[0].snapshot_size(), 0);
+        }
+    }
+
+    #[test]
+    fn a_panic_of_the_applier_stops_the_server() {
+        let network = Network::new(NetworkOptions::default());
+        let peers = vec![RaftClient::new(network.client("0", "0", Arc::new(Threads)))];
+        let server = KvServer::with_raft(0, Persister::new(), None, |apply_ch| {
+            apply_ch.send(ApplyMsg::Snapshot { index: 9, term: 1, data: vec![7; 30] }).unwrap();
+            Raft::new(peers, 0, Persister::new(), apply_ch)
+        });
+        until("the server has stopped", || ask(&server, get(7, 1)) == Err(RpcError::Stopped));
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use labcodec::DecodeError;
+use labcodec::{DecodeError, Limits};
 use serde::{Deserialize, Serialize};
 
 use crate::messages::{Op, Request, RequestId};
@@ -43,13 +43,27 @@ impl StateMachine {
         !matches!(request.op, Op::Get { .. }) && latest.is_some_and(|&latest| latest >= request.id.seq)
     }
 
+    /// An upper bound for the length of the encoded state after `request`, in bytes. It visits every key.
+    pub fn bytes_after(&self, request: &Request) -> usize {
+        let (key, value_bytes) = match &request.op {
+            Op::Get { key } => (key, self.get(key).len()),
+            Op::Put { key, value } => (key, value.len()),
+            Op::Append { key, value } => (key, self.get(key).len() + value.len()),
+        };
+        let others = self.values.iter().filter(|(other, _)| *other != key);
+        let text: usize = others.map(|(key, value)| key.len() + value.len()).sum();
+        // Each key and each client takes two numbers, and so do the lengths of the maps. The request may add
+        // a key and a client.
+        text + key.len() + value_bytes + 16 * (self.values.len() + self.latest_write.len() + 3)
+    }
+
     /// The value of `key`, empty if it has none.
     pub fn get(&self, key: &str) -> &str {
         self.values.get(key).map_or("", String::as_str)
     }
 
     pub(crate) fn to_snapshot(&self) -> Vec<u8> {
-        labcodec::encode(self).expect("a state within Raft's limit for snapshots")
+        Limits::new().max_bytes(usize::MAX).encode(self).expect("strings and numbers can be encoded")
     }
 
     pub(crate) fn from_snapshot(snapshot: &[u8]) -> Result<StateMachine, DecodeError> {
@@ -151,5 +165,15 @@ mod tests {
             assert!(StateMachine::from_snapshot(&snapshot[..length]).is_err(), "the first {length} bytes");
         }
         assert!(StateMachine::from_snapshot(&[255; 64]).is_err());
+    }
+
+    #[test]
+    fn the_size_after_a_write_is_known_before() {
+        let mut machine = StateMachine::default();
+        for request in [put(1, 1, &"a".repeat(99)), append(2, 1, &"b".repeat(99)), put(1, 2, "")] {
+            let bound = machine.bytes_after(&request);
+            machine.apply(request);
+            assert!((bound - 32..=bound).contains(&machine.to_snapshot().len()));
+        }
     }
 }
