@@ -5,7 +5,7 @@ use std::thread;
 use std::time::Duration;
 
 use kvraft::RequestId;
-use labrpc::RpcFuture;
+use labrpc::{RpcError, RpcFuture};
 
 use crate::config::{Config, Refused};
 use crate::messages::{CtrlerClient, Op, Reply, Request};
@@ -18,6 +18,9 @@ const ROUND_PAUSE: Duration = Duration::from_millis(50);
 
 /// A client of the controller. Each change is executed exactly once, however often the clerk must repeat the request.
 /// All methods except [`try_query`](Clerk::try_query) block until then.
+///
+/// # Panics
+/// If the servers refuse a request as [too large](crate#limits).
 #[derive(Debug)]
 pub struct Clerk {
     servers: Vec<CtrlerClient>,
@@ -82,10 +85,11 @@ impl Clerk {
     /// Asks one server after the other, the probable leader first.
     fn ask_once<T>(&mut self, call: impl Fn(&CtrlerClient) -> RpcFuture<Reply<T>>) -> Option<T> {
         for _ in 0..self.servers.len() {
-            if let Ok(Reply::Done(answer)) = call(&self.servers[self.leader]).timeout(ANSWER_TIMEOUT).wait() {
-                return Some(answer);
+            match call(&self.servers[self.leader]).timeout(ANSWER_TIMEOUT).wait() {
+                Ok(Reply::Done(answer)) => return Some(answer),
+                Err(RpcError::Encode(why)) => panic!("Clerk: the request was refused: {why}"),
+                Ok(Reply::WrongLeader) | Err(_) => self.leader = (self.leader + 1) % self.servers.len(),
             }
-            self.leader = (self.leader + 1) % self.servers.len();
         }
         None
     }

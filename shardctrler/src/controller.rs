@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use kvraft::MAX_OP_BYTES;
 use serde::{Deserialize, Serialize};
 
 use crate::config::{Config, Refused};
 use crate::messages::{Op, Request};
-use crate::replica::Machine;
+use crate::replica::{Machine, encode};
 
 /// The replicated state of the controller.
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -57,6 +58,13 @@ impl Machine for Controller {
         self.latest.insert(id.client, (id.seq, result.clone()));
         result
     }
+
+    /// A configuration must fit into one command of a group. Only a join makes it longer.
+    fn has_room_for(&self, request: &Request) -> bool {
+        let Op::Join(groups) = &request.op else { return true };
+        let is_repeated = self.latest.get(&request.id.client).is_some_and(|last| last.0 >= request.id.seq);
+        is_repeated || !self.query(None).join(groups).is_ok_and(|next| encode(&next).len() > MAX_OP_BYTES)
+    }
 }
 
 #[cfg(test)]
@@ -105,5 +113,16 @@ mod tests {
         let number = |asked| controller.query(asked).number;
         assert_eq!((number(None), number(Some(0)), number(Some(2))), (3, 0, 2));
         assert_eq!((number(Some(4)), number(Some(u64::MAX))), (3, 3));
+    }
+
+    /// Two legal joins made a configuration that no group could put into its log.
+    #[test]
+    fn a_configuration_does_not_outgrow_a_command() {
+        let long = |id| request(7, id, Op::Join([(id, vec!["a".repeat(600_000)])].into()));
+        let mut controller = Controller::default();
+        assert!(controller.has_room_for(&long(1)));
+        controller.apply(long(1)).unwrap();
+        let requests = [long(1), long(2), request(7, 2, join(2))];
+        assert_eq!(requests.map(|request| controller.has_room_for(&request)), [true, false, true]);
     }
 }

@@ -15,6 +15,11 @@
 //!
 //! All replicas must compute the same configurations from the same log. The code therefore uses no random numbers and
 //! does not depend on the order of a hash map: it processes groups by id and shards by number.
+//!
+//! # Limits
+//!
+//! A request must fit into one command, 1 MiB. So must a configuration, because the groups of lab 4B put it
+//! into their logs. Beyond that, a server answers [`TOO_LARGE`], and the clerk panics.
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
 
@@ -31,5 +36,5 @@ pub use raft::{Raft, RaftClient};
 pub use crate::clerk::Clerk;
 pub use crate::config::{Config, NOBODY, Refused, SHARDS};
 pub use crate::messages::{CtrlerClient, CtrlerService, Op, Reply, Request};
-pub use crate::replica::{Machine, NotDone, Replica};
+pub use crate::replica::{Machine, NotDone, Replica, TOO_LARGE};
 pub use crate::server::ShardCtrler;

@@ -14,8 +14,10 @@ use std::thread;
 use crossbeam_channel::{Receiver, Select, bounded};
 use futures::channel::oneshot;
 use futures::executor::block_on;
-use kvraft::{RequestId, Waiters};
+use kvraft::{MAX_COMMAND_BYTES, RequestId, SnapshotLimit, Waiters};
+use labcodec::{EncodeError, Limits};
 use labnode::{ApplyMsg, Persister};
+use labrpc::RpcError;
 use parking_lot::{Mutex, MutexGuard};
 use raft::{Raft, RaftClient, ReadIndexError};
 use serde::de::DeserializeOwned;
@@ -23,6 +25,9 @@ use serde::{Deserialize, Serialize};
 
 /// Capacity of the apply channel, in messages. The applier thread executes about as many before it releases the lock.
 const APPLY_CAPACITY: usize = 256;
+
+/// A handler's answer for [`NotDone::TooLarge`]. Clerks do not repeat the request.
+pub const TOO_LARGE: RpcError = RpcError::Encode(EncodeError::TooLarge { limit: MAX_COMMAND_BYTES });
 
 /// A state machine. Only commands change its state, and a command has the same effect on all servers. The encoded state
 /// is the snapshot.
@@ -34,6 +39,12 @@ pub trait Machine: Serialize + DeserializeOwned + Send + 'static {
 
     /// Executes a command.
     fn apply(&mut self, command: Self::Command) -> Self::Answer;
+
+    /// Whether the state stays within its limits if `command` is executed next. If not, all servers skip the
+    /// command. The leader cannot decide this earlier, because other commands may be on their way.
+    fn has_room_for(&self, _command: &Self::Command) -> bool {
+        true
+    }
 }
 
 /// The reason why a request got no answer. The command may have been executed nevertheless, or may be executed later.
@@ -45,6 +56,9 @@ pub enum NotDone {
     /// Occurs when this server was killed.
     #[error("this server has ended")]
     Stopped,
+    /// Occurs when the command is too long for Raft, or the state has no room for it.
+    #[error("the command or its result is too large")]
+    TooLarge,
 }
 
 /// One server's copy of a state machine. This is a cheap handle: clones refer to the same copy.
@@ -111,11 +125,19 @@ impl<M: Machine> Replica<M> {
         raft.on_deposed(move || given_up.lock().waiters.clear());
         let replica = Replica { raft, state };
         let applier = replica.clone();
-        thread::Builder::new()
-            .name(format!("applier-{me}"))
-            .spawn(move || applier.apply_all(&messages, &persister, max_raft_state))
-            .expect("the system gives us a thread");
         replica
+            .spawn(format!("applier-{me}"), move || applier.apply_all(&messages, &persister, max_raft_state));
+        replica
+    }
+
+    /// Starts a thread of this server. If it panics, the whole server stops.
+    pub fn spawn(&self, name: String, work: impl FnOnce() + Send + 'static) {
+        let guard = KillOnPanic(self.clone());
+        let guarded = move || {
+            let _guard = guard;
+            work();
+        };
+        thread::Builder::new().name(name).spawn(guarded).expect("the system gives us a thread");
     }
 
     /// This server's Raft peer.
@@ -125,7 +147,7 @@ impl<M: Machine> Replica<M> {
 
     /// Sends a command through the log, and blocks until this server has executed it.
     pub fn execute(&self, command: &M::Command) -> Result<M::Answer, NotDone> {
-        Ok(self.agree_on(Some(command))?.expect("what comes of a command"))
+        self.agree_on(Some(command))?.ok_or(NotDone::TooLarge)
     }
 
     /// Reads the state when this server has executed all commands that were committed before this call. Blocks until
@@ -171,13 +193,17 @@ impl<M: Machine> Replica<M> {
 
 impl<M: Machine> Replica<M> {
     /// Proposes an entry, blocks until this server has executed it, and returns the result of its command.
+    /// That is `None` if there is no command, or no room for it.
     fn agree_on(&self, command: Option<&M::Command>) -> Result<Option<M::Answer>, NotDone> {
         let answer = {
             // Hold the lock over both steps, so that the entry cannot be executed before its waiter is registered.
             let mut state = self.state.lock();
             state.proposals += 1;
             let id = RequestId { client: state.proposer, seq: state.proposals };
-            let entry = labcodec::encode(&Entry { id, command }).expect("a command within Raft's limit");
+            let entry = encode(&Entry { id, command });
+            if entry.len() > MAX_COMMAND_BYTES {
+                return Err(NotDone::TooLarge);
+            }
             match self.raft.start(entry) {
                 Ok(start) => state.waiters.add(start.index, id),
                 Err(_) if state.dead => return Err(NotDone::Stopped),
@@ -212,6 +238,7 @@ impl<M: Machine> Replica<M> {
 
     /// The applier thread: executes committed commands in order, until Raft stops.
     fn apply_all(&self, messages: &Receiver<ApplyMsg>, persister: &Persister, max_raft_state: Option<usize>) {
+        let mut snapshots = SnapshotLimit::default();
         // Like `messages.recv()`, but it sleeps at once instead of spinning and yielding for a while.
         let mut arrival = Select::new();
         arrival.recv(messages);
@@ -222,7 +249,7 @@ impl<M: Machine> Replica<M> {
                 state.apply(message);
                 if max_raft_state.is_some_and(|limit| persister.state_size() > limit) {
                     let index = state.applied;
-                    let snapshot = labcodec::encode(&state.machine).expect("a state within Raft's limit");
+                    let Some(snapshot) = snapshots.attempt(|| encode(&state.machine)) else { continue };
                     // Release the lock, so that clerks need not wait for the disk.
                     MutexGuard::unlocked(&mut state, || self.raft.snapshot(index, snapshot));
                 }
@@ -257,12 +284,30 @@ impl<M: Machine> State<M> {
                 return log::error!("ignores the entry at index {index}, which is none of ours: {error}");
             }
         };
+        let command = command.filter(|command| self.machine.has_room_for(command));
         let answer = command.map(|command| self.machine.apply(command));
         if let Some(waiter) = self.waiters.applied(index, id) {
             // The handler may have stopped waiting.
             let _ = waiter.send(answer);
         }
     }
+}
+
+/// Stops the server if one of its threads panics. Otherwise it would go on leading without doing its work.
+struct KillOnPanic<M: Machine>(Replica<M>);
+
+impl<M: Machine> Drop for KillOnPanic<M> {
+    fn drop(&mut self) {
+        if thread::panicking() {
+            log::error!("stops, because one of its threads has panicked");
+            self.0.kill();
+        }
+    }
+}
+
+/// Encodes a value of any length.
+pub(crate) fn encode(value: &impl Serialize) -> Vec<u8> {
+    Limits::new().max_bytes(usize::MAX).encode(value).expect("commands and states are plain data")
 }
 
 fn restore<M: Machine>(snapshot: &[u8]) -> M {
@@ -272,4 +317,56 @@ fn restore<M: Machine>(snapshot: &[u8]) -> M {
             snapshot.len()
         )
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use labrpc::{Network, NetworkOptions, Threads};
+
+    use super::*;
+
+    #[derive(Serialize, Deserialize)]
+    struct Text(String);
+
+    impl Machine for Text {
+        type Command = String;
+        type Answer = ();
+
+        fn apply(&mut self, command: String) {
+            assert_ne!(command, "panic");
+            self.0 += &command;
+        }
+
+        fn has_room_for(&self, command: &String) -> bool {
+            command != "no room"
+        }
+    }
+
+    /// The leader of a cluster of one, which tries a snapshot after each command.
+    fn leader(text: String) -> Replica<Text> {
+        let network = Network::new(NetworkOptions::default());
+        let peers = vec![RaftClient::new(network.client("0", "0", Arc::new(Threads)))];
+        let replica = Replica::new(peers, 0, Persister::new(), Some(1), Text(text));
+        while !replica.leads() {
+            thread::sleep(std::time::Duration::from_millis(5));
+        }
+        replica
+    }
+
+    /// A long command made the handler panic, and a long state the applier.
+    #[test]
+    fn no_size_stops_a_replica() {
+        let replica = leader("x".repeat(64 << 20));
+        for refused in ["x".repeat(MAX_COMMAND_BYTES), "no room".to_owned()] {
+            assert_eq!(replica.execute(&refused), Err(NotDone::TooLarge));
+            assert_eq!(replica.execute(&"y".to_owned()), Ok(()));
+        }
+        assert_eq!(replica.read(|text| text.0.ends_with("xyy")), Ok(true));
+        replica.kill();
+    }
+
+    #[test]
+    fn a_panic_of_a_thread_stops_the_server() {
+        assert_eq!(leader(String::new()).execute(&"panic".to_owned()), Err(NotDone::Stopped));
+    }
 }

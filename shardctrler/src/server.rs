@@ -7,7 +7,7 @@ use raft::{Raft, RaftClient};
 use crate::config::{Config, Refused};
 use crate::controller::Controller;
 use crate::messages::{CtrlerService, Reply, Request};
-use crate::replica::{NotDone, Replica};
+use crate::replica::{NotDone, Replica, TOO_LARGE};
 
 /// One server of the controller. This is a cheap handle: clones refer to the same server.
 #[derive(Clone)]
@@ -48,5 +48,6 @@ fn reply<T>(result: Result<T, NotDone>) -> labrpc::Result<Reply<T>> {
         Ok(answer) => Ok(Reply::Done(answer)),
         Err(NotDone::WrongLeader) => Ok(Reply::WrongLeader),
         Err(NotDone::Stopped) => Err(RpcError::Stopped),
+        Err(NotDone::TooLarge) => Err(TOO_LARGE),
     }
 }

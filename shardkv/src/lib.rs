@@ -24,9 +24,11 @@
 //! The shards then belong to no group, and clerks must wait. The last owners keep the data, and hand it over when a
 //! group joins again, so nothing is lost.
 //!
-//! # Limit
+//! # Limits
 //!
-//! A shard moves in a single command, so it must be smaller than [`raft::MAX_COMMAND_BYTES`].
+//! A shard moves in a single command. So a group refuses a write after which the shard, with its table of
+//! clerks, would exceed [`kvraft::MAX_OP_BYTES`], and the clerk panics. The group does not remember a refusal:
+//! a late copy of that write takes effect if the shard has shrunk in the meantime.
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
 

@@ -1,12 +1,10 @@
 //! [`ShardKv`]: one server of a group, with its handlers for clerks and other groups.
 
-use std::thread;
-
 use kvraft::{Op, Request};
 use labnode::Persister;
 use labrpc::RpcError;
 use raft::{Raft, RaftClient};
-use shardctrler::{Clerk, CtrlerClient, NotDone, Replica};
+use shardctrler::{Clerk, CtrlerClient, NotDone, Replica, SHARDS, TOO_LARGE};
 
 use crate::MakeEnd;
 use crate::handover::HandOver;
@@ -39,10 +37,7 @@ impl ShardKv {
     ) -> ShardKv {
         let replica = Replica::new(servers, me, persister, max_raft_state, Store::new(id));
         let hand_over = HandOver { replica: replica.clone(), controller: Clerk::new(controllers), make_end };
-        thread::Builder::new()
-            .name(format!("hand-over-{me}"))
-            .spawn(move || hand_over.run())
-            .expect("the system gives us a thread");
+        replica.spawn(format!("hand-over-{me}"), move || hand_over.run());
         ShardKv { replica }
     }
 
@@ -77,10 +72,14 @@ impl ShardService for ShardKv {
             Ok(None) => Ok(Reply::NotMine),
             Err(NotDone::WrongLeader) => Ok(Reply::WrongLeader),
             Err(NotDone::Stopped) => Err(RpcError::Stopped),
+            Err(NotDone::TooLarge) => Err(TOO_LARGE),
         }
     }
 
     fn install(&self, parcel: Parcel) -> labrpc::Result<Receipt> {
+        if parcel.shard >= SHARDS {
+            return Ok(Receipt::NotTaken);
+        }
         // A shard that was installed here is committed, so a second copy need not go through the log.
         let outcome = match self.replica.peek(|store| store.has_taken(&parcel)) {
             Some(outcome) => Ok(outcome),
@@ -90,6 +89,33 @@ impl ShardService for ShardKv {
             Ok(Outcome::Done) => Ok(Receipt::Taken),
             Ok(Outcome::Refused) | Err(NotDone::WrongLeader) => Ok(Receipt::NotTaken),
             Err(NotDone::Stopped) => Err(RpcError::Stopped),
+            Err(NotDone::TooLarge) => Err(TOO_LARGE),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use labrpc::{Network, NetworkOptions, Threads};
+
+    use super::*;
+
+    /// Both made the handler panic.
+    #[test]
+    fn an_unknown_shard_and_a_long_write_are_refused() {
+        let network = Network::new(NetworkOptions::default());
+        // Without its second server the group has no leader, so no other check answers first.
+        let peers = vec![RaftClient::new(network.client("0", "0", Arc::new(Threads))); 2];
+        let server = ShardKv { replica: Replica::new(peers, 0, Persister::new(), None, Store::new(7)) };
+        let parcel = Parcel { number: 0, shard: SHARDS, contents: kvraft::StateMachine::default() };
+        assert_eq!(server.install(parcel), Ok(Receipt::NotTaken));
+        let op = Op::Put { key: "k".to_owned(), value: "v".repeat(2 << 20) };
+        assert_eq!(
+            server.execute(Request { id: kvraft::RequestId { client: 1, seq: 1 }, op }),
+            Err(TOO_LARGE)
+        );
+        server.kill();
     }
 }

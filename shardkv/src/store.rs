@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use kvraft::{Op, Request, StateMachine};
+use kvraft::{MAX_OP_BYTES, Op, Request, StateMachine};
 use serde::{Deserialize, Serialize};
 use shardctrler::{Config, Machine, NOBODY, SHARDS};
 
@@ -171,6 +171,14 @@ impl Machine for Store {
             }
         }
     }
+
+    /// A shard must fit into one command, or it could never move again.
+    fn has_room_for(&self, command: &Command) -> bool {
+        let Command::Write(request) = command else { return true };
+        let fits =
+            |shard: &StateMachine| shard.has_executed(request) || shard.bytes_after(request) <= MAX_OP_BYTES;
+        self.served(key_of(&request.op)).is_none_or(fits)
+    }
 }
 
 #[cfg(test)]
@@ -302,5 +310,19 @@ mod tests {
             assert_eq!(&restored, store);
         }
         assert_eq!((parcels(&one).len(), other.next_number()), (SHARDS, None));
+    }
+
+    /// Legal writes made a shard so large that its next group panicked.
+    #[test]
+    fn a_shard_does_not_outgrow_a_command() {
+        let (mut one, _) = two();
+        let (key, value) = ("k".to_owned(), "v".repeat(600_000));
+        append(&mut one, 2, &value);
+        let fits =
+            |seq, op| one.has_room_for(&Command::Write(Request { id: RequestId { client: 1, seq }, op }));
+        let more = Op::Append { key: key.clone(), value: value.clone() };
+        assert!(fits(2, more.clone()), "a repeated write must succeed again");
+        assert!(!fits(3, more));
+        assert!(fits(3, Op::Put { key, value }));
     }
 }
