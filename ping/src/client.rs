@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use labrpc::{Message, RpcFuture};
+use labrpc::{Message, RpcError, RpcFuture};
 
 use crate::messages::{PingArgs, PingClient, TallyArgs, TallyReply};
 
@@ -22,6 +22,9 @@ impl Pinger {
     }
 
     /// Pings the server and returns the ping's number.
+    ///
+    /// # Panics
+    /// If the server has no room for this name. All names together may have 64 MiB.
     pub fn ping(&mut self) -> u64 {
         let args = PingArgs { from: self.name.clone() };
         self.ask_until_answered(|server| server.ping(&args)).number
@@ -38,6 +41,7 @@ impl Pinger {
         loop {
             match send(&self.server).timeout(PATIENCE).wait() {
                 Ok(reply) => return reply,
+                Err(RpcError::Encode(why)) => panic!("Pinger: the request was refused: {why}"),
                 Err(error) => log::debug!("{} asks again: {error}", self.name),
             }
         }

@@ -18,7 +18,7 @@ pub struct PingServer {
 }
 
 /// Everything that the server knows and saves.
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 struct Counts {
     total: u64,
     by_client: BTreeMap<String, u64>,
@@ -41,17 +41,32 @@ impl PingServer {
 impl PingService for PingServer {
     fn ping(&self, args: PingArgs) -> labrpc::Result<PingReply> {
         let mut counts = self.counts.lock();
-        counts.total += 1;
-        log::debug!("ping {} is from {}", counts.total, args.from);
-        *counts.by_client.entry(args.from).or_default() += 1;
+        // Count in a copy, so that a ping changes nothing if its name no longer fits on the disk.
+        let mut next = counts.clone();
+        next.total += 1;
+        log::debug!("ping {} is from {}", next.total, args.from);
+        *next.by_client.entry(args.from).or_default() += 1;
         // Save before the reply leaves: a number that a client was given must survive a crash.
-        let saved = labcodec::encode(&*counts).expect("numbers and names");
-        self.disk.save(saved, None);
+        self.disk.save(labcodec::encode(&next)?, None);
+        *counts = next;
         Ok(PingReply { number: counts.total })
     }
 
     fn tally(&self, _: TallyArgs) -> labrpc::Result<TallyReply> {
         let counts = self.counts.lock();
         Ok(TallyReply { total: counts.total, by_client: counts.by_client.clone() })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Such a name made this ping and all later ones panic.
+    #[test]
+    fn a_name_that_cannot_be_saved_is_refused() {
+        let server = PingServer::new(Persister::new());
+        assert!(server.ping(PingArgs { from: "x".repeat(64 << 20) }).is_err());
+        assert_eq!(server.ping(PingArgs { from: "x".to_owned() }).unwrap().number, 1);
     }
 }

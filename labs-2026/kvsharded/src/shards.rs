@@ -137,7 +137,8 @@ impl Contents {
         let size = |value: &str| ENTRY_BYTES + key.len() + value.len();
         let (old_size, old_version) =
             self.table.get(key).map_or((0, 0), |(old, version)| (size(&old), version));
-        let bytes = self.bytes - old_size + size(value);
+        // The count came with an install, so it may be wrong.
+        let bytes = self.bytes.saturating_sub(old_size).saturating_add(size(value));
         // A copy of a put that has succeeded must get `Version`, however full the shard is by now.
         if *version == old_version && bytes > MAX_SHARD_BYTES {
             return Err(PutError::TooLarge);
@@ -169,5 +170,15 @@ mod tests {
             assert_eq!(contents.put(&put(key, 0, 1)), Ok(()));
         }
         assert_eq!(contents.put(&put(stored, 1000, 0)), Ok(()));
+    }
+
+    /// These numbers overflowed in the applier.
+    #[test]
+    fn installed_contents_may_have_any_count_and_version() {
+        let table = labcodec::encode(&BTreeMap::from([("k", ("", u64::MAX))])).unwrap();
+        let put = PutArgs { key: "k".to_owned(), value: "v".to_owned(), version: u64::MAX };
+        for (bytes, result) in [(0, Ok(())), (usize::MAX, Err(PutError::TooLarge))] {
+            assert_eq!(Contents { table: labcodec::decode(&table).unwrap(), bytes }.put(&put), result);
+        }
     }
 }

@@ -36,5 +36,5 @@ pub struct PutArgs {
     pub version: u64,
 }
 
-/// The result of this one request: success, `NoKey` or `Version`.
+/// The result of this one request: success, `NoKey`, `Version` or `TooLarge`.
 pub type PutReply = Result<(), PutError>;

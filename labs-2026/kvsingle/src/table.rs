@@ -29,7 +29,7 @@ impl Table {
             Some((_, stored)) if *stored != version => return Err(PutError::Version),
             _ => {}
         }
-        self.entries.insert(key.to_owned(), (value.to_owned(), version + 1));
+        self.entries.insert(key.to_owned(), (value.to_owned(), version.saturating_add(1)));
         Ok(())
     }
 }

@@ -1,6 +1,8 @@
 //! [`Applier`]: the thread that owns the state machine, which therefore needs no lock.
 
 use std::sync::Arc;
+use std::thread;
+use std::time::{Duration, Instant};
 
 use crossbeam_channel::{Receiver, select};
 use labnode::{ApplyMsg, Persister};
@@ -9,12 +11,19 @@ use raft::Raft;
 use crate::machine::StateMachine;
 use crate::waiters::{CommandId, Waiters};
 
+/// The longest snapshot that Raft takes, in bytes. Its contract does not export the number.
+const MAX_SNAPSHOT_BYTES: usize = 32 << 20;
+
+/// The pause after a snapshot that was too long. Each attempt copies the whole state.
+const SNAPSHOT_PAUSE: Duration = Duration::from_secs(5);
+
 pub(crate) struct Applier<M: StateMachine> {
     pub(crate) machine: M,
     pub(crate) raft: Raft,
     pub(crate) waiters: Arc<Waiters<M::Reply>>,
     pub(crate) persister: Persister,
     pub(crate) max_raft_state: Option<usize>,
+    pub(crate) no_snapshot_until: Option<Instant>,
 }
 
 impl<M: StateMachine> Applier<M> {
@@ -40,7 +49,35 @@ impl<M: StateMachine> Applier<M> {
         let reply = self.machine.apply(op);
         self.waiters.answer(id, reply);
         if self.max_raft_state.is_some_and(|max| self.persister.state_size() > max) {
-            self.raft.snapshot(index, self.machine.snapshot());
+            self.snapshot(index);
+        }
+    }
+
+    /// Gives Raft a snapshot, unless the state has outgrown Raft's limit.
+    fn snapshot(&mut self, index: u64) {
+        if self.no_snapshot_until.is_some_and(|end| Instant::now() < end) {
+            return;
+        }
+        let snapshot = self.machine.snapshot();
+        let bytes = snapshot.len();
+        if bytes > MAX_SNAPSHOT_BYTES {
+            log::error!(
+                "skips a snapshot of {bytes} bytes, so the log grows: the limit is {MAX_SNAPSHOT_BYTES}"
+            );
+            self.no_snapshot_until = Some(Instant::now() + SNAPSHOT_PAUSE);
+            return;
+        }
+        self.raft.snapshot(index, snapshot);
+    }
+}
+
+/// Stops the server if the applier panics. Otherwise it would go on leading, and never answer.
+impl<M: StateMachine> Drop for Applier<M> {
+    fn drop(&mut self) {
+        if thread::panicking() {
+            log::error!("stops, because its applier has panicked");
+            self.raft.kill();
+            self.waiters.close();
         }
     }
 }

@@ -37,6 +37,7 @@ impl<M: StateMachine> Clone for Rsm<M> {
 impl<M: StateMachine> Rsm<M> {
     /// Starts server `me` of `peers` from its disk, and returns at once. `machine` must be in its initial state.
     /// When Raft's state on disk exceeds `max_raft_state` bytes, the server makes a snapshot.
+    /// It skips one above 32 MiB, logs an error and keeps answering. If `machine` panics, the server stops.
     pub fn new(
         peers: Vec<RaftClient>,
         me: usize,
@@ -53,8 +54,14 @@ impl<M: StateMachine> Rsm<M> {
         let (kill_applier, killed) = bounded(1);
         let raft = Raft::new(peers, me, persister.clone(), apply_ch);
         let waiters = Arc::new(Waiters::new());
-        let applier =
-            Applier { machine, raft: raft.clone(), waiters: waiters.clone(), persister, max_raft_state };
+        let applier = Applier {
+            machine,
+            raft: raft.clone(),
+            waiters: waiters.clone(),
+            persister,
+            max_raft_state,
+            no_snapshot_until: None,
+        };
         thread::Builder::new()
             .name(format!("rsm-{me}-applier"))
             .spawn(move || applier.run(&messages, &killed))
@@ -106,5 +113,46 @@ impl<M: StateMachine> Rsm<M> {
         self.raft.kill();
         // This fails only if the applier was told before, or has ended.
         let _ = self.kill_applier.try_send(());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use labrpc::{Network, NetworkOptions, Threads};
+
+    use super::*;
+
+    /// A machine whose snapshot is too long for Raft. The operation `true` panics.
+    struct Huge;
+
+    impl StateMachine for Huge {
+        type Op = bool;
+        type Reply = ();
+
+        fn apply(&mut self, panics: bool) {
+            assert!(!panics);
+        }
+
+        fn snapshot(&self) -> Vec<u8> {
+            vec![0; 33 << 20]
+        }
+
+        fn restore(&mut self, _: &[u8]) {}
+    }
+
+    /// Both ended only the applier, so that `submit` waited for ever.
+    #[test]
+    fn a_long_snapshot_is_skipped_and_a_panic_stops_the_server() {
+        let network = Network::new(NetworkOptions::default());
+        let peers = vec![RaftClient::new(network.client("0", "0", Arc::new(Threads)))];
+        let rsm = Rsm::new(peers, 0, Persister::new(), Some(1), Huge);
+        while !rsm.raft.state().is_leader {
+            thread::sleep(LEADER_CHECK);
+        }
+        assert_eq!(
+            [false, false, true].map(|op| rsm.submit(op)),
+            [Ok(()), Ok(()), Err(SubmitError::WrongLeader)]
+        );
+        assert!(rsm.raft.start(vec![1]).is_err());
     }
 }
