@@ -98,7 +98,8 @@ fn run(mut args: Args) -> io::Result<u8> {
     }
     let (ports, note) = ports::for_clients(args.port)?;
     notes.extend(note);
-    let mut options = vec![format!("--max-log={}", args.max_log), format!("--timeout={}", args.timeout)];
+    let mut options = vec![format!("--max-log={}", args.max_log)];
+    options.extend(args.timeout.map(|timeout| format!("--timeout={}", timeout.as_secs_f64())));
     options.extend(args.adopt.then(|| "--adopt".to_owned()));
     screen::run(Cluster::start(&directory, ports, options)?, &directory, notes).map(|()| 0)
 }

@@ -2,6 +2,14 @@
 
 use std::io;
 use std::path::PathBuf;
+use std::time::Duration;
+
+/// The default of `--timeout` for a command. An election fits into it. The error must arrive before a client
+/// gives up and perhaps sends its write again: Jedis waits for 2 s, go-redis for 3 s and redis-py for 5 s.
+pub(crate) const COMMAND_TIMEOUT: Duration = Duration::from_millis(1500);
+
+/// The default of `--timeout` for `--replace`. The peers need up to 2 s to notice that the old server is gone.
+pub(crate) const REPLACE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Runs your key/value store on real sockets and disks, for clients of Redis
 ///
@@ -49,10 +57,10 @@ pub(crate) struct Args {
     /// Length of the log at which the service makes a snapshot, at most 16 MiB
     #[arg(long, value_name = "BYTES", default_value_t = 8 << 20)]
     pub(crate) max_log: usize,
-    /// How long a command waits for the store before it gets an error
-    // The default is shorter than the 5 s after which redis-py sends its command again.
-    #[arg(long, value_name = "SECONDS", default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..))]
-    pub(crate) timeout: u64,
+    /// How long a command waits for the store before it gets an error [default: 1.5], and --replace for a
+    /// majority [default: 3]
+    #[arg(long, value_name = "SECONDS", value_parser = seconds)]
+    pub(crate) timeout: Option<Duration>,
     /// Takes over a journal that was copied from another server of this cluster, or written with an earlier
     /// secret. Read "Replace a journal" in docs/show-it.md first
     #[arg(long)]
@@ -76,6 +84,12 @@ pub(crate) struct Args {
     pub(crate) rehearse: Option<usize>,
 }
 
+fn seconds(text: &str) -> Result<Duration, &'static str> {
+    let seconds =
+        text.parse().ok().filter(|seconds| *seconds >= 1.0).ok_or("expected a number, at least 1")?;
+    Ok(Duration::try_from_secs_f64(seconds).unwrap_or(Duration::MAX))
+}
+
 impl Args {
     /// The address on which server `me` accepts its peers. Returns an error if `--peers` or `--me` is wrong.
     pub(crate) fn own_address(&self, me: usize) -> io::Result<String> {
@@ -87,5 +101,16 @@ impl Args {
             io::Error::other(format!("--me {me} is not the position of a HOST:PORT in --peers"))
         })?;
         Ok(self.listen.clone().unwrap_or_else(|| format!("127.0.0.1:{port}")))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_timeout_is_at_least_a_second_and_may_have_a_fraction() {
+        assert_eq!(["1.5", "1e30"].map(seconds), [Ok(Duration::from_millis(1500)), Ok(Duration::MAX)]);
+        assert_eq!(["0", "-2", "NaN", "soon"].map(|text| seconds(text).ok()), [None; 4]);
     }
 }

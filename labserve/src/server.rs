@@ -19,7 +19,7 @@ use crate::disk::identity::{GENERATIONS, Owner};
 use crate::disk::renewal::{self, Renewal};
 use crate::disk::{Disk, SAFE_REPAIR};
 use crate::limits::Limits;
-use crate::options::Args;
+use crate::options::{Args, COMMAND_TIMEOUT};
 use crate::peers::Peers;
 use crate::redis::frontend::Frontend;
 use crate::redis::info::Status;
@@ -92,7 +92,8 @@ pub(crate) fn run(me: usize, secret: Secret, directory: &Path, args: &Args) -> i
         persister,
         disk: peers.disk.clone(),
     };
-    let frontend = Frontend::new(for_clients, store, status, limits, Duration::from_secs(args.timeout))?;
+    let frontend =
+        Frontend::new(for_clients, store, status, limits, args.timeout.unwrap_or(COMMAND_TIMEOUT))?;
     if args.supervised {
         obey(peers)?;
     }

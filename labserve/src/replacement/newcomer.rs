@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use super::{PAUSE, Refusal, Request};
 use crate::disk::identity::{Label, new_number};
-use crate::options::Args;
+use crate::options::{Args, REPLACE_TIMEOUT};
 use crate::peers::greeting::Ends;
 use crate::peers::{self, decode, encode};
 use crate::secret::Secret;
@@ -31,7 +31,7 @@ pub(crate) fn ask_for_id(
 ) -> io::Result<Vec<Label>> {
     let request = Request { number: new_number(), found: found.filter(|_| !args.discard) };
     // A supervisor has seen a majority, and a torture may take it away for a while.
-    let patience = if args.discard { LEADER_TIME } else { Duration::from_secs(args.timeout) };
+    let patience = if args.discard { LEADER_TIME } else { args.timeout.unwrap_or(REPLACE_TIMEOUT) };
     let limit = patience.max(LEADER_TIME);
     if !args.discard {
         eprintln!(
