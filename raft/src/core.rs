@@ -7,9 +7,12 @@
 
 use std::time::Instant;
 
+use labnode::membership::Members;
+
 use crate::log::Log;
-use crate::membership::Membership;
+use crate::membership::state::Membership;
 use crate::progress::Progress;
+use crate::quorum::Quorum;
 use crate::read_index::Reads;
 
 /// "At any given time each server is in one of three states: leader, follower, or candidate" (section 5.1).
@@ -50,8 +53,10 @@ pub(crate) struct Unsaved {
 pub(crate) struct Core {
     /// This server's position among the peers.
     pub(crate) me: usize,
-    /// Number of peers, including this server. All are members of the cluster, except in lab 2E.
+    /// Number of peers, including this server.
     pub(crate) peer_count: usize,
+    /// The members of the cluster: all peers, except in lab 2E. There, a configuration in the log replaces them.
+    pub(crate) initial_members: Members,
 
     // "Persistent state on all servers: (Updated on stable storage before responding to RPCs)"
     /// "Latest term server has seen (initialized to 0 on first boot, increases monotonically)."
@@ -91,6 +96,7 @@ impl Core {
         let mut core = Core {
             me,
             peer_count,
+            initial_members: (0..peer_count).collect(),
             current_term,
             voted_for,
             commit_index: log.snapshot_index(),
@@ -117,9 +123,20 @@ impl Core {
         (0..self.peer_count).filter(move |&peer| peer != me)
     }
 
-    /// The smallest number of servers that is more than half of the cluster.
-    pub(crate) fn majority(&self) -> usize {
-        self.member_count() / 2 + 1
+    /// The servers that count for a majority.
+    pub(crate) fn quorum(&self) -> Quorum<'_> {
+        Quorum { members: self.members() }
+    }
+
+    /// The leader's view of `peer`. Returns `None` if this server does not lead, or `peer` is no member.
+    pub(crate) fn follower(&self, peer: usize) -> Option<&Progress> {
+        let Role::Leader { progress, .. } = &self.role else { return None };
+        self.is_member(peer).then(|| &progress[peer])
+    }
+
+    /// Whether this server accepts a client's command: it leads, and means to go on.
+    pub(crate) fn takes_commands(&self) -> bool {
+        self.is_leader() && !self.is_transferring()
     }
 
     /// "If RPC request or response contains term T > currentTerm: set currentTerm = T, convert to follower"
@@ -218,12 +235,6 @@ pub(crate) mod tests {
         let later = now + Duration::from_secs(60);
         core.observe_term(9, later);
         assert!(core.deposed && core.election_deadline > later);
-    }
-
-    #[test]
-    fn a_majority_is_more_than_half() {
-        let sizes = [1, 2, 3, 4, 5, 6, 7].map(|n| core(0, n, 0, &[]).majority());
-        assert_eq!(sizes, [1, 2, 2, 3, 3, 4, 4]);
     }
 
     #[test]

@@ -20,6 +20,12 @@ impl Core {
         self.election_deadline = now + rand::random_range(ELECTION_TIMEOUT_MIN..ELECTION_TIMEOUT_MAX);
     }
 
+    /// Notes a message from the leader of this term, which postpones the next election.
+    pub(crate) fn hear_from_leader(&mut self, now: Instant) {
+        self.restart_election_timer(now);
+        self.renew_lease(now);
+    }
+
     /// Whether this server is not the leader and its election timeout has passed.
     pub(crate) fn election_is_due(&self, now: Instant) -> bool {
         !self.is_leader() && now >= self.election_deadline
@@ -52,6 +58,10 @@ impl Core {
 
     /// Answers a candidate (figure 2, RequestVote, receiver implementation).
     pub(crate) fn handle_request_vote(&mut self, args: &RequestVoteArgs, now: Instant) -> RequestVoteReply {
+        // Only in lab 2E.
+        if self.ignores_candidate(args, now) {
+            return RequestVoteReply { term: self.current_term, vote_granted: false };
+        }
         self.observe_term(args.term, now);
         // 1. "Reply false if term < currentTerm."
         let current = args.term == self.current_term;
@@ -100,7 +110,7 @@ impl Core {
     /// "If votes received from majority of servers: become leader" (rules for candidates).
     fn lead_if_elected(&mut self, now: Instant) {
         if let Role::Candidate { votes } = &self.role {
-            if self.members().iter().filter(|&&member| votes[member]).count() >= self.majority() {
+            if self.quorum().agrees(|peer| votes[peer]) {
                 self.become_leader(now);
             }
         }

@@ -19,13 +19,14 @@
 //!
 //! Each of them does the same four things: lock the mutex, run one rule, *settle* (save the changes and wake
 //! the threads that have work), unlock. No thread holds the lock while it sends a message, waits for a reply
-//! or waits for the service. A server saves its state before it sends a message that depends on it.
+//! or waits for the service. A server saves its state before it sends a message that depends on it. A panic
+//! in a thread or a rule stops the whole peer.
 //!
-//! Two parts only make it faster, and the labs require neither: `read_index` serves reads without the log, and
-//! `try_hand_over` gives a single command to a waiting service without waking the applier.
+//! Three parts only make it faster, and the labs require none: `read_index` serves reads without the log, and
+//! `messages_if_idle` and `try_hand_over` pass a single command on without waking replicators or applier.
 //!
-//! The optional lab 2E is in `membership`, with its functions and its thread in `raft::membership`. Without it,
-//! all peers are members.
+//! The optional lab 2E is in `membership`, with its functions and its thread in `raft::supervisor`. Without it,
+//! all peers are members, and no rule in that folder has any effect.
 //!
 //! # Log replication, step by step
 //!
@@ -40,7 +41,7 @@
 //! | 7. at election `next_index` starts after the last entry, `match_index` at zero | `election::become_leader` |
 //!
 //! All are methods of `Core`; the module name is the file that contains them. Elections are in `election`,
-//! persistent state in `persist`, snapshots in `snapshot`.
+//! persistent state in `persist`, snapshots in `snapshot`, and majorities in `quorum`.
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
 
@@ -52,6 +53,7 @@ mod membership;
 mod messages;
 mod persist;
 mod progress;
+mod quorum;
 mod raft;
 mod read_index;
 mod replication;

@@ -2,7 +2,7 @@
 
 use labnode::membership::Members;
 
-use crate::membership::Configurations;
+use crate::membership::configurations::Configurations;
 use crate::messages::LogEntry;
 
 /// The largest valid index. A larger one can only come from damaged data, and adding to it could overflow.
@@ -102,6 +102,21 @@ impl Log {
         self.entries.shrink_to(2 * self.entries.len());
         (self.snapshot_index, self.snapshot_term) = (index, term);
         self.configurations.compact_to(index);
+    }
+
+    /// Deletes all entries, and continues after a snapshot whose last entry has this index and term.
+    pub(crate) fn reset_to(&mut self, index: u64, term: u64) {
+        self.truncate_from(self.snapshot_index + 1);
+        self.entries.shrink_to_fit();
+        (self.snapshot_index, self.snapshot_term) = (index, term);
+    }
+
+    /// Lab 2E: recognises the configurations among the present entries, and among all later ones.
+    pub(crate) fn track_configurations(&mut self) {
+        self.configurations.are_tracked = true;
+        for (index, entry) in (self.snapshot_index + 1..).zip(&self.entries) {
+            self.configurations.push(index, &entry.command);
+        }
     }
 
     /// The index of the first entry after the snapshot that has the same term as the entry at `index`.

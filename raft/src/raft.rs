@@ -1,6 +1,6 @@
 //! [`Raft`]: a mutex around [`Core`], and the threads that run its rules.
 
-mod membership;
+mod supervisor;
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
@@ -8,7 +8,7 @@ use std::time::Instant;
 
 use crossbeam_channel::Sender;
 use futures::channel::oneshot;
-use labnode::membership::Members;
+use labnode::membership::{self, Members};
 use labnode::{ApplyMsg, NotLeader, Persister, Start, State};
 use labrpc::RpcError;
 use parking_lot::{Condvar, Mutex, MutexGuard};
@@ -42,6 +42,8 @@ pub struct Raft {
 struct Shared {
     me: usize,
     peers: Vec<RaftClient>,
+    /// False in lab 2E.
+    has_fixed_members: bool,
     locked: Mutex<Locked>,
     /// Signalled when this server stops leading, so that its election timer must run again.
     election: Condvar,
@@ -57,6 +59,8 @@ struct Shared {
     on_deposed: OnceLock<Box<dyn Fn() + Send + Sync>>,
     /// The highest index handed to the service, including a message that is just being handed over.
     handed_over: AtomicU64,
+    /// The latest command found all earlier ones applied.
+    was_idle: AtomicBool,
     /// Set once, by `kill`, under the mutex: a thread that checks it before it waits cannot miss the wake-up.
     dead: AtomicBool,
 }
@@ -66,7 +70,20 @@ struct Locked {
     storage: Storage,
 }
 
-/// A message from a replicator thread.
+/// Kills the peer if it is dropped by a panic. Without one of its threads, or after half a rule, a peer could go
+/// on leading and never commit again. The service sees its apply channel close.
+struct KillOnPanic<'a>(&'a Shared);
+
+impl Drop for KillOnPanic<'_> {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            log::error!("server {} stops, because one of its threads has panicked", self.0.me);
+            self.0.kill();
+        }
+    }
+}
+
+/// A message to a follower.
 enum Outgoing {
     AppendEntries(AppendEntriesArgs, Sent),
     InstallSnapshot(InstallSnapshotArgs),
@@ -109,11 +126,14 @@ impl Raft {
                  expected a journal of votes, snapshot marks and log entries: {error}"
             )
         });
-        let core = Core::new(me, peers.len(), persistent, Instant::now());
-        let core = core.with_members(initial, Instant::now());
+        let mut core = Core::new(me, peers.len(), persistent, Instant::now());
+        if let Some(initial) = initial {
+            core = core.with_members(initial, Instant::now());
+        }
         let apply_ch = Arc::new(apply_ch);
         let shared = Arc::new(Shared {
             me,
+            has_fixed_members: core.membership.is_none(),
             election: Condvar::new(),
             replicators: peers.iter().map(|_| Condvar::new()).collect(),
             applier: Condvar::new(),
@@ -121,6 +141,7 @@ impl Raft {
             apply_ch: Arc::downgrade(&apply_ch),
             on_deposed: OnceLock::new(),
             handed_over: AtomicU64::new(core.last_applied),
+            was_idle: AtomicBool::new(false),
             dead: AtomicBool::new(false),
             locked: Mutex::new(Locked { core, storage }),
             peers,
@@ -141,18 +162,28 @@ impl Raft {
     /// [`transfer`](Raft::transfer).
     ///
     /// # Panics
-    /// If the command is longer than [`MAX_COMMAND_BYTES`].
+    /// If the command is longer than [`MAX_COMMAND_BYTES`], or if the members can change and it begins like a
+    /// [configuration](membership::decode). The peer runs on. A service must refuse such requests itself.
     pub fn start(&self, command: Vec<u8>) -> Result<Start, NotLeader> {
         assert!(
             command.len() <= MAX_COMMAND_BYTES,
             "Raft::start: a command of {} bytes is above the limit of {MAX_COMMAND_BYTES}",
             command.len()
         );
-        let mut locked = self.shared.lock().filter(|it| !it.core.is_handing_over()).ok_or(NotLeader)?;
-        let index = locked.core.append_command(command).ok_or(NotLeader)?;
-        let term = locked.core.current_term;
-        self.shared.settle(&mut locked, Instant::now());
-        Ok(Start { index, term })
+        assert!(
+            self.shared.has_fixed_members || membership::decode(&command).is_none(),
+            "Raft::start: the command begins with the bytes that are reserved for configurations"
+        );
+        let started = self.shared.run(|locked, now| {
+            let index = locked.core.append_command(command)?;
+            let messages = self.shared.messages_if_idle(&mut locked.core, now);
+            Some((Start { index, term: locked.core.current_term }, messages))
+        });
+        let (start, messages) = started.flatten().ok_or(NotLeader)?;
+        for (peer, (args, sent)) in messages {
+            self.shared.send_append_entries(peer, &args, sent);
+        }
+        Ok(start)
     }
 
     /// This server's term, and whether it believes that it leads. Returns at once.
@@ -199,10 +230,8 @@ impl Raft {
     /// See [`ReadIndexError`]. The service can then send the read through the log, or its client can ask
     /// another server.
     pub fn read_index(&self) -> Result<oneshot::Receiver<u64>, ReadIndexError> {
-        let mut locked = self.shared.lock().ok_or(ReadIndexError::NotLeader)?;
         let (answer, index) = oneshot::channel();
-        locked.core.begin_read(answer)?;
-        self.shared.settle(&mut locked, Instant::now());
+        self.shared.run(|locked, _| locked.core.begin_read(answer)).ok_or(ReadIndexError::NotLeader)??;
         Ok(index)
     }
 
@@ -233,40 +262,30 @@ impl Raft {
 /// The handlers. Each runs one rule, and saves the changes before it replies.
 impl RaftService for Raft {
     fn request_vote(&self, args: RequestVoteArgs) -> labrpc::Result<RequestVoteReply> {
-        let mut locked = self.shared.lock().ok_or(RpcError::Stopped)?;
-        let now = Instant::now();
-        if locked.core.ignores_candidate(&args, now) {
-            return Ok(RequestVoteReply { term: locked.core.current_term, vote_granted: false });
-        }
-        let reply = locked.core.handle_request_vote(&args, now);
-        self.shared.settle(&mut locked, now);
-        Ok(reply)
+        self.shared.run(|locked, now| locked.core.handle_request_vote(&args, now)).ok_or(RpcError::Stopped)
     }
 
     fn append_entries(&self, args: AppendEntriesArgs) -> labrpc::Result<AppendEntriesReply> {
-        let mut locked = self.shared.lock().ok_or(RpcError::Stopped)?;
-        let now = Instant::now();
-        locked.core.note_leader(args.term, now);
-        let reply = locked.core.handle_append_entries(args, now);
-        self.shared.settle(&mut locked, now);
-        Ok(reply)
+        self.shared.run(|locked, now| locked.core.handle_append_entries(args, now)).ok_or(RpcError::Stopped)
     }
 
     fn install_snapshot(&self, args: InstallSnapshotArgs) -> labrpc::Result<InstallSnapshotReply> {
-        let mut locked = self.shared.lock().ok_or(RpcError::Stopped)?;
-        let now = Instant::now();
-        locked.core.note_leader(args.term, now);
-        let (reply, news) = locked.core.handle_install_snapshot(&args, now);
-        if news {
-            let Locked { core, storage } = &mut *locked;
-            storage.save_snapshot(core, args.data);
-        }
-        self.shared.settle(&mut locked, now);
-        Ok(reply)
+        let reply = self.shared.run(|Locked { core, storage }, now| {
+            let (reply, is_new) = core.handle_install_snapshot(&args, now);
+            if is_new {
+                storage.save_snapshot(core, args.data);
+            }
+            reply
+        });
+        reply.ok_or(RpcError::Stopped)
     }
 
     fn timeout_now(&self, args: TimeoutNowArgs) -> labrpc::Result<()> {
-        self.shared.stand_at_once(&args)
+        let candidacy = self.shared.run(|locked, now| locked.core.handle_timeout_now(&args, now));
+        if let Some(args) = candidacy.ok_or(RpcError::Stopped)? {
+            self.shared.request_votes(&args);
+        }
+        Ok(())
     }
 }
 
@@ -275,7 +294,10 @@ impl Shared {
         let shared = Arc::clone(self);
         std::thread::Builder::new()
             .name(format!("raft-{}-{task}", self.me))
-            .spawn(move || run(&shared))
+            .spawn(move || {
+                let _guard = KillOnPanic(&shared);
+                run(&shared);
+            })
             .expect("the system gives us a thread");
     }
 
@@ -289,12 +311,23 @@ impl Shared {
         (!self.is_dead()).then_some(locked)
     }
 
+    /// Locks the state, runs one rule and settles. Returns `None` if this peer was killed.
+    fn run<T>(&self, rule: impl FnOnce(&mut Locked, Instant) -> T) -> Option<T> {
+        let _guard = KillOnPanic(self);
+        let mut locked = self.lock()?;
+        let now = Instant::now();
+        let result = rule(&mut locked, now);
+        self.settle(&mut locked, now);
+        Some(result)
+    }
+
     fn kill(&self) {
         let mut locked = self.locked.lock();
         locked.core.end_reads();
         self.dead.store(true, Ordering::Release);
         self.election.notify_all();
         self.applier.notify_all();
+        self.supervisor.notify_all();
         self.replicators.iter().for_each(|replicator| {
             replicator.notify_all();
         });
@@ -312,7 +345,9 @@ impl Shared {
         for peer in core.others().filter(|&peer| core.wants_to_send(peer, now)) {
             self.replicators[peer].notify_one();
         }
-        self.settle_membership(core, now);
+        if core.timeout_now_is_due(now) {
+            self.supervisor.notify_one();
+        }
         if core.deposed {
             self.election.notify_one();
         }
@@ -346,14 +381,12 @@ impl Shared {
 
     /// "It ... issues RequestVote RPCs in parallel to each of the other servers" (section 5.2).
     fn request_votes(self: &Arc<Self>, args: &RequestVoteArgs) {
-        let members = self.locked.lock().core.members();
+        let members = self.locked.lock().core.members().clone();
         for peer in members.into_iter().filter(|&peer| peer != self.me) {
             let (shared, asked) = (Arc::clone(self), args.clone());
             self.peers[peer].request_vote(args).on_reply(move |reply| {
-                let (Ok(reply), Some(mut locked)) = (reply, shared.lock()) else { return };
-                let now = Instant::now();
-                locked.core.handle_request_vote_reply(peer, &asked, &reply, now);
-                shared.settle(&mut locked, now);
+                let Ok(reply) = reply else { return };
+                shared.run(|locked, now| locked.core.handle_request_vote_reply(peer, &asked, &reply, now));
             });
         }
     }
@@ -390,19 +423,31 @@ impl Shared {
         Some(Outgoing::AppendEntries(args, sent))
     }
 
+    /// A shortcut for a single client. If two commands in a row find all earlier ones applied, there is
+    /// nothing to batch. The caller of `start` then sends these messages, and the replicators need not wake up.
+    fn messages_if_idle(&self, core: &mut Core, now: Instant) -> Vec<(usize, (AppendEntriesArgs, Sent))> {
+        let previous = core.log.last_index() - 1;
+        let is_idle = core.last_applied == previous;
+        let was_idle = self.was_idle.swap(is_idle, Ordering::Relaxed);
+        let mut messages = Vec::new();
+        if is_idle && was_idle {
+            for peer in core.others() {
+                let is_current = core.follower(peer).is_some_and(|follower| follower.match_index == previous);
+                if is_current && core.wants_to_send(peer, now) {
+                    messages.extend(core.append_entries_for(peer, now).map(|message| (peer, message)));
+                }
+            }
+        }
+        messages
+    }
+
     fn send_append_entries(self: &Arc<Self>, peer: usize, args: &AppendEntriesArgs, sent: Sent) {
         let shared = Arc::clone(self);
         self.peers[peer].append_entries(args).on_reply(move |reply| {
-            let Some(mut locked) = shared.lock() else { return };
-            let now = Instant::now();
-            if reply.is_ok() {
-                locked.core.note_answer(peer, sent.term, now);
-            }
-            match reply {
+            shared.run(|locked, now| match reply {
                 Ok(reply) => locked.core.handle_append_entries_reply(peer, sent, &reply, now),
                 Err(_) => locked.core.handle_append_entries_lost(peer, sent),
-            }
-            shared.settle(&mut locked, now);
+            });
         });
     }
 
@@ -412,13 +457,10 @@ impl Shared {
         // The handler of the reply needs the other arguments, but not the data.
         args.data = Vec::new();
         answer.on_reply(move |reply| {
-            let Some(mut locked) = shared.lock() else { return };
-            let now = Instant::now();
-            match reply {
+            shared.run(|locked, now| match reply {
                 Ok(reply) => locked.core.handle_install_snapshot_reply(peer, &args, &reply, now),
                 Err(_) => locked.core.handle_install_snapshot_lost(peer, args.term, now),
-            }
-            shared.settle(&mut locked, now);
+            });
         });
     }
 
@@ -714,6 +756,31 @@ mod tests {
         cluster.network.delete_server("0");
         until("all threads have ended", || Arc::strong_count(&raft.shared) == 1);
         assert_eq!((raft.start(Vec::new()), raft.state().is_leader), (Err(NotLeader), false));
+    }
+
+    /// Such a command used to change the members, even on a leader that had lost its followers.
+    #[test]
+    fn start_refuses_a_configuration_and_the_server_runs_on() {
+        let network = Network::new(NetworkOptions::default());
+        let peers = ["0", "1"].map(|to| RaftClient::new(network.client("0", to, Arc::new(Threads))));
+        let (apply_ch, _applied) = bounded(1);
+        let raft = Raft::with_members(peers.into(), 0, [0].into(), Persister::new(), apply_ch);
+        until("it leads", || raft.state().is_leader);
+        let start = || raft.start(membership::encode(&[1].into()));
+        assert!(std::panic::catch_unwind(std::panic::AssertUnwindSafe(start)).is_err());
+        assert_eq!((raft.members(), raft.start(Vec::new()).unwrap().index), ([0].into(), 1));
+        raft.kill();
+    }
+
+    #[test]
+    fn a_panic_in_a_thread_or_a_rule_stops_the_server() {
+        let [first, second] = [1, 1].map(Cluster::start);
+        first.rafts[0].shared.spawn("faulty", |_| panic!("on purpose"));
+        let rule = || second.rafts[0].shared.run(|_, _| panic!("on purpose"));
+        assert!(std::panic::catch_unwind(std::panic::AssertUnwindSafe(rule)).is_err());
+        for cluster in [first, second] {
+            assert!(cluster.applied[0].recv_timeout(SOON).unwrap_err().is_disconnected());
+        }
     }
 
     /// A server that cannot apply anything must not go on leading.

@@ -20,7 +20,6 @@ use std::collections::VecDeque;
 use futures::channel::oneshot::Sender;
 
 use crate::core::{Core, Role};
-use crate::membership::configuration;
 
 /// The reason why a read index was refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -60,6 +59,11 @@ impl Reads {
 }
 
 impl Core {
+    /// The leader's latest round, or 0.
+    pub(crate) fn read_round(&self) -> u64 {
+        if let Role::Leader { reads, .. } = &self.role { reads.round() } else { 0 }
+    }
+
     /// Begins a read. "The leader saves its current commit index in a local variable readIndex."
     pub(crate) fn begin_read(&mut self, answer: Sender<u64>) -> Result<(), ReadIndexError> {
         let Role::Leader { reads, .. } = &mut self.role else { return Err(ReadIndexError::NotLeader) };
@@ -76,16 +80,12 @@ impl Core {
     /// "It ... waits for their acknowledgments from a majority of the cluster": confirms the reads whose
     /// round a majority has answered. This server counts as one that has.
     pub(crate) fn confirm_reads(&mut self) {
-        let majority = self.majority();
-        let members = configuration(&self.membership, &self.log);
-        let Role::Leader { progress, reads } = &mut self.role else { return };
-        while let Some(read) = reads.pending.front() {
-            let peers =
-                progress.iter().enumerate().filter(|(peer, _)| members.is_none_or(|it| it.contains(peer)));
-            let acks = peers.filter(|(peer, p)| *peer == self.me || p.acked_round >= read.round).count();
-            if acks < majority {
-                return;
-            }
+        let Role::Leader { progress, reads } = &self.role else { return };
+        let acked_round =
+            |peer: usize| if peer == self.me { reads.round() } else { progress[peer].acked_round };
+        let confirmed_round = self.quorum().reached(acked_round);
+        let Role::Leader { reads, .. } = &mut self.role else { return };
+        while reads.pending.front().is_some_and(|read| read.round <= confirmed_round) {
             reads.confirmed.extend(reads.pending.pop_front());
         }
     }
@@ -112,6 +112,7 @@ mod tests {
     use std::time::Instant;
 
     use futures::channel::oneshot::{self, Receiver};
+    use labnode::membership::MemberChange::Remove;
 
     use super::*;
     use crate::core::tests::core;
@@ -279,6 +280,15 @@ mod tests {
         let mut index = read(&mut core);
         core.end_reads();
         assert_eq!(index.try_recv(), Err(oneshot::Canceled));
+    }
+
+    /// Only replies used to confirm a waiting read, and a leader without followers gets none.
+    #[test]
+    fn a_read_is_answered_when_the_cluster_shrinks_to_one() {
+        let mut core = leader(2).with_members([0, 1].into(), Instant::now());
+        let mut index = read(&mut core);
+        core.change_members(Remove(1), Instant::now()).unwrap();
+        assert_eq!(answered(&mut core, &mut index), Some(2));
     }
 
     #[test]

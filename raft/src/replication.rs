@@ -14,7 +14,7 @@ impl Core {
     /// Step 1. "If command received from client: append entry to local log" (rules for leaders). Returns the
     /// entry's index, or `None` if this server does not lead.
     pub(crate) fn append_command(&mut self, command: Vec<u8>) -> Option<u64> {
-        if !self.is_leader() {
+        if !self.takes_commands() {
             return None;
         }
         let index = self.log.push(LogEntry { term: self.current_term, command });
@@ -71,7 +71,7 @@ impl Core {
         // The sender is the leader of this term. "The candidate recognizes the leader as legitimate and
         // returns to follower state" (section 5.2), and a follower restarts its election timer.
         self.become_follower(now);
-        self.restart_election_timer(now);
+        self.hear_from_leader(now);
         // 2. "Reply false if log doesn't contain an entry at prevLogIndex whose term matches prevLogTerm."
         if let Some(conflict) = self.conflict_at(args.prev_log_index, args.prev_log_term) {
             return AppendEntriesReply { term: self.current_term, success: false, conflict: Some(conflict) };
@@ -151,6 +151,7 @@ impl Core {
             progress[peer].rejected(sent, hint);
         }
         self.confirm_reads();
+        self.hear_from_follower(peer, now);
     }
 
     /// The index to try after a rejection. "The leader can decrement nextIndex to bypass all of the
@@ -176,12 +177,9 @@ impl Core {
     /// never committed by counting (figure 8); it is committed with the first entry of this term after it.
     pub(crate) fn advance_commit_index(&mut self) {
         let Role::Leader { progress, .. } = &self.role else { return };
-        let mut match_indexes: Vec<u64> = progress.iter().map(|progress| progress.match_index).collect();
-        match_indexes[self.me] = self.log.last_index();
-        self.count_only_members(&mut match_indexes);
-        match_indexes.sort_unstable();
-        // The indexes are in ascending order, so a majority of them are at least `n`.
-        let n = match_indexes[self.peer_count - self.majority()];
+        let last_index = self.log.last_index();
+        let match_index = |peer: usize| if peer == self.me { last_index } else { progress[peer].match_index };
+        let n = self.quorum().reached(match_index);
         if n > self.commit_index && self.log.term_at(n) == Some(self.current_term) {
             self.commit_index = n;
         }
@@ -190,21 +188,13 @@ impl Core {
     /// Whether a message to `peer` is due now: entries, a heartbeat, a request to confirm a read, or a
     /// snapshot.
     pub(crate) fn wants_to_send(&self, peer: usize, now: Instant) -> bool {
-        match &self.role {
-            Role::Leader { progress, reads } => {
-                progress[peer].wants_to_send(self.log.last_index(), reads.round(), now)
-                    && self.is_member(peer)
-            }
-            Role::Follower | Role::Candidate { .. } => false,
-        }
+        let Some(follower) = self.follower(peer) else { return false };
+        follower.wants_to_send(self.log.last_index(), self.read_round(), now)
     }
 
-    /// When the next heartbeat to `peer` is due, if this server leads and `peer` is a member.
+    /// When the next heartbeat to `peer` is due, if this server leads it.
     pub(crate) fn heartbeat_due(&self, peer: usize) -> Option<Instant> {
-        match &self.role {
-            Role::Leader { progress, .. } => self.is_member(peer).then_some(progress[peer].heartbeat_due),
-            Role::Follower | Role::Candidate { .. } => None,
-        }
+        self.follower(peer).map(|follower| follower.heartbeat_due)
     }
 }
 

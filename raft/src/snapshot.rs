@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use crate::core::{Core, Role};
-use crate::log::{Log, MAX_INDEX};
+use crate::log::MAX_INDEX;
 use crate::messages::{InstallSnapshotArgs, InstallSnapshotReply};
 use crate::progress::{HEARTBEAT_INTERVAL, Mode, SNAPSHOT_RETRY_INTERVAL};
 
@@ -59,7 +59,7 @@ impl Core {
             return (InstallSnapshotReply { term: self.current_term }, false);
         }
         self.become_follower(now);
-        self.restart_election_timer(now);
+        self.hear_from_leader(now);
         let reply = InstallSnapshotReply { term: self.current_term };
         // A snapshot that ends within the committed entries is late or repeated, and must not take the
         // service back to an older state. One with an index above `MAX_INDEX` is damaged.
@@ -72,7 +72,7 @@ impl Core {
         if self.log.term_at(args.last_included_index) == Some(args.last_included_term) {
             self.log.compact_to(args.last_included_index);
         } else {
-            self.log = Log::starting_after(args.last_included_index, args.last_included_term);
+            self.log.reset_to(args.last_included_index, args.last_included_term);
         }
         self.log.configurations.set_snapshot(args.last_included_index, args.members.clone());
         // 8. "Reset state machine using snapshot contents": the applier does this when it finds that the log
@@ -94,6 +94,7 @@ impl Core {
         if sent.term == self.current_term {
             progress[peer].matched(sent.last_included_index);
             self.advance_commit_index();
+            self.hear_from_follower(peer, now);
         }
     }
 

@@ -8,6 +8,8 @@ use labnode::membership::{self, Members};
 pub(crate) struct Configurations {
     /// In the order of the log. The first may be the configuration of the snapshot.
     all: Vec<(u64, Members)>,
+    /// False if the members are fixed. No command is a configuration then, whatever its bytes.
+    pub(crate) are_tracked: bool,
 }
 
 impl Configurations {
@@ -23,7 +25,9 @@ impl Configurations {
 
     /// Notes a new last entry, if it is a configuration.
     pub(crate) fn push(&mut self, index: u64, command: &[u8]) {
-        self.all.extend(membership::decode(command).map(|members| (index, members)));
+        if self.are_tracked {
+            self.all.extend(membership::decode(command).map(|members| (index, members)));
+        }
     }
 
     /// Forgets the entries from `first` on. The server falls back to the configuration before them.

@@ -5,22 +5,11 @@ use std::time::Instant;
 
 use labnode::membership::Refused;
 
+use super::state::Transfer;
 use crate::core::{Core, Role};
 use crate::election::ELECTION_TIMEOUT_MAX;
 use crate::messages::{RequestVoteArgs, TimeoutNowArgs};
 use crate::progress::HEARTBEAT_INTERVAL;
-
-/// A transfer that a leader has begun.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Transfer {
-    /// The transfer ends with this term.
-    term: u64,
-    target: usize,
-    /// When TimeoutNow may be sent, or sent again.
-    send_at: Instant,
-    /// When the leader gives up, because the target may be dead.
-    deadline: Instant,
-}
 
 impl Core {
     fn transfer(&self) -> Option<Transfer> {
@@ -34,7 +23,7 @@ impl Core {
     }
 
     /// Whether a transfer is in progress. The leader takes no commands meanwhile, so that the target can catch up.
-    pub(crate) fn is_handing_over(&self) -> bool {
+    pub(crate) fn is_transferring(&self) -> bool {
         self.transfer().is_some()
     }
 
@@ -42,10 +31,10 @@ impl Core {
         if !self.is_leader() {
             return Err(Refused::NotLeader);
         }
-        if target == self.me || !self.configuration().is_some_and(|members| members.contains(&target)) {
+        if target == self.me || !self.is_member(target) || self.membership.is_none() {
             return Err(Refused::Invalid);
         }
-        if self.is_handing_over() || !self.configuration_is_committed() {
+        if self.is_transferring() || !self.configuration_is_committed() {
             return Err(Refused::InProgress);
         }
         let (term, deadline) = (self.current_term, now + ELECTION_TIMEOUT_MAX);
@@ -54,7 +43,7 @@ impl Core {
     }
 
     /// Gives up a transfer that has taken an election timeout, so that the leader takes commands again.
-    pub(crate) fn abort_late_transfer(&mut self, now: Instant) {
+    pub(super) fn abort_late_transfer(&mut self, now: Instant) {
         if self.transfer().is_some_and(|transfer| now >= transfer.deadline) {
             self.set_transfer(None);
         }
@@ -69,7 +58,7 @@ impl Core {
     }
 
     /// The target and its message, if that is due. It is repeated like a heartbeat, because it may be lost.
-    pub(crate) fn timeout_now(&mut self, now: Instant) -> Option<(usize, TimeoutNowArgs)> {
+    pub(super) fn timeout_now(&mut self, now: Instant) -> Option<(usize, TimeoutNowArgs)> {
         let transfer = self.transfer().filter(|_| self.timeout_now_is_due(now))?;
         self.set_transfer(Some(Transfer { send_at: now + HEARTBEAT_INTERVAL, ..transfer }));
         Some((transfer.target, TimeoutNowArgs { term: transfer.term }))
