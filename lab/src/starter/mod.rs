@@ -29,6 +29,7 @@ use crate::course::syllabus::Syllabus;
 const OF_COMMAND: (&str, &str) = ("lab", "raft-labs");
 const OF_GRADER: (&str, &str) = ("staff/labgrade", "labgrade");
 const OF_DOCS: (&str, &str) = ("staff/labdocs", "labdocs");
+const OF_MODEL: (&str, &str) = ("staff/model", "raft-model");
 
 /// Makes the students' tree from the `course`'s files. It has the labs of `syllabus`, up to the number `last` if
 /// there is one.
@@ -73,13 +74,13 @@ fn cut(mut tree: Files, syllabus: Syllabus, last: Option<u32>) -> Result<Files, 
 /// The tree for the labs of all courses with the sources of `cargo lab` but without the solution, so that the command can be
 /// installed from it.
 pub fn package(course: &Files) -> Result<Files, StarterError> {
-    with_sources(course, &[COMMAND], &[OF_GRADER, OF_DOCS])
+    with_sources(course, &[COMMAND], &[OF_GRADER, OF_DOCS, OF_MODEL])
 }
 
 /// The [`package`] with the sources of the grader, from which its container image is built.
 pub fn for_grader(course: &Files) -> Result<Files, StarterError> {
     let sources = [COMMAND, "staff/labgrade/Cargo.toml", "staff/labgrade/src/"];
-    let mut tree = with_sources(course, &sources, &[OF_DOCS])?;
+    let mut tree = with_sources(course, &sources, &[OF_DOCS, OF_MODEL])?;
     // The staff's settings for Cargo may name programs that the image lacks.
     tree.remove(".cargo/config.toml");
     Ok(tree)
