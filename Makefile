@@ -142,9 +142,8 @@ starter: ## DIR=../my-raft: a tree for a student to work in, without the solutio
 	@echo "Building the command that makes the tree, which takes some minutes the first time:"
 	@$(CARGO) run -p labgrade -- handout --out "$(DIR)"
 
-check: lint test ## every check that a change must pass; changes no file. NO_SKIP=1: fails if a check lacks a program
+check: lint test check_handout ## every check that a change must pass; changes no file. NO_SKIP=1: fails if a check lacks a program
 	LAB_TIME=real $(CARGO) test --quiet basic_agree
-	staff/handout/check_handout
 	$(call with,npm,check_page)
 	$(call with,"$(CHROMIUM)",check_browser)
 	$(call with,gdb,check_debugger)
