@@ -1,4 +1,6 @@
 //! Explores the rules within the bounds on the command line, and prints the number of states.
+//!
+//! `cargo run -p raft-model --example explore 3 1 1 1 1`
 
 use std::process::ExitCode;
 
