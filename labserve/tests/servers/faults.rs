@@ -6,7 +6,11 @@ use crate::harness::{Client, Cluster, PATIENT, PROGRAM, Process, until};
 
 /// Repeats a command that may be repeated until it gets no error.
 fn insist(client: &mut Client, line: &str) -> String {
-    until(line, || Some(client.ask(line)).filter(|answer| !answer.starts_with('-')))
+    until(line, || {
+        let answer = client.ask(line);
+        eprintln!("{line}: {answer}");
+        (!answer.starts_with('-')).then_some(answer)
+    })
 }
 
 fn cluster(servers: usize) -> Cluster {

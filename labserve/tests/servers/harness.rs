@@ -94,10 +94,12 @@ impl Process {
 
 impl Drop for Process {
     fn drop(&mut self) {
+        let ended = self.child.try_wait().unwrap();
         self.child.kill().unwrap();
         self.child.wait().unwrap();
         if thread::panicking() {
-            eprintln!("process {} has printed:\n{}", self.child.id(), self.output());
+            let state = ended.map_or("still running".to_owned(), |status| status.to_string());
+            eprintln!("process {} ({state}) has printed:\n{}", self.child.id(), self.output());
         }
     }
 }
