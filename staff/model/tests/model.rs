@@ -6,6 +6,8 @@ use raft_model::{Bounds, Bug, Counterexample, Coverage, Property, explore, walk}
 const FIGURE_8: Bounds = Bounds { timeouts: 4, commands: 2, losses: 0, restarts: 0, calls: 1 };
 const FAULTS: Bounds = Bounds { timeouts: 2, commands: 1, losses: 1, restarts: 1, calls: 1 };
 const REORDERING: Bounds = Bounds { timeouts: 1, commands: 2, losses: 1, restarts: 0, calls: 2 };
+/// A message of the first leader may arrive after the second election.
+const LATE_MESSAGES: Bounds = Bounds { timeouts: 2, commands: 1, losses: 0, restarts: 0, calls: 2 };
 
 fn walks(bug: Option<Bug>) -> Result<Coverage, Counterexample> {
     let mut coverage = Coverage::default();
@@ -15,7 +17,7 @@ fn walks(bug: Option<Bug>) -> Result<Coverage, Counterexample> {
 
 #[test]
 fn every_order_of_events_keeps_the_properties() {
-    for bounds in [FIGURE_8, FAULTS, REORDERING] {
+    for bounds in [FIGURE_8, FAULTS, REORDERING, LATE_MESSAGES] {
         let states = explore(bounds, None).unwrap_or_else(|counterexample| panic!("{counterexample}"));
         println!("{bounds:?}: {states} states");
     }
