@@ -34,7 +34,7 @@ pub(crate) struct Job(Mutex<State>);
 struct State {
     /// The error for the client if the job is abandoned now.
     failure: StoreError,
-    /// The last time that the store answered.
+    /// The start of the command, or the time when its latest key was done.
     progress: Instant,
     is_abandoned: bool,
     /// The client has closed its side of the connection.
@@ -58,6 +58,12 @@ impl Job {
 
     pub(crate) fn progress(&self) -> Instant {
         self.0.lock().progress
+    }
+
+    /// Gives the next key of a command its own time. The write and the read of an `APPEND` share theirs,
+    /// because a client that waits for longer may send it again.
+    pub(super) fn note_progress(&self) {
+        self.0.lock().progress = Instant::now();
     }
 
     /// The job must not wait for a majority any more.
@@ -184,7 +190,7 @@ impl SharedClerk {
         }));
         RUNNING.set(None);
         let mut state = job.0.lock();
-        (state.links, state.progress) = (None, Instant::now());
+        state.links = None;
         let (result, clerk) = done.map_err(|_| state.failure)?;
         if state.is_abandoned {
             links.enable(true);

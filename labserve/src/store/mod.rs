@@ -206,7 +206,12 @@ impl Execution<'_> {
         keys: &[String],
         counts: impl Fn(&mut Self, &str) -> Result<bool, StoreError>,
     ) -> Result<Answer, StoreError> {
-        keys.iter().map(|key| counts(self, key).map(usize::from)).sum::<Result<_, _>>().map(Answer::Number)
+        let mut count = 0;
+        for key in keys {
+            count += usize::from(counts(self, key)?);
+            self.job.note_progress();
+        }
+        Ok(Answer::Number(count))
     }
 
     fn get(&mut self, key: &str) -> Result<String, StoreError> {
