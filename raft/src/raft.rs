@@ -2,6 +2,8 @@
 
 mod supervisor;
 
+use std::any::Any;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Instant;
@@ -61,26 +63,13 @@ struct Shared {
     handed_over: AtomicU64,
     /// The latest command found all earlier ones applied.
     was_idle: AtomicBool,
-    /// Set once, by `kill`, under the mutex: a thread that checks it before it waits cannot miss the wake-up.
+    /// Set under the mutex: a thread that checks it before it waits cannot miss the wake-up.
     dead: AtomicBool,
 }
 
 struct Locked {
     core: Core,
     storage: Storage,
-}
-
-/// Kills the peer if it is dropped by a panic. Without one of its threads, or after half a rule, a peer could go
-/// on leading and never commit again. The service sees its apply channel close.
-struct KillOnPanic<'a>(&'a Shared);
-
-impl Drop for KillOnPanic<'_> {
-    fn drop(&mut self) {
-        if std::thread::panicking() {
-            log::error!("server {} stops, because one of its threads has panicked", self.0.me);
-            self.0.kill();
-        }
-    }
 }
 
 /// A message to a follower.
@@ -206,17 +195,17 @@ impl Raft {
             "Raft::snapshot: a snapshot of {} bytes is above the limit of {MAX_SNAPSHOT_BYTES}",
             snapshot.len()
         );
-        let Some(mut locked) = self.shared.lock() else { return };
         let handed_over = self.shared.handed_over.load(Ordering::Acquire);
         assert!(
-            index <= handed_over,
+            index <= handed_over || self.shared.is_dead(),
             "Raft::snapshot: index {index} of server {} is beyond {handed_over}, the last one applied",
             self.shared.me
         );
-        let Locked { core, storage } = &mut *locked;
-        if core.take_snapshot(index) {
-            storage.save_snapshot(core, snapshot);
-        }
+        self.shared.run(|Locked { core, storage }, _| {
+            if core.take_snapshot(index) {
+                storage.save_snapshot(core, snapshot);
+            }
+        });
     }
 
     /// Requests the index at which a service may answer a read (thesis, section 6.4): once it has applied
@@ -295,8 +284,7 @@ impl Shared {
         std::thread::Builder::new()
             .name(format!("raft-{}-{task}", self.me))
             .spawn(move || {
-                let _guard = KillOnPanic(&shared);
-                run(&shared);
+                catch_unwind(AssertUnwindSafe(|| run(&shared))).unwrap_or_else(|it| shared.die(it))
             })
             .expect("the system gives us a thread");
     }
@@ -313,12 +301,27 @@ impl Shared {
 
     /// Locks the state, runs one rule and settles. Returns `None` if this peer was killed.
     fn run<T>(&self, rule: impl FnOnce(&mut Locked, Instant) -> T) -> Option<T> {
-        let _guard = KillOnPanic(self);
         let mut locked = self.lock()?;
-        let now = Instant::now();
-        let result = rule(&mut locked, now);
-        self.settle(&mut locked, now);
-        Some(result)
+        let result = catch_unwind(AssertUnwindSafe(|| {
+            let now = Instant::now();
+            let result = rule(&mut locked, now);
+            self.settle(&mut locked, now);
+            Some(result)
+        }));
+        result.unwrap_or_else(|panic| {
+            // No other thread may see the state that half a rule has left.
+            self.dead.store(true, Ordering::Release);
+            drop(locked);
+            self.die(panic)
+        })
+    }
+
+    /// Stops this peer after a panic, which then goes on. Otherwise the peer could lead without ever
+    /// committing again. The service sees its apply channel close.
+    fn die(&self, panic: Box<dyn Any + Send>) -> ! {
+        log::error!("server {} stops, because one of its threads has panicked", self.me);
+        self.kill();
+        resume_unwind(panic)
     }
 
     fn kill(&self) {
@@ -701,7 +704,7 @@ mod tests {
             let Some(ApplyMsg::Command { index, .. }) = applied else { panic!("{applied:?}") };
             let raft = &cluster.rafts[peer];
             let larger = || raft.snapshot(index, vec![7; MAX_SNAPSHOT_BYTES + 1]);
-            let refusal = std::panic::catch_unwind(std::panic::AssertUnwindSafe(larger)).unwrap_err();
+            let refusal = catch_unwind(AssertUnwindSafe(larger)).unwrap_err();
             let expected = "a snapshot of 33554433 bytes is above the limit of 33554432";
             let said = refusal.downcast_ref::<String>();
             assert!(said.is_some_and(|said| said.contains(expected)), "{said:?}");
@@ -767,7 +770,7 @@ mod tests {
         let raft = Raft::with_members(peers.into(), 0, [0].into(), Persister::new(), apply_ch);
         until("it leads", || raft.state().is_leader);
         let start = || raft.start(membership::encode(&[1].into()));
-        assert!(std::panic::catch_unwind(std::panic::AssertUnwindSafe(start)).is_err());
+        assert!(catch_unwind(AssertUnwindSafe(start)).is_err());
         assert_eq!((raft.members(), raft.start(Vec::new()).unwrap().index), ([0].into(), 1));
         raft.kill();
     }
@@ -777,7 +780,7 @@ mod tests {
         let [first, second] = [1, 1].map(Cluster::start);
         first.rafts[0].shared.spawn("faulty", |_| panic!("on purpose"));
         let rule = || second.rafts[0].shared.run(|_, _| panic!("on purpose"));
-        assert!(std::panic::catch_unwind(std::panic::AssertUnwindSafe(rule)).is_err());
+        assert!(catch_unwind(AssertUnwindSafe(rule)).is_err());
         for cluster in [first, second] {
             assert!(cluster.applied[0].recv_timeout(SOON).unwrap_err().is_disconnected());
         }

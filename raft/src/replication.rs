@@ -12,7 +12,7 @@ const MAX_BATCH_BYTES: usize = 256 * 1024;
 
 impl Core {
     /// Step 1. "If command received from client: append entry to local log" (rules for leaders). Returns the
-    /// entry's index, or `None` if this server does not lead.
+    /// entry's index, or `None` if this server takes no commands.
     pub(crate) fn append_command(&mut self, command: Vec<u8>) -> Option<u64> {
         if !self.takes_commands() {
             return None;
@@ -150,6 +150,7 @@ impl Core {
         } else {
             progress[peer].rejected(sent, hint);
         }
+        // Figure 2 ends here. An answer also shows that the follower still accepts this leader.
         self.confirm_reads();
         self.hear_from_follower(peer, now);
     }

@@ -24,7 +24,13 @@ impl Core {
     pub(crate) fn with_members(mut self, initial_members: Members, now: Instant) -> Core {
         self.log.track_configurations();
         let membership = Membership { lease_end: now, answered: vec![now; self.peer_count], transfer: None };
-        Core { initial_members, membership: Some(membership), ..self }
+        let core = Core { initial_members, membership: Some(membership), ..self };
+        let (members, peers) = (core.members(), core.peer_count);
+        assert!(
+            members.iter().all(|&it| it < peers),
+            "the log has the members {members:?}, of {peers} peers"
+        );
+        core
     }
 
     /// A server always uses the latest configuration in its log, committed or not (section 4.1). If it waited

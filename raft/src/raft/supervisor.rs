@@ -18,10 +18,10 @@ impl Raft {
     /// outside of it waits until a leader adds it.
     ///
     /// The service receives each configuration as a command, which [`labnode::membership::decode`] recognises.
-    /// [`start`](Raft::start) refuses such a command.
+    /// [`start`](Raft::start) panics on such a command.
     ///
     /// # Panics
-    /// As `new`, and if `initial` is empty or has a server that is not among the peers.
+    /// As `new`, and if `initial` is empty, or if it or the log names a member that is not among the peers.
     pub fn with_members(
         peers: Vec<RaftClient>,
         me: usize,
