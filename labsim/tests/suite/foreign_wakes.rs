@@ -11,6 +11,8 @@ use labsim::{Options, Test};
 fn a_shared_worker_is_reported_but_no_lock_and_no_network() {
     let test = Test::new("foreign_wakes::a_shared_worker_is_reported_but_no_lock_and_no_network");
     let test = test.options(Options::new(0)).runs(3).after(|report| {
+        // In some schedules one `send` wakes the worker twice. Different sends have different stacks.
+        report.foreign_wakes.dedup_by(|a, b| a.waker.stack == b.waker.stack && a.woken.name == b.woken.name);
         let found = report.foreign_wakes.iter().map(|it| (&*it.waker.node, &*it.woken.name));
         assert_eq!(Vec::from_iter(found), [("guest", "worker")]);
         report.result = Ok(String::new());
