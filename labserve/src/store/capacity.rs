@@ -130,7 +130,7 @@ impl Capacity {
         *self.gauge.lock() = Gauge { is_full, ended, is_measuring: false, clerk: Some(clerk) };
     }
 
-    /// Whether a snapshot is safe. One that is too long may end the server, so another process tries it.
+    /// Whether a snapshot is safe. An oversize snapshot may end the server, so a child process tries first.
     fn passes_rehearsal(&self) -> io::Result<bool> {
         let mut command = Command::new(std::env::current_exe()?);
         command.args(["--rehearse", &self.peers.servers().to_string()]);
