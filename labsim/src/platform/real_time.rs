@@ -68,6 +68,7 @@ where
         waiting: Vec::new(),
         blocking_holds: Vec::new(),
         foreign_wakes: Vec::new(),
+        nested_reads: Vec::new(),
         panics: Vec::new(),
         limitations: Vec::new(),
         steps: Vec::new(),

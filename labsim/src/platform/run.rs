@@ -278,6 +278,7 @@ fn report<R>(
         waiting: elsewhere,
         blocking_holds,
         foreign_wakes,
+        nested_reads: if unfinished { Vec::new() } else { runtime.nested_reads.report() },
         panics: runtime.panics.take(),
         limitations,
         steps: steps.iter().map(|s| RecordedStep { thread: s.thread, now: s.now, hash: s.hash }).collect(),

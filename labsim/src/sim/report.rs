@@ -42,6 +42,10 @@ pub struct RunReport<R> {
     /// If the run failed: the first times that a thread of a watched node woke one of another watched node, outside
     /// of [`no_preempt`](crate::no_preempt) scopes, through a channel or an executor.
     pub foreign_wakes: Vec<ForeignWake>,
+    /// The stacks, as in [`ThreadDump::stack`], of threads that took the read lock of an `RwLock` which they
+    /// already held. `try_read` and `read_recursive` do not count. Only the 20,000 reads after a node first
+    /// [stalls](crate::node::Node::set_stalls) are examined, and only on x86_64 without a debugger.
+    pub nested_reads: Vec<Vec<String>>,
     /// All panics in order, including caught ones.
     pub panics: Vec<PanicNote>,
     /// The mechanisms that the run needed and could not use here. They do not change the result.
@@ -91,6 +95,7 @@ impl<R> RunReport<R> {
             waiting: self.waiting,
             blocking_holds: self.blocking_holds,
             foreign_wakes: self.foreign_wakes,
+            nested_reads: self.nested_reads,
             panics: self.panics,
             limitations: self.limitations,
             steps: self.steps,

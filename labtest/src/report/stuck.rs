@@ -1,6 +1,7 @@
 //! Finds threads that hang, and shows where they wait.
 
 pub(crate) mod blocking_holds;
+pub(crate) mod nested_reads;
 mod shared_threads;
 
 use labsim::ThreadDump;

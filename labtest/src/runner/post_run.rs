@@ -17,6 +17,10 @@ pub(super) fn complete(
     // Read the cause of a run that was ended from outside now, because the report will replace it.
     let ended = !matches!(report.result, Ok(_) | Err(labsim::RunFailure::Reported(_)));
     let cause = ended.then(|| report::record(run, report)).flatten();
+    // Such a run may have left the harness's locks held.
+    if !ended {
+        stuck::nested_reads::warnings(&report.nested_reads).into_iter().for_each(|warning| run.warn(warning));
+    }
     write_output(run, made, style, report);
     if let Some(objection) = cause.or_else(|| report::record(run, report)) {
         let named = run.preemptions(report);

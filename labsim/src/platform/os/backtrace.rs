@@ -163,6 +163,14 @@ pub(crate) fn at_channel_or_executor(stack: &Backtrace) -> bool {
     split(&frames).0.iter().filter(|frame| !frame.is_ours()).any(is_marked)
 }
 
+/// Whether the user's code has called a method of an `RwLock` that may wait forever behind a writer.
+pub(crate) fn at_blocking_read(stack: &Backtrace) -> bool {
+    let frames = frames_of(stack);
+    let called = || split(&frames).0.iter();
+    called().any(|frame| frame.place.contains("rwlock.rs"))
+        && !called().any(|frame| frame.name.contains("try_read") || frame.name.contains("_recursive"))
+}
+
 /// Whether the thread waits for a lock of `parking_lot`'s own table, and not for a mutex of the program.
 pub(crate) fn at_bucket_lock(stack: &Backtrace) -> bool {
     stack.to_string().contains("word_lock")

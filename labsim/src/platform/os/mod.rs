@@ -11,6 +11,8 @@ pub(super) mod handover;
 pub(super) mod heap;
 pub(super) mod lock_layout;
 pub(super) mod raw;
+#[cfg(target_arch = "x86_64")]
+mod read_sites;
 pub(super) mod signal_heap;
 #[cfg(target_arch = "x86_64")]
 mod unlock_breakpoints;

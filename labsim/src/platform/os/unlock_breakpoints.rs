@@ -3,6 +3,7 @@
 //! `parking_lot` and `std` compile into the caller: an atomic instruction releases the lock, and a conditional
 //! jump leads to the slow path if a thread waits. These jumps are the sites. The first byte of an armed one is
 //! replaced by a breakpoint, and the signal handler executes the jump in its place.
+//! The jump after a [`ReadSite`] gets a breakpoint in the same way, but is no switch point.
 //!
 //! Invariant: a byte that this module changes is the first of a jump in [`INSTALLED`]. The handler executes
 //! the jump whether the breakpoint is still set or not, so other threads may change it at the same time.
@@ -15,7 +16,9 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::{iter, ptr, slice};
 
+use super::lock_layout::Lock;
 use super::raw::{self, PAGE};
+use super::read_sites::ReadSite;
 
 /// An instruction of one byte that raises a signal.
 #[derive(Clone, Copy)]
@@ -34,6 +37,7 @@ const BREAKPOINT: Trap = Trap { byte: 0xcc, signal: libc::SIGTRAP, advance: 1 };
 const INVALID: Trap = Trap { byte: 0xd6, signal: libc::SIGILL, advance: 0 };
 
 static INSTALLED: OnceLock<Installed> = OnceLock::new();
+static READ_HANDLER: OnceLock<fn(usize, Lock) -> bool> = OnceLock::new();
 
 struct Installed {
     found: Found,
@@ -45,6 +49,11 @@ impl Installed {
     fn jump_at(&self, site: usize) -> Option<&Jump> {
         let jumps = &self.found.jumps;
         jumps.binary_search_by_key(&site, |jump| jump.at).ok().map(|found| &jumps[found])
+    }
+
+    fn read_at(&self, site: usize) -> Option<&(Jump, ReadSite)> {
+        let reads = &self.found.reads;
+        reads.binary_search_by_key(&site, |(jump, _)| jump.at).ok().map(|found| &reads[found])
     }
 
     fn set(&self, jump: &Jump, armed: bool) {
@@ -63,13 +72,15 @@ impl Installed {
 struct Found {
     /// The jumps that follow a release, in the order of their addresses.
     jumps: Vec<Jump>,
+    /// The jumps that follow the taking of a read lock, in the same order.
+    reads: Vec<(Jump, ReadSite)>,
     /// Why some or all releases have no breakpoints.
     problem: Option<&'static str>,
 }
 
 impl Found {
     fn nothing(problem: &'static str) -> Found {
-        Found { jumps: Vec::new(), problem: Some(problem) }
+        Found { jumps: Vec::new(), reads: Vec::new(), problem: Some(problem) }
     }
 }
 
@@ -81,6 +92,9 @@ enum Released {
     ParkingLotRwLock,
     StdRwLock,
 }
+
+/// The processor's zero flag. A compare-and-swap sets it if it succeeds.
+const ZERO: i64 = 1 << 6;
 
 /// A conditional jump.
 #[derive(Debug, PartialEq, Eq)]
@@ -113,7 +127,6 @@ impl Jump {
     /// The address at which a thread with these flags continues.
     fn leads_to(&self, flags: i64) -> usize {
         const CARRY: i64 = 1;
-        const ZERO: i64 = 1 << 6;
         const OVERFLOW: i64 = 1 << 11;
         let tested = [OVERFLOW, CARRY, ZERO, CARRY | ZERO][usize::from(self.condition >> 1)];
         if (flags & tested != 0) == (self.condition & 1 == 0) { self.target } else { self.next }
@@ -180,6 +193,28 @@ fn after_addition(code: &[u8], start: usize) -> Option<(usize, Released)> {
     Some((end, code.get(start..end)?.windows(4).find_map(released)?))
 }
 
+/// The position of the jump after the `xchg` at `code[at]`, if they release a mutex of `std`:
+/// xor <register>, <register>; xchg [mutex], <register>; ...; cmp <register>, 2; ...
+fn after_exchange(code: &[u8], at: usize, register: u8) -> Option<usize> {
+    let next = |&at: &usize| match *code.get(at..)? {
+        // mov <register>, <constant>
+        [0xb0..=0xb7, ..] => Some(at + 2),
+        [0x40 | 0x41, 0xb0..=0xb7, ..] => Some(at + 3),
+        [0xb8..=0xbf, ..] => Some(at + 5),
+        [0x41, 0xb8..=0xbf, ..] => Some(at + 6),
+        _ => Some(at + simple_instruction(&code[at..])?),
+    };
+    // Without the `xor`, a pattern with gaps would also match the operands of other instructions.
+    let is_cleared =
+        matches!(code[..at], [.., 0x31, both] | [.., 0x31, both, 0x40..=0x47] if both == 0xc0 + 9 * register);
+    let from = |start| iter::successors(Some(start), next).take(if is_cleared { 5 } else { 1 });
+    let compared = from(at + 1 + operand(&code[at + 1..])?).find_map(|at| {
+        let start = at + usize::from(code.get(at) == Some(&0x41));
+        code.get(start..)?.starts_with(&[0x83, 0xf8 | register, 2]).then_some(start + 3)
+    })?;
+    from(compared).last()
+}
+
 /// The position of the jump after the release at `code[at]`, if there is one.
 ///
 /// This search cannot distinguish instructions from their operands. But each pattern has at least 36 fixed
@@ -193,13 +228,7 @@ fn release(code: &[u8], at: usize) -> Option<(usize, Released)> {
             let end = operand_at(if code[at + 1] == 0x0f { at + 3 } else { at + 4 })?;
             Some((skip_simple(code, end), Released::ParkingLotMutex))
         }
-        // xchg [mutex], <register>; cmp <register>, 2
-        [0x87, register, ..] => {
-            let compared = operand_at(at + 1)?;
-            let compare = [0x83, 0xf8 | register >> 3 & 7, 2];
-            let start = compared + usize::from(code.get(compared) == Some(&0x41));
-            code.get(start..)?.starts_with(&compare).then_some((start + 3, Released::StdMutex))
-        }
+        [0x87, form, ..] => Some((after_exchange(code, at, (form >> 3) & 7)?, Released::StdMutex)),
         // `parking_lot`, after a write: mov eax, 8; ...; lock cmpxchg [lock], <register>
         [0xf0, 0x48..=0x4f, 0x0f, 0xb1] if follows(&[0xb8, 8, 0, 0, 0]) => {
             Some((skip_simple(code, operand_at(at + 4)?), Released::ParkingLotRwLock))
@@ -232,12 +261,16 @@ fn positions(code: &[u8], byte: u8) -> impl Iterator<Item = usize> {
 fn search(code: &[u8], start: usize) -> Found {
     /// Unoptimised code has a compare-and-swap for each pair of orderings.
     const ORDERINGS: usize = 15;
-    let (mut jumps, mut unoptimised) = (Vec::new(), 0);
+    let (mut jumps, mut reads, mut unoptimised) = (Vec::new(), Vec::new(), 0);
     let (mut of_parking_lot, mut of_std) = (false, false);
     // Each release begins with the prefix `lock` or with `xchg`.
     for at in positions(code, 0xf0).chain(positions(code, 0x87)) {
         unoptimised += usize::from(is_unoptimised(&code[at..]));
-        let Some((at, released)) = release(code, at) else { continue };
+        let Some((at, released)) = release(code, at) else {
+            let with_jump = |(read, end)| Some((Jump::decode(&code[end..], start + end)?, read));
+            reads.extend(ReadSite::decode(code, at).and_then(with_jump));
+            continue;
+        };
         if let Some(jump) = Jump::decode(code.get(at..).unwrap_or_default(), start + at) {
             jumps.push(Jump { shared: released == Released::StdRwLock, ..jump });
             of_parking_lot |= released == Released::ParkingLotMutex;
@@ -253,7 +286,7 @@ fn search(code: &[u8], start: usize) -> Found {
         (true, false) => Some("no unlock of a std mutex was recognised in the machine code"),
         (false, false) => Some("no unlock was recognised in the machine code"),
     };
-    Found { jumps, problem }
+    Found { jumps, reads, problem }
 }
 
 /// The executable's own machine code, and its position in the file. Libraries in C, such as libc, are not part
@@ -312,6 +345,17 @@ extern "C" fn at_trap(signal: c_int, _: *mut libc::siginfo_t, context: *mut c_vo
     // SAFETY: the kernel passes the context of this thread, which continues from it.
     let registers = unsafe { &mut (*context.cast::<libc::ucontext_t>()).uc_mcontext.gregs };
     let counter = registers[libc::REG_RIP as usize] as usize;
+    let read = INSTALLED.get().and_then(|it| Some((it, it.read_at(counter - it.trap.advance)?)));
+    if let (Some((installed, (jump, read))), Some(handler)) = (read, READ_HANDLER.get()) {
+        let flags = registers[libc::REG_EFL as usize];
+        // The address of a static is relative to this place, and a backtrace must begin here.
+        registers[libc::REG_RIP as usize] = jump.at as i64;
+        if flags & ZERO != 0 && !handler(jump.at, read.lock(registers)) {
+            installed.set(jump, false);
+        }
+        registers[libc::REG_RIP as usize] = jump.leads_to(flags) as i64;
+        return;
+    }
     let found = INSTALLED.get().and_then(|it| Some((it.jump_at(counter - it.trap.advance)?, it.handler)));
     let Some((jump, handler)) = found else {
         // The program has such an instruction of its own. It ends the process, as without a handler.
@@ -340,6 +384,14 @@ pub(super) fn set(site: usize, armed: bool) {
 pub(super) fn set_all(armed: impl Fn(usize) -> bool) {
     if let Some(installed) = INSTALLED.get() {
         installed.found.jumps.iter().for_each(|jump| installed.set(jump, armed(jump.at)));
+    }
+}
+
+/// Sets the breakpoints after reads, or removes them for `None`. A process has only one handler.
+pub(super) fn set_reads(handler: Option<fn(usize, Lock) -> bool>) {
+    let armed = handler.map(|handler| READ_HANDLER.get_or_init(|| handler)).is_some();
+    if let Some(installed) = INSTALLED.get() {
+        installed.found.reads.iter().for_each(|(jump, _)| installed.set(jump, armed));
     }
 }
 
@@ -373,6 +425,9 @@ mod tests {
         assert_eq!(found(&moves), [(0x100b, false, 0x100d, 0x101d)]);
         // The mutex is taken: xor eax, eax; lock cmpxchg [rbx], cl; jne +16
         assert_eq!(found(&[0x31, 0xc0, 0xf0, 0x0f, 0xb0, 0x0b, 0x75, 0x10]), []);
+        // Regression test: xor eax, eax; xchg [rdi], eax; mov r12b, 1; cmp eax, 2; pop rbx; je +5
+        let gaps = [0x31, 0xc0, 0x87, 0x07, 0x41, 0xb4, 1, 0x83, 0xf8, 2, 0x5b, 0x74, 5];
+        assert_eq!((found(&gaps), found(&gaps[2..])), (vec![(0x100b, true, 0x100d, 0x1012)], vec![]));
         // Another register is compared.
         assert_eq!(found(&[0x87, 0x03, 0x83, 0xf9, 2, 0x74, 5]), []);
     }
@@ -438,7 +493,7 @@ mod tests {
         let original = from_file(offset, code.len()).expect("a program has a file");
         let range = code.as_ptr_range();
         let inside = |address: usize| (range.start as usize..range.end as usize).contains(&address);
-        let Found { jumps: found, problem } = search(&original, range.start as usize);
+        let Found { jumps: found, problem, .. } = search(&original, range.start as usize);
         assert_eq!(problem, None);
         assert!(found.len() > 20, "{}", found.len());
         assert!(found.iter().all(|jump| inside(jump.next) && inside(jump.target)));

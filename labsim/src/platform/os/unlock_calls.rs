@@ -13,6 +13,8 @@ use std::sync::OnceLock;
 use std::sync::atomic::Ordering::{AcqRel, Acquire, Relaxed, Release};
 use std::sync::atomic::{AtomicU8, AtomicU32, AtomicU64};
 
+use super::lock_layout::Lock;
+
 static HANDLER: OnceLock<fn(usize, bool)> = OnceLock::new();
 
 /// [`cas1`] fails for this value, so that [`install`] can see whether it is called.
@@ -107,3 +109,6 @@ pub(super) fn install(handler: fn(usize, bool), _debugged: bool) -> Option<&'sta
 pub(super) fn set(_site: usize, _armed: bool) {}
 
 pub(super) fn set_all(_armed: impl Fn(usize) -> bool) {}
+
+/// The taking of a read lock is not seen on this processor.
+pub(super) fn set_reads(_handler: Option<fn(usize, Lock) -> bool>) {}

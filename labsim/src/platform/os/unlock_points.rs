@@ -13,6 +13,7 @@ use std::cell::{Cell, RefCell};
 
 use rustc_hash::FxHashMap;
 
+use super::lock_layout::Lock;
 #[cfg(target_arch = "x86_64")]
 use super::unlock_breakpoints as machine;
 #[cfg(target_arch = "aarch64")]
@@ -65,10 +66,12 @@ impl UnlockPoints {
     }
 
     /// From now on, a thread that releases a lock at an armed site calls `handler`. It may also do so at
-    /// other sites.
-    pub(crate) fn watch(&self, handler: Handler) {
+    /// other sites. A thread that takes a read lock calls `at_read`, until that returns false for the site.
+    pub(crate) fn watch(&self, handler: Handler, at_read: fn(usize, Lock) -> bool) {
         if !self.in_use.replace(true) {
             self.problem.set(machine::install(handler, self.debugged));
+            // Signals are slow under a debugger, and the run is the same without these.
+            machine::set_reads((!self.debugged).then_some(at_read));
         }
     }
 
@@ -80,6 +83,7 @@ impl UnlockPoints {
     /// Disarms all sites at the end of a run.
     pub(crate) fn end() {
         machine::set_all(|_| false);
+        machine::set_reads(None);
     }
 
     /// Whether the sites that no thread has reached are armed.

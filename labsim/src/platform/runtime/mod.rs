@@ -4,7 +4,7 @@
 //! waits, switches or ends the run through [`runtime_ops`], and [`scope`] offers this to the crate's public
 //! functions. The other files find out why a run is stuck: [`lock_holders`], [`deadlock`], [`watchdog`] and
 //! [`diagnosis`]. [`blocking_holds`] finds threads that wait while they hold a lock, and [`foreign_wakes`]
-//! threads that several nodes share.
+//! threads that several nodes share. [`nested_reads`] finds read locks that a thread takes twice.
 
 mod blocking_holds;
 mod deadlock;
@@ -12,6 +12,7 @@ pub(super) mod debugger;
 pub(super) mod diagnosis;
 mod foreign_wakes;
 mod lock_holders;
+mod nested_reads;
 pub(super) mod runtime_ops;
 pub(super) mod scope;
 pub(super) mod state;

@@ -12,6 +12,7 @@ use super::state::{Ending, Runtime, Waits};
 use super::thread::Thread;
 use super::{diagnosis, watchdog};
 use crate::platform::os::handover::Kind;
+use crate::platform::os::lock_layout::Lock;
 use crate::platform::os::{backtrace, raw};
 use crate::sim::ids::{Nanos, NodeId, ThreadId};
 use crate::sim::policy::Points;
@@ -109,6 +110,7 @@ impl Inside {
     pub(crate) fn before_wake(&self, futex: usize) {
         let runtime = self.runtime();
         runtime.lock_holders.update_at_wake(&runtime.scheduler, self.thread.id, futex);
+        runtime.nested_reads.wake(futex);
         // In a copy of the run, the waiting threads cannot be resumed.
         if runtime.end_of_copy.get().is_none() {
             let threads = Threads { scheduler: &runtime.scheduler, stack_of: &|id| self.stack_of(id) };
@@ -166,7 +168,7 @@ impl Inside {
 
     /// From now on, threads whose nodes stall may also stall where they release a lock that no thread waits for.
     pub(crate) fn watch_unlocks(&self) {
-        self.runtime().unlock_points.watch(at_unlock);
+        self.runtime().unlock_points.watch(at_unlock, at_read);
     }
 
     /// Called when the thread has released a lock at this site.
@@ -248,6 +250,7 @@ impl Inside {
     fn next(&self) -> &'static Thread {
         let runtime = self.runtime();
         runtime.note_progress();
+        runtime.nested_reads.end_turn(self.thread.id);
         if runtime.watches {
             runtime.lock_holders.update(self.thread.id);
         }
@@ -433,6 +436,11 @@ fn at_unlock(site: usize, shared: bool) {
     if let Some(inside) = Inside::enter() {
         inside.unlocked(site, shared);
     }
+}
+
+/// Called in a signal handler when the thread has taken a read lock. Returns whether the site stays armed.
+fn at_read(site: usize, lock: Lock) -> bool {
+    Inside::enter().is_none_or(|inside| inside.runtime().nested_reads.read(inside.thread.id, site, lock))
 }
 
 #[cfg(test)]

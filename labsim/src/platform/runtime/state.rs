@@ -15,6 +15,7 @@ use super::blocking_holds::BlockingHolds;
 use super::deadlock::DeadlockSearch;
 use super::foreign_wakes::ForeignWakes;
 use super::lock_holders::LockHolders;
+use super::nested_reads::NestedReads;
 use super::thread::Thread;
 use crate::platform::os::carrier::Idle;
 use crate::platform::os::handover::Kind;
@@ -84,6 +85,7 @@ pub(crate) struct Runtime {
     pub(crate) lock_holders: LockHolders,
     pub(crate) blocking_holds: BlockingHolds,
     pub(crate) foreign_wakes: ForeignWakes,
+    pub(crate) nested_reads: NestedReads,
     /// Whether the holders of any locks are tracked.
     pub(crate) watches: bool,
     pub(crate) unlock_points: UnlockPoints,
@@ -139,6 +141,7 @@ impl Runtime {
             lock_holders: LockHolders::new(locks.unwrap_or_default()),
             blocking_holds: BlockingHolds::default(),
             foreign_wakes: ForeignWakes::default(),
+            nested_reads: NestedReads::default(),
             watches: locks.is_some_and(|locks| !locks.is_empty()),
             unlock_points: UnlockPoints::new(debugged),
             deadlock_search: locks.filter(|_| options.deadlocks).map(|_| DeadlockSearch::new()),
