@@ -26,6 +26,14 @@ pub enum Bug {
     ForgetsVote,
     /// A change of the members does not look at the waiting reads.
     ChangeIgnoresReads,
+    /// A leader deletes its uncommitted entries when a call is lost.
+    TakesEntriesBack,
+    /// A follower stores entries without comparing the term of the entry before them.
+    IgnoresPreviousTerm,
+    /// A service keeps its old state when it gets the leader's snapshot.
+    IgnoresSnapshot,
+    /// A leader answers a read at once with its commit index.
+    ReadsWithoutMajority,
 }
 
 /// A request, and its reply once the callee has handled it.
@@ -114,7 +122,7 @@ impl Server {
     /// Runs one rule, and returns the request or reply that it sends.
     pub(crate) fn step(&mut self, input: Input, now: Instant) -> Option<Call> {
         let core = &mut self.core;
-        let caller = core.me;
+        let (caller, bug) = (core.me, self.setup.bug);
         let mut output = None;
         match input {
             Input::ElectionTimeout if core.is_leader() => {}
@@ -123,6 +131,9 @@ impl Server {
                 output = self.request(callee, now).map(|rpc| Call { caller, callee, rpc })
             }
             Input::Receive(call) => output = self.receive(call, now),
+            Input::Lose(_) if bug == Some(Bug::TakesEntriesBack) && core.is_leader() => {
+                core.log.truncate_from(core.commit_index + 1);
+            }
             Input::Lose(Call { callee, rpc, .. }) => match rpc {
                 Rpc::Append(_, sent, _) => core.handle_append_entries_lost(callee, sent),
                 Rpc::Snapshot(args, _) => core.handle_install_snapshot_lost(callee, args.term, now),
@@ -134,7 +145,12 @@ impl Server {
             }
             Input::Read => {
                 let (answer, index) = oneshot::channel();
-                self.new_read = core.begin_read(answer).is_ok().then_some(index);
+                let has_begun = if bug == Some(Bug::ReadsWithoutMajority) && core.is_leader() {
+                    answer.send(core.commit_index).is_ok()
+                } else {
+                    core.begin_read(answer).is_ok()
+                };
+                self.new_read = has_begun.then_some(index);
             }
             Input::Restart => *self = Server::boot(caller, self.setup.clone(), self.disk.fork(), now),
             Input::Snapshot => {
@@ -174,6 +190,9 @@ impl Server {
         match &mut call.rpc {
             Rpc::Vote(args, reply @ None) => *reply = Some(core.handle_request_vote(args, now)),
             Rpc::Append(args, _, reply @ None) => {
+                if self.setup.bug == Some(Bug::IgnoresPreviousTerm) && !args.entries.is_empty() {
+                    args.prev_log_term = core.log.term_at(args.prev_log_index).unwrap_or_default();
+                }
                 *reply = Some(core.handle_append_entries(std::mem::take(args), now));
             }
             Rpc::Snapshot(args, reply @ None) => {
@@ -218,6 +237,7 @@ impl Server {
         self.storage.save_changes(core);
         while let Some(next) = core.next_to_apply() {
             match next {
+                ToApply::Snapshot { .. } if self.setup.bug == Some(Bug::IgnoresSnapshot) => {}
                 ToApply::Snapshot { .. } => self.applied = restore(&self.storage),
                 ToApply::Commands { commands, .. } => self.applied.extend(commands),
             }

@@ -42,3 +42,15 @@ fn random_walks_keep_the_properties_and_use_every_feature() {
 fn random_walks_find_a_read_that_hangs_after_a_change() {
     assert_eq!(walks(Some(Bug::ChangeIgnoresReads)).unwrap_err().property, Property::ReadsEnd);
 }
+
+#[test]
+fn the_checks_of_logs_states_and_reads_each_find_a_bug() {
+    for (bug, property) in [
+        (Bug::TakesEntriesBack, Property::LeaderAppendOnly),
+        (Bug::IgnoresPreviousTerm, Property::LogMatching),
+        (Bug::IgnoresSnapshot, Property::StateMachineSafety),
+        (Bug::ReadsWithoutMajority, Property::ReadsAreCurrent),
+    ] {
+        assert_eq!(walks(Some(bug)).err().map(|found| found.property), Some(property), "{bug:?}");
+    }
+}
