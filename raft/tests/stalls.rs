@@ -326,12 +326,16 @@ fn stalled_answers_2B() {
             cfg.set_drift(leader, -750_000);
             [a, b, c].iter().for_each(|&server| cfg.connect(server));
             cfg.set_drift(a, 2_000_000);
-            cfg.wait_for_leader(Duration::from_secs(2), |server| server != leader);
+            pre_vote::favour(stage, a, || {
+                cfg.wait_for_leader(Duration::from_secs(2), |server| server != leader)
+            });
             cfg.one_retry(format!("instead {round}"), 4);
             cfg.phase(format!("round {round}: server {leader} leads again, without server {friend}"));
             cfg.set_drift(leader, 2_000_000);
             [a, b, c].iter().for_each(|&server| cfg.set_drift(server, -500_000));
-            cfg.wait_for_leader(Duration::from_secs(2), |server| server == leader);
+            pre_vote::favour(stage, leader, || {
+                cfg.wait_for_leader(Duration::from_secs(2), |server| server == leader)
+            });
             cfg.disconnect(b);
             cfg.disconnect(c);
             for number in 0..40 {

@@ -1,7 +1,8 @@
 //! Gets a real RequestVote from a candidate that would lose its pre-vote (thesis, section 9.6).
 //!
 //! A server whose log is out of date fails the pre-vote, so it never asks for a vote that must be denied. But
-//! the voter's log may grow between the pre-vote and the vote. These two steps create that moment.
+//! the voter's log may grow between the pre-vote and the vote. `nominate` and `campaign` create
+//! that moment.
 
 use std::time::Duration;
 
@@ -33,6 +34,22 @@ pub(crate) fn campaign(cfg: &Config, stage: &Stage, candidate: usize, voter: usi
         cfg.sleep(Duration::from_millis(20));
         let term = |server| cfg.state(server).map(|state| state.term);
         term(voter) == term(candidate)
+    })
+}
+
+/// Lets `candidate` depose a healthy leader while `f` runs. Without a pre-vote, a fast clock is enough.
+/// With one, the voters must miss their leader too, and must not stand themselves.
+pub(crate) fn favour<T>(stage: &Stage, candidate: usize, f: impl FnOnce() -> T) -> T {
+    if !stage.has_pre_vote() {
+        return f();
+    }
+    let names = Names::of([("C", candidate)]);
+    stage.temporarily(|| {
+        for kind in ["append", "pre-vote"] {
+            stage.rule(pattern(&format!("{kind} * -> *")), &names, LOST);
+            stage.rule(pattern(&format!("{kind} C -> *")), &names, Fate::Deliver);
+        }
+        f()
     })
 }
 
