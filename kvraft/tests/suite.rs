@@ -23,5 +23,6 @@ mod lab_3b;
 mod late;
 mod load;
 mod misuse;
+mod mixed_faults;
 mod reads;
 mod targeted;

@@ -6,6 +6,7 @@ mod agreement;
 mod links;
 mod probe;
 mod requests;
+mod tenure;
 
 use std::ops::{Deref, Range};
 use std::sync::Arc;
@@ -13,6 +14,7 @@ use std::time::Duration;
 
 use labnode::membership::Members;
 use labrpc::{Faults, Network, NetworkOptions};
+use labswarm::{Fault, Swarm};
 use labtest::events::raft_decoder;
 use labtest::{Applier, Cluster, Node, NodeContext, Run, TestName};
 use parking_lot::Mutex;
@@ -21,6 +23,7 @@ use raft::{Raft, RaftClient, RaftService, State};
 #[allow(unused_imports, reason = "a solution with all four functions needs no stand-in")]
 use crate::contract::{self, NotWritten};
 use links::Links;
+use tenure::Tenures;
 
 /// Time for a few heartbeats, in which a leader's news reaches its followers.
 pub(crate) const HEARTBEATS: Duration = Duration::from_millis(300);
@@ -49,6 +52,7 @@ pub(crate) struct Config {
     initial: Members,
     /// Each configuration that a leader has accepted, with its index. Not all of them are committed.
     accepted: Mutex<Vec<(u64, Members)>>,
+    tenures: Arc<Tenures>,
     pub(crate) links: Links,
 }
 
@@ -63,7 +67,7 @@ impl Deref for Config {
 
 /// A living server: the peer, and the service that takes the peer's applied commands.
 #[derive(Clone)]
-struct Server {
+pub(crate) struct Server {
     raft: Raft,
     applier: Arc<Applier>,
 }
@@ -108,9 +112,19 @@ impl Config {
         cluster.watch(raft_decoder!(raft));
         cluster.set_initial_members(&initial);
         let links = Links::of(cluster.network());
+        let tenures = Arc::new(Tenures::default());
+        cluster.network().observe(tenures.clone());
         (0..peers).for_each(|server| cluster.start(server));
         (0..peers).for_each(|server| cluster.connect(server));
-        Config { run: run.clone(), cluster, initial, accepted: Mutex::default(), links }
+        Config { run: run.clone(), cluster, initial, accepted: Mutex::default(), tenures, links }
+    }
+
+    /// The engine of faults. It takes the place of [`Config::links`].
+    pub(crate) fn swarm(&self) -> Swarm<'_, Server> {
+        let faults = Fault::USUAL.iter().copied().filter(|&fault| fault != Fault::UnreachableGroup);
+        let mut swarm = Swarm::new(self, &self.cluster, &Vec::from_iter(faults));
+        swarm.crash_with(|server| self.crash(&[server]), |server| self.restart(&[server]));
+        swarm
     }
 
     /// All possible servers.
@@ -120,11 +134,6 @@ impl Config {
 
     pub(crate) fn is_alive(&self, server: usize) -> bool {
         self.cluster.node(server).is_some()
-    }
-
-    /// The term of a server, if it says that it leads.
-    pub(crate) fn leads(&self, server: usize) -> Option<u64> {
-        self.cluster.state(server).filter(|state| state.is_leader).map(|state| state.term)
     }
 
     /// Connects the servers of each side with each other only. A server on no side is cut off.

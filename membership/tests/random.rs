@@ -1,11 +1,12 @@
-//! Random changes and transfers, with crashes, partitions and snapshots. The oracles judge every event.
+//! Random mixes of changes, transfers, snapshots and faults. The oracles judge every event.
 
 use std::time::Duration;
 
 use labnode::membership::MemberChange::{Add, Remove};
 use labrpc::Faults;
+use labswarm::Moment;
 use rand::RngExt;
-use rand::rngs::StdRng;
+use rand::seq::{IndexedRandom, IteratorRandom};
 
 use crate::config::{Config, members_test};
 
@@ -24,53 +25,53 @@ fn random_changes_unreliable_2E() {
 }
 
 fn churn(cfg: &Config, faults: Faults) {
-    let mut random = cfg.rng("test");
-    cfg.set_faults(faults);
-    for round in 0..cfg.rounds(6) {
-        cfg.phase(format!("round {round}: change the members during faults"));
-        for step in 0..30 {
-            for server in cfg.all() {
-                if cfg.start(server, &format!("{round}.{step} to {server}")).is_some() {
-                    ask(cfg, server, &mut random);
-                }
-                cfg.check_configuration(server);
-            }
-            disturb(cfg, &mut random);
-            // Short pauses let a fault hit a change in progress, and long ones allow for an election.
-            let longest_ms = if random.random_ratio(1, 4) { 600 } else { 40 };
-            cfg.sleep(Duration::from_millis(random.random_range(0..longest_ms)));
-        }
-        cfg.phase(format!("round {round}: all servers run, members or not, and the members agree"));
-        cfg.restart(&Vec::from_iter(cfg.all().filter(|&server| !cfg.is_alive(server))));
-        cfg.heal();
-        cfg.agree(&format!("end of round {round}"));
+    let mut swarm = cfg.swarm();
+    swarm.action("add or remove a server", |moment| {
+        ask_leader(cfg, moment, |leader, other| resize(cfg, leader, other))
+    });
+    swarm.action("remove the leader", |moment| {
+        ask_leader(cfg, moment, |leader, other| match cfg.members(leader).len() {
+            ..3 => cfg.try_change(leader, Add(other)).is_ok(),
+            _ => cfg.try_change(leader, Remove(leader)).is_ok(),
+        })
+    });
+    swarm.action("transfer", |moment| {
+        ask_leader(cfg, moment, |leader, other| cfg.try_transfer(leader, other).is_ok())
+    });
+    swarm.action("snapshot", |moment| {
+        let server = moment.awake.choose(moment.random).inspect(|&&server| cfg.snapshot(server));
+        ask_leader(cfg, moment, |_, _| false);
+        server.is_some()
+    });
+    for round in swarm.rounds(6) {
+        cfg.set_faults(faults.clone());
+        swarm.storm(Duration::from_secs(2));
+        cfg.wait_for_resignations(&swarm.awake());
+        let possible = cfg.possible_configurations();
+        let core = swarm.keep_core(|core| {
+            possible
+                .iter()
+                .all(|members| 2 * core.iter().filter(|it| members.contains(it)).count() > members.len())
+        });
+        cfg.agree_among(&core, &format!("end of round {round}"));
+        swarm.finish();
     }
+    cfg.agree("by all members");
 }
 
-/// Asks a leader for a change or a transfer. It may refuse, and the oracles object if it accepts too early.
-fn ask(cfg: &Config, leader: usize, random: &mut StdRng) {
-    let (server, members) = (random.random_range(cfg.all()), cfg.members(leader));
-    if random.random_ratio(1, 10) {
-        let _ = cfg.try_transfer(leader, server);
-    } else if !members.contains(&server) {
-        let _ = cfg.try_change(leader, Add(server));
-    } else if members.len() > 3 || random.random_ratio(1, 3) {
-        let _ = cfg.try_change(leader, Remove(server));
+/// Checks all servers, and gives each leader a command. Then calls `request` with one leader and a random server. The
+/// leader may refuse, and the harness objects if it accepts too early.
+fn ask_leader(cfg: &Config, moment: Moment<'_>, request: impl Fn(usize, usize) -> bool) -> bool {
+    let leaders = cfg.leaders_among(moment.awake);
+    moment.awake.iter().for_each(|&server| cfg.check_configuration(server));
+    for &leader in &leaders {
+        cfg.start(leader, &format!("{} ms to {leader}", cfg.elapsed().as_millis()));
     }
+    let other = moment.random.random_range(cfg.all());
+    leaders.into_iter().choose(moment.random).is_some_and(|leader| request(leader, other))
 }
 
-fn disturb(cfg: &Config, random: &mut StdRng) {
-    let server = random.random_range(cfg.all());
-    match random.random_range(0..20) {
-        0 => cfg.crash(&[server]),
-        1 => {
-            let (one, other): (Vec<usize>, Vec<usize>) = cfg.all().partition(|_| random.random_bool(0.5));
-            cfg.partition(&[&one, &other]);
-        }
-        2..5 => cfg.heal(),
-        5 => cfg.restart(&[server]),
-        6..11 => cfg.snapshot(server),
-        _ if !cfg.is_alive(server) => cfg.restart(&[server]),
-        _ => {}
-    }
+fn resize(cfg: &Config, leader: usize, server: usize) -> bool {
+    let is_member = cfg.members(leader).contains(&server);
+    server != leader && cfg.try_change(leader, if is_member { Remove(server) } else { Add(server) }).is_ok()
 }

@@ -17,4 +17,5 @@ mod config;
 mod configurations;
 mod contract;
 mod lab_4a;
+mod mixed_faults;
 mod targeted;

@@ -21,7 +21,7 @@ use labkit::shards::{self, Configurations, Contract};
 use labkit::{ClerkHistory, Endpoint, Groups, Setup, Testbed, Watchdog, kv, raft_decoder};
 pub(crate) use labkit::{NO_SNAPSHOTS, Net};
 use labnode::State;
-use labrpc::{Client, Fate, Faults, Notice};
+use labrpc::{Client, Faults};
 use labtest::{Node, NodeContext, Rule, Run, Task, TestName, rules};
 use linearizability::models::{KvInput, KvStore};
 use parking_lot::Mutex;
@@ -324,15 +324,6 @@ impl Config {
             self.fail_under(&rules::NO_AGREEMENT, format!("group {id} elected no leader within about 5 s"))
         };
         leader
-    }
-
-    /// Loses all messages between the controller and its callers without notice, until the next
-    /// [`decide`](Config::decide).
-    pub(crate) fn silence_controller(&self) {
-        self.note("the controller is silent");
-        self.decide_for(Fate::Drop(Notice::ByTimeout), |letter| {
-            (letter.from == End::Controller) != (letter.to == End::Controller)
-        });
     }
 
     /// Cuts a server off from the others of its group, but not from clerks and other groups.

@@ -16,3 +16,4 @@ mod contract;
 mod lab_4c;
 mod lab_kv4;
 mod load;
+mod mixed_faults;

@@ -9,7 +9,9 @@ mod controller;
 mod message_control;
 mod probe;
 mod published;
+mod swarm;
 
+use std::collections::BTreeMap;
 use std::ops::{Deref, Range};
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,12 +24,14 @@ pub(crate) use labkit::{NO_SNAPSHOTS, Net};
 use labnode::State;
 use labrpc::Client;
 use labtest::{Node, NodeContext, Run, Task, TestName, rules};
+use parking_lot::Mutex;
 use raft::{Raft, RaftClient, RaftService};
 
-pub(crate) use controller::Background;
 use controller::Controllers;
+pub(crate) use controller::{Background, TestController};
 use message_control::Traffic;
 pub(crate) use message_control::{Counted, Resume};
+pub(crate) use swarm::{random_successor, server_names};
 
 /// The server that stores the configurations.
 const STORE: usize = 0;
@@ -109,6 +113,8 @@ pub(crate) struct Config {
     clerks: TestClerks,
     controllers: Arc<Controllers>,
     traffic: Arc<Traffic>,
+    /// The ids of groups that run under another id than their own.
+    aliases: Arc<Mutex<BTreeMap<Gid, Gid>>>,
 }
 
 /// Tests use the test bed directly for servers and links, and its run for phases, checks and time.
@@ -128,13 +134,14 @@ pub(crate) enum Server {
 }
 
 impl Server {
-    fn new(context: NodeContext, limit: Option<usize>) -> Server {
+    fn new(context: NodeContext, limit: Option<usize>, alias: Option<Gid>) -> Server {
         if context.me == STORE {
             return Server::Store(KvServer::new());
         }
         let gid = group_of(context.me);
         let peers = context.peers[members(gid)].iter().cloned().map(RaftClient::new).collect();
-        let group = Group::new(peers, gid, context.me - members(gid).start, context.disk, limit);
+        let group =
+            Group::new(peers, alias.unwrap_or(gid), context.me - members(gid).start, context.disk, limit);
         let raft = group.raft();
         Server::Member(group, raft)
     }
@@ -166,10 +173,21 @@ impl Config {
     fn new(run: &Run, name: TestName, net: Net, groups: usize, limit: Option<usize>) -> Config {
         let setup =
             Setup { decoder: raft_decoder!(raft), ..Setup::in_groups(Groups::new(&LAYOUT[..=groups]), net) };
-        let testbed = Testbed::new(run, setup, move |context| Server::new(context, limit));
+        let aliases: Arc<Mutex<BTreeMap<Gid, Gid>>> = Arc::default();
+        let shared = aliases.clone();
+        let testbed = Testbed::new(run, setup, move |context| {
+            let alias = shared.lock().get(&group_of(context.me)).copied();
+            Server::new(context, limit, alias)
+        });
         testbed.start_server(STORE);
         let clerks = TestClerks::new(&testbed, name);
-        Config { clerks, controllers: Controllers::new(&testbed), traffic: Traffic::watch(&testbed), testbed }
+        Config {
+            clerks,
+            controllers: Controllers::new(&testbed),
+            traffic: Traffic::watch(&testbed),
+            testbed,
+            aliases,
+        }
     }
 
     pub(crate) fn sleep_ms(&self, ms: u64) {
@@ -272,6 +290,12 @@ impl Config {
     pub(crate) fn start_group(&self, gid: Gid) {
         self.note(format!("group {gid} starts"));
         members(gid).for_each(|server| self.start_server(server));
+    }
+
+    /// Starts a group for the first time, and tells its servers that their id is `alias`.
+    pub(crate) fn start_group_as(&self, gid: Gid, alias: Gid) {
+        self.aliases.lock().insert(gid, alias);
+        self.start_group(gid);
     }
 
     /// Crashes all servers of a group. Their disks stay.

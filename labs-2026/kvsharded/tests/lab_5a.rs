@@ -70,7 +70,7 @@ fn delete_basic_5A() {
     }
     sharded_test(Net::Near, 2, Some(LIMIT), |cfg| {
         let mut clerk = cfg.clerk();
-        Keys::sixty(&mut clerk, 1000);
+        let keys = Keys::sixty(&mut clerk, 1000);
         let before = fresh_snapshot(cfg, &mut clerk, 1);
         cfg.join(2);
         let (old, new) = (fresh_snapshot(cfg, &mut clerk, 1), fresh_snapshot(cfg, &mut clerk, 2));
@@ -81,6 +81,7 @@ fn delete_basic_5A() {
                  snapshots have {old} and {new} bytes: a group must drop the keys of a deleted shard"
             )
         });
+        keys.without_first().check(&mut clerk);
     });
 }
 

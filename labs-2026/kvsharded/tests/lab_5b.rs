@@ -50,6 +50,26 @@ pub(crate) fn replace_stuck_controller(cfg: &Config) -> Background {
     stuck
 }
 
+/// Like [`replace_stuck_controller`] in even rounds. In odd ones, the group goes down at a random moment of the change.
+#[track_caller]
+pub(crate) fn replace_controller(cfg: &Config, round: usize) -> Background {
+    if round % 2 == 0 {
+        return replace_stuck_controller(cfg);
+    }
+    let new = cfg.toggled(&cfg.latest(), 2);
+    cfg.phase("group 2 goes down during a change, and the controller is cut off");
+    let old = cfg.begin_change(&new);
+    old.wait_for_first_move();
+    cfg.sleep_ms(cfg.random_below(400));
+    cfg.shut_down_group(2);
+    cfg.sleep_ms(500);
+    old.cut_off();
+    cfg.phase("group 2 is back, and a new controller takes over");
+    cfg.start_group(2);
+    check_recovered(cfg, &new);
+    old
+}
+
 /// Fails unless a new controller finishes the change to `new`, for which another one has called a group.
 #[track_caller]
 pub(crate) fn check_recovered(cfg: &Config, new: &Configuration) {
@@ -73,8 +93,8 @@ fn recover_controller_5B() {
         let mut keys = Keys::in_shards(&mut clerk, 0..SHARDS);
         cfg.phase("a new controller finds nothing to do");
         cfg.controller().init_controller();
-        for _ in 0..5 {
-            replace_stuck_controller(cfg);
+        for round in 0..5 {
+            replace_controller(cfg, round);
             keys.check_and_write(&mut clerk);
         }
     });

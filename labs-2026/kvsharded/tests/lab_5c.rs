@@ -2,10 +2,13 @@
 
 use kvsharded::{ConfigError, Gid, SHARDS};
 use labkit::Workers;
+use labkit::mixed_faults::STORM;
+use labswarm::Operation;
 use labtest::rules;
+use rand::rngs::StdRng;
 
-use crate::config::{Config, Net, SNAPSHOTS, sharded_test};
-use crate::lab_5b::replace_stuck_controller;
+use crate::config::{Config, Net, SNAPSHOTS, TestController, random_successor, sharded_test};
+use crate::lab_5b::{replace_controller, replace_stuck_controller};
 use crate::load::{Keys, Writers};
 
 /// Starts four controllers. Each keeps adding and removing one of the groups 2 to 5, and returns the highest
@@ -15,8 +18,10 @@ fn start_rivals(cfg: &Config) -> Workers<u64> {
     cfg.phase("four controllers compete: each adds and removes a group of its own");
     let clone = cfg.clone();
     Workers::start(cfg, "rival", 4, move |rival, stop| {
-        let (mut controller, mut highest) = (clone.controller(), 0);
+        let mut highest = 0;
         while !stop.is_requested() {
+            let mut controller = clone.controller();
+            controller.init_controller();
             let new = clone.toggled(&controller.query(), 2 + rival as Gid);
             highest = new.num;
             match controller.change_config_to(&new) {
@@ -76,8 +81,8 @@ fn partition_recovery(cfg: &Config, rounds: usize, clerks: usize) {
     let mut clerk = cfg.clerk();
     let mut keys = Keys::in_shards(&mut clerk, 0..SHARDS);
     let writers = Writers::start(cfg, clerks);
-    for _ in 0..rounds {
-        let old = replace_stuck_controller(cfg);
+    for round in 0..rounds {
+        let old = replace_controller(cfg, round);
         keys.check_and_write(&mut clerk);
         cfg.phase("the old controller is back");
         old.reconnect();
@@ -133,18 +138,33 @@ fn group_is_gone_5C() {
     });
 }
 
-/// Controllers compete, clerks write, messages are lost, and leaders crash.
+/// The operations of a controller that has rivals.
+const RIVAL_OPERATIONS: &[Operation<(Config, TestController)>] = &[
+    ("compete for a change", |(_, controller), random| compete_at_random(controller, random)),
+    ("a new controller takes over", |(cfg, controller), random| {
+        *controller = cfg.controller();
+        controller.init_controller();
+        compete_at_random(controller, random);
+    }),
+];
+
+fn compete_at_random(controller: &mut TestController, random: &mut StdRng) {
+    let new = random_successor(&controller.query(), random);
+    let result = controller.change_config_to(&new);
+    if !matches!(result, Err(ConfigError::Superseded(_))) {
+        controller.check_result(result, Ok(()), "a controller that loses returns `Superseded`");
+    }
+}
+
+/// Controllers compete and clerks write, in random mixes of faults.
 #[test]
 fn all_at_once_5C() {
-    sharded_test(Net::Unreliable, 5, SNAPSHOTS, |cfg| {
-        let (writers, rivals) = (Writers::start(cfg, 5), start_rivals(cfg));
-        for _ in 0..cfg.rounds(8) {
-            let leader = cfg.wait_for_leader(1 + cfg.random_below(5));
-            leader.inspect(|&server| cfg.shut_down(server));
-            cfg.sleep_ms(500 + cfg.random_below(500));
-            leader.inspect(|&server| cfg.start_server(server));
-        }
-        stop_rivals(cfg, rivals);
-        writers.stop(cfg);
+    sharded_test(Net::Near, 3, SNAPSHOTS, |cfg| {
+        let mut swarm = cfg.swarm();
+        (0..3).for_each(|_| _ = swarm.client((cfg.clone(), cfg.controller()), RIVAL_OPERATIONS));
+        swarm.rounds(3).for_each(|_| swarm.round(STORM));
+        cfg.ask_all_replicas();
+        cfg.phase("all rivals have returned, so the next number is free");
+        cfg.change(&random_successor(&cfg.latest(), &mut cfg.rng("last change")));
     });
 }

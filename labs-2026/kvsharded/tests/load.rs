@@ -52,6 +52,12 @@ impl Keys {
         Keys { keys: self.keys.iter().filter(|key| selects(shard_of(key))).cloned().collect(), ..*self }
     }
 
+    /// The keys except the first of each shard.
+    pub(crate) fn without_first(mut self) -> Keys {
+        self.keys.retain(|key| *key != Keys::first_of(shard_of(key)));
+        self
+    }
+
     pub(crate) fn len(&self) -> usize {
         self.keys.len()
     }

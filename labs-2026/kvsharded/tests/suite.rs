@@ -20,4 +20,5 @@ mod lab_5a;
 mod lab_5b;
 mod lab_5c;
 mod load;
+mod mixed_faults;
 mod targeted;

@@ -13,7 +13,7 @@ use labkit::versioned::{self, TestClerk, TestClerks};
 use labkit::{MessageControl, Setup, Testbed, versioned_store};
 use labtest::{Node, Probe, Run, TestName};
 
-pub(crate) use locks::{Answers, Locks};
+pub(crate) use locks::{Answers, Locks, TestLock};
 
 /// Number of seeds for each test, unless the environment sets another.
 const SEEDS: u32 = 10;

@@ -5,6 +5,7 @@ use std::time::Duration;
 use kvsingle::{Clerk, KvClient, MAX_KEY_BYTES, MAX_VALUE_BYTES};
 use labkit::Workers;
 use labkit::versioned::{Tally, keep_writing, scenarios};
+use labtest::rules;
 
 use crate::config::{Config, Net, server_test};
 
@@ -23,16 +24,22 @@ fn too_large_KV2() {
 /// Of all clerks that put at one version, one succeeds.
 #[test]
 fn put_concurrent_reliable_KV2() {
-    server_test(Net::Reliable, |cfg| compete(cfg, Duration::from_secs(1)));
+    server_test(Net::Reliable, |cfg| {
+        if compete(cfg, Duration::from_secs(1)).uncertain() > 0 {
+            let text =
+                "a put returned `Maybe`, although no message was lost: wait at least 100 ms for an answer";
+            cfg.fail_if_virtual(&rules::CLERKS_ANSWERED, text);
+        }
+    });
 }
 
 /// Like `put_concurrent_reliable_KV2`, while messages are lost.
 #[test]
 fn put_concurrent_unreliable_KV2() {
-    server_test(Net::Unreliable, |cfg| compete(cfg, Duration::from_secs(2)));
+    server_test(Net::Unreliable, |cfg| drop(compete(cfg, Duration::from_secs(2))));
 }
 
-fn compete(cfg: &Config, length: Duration) {
+fn compete(cfg: &Config, length: Duration) -> Tally {
     cfg.phase("ten clerks compete for one key");
     let clone = cfg.clone();
     let workers = Workers::start(cfg, "worker", 10, move |_, stop| {
@@ -42,6 +49,7 @@ fn compete(cfg: &Config, length: Duration) {
     let tally: Tally = workers.finish().into_iter().sum();
     cfg.phase("the version counts the puts that took effect");
     tally.check(&mut cfg.clerk());
+    tally
 }
 
 /// The server remembers nothing about its clients.

@@ -14,4 +14,5 @@ static ALLOC: labtest::Alloc = labtest::Alloc;
 mod config;
 mod contract;
 mod lock;
+mod mixed_faults;
 mod store;

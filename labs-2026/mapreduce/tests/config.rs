@@ -15,6 +15,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use labrpc::{Client, Faults, Network, NetworkOptions};
+use labswarm::{Fault, Swarm};
 use labtest::events::{Content, Endpoint};
 use labtest::{Cluster, Node, NodeContext, Run, TestName};
 use mapreduce::{Coordinator, CoordinatorClient, CoordinatorService};
@@ -52,7 +53,7 @@ impl Deref for Job {
 }
 
 #[derive(Clone)]
-enum Server {
+pub(crate) enum Server {
     Coordinator(Coordinator),
     /// A worker's connection to the coordinator.
     Worker(Client),
@@ -154,13 +155,29 @@ impl Job {
         self.wait_until(limit, || self.shared.state(|state| state.is_done).then_some(())).is_some()
     }
 
-    /// Waits until the job is done and all workers have returned, and checks the output.
+    /// The engine of faults for a job that has started. Only workers fail.
+    pub(crate) fn swarm(&self) -> Swarm<'_, Server> {
+        use Fault::{Copies, Crash, Freeze, GroupCrash, Isolation, LateKind, Loss, LostKind};
+        let faults = [Crash, GroupCrash, Freeze, Isolation, Loss, LostKind, LateKind, Copies];
+        let mut swarm = Swarm::new(self, &self.cluster, &faults);
+        swarm.spare(COORDINATOR);
+        swarm.crash_with(|worker| self.cluster.cut_power(worker), |worker| self.start_worker(worker));
+        swarm
+    }
+
+    /// Waits until the coordinator says that the job is done.
     #[track_caller]
-    pub(crate) fn finish(&self) {
+    pub(crate) fn wait_for_end(&self) {
         self.check(self.is_done_within(PATIENCE), || {
             let why = self.shared.check_outputs().err().unwrap_or("the output is complete".into());
             format!("`done` is still false after {} s: {why}", PATIENCE.as_secs())
         });
+    }
+
+    /// Waits until the job is done and all workers have returned, and checks the output.
+    #[track_caller]
+    pub(crate) fn finish(&self) {
+        self.wait_for_end();
         self.phase("the job is done, and the workers return");
         self.calm();
         let stalls = self.shared.state(|state| state.journal.end_of_stalls()).saturating_sub(self.elapsed());

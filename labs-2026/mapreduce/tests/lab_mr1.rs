@@ -1,10 +1,15 @@
 //! Lab MR1: jobs without faults, and with random ones.
 
+use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use labrpc::Faults;
-use labtest::seconds;
+use labtest::{seconds, shielded};
+use parking_lot::Mutex;
 use rand::RngExt;
+use rand::rngs::StdRng;
+use rand::seq::IndexedRandom;
 
 use crate::config::{Event, Fate, INPUTS, Job, N_REDUCE, Point, Workload, job_test};
 
@@ -204,17 +209,67 @@ fn unreliable_MR1() {
     });
 }
 
+/// The stalls that the mix of `all_faults_MR1` has planned.
+#[derive(Default)]
+struct Stalls {
+    /// Each applies to the next worker that reaches its point.
+    once: BTreeMap<Point, Duration>,
+    /// Every attempt of this task takes longer than the coordinator waits.
+    slow_task: Option<Point>,
+}
+
 #[test]
 fn all_faults_MR1() {
     job_test(Workload::indexer, 5, |job| {
-        job.phase("workers crash or stall for up to 25 s, in tasks and in files, and messages are lost");
-        job.set_faults(bad_network());
-        let mut random = job.rng("faults");
-        job.start(move |event| match random.random_range(0..if event.point.is_task() { 8 } else { 60 }) {
-            0 => Fate::Crash,
-            1 | 2 => Fate::Stall(random.random_range(Duration::ZERO..25 * SECOND)),
-            _ => Fate::Go,
+        let stalls = Arc::new(Mutex::new(Stalls::default()));
+        let (planned, mut random) = (stalls.clone(), job.rng("stalls"));
+        job.start(move |&Event { point, .. }| {
+            let mut planned = planned.lock();
+            let slow = (planned.slow_task == Some(point)).then_some(12 * SECOND);
+            let usual = point.is_task().then(|| random.random_range(Duration::ZERO..2 * SECOND));
+            slow.or(planned.once.remove(&point)).or(usual).map_or(Fate::Go, Fate::Stall)
         });
-        finish_after_faults(job);
+        let plan = |change: &dyn Fn(&mut Stalls)| shielded(|| change(&mut stalls.lock()));
+        let tasks = Vec::from_iter((0..INPUTS).map(Point::Map).chain((0..N_REDUCE).map(Point::Reduce)));
+        // Each stall costs many seconds, so most steps of a storm plan none.
+        let draw = |points: &[Point], random: &mut StdRng| {
+            points.choose(random).copied().filter(|_| random.random_ratio(1, 8))
+        };
+        let stall = |points: &[Point], random: &mut StdRng| {
+            let time = random.random_range(Duration::ZERO..20 * SECOND);
+            draw(points, random)
+                .inspect(|&point| plan(&|stalls| _ = stalls.once.insert(point, time)))
+                .is_some()
+        };
+        let mut swarm = job.swarm();
+        swarm.action("stalls in tasks", |moment| stall(&tasks, moment.random));
+        swarm.action("stalls in files", |moment| stall(&[Point::Read, Point::Write], moment.random));
+        swarm.action("a task that is always slow", |moment| {
+            draw(&tasks, moment.random)
+                .inspect(|&task| plan(&|stalls| stalls.slow_task = Some(task)))
+                .is_some()
+        });
+        for _ in swarm.rounds(3) {
+            swarm.finish();
+            swarm.storm(8 * SECOND);
+        }
+        plan(&|stalls| stalls.once.clear());
+        swarm.keep_core(|workers| workers.len() >= 2);
+        // Each lost reply costs 10 s, so no time limit would be safe with random loss.
+        job.set_faults(Faults::reliable());
+        let (since, slow_task) = (job.elapsed(), shielded(|| stalls.lock().slow_task));
+        if !job.is_done_within(FAULTY_TIME) {
+            let attempts =
+                job.history().into_iter().filter(|it| Some(it.point) == slow_task && it.at > since);
+            if attempts.count() >= 3 {
+                job.warn(
+                    "a task that always takes 12 s runs again and again: accept the report of a late attempt",
+                );
+            }
+            job.calm();
+        }
+        job.wait_for_end();
+        swarm.finish();
+        job.finish();
     });
 }

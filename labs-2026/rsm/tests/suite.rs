@@ -14,3 +14,4 @@ static ALLOC: labtest::Alloc = labtest::Alloc;
 mod config;
 mod contract;
 mod lab_rsm4;
+mod mixed_faults;

@@ -31,6 +31,12 @@ macro_rules! kv_test_clerk {
         /// A clerk of the store. When it is dropped, its connections close.
         pub(crate) struct TestClerk($crate::kv::TestClerk<$store>);
 
+        impl AsMut<$crate::kv::TestClerk<$store>> for TestClerk {
+            fn as_mut(&mut self) -> &mut $crate::kv::TestClerk<$store> {
+                &mut self.0
+            }
+        }
+
         impl TestClerk {
             pub(crate) fn new(store: $store) -> TestClerk {
                 TestClerk($crate::kv::TestClerk::new(store))

@@ -37,6 +37,7 @@
 //! | record and supervise the operations of clerks | [`Clerks`]; or its parts [`ClerkHistory`], [`Watchdog`] and [`RecentCalls`] |
 //! | drop, delay, hold and release single messages | [`MessageControl`]; or its part [`HeldMessages`] |
 //! | keep clerks busy during faults | [`Round`]; or its part [`Workers`] |
+//! | give a store random mixes of faults and operations | [`mixed_faults`] |
 //! | test a store with get, put and append | [`kv`] |
 //! | test a store whose puts name a version | [`versioned`] |
 //! | run the tests that both kinds of replicated store share | [`scenarios`] |
@@ -55,6 +56,7 @@ pub mod kv;
 mod load;
 mod log_sizes;
 mod message_control;
+pub mod mixed_faults;
 mod network;
 mod recent_calls;
 mod review;

@@ -174,9 +174,11 @@ pub fn snapshot_rpc<S: ReplicatedStore>(cfg: &S) {
     cfg.connect_all();
     let mut clerk = clerk_of(cfg);
     clerk.write("e", "E", 0);
-    for (key, value) in [("c", "C"), ("e", "E"), ("1", "1")] {
-        clerk.expect(key, value, 1, None);
-    }
+    labswarm::ask_each_replica(cfg, cfg.cluster(), 0, || {
+        for (key, value) in [("c", "C"), ("e", "E"), ("1", "1")] {
+            clerk.expect(key, value, 1, None);
+        }
+    });
 }
 
 /// A snapshot holds the current state, not the history: 400 writes to one key need at most 500 bytes. `state`

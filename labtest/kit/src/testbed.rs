@@ -152,11 +152,15 @@ impl<N: Node> Testbed<N> {
     pub fn partition(&self, sides: &[&[usize]]) {
         let shown: Vec<String> = sides.iter().map(|side| servers(side)).collect();
         self.note(format!("partition: {}", shown.join(" | ")));
-        self.shared.was_partitioned.store(true, Ordering::SeqCst);
+        self.expect_partitions();
         self.cluster.partition(sides);
     }
 
-    /// Whether the test has ever called [`partition`](Testbed::partition).
+    pub(crate) fn expect_partitions(&self) {
+        self.shared.was_partitioned.store(true, Ordering::SeqCst);
+    }
+
+    /// Whether the test has ever called [`partition`](Testbed::partition), or has random partitions.
     pub fn was_partitioned(&self) -> bool {
         self.shared.was_partitioned.load(Ordering::SeqCst)
     }

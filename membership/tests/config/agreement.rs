@@ -6,6 +6,7 @@ use labnode::membership::{self, Members};
 use labtest::{Objection, Rule, rules, seconds, servers, show};
 use raft::Start;
 
+use super::tenure::Request;
 use super::{Config, ELECTIONS};
 
 /// Time limit for an election that the test steers. The other servers' clocks are slow meanwhile.
@@ -45,6 +46,7 @@ impl Config {
     fn favour(&self, server: Option<usize>) {
         for other in self.all() {
             self.cluster.set_drift(other, if server.is_some_and(|it| it != other) { SLOW_PPM } else { 0 });
+            self.tenures.forget(other);
         }
     }
 
@@ -77,7 +79,9 @@ impl Config {
     /// Gives a command to a server. Returns `None` if it refuses or is crashed.
     pub(crate) fn start(&self, server: usize, command: &str) -> Option<Start> {
         let (node, incarnation) = self.cluster.node(server)?;
-        self.cluster.offer(&incarnation, command.as_bytes(), || node.raft.start(command.into())).ok()
+        let offer =
+            || self.cluster.offer(&incarnation, command.as_bytes(), || node.raft.start(command.into()));
+        self.request(server, Request::Start, offer).ok()
     }
 
     /// Gives a command to the leader until all running and connected members have applied it. Returns the leader.
@@ -150,6 +154,14 @@ impl Config {
         let applied = self.cluster.applied().lock();
         let latest = (1..=index).rev().find_map(|index| membership::decode(applied.command(index)?));
         latest.unwrap_or_else(|| self.initial.clone())
+    }
+
+    /// The configurations in which a majority may still be needed: the committed one, and all that were accepted after it.
+    pub(crate) fn possible_configurations(&self) -> Vec<Members> {
+        let applied = self.cluster.applied().lock().highest();
+        let mut possible = vec![self.committed_members(applied)];
+        possible.extend(self.accepted.lock().iter().filter(|it| it.0 > applied).map(|it| it.1.clone()));
+        possible
     }
 
     /// Fails if any server applies `index` within the next second. `why` says why none may.

@@ -8,6 +8,7 @@ use labtest::{Objection, rules, seconds};
 use raft::Start;
 
 use super::Config;
+use super::tenure::Request;
 #[allow(unused_imports, reason = "a solution with all four functions needs no stand-in")]
 use crate::contract::NotWritten;
 
@@ -63,13 +64,15 @@ impl Config {
         // members stay the same until the call.
         let before = self.members(server);
         let after = change.applied_to(&before, self.all().len());
-        let start = self.cluster.change(&incarnation, change, after.as_ref().unwrap_or(&before), || {
+        let call = || {
             let answer = node.raft.change(change);
             self.check_under(&rules::ONE_CHANGE, answer.is_err() || after.is_ok(), || {
                 format!("server {server} accepted {change:?} with the members {before:?}, but must answer `Invalid`")
             });
             answer
-        })?;
+        };
+        let record = || self.cluster.change(&incarnation, change, after.as_ref().unwrap_or(&before), call);
+        let start = self.request(server, Request::Change, record)?;
         self.accepted.lock().extend(after.map(|after| (start.index, after)));
         Ok(start)
     }
@@ -148,7 +151,8 @@ impl Config {
     /// Asks a server to hand over. A crashed server answers `NotLeader`.
     pub(crate) fn try_transfer(&self, server: usize, target: usize) -> Result<(), Refused> {
         let (node, incarnation) = self.cluster.node(server).ok_or(Refused::NotLeader)?;
-        self.cluster.transfer(&incarnation, target, || node.raft.transfer(target))
+        let record = || self.cluster.transfer(&incarnation, target, || node.raft.transfer(target));
+        self.request(server, Request::Transfer, record)
     }
 
     /// Asks a leader for a transfer that it must accept.

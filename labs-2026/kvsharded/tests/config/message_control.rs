@@ -12,7 +12,7 @@ use labtest::{Run, no_preempt, rules};
 use parking_lot::Mutex;
 
 use super::controller::{Background, TestController, is_controller};
-use super::{Config, Server, group_of, member};
+use super::{Config, Server, group_of, member, members};
 
 /// Time for a leader to answer a repeated call.
 const ANSWER_LIMIT: Duration = Duration::from_secs(2);
@@ -138,6 +138,13 @@ impl Config {
         no_preempt(|| self.traffic.calls.lock().clone())
     }
 
+    /// Sends a copy of a call to each server of its group, and does not wait.
+    pub(super) fn send_copies(&self, call: &GroupCall) {
+        for client in &self.traffic.echo[members(call.gid)] {
+            drop(client.call_raw(call.method, call.args.clone()));
+        }
+    }
+
     /// Delivers a copy of a call to the present leader of its group, as a network that kept it for long
     /// would.
     #[track_caller]
@@ -161,10 +168,9 @@ impl Background {
         self.cfg.traffic.held.release();
     }
 
-    /// Waits until the controller has begun to move shards, and 500 ms more. Fails if it has returned by
-    /// then, although it needs the group `down`.
+    /// Waits until the controller has begun to move shards.
     #[track_caller]
-    pub(crate) fn check_waits_for(&self, down: Gid) {
+    pub(crate) fn wait_for_first_move(&self) {
         let Background { cfg, name, .. } = self;
         let deadline = cfg.elapsed() + PATIENCE;
         let has_begun = || no_preempt(|| cfg.traffic.calls.lock().iter().any(|call| call.from == *name));
@@ -177,6 +183,14 @@ impl Background {
             });
             cfg.sleep_ms(50);
         }
+    }
+
+    /// Waits until the controller has begun to move shards, and 500 ms more. Fails if it has returned by
+    /// then, although it needs the group `down`.
+    #[track_caller]
+    pub(crate) fn check_waits_for(&self, down: Gid) {
+        let Background { cfg, name, .. } = self;
+        self.wait_for_first_move();
         cfg.sleep_ms(500);
         cfg.check_under(&rules::CHANGES_FINISH, !self.has_returned(), || {
             format!("{name} has returned, but must wait for group {down}, which is down")

@@ -23,7 +23,7 @@ fn of_shard(snapshots: bool) -> Probe {
         holders: &[&[1, 2, 3], &[4, 5, 6]],
         durable: 1..7,
         snapshots,
-        start: |context, limit| ProbeServer::of(Server::new(context, limit)),
+        start: |context, limit| ProbeServer::of(Server::new(context, limit, None)),
         write: put_and_move,
         read: |cluster| clerk(&cluster.readers_clients()).get("k").unwrap_or_default().0,
     }

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Duration;
 
 use kvsingle::{Lock, LockError, PutError, Store};
 use labkit::versioned::{self, TestClerk};
@@ -18,6 +19,9 @@ use super::Config;
 const ADVICE: &str = "does the key hold this handle's own id, after a put that returned `Maybe`? Or has a \
                       `release` left the lock taken?";
 
+/// Time for a `release` to return once the lock is free. It is longer than any fault and a call's timeout.
+const RELEASE_LIMIT: Duration = Duration::from_secs(10);
+
 /// The locks of a run. Clones refer to the same ones.
 #[derive(Clone)]
 pub(crate) struct Locks {
@@ -25,6 +29,10 @@ pub(crate) struct Locks {
     watchdog: Watchdog,
     /// The clerk whose handle holds a lock, by the lock's name.
     holders: Arc<Mutex<BTreeMap<String, usize>>>,
+    /// Number of calls of `release` that have not returned.
+    releasing: Arc<AtomicU64>,
+    /// Whether a `release` was seen to wait for the next holder.
+    release_waits: Arc<AtomicBool>,
 }
 
 /// The results that a lock receives for its puts.
@@ -56,7 +64,13 @@ pub(crate) struct TestLock {
 
 impl Locks {
     pub(crate) fn new(cfg: &Config) -> Locks {
-        Locks { cfg: cfg.clone(), watchdog: Watchdog::start(cfg), holders: Arc::default() }
+        Locks {
+            cfg: cfg.clone(),
+            watchdog: Watchdog::start(cfg),
+            holders: Arc::default(),
+            releasing: Arc::default(),
+            release_waits: Arc::default(),
+        }
     }
 
     pub(crate) fn clerk(&self, answers: Answers) -> Arc<LockClerk> {
@@ -122,7 +136,21 @@ impl TestLock {
     #[track_caller]
     pub(crate) fn release(&mut self) {
         no_preempt(|| self.locks.holders.lock().remove(&self.name));
+        self.locks.releasing.fetch_add(1, Ordering::SeqCst);
         self.check_release(Ok(()));
+        self.locks.releasing.fetch_sub(1, Ordering::SeqCst);
+        self.locks.cfg.notify();
+    }
+
+    /// Keeps the lock for 50 ms, and then until all calls of `release` have returned. Warns if they do not.
+    pub(crate) fn keep(&self) {
+        let Locks { cfg, releasing, release_waits, .. } = &self.locks;
+        cfg.sleep(Duration::from_millis(50));
+        let may_go_on = || releasing.load(Ordering::SeqCst) == 0 || release_waits.load(Ordering::SeqCst);
+        if cfg.wait_until(RELEASE_LIMIT, || may_go_on().then_some(())).is_none() {
+            release_waits.store(true, Ordering::SeqCst);
+            cfg.warn("`release` has freed the lock, but does not return while the next holder keeps it");
+        }
     }
 
     #[track_caller]

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use labtest::{Incarnation, Objection, Rule, no_preempt, rules};
+use labtest::{Incarnation, Objection, Rule, no_preempt, observe, rules};
 use parking_lot::Mutex;
 use rsm::StateMachine;
 use serde::{Deserialize, Serialize};
@@ -31,7 +31,7 @@ pub(super) struct Counter {
     ledger: Arc<Ledger>,
 }
 
-/// The record of all counters of a run. A crash never stops a thread while it holds this lock.
+/// The record of all counters of a run. Only observers lock it, so it is not part of the run's heap.
 #[derive(Default)]
 pub(super) struct Ledger(Mutex<Entries>);
 
@@ -48,7 +48,7 @@ struct Entries {
 
 impl Ledger {
     fn with<T>(&self, f: impl FnOnce(&mut Entries) -> T) -> T {
-        no_preempt(|| f(&mut self.0.lock()))
+        observe(|| f(&mut self.0.lock()))
     }
 
     /// The number for the next operation.
@@ -103,8 +103,8 @@ impl Counter {
             if self.server.is_alive() {
                 entries.counts[self.server.server()] = count;
             }
-            self.server.run().notify();
         });
+        no_preempt(|| self.server.run().notify());
     }
 
     fn object(&self, rule: &'static Rule, text: String) {

@@ -3,7 +3,7 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use labtest::{no_preempt, rules};
+use labtest::{Incarnation, no_preempt, rules};
 use rsm::SubmitError;
 
 use super::Config;
@@ -17,6 +17,7 @@ const PATIENCE: Duration = Duration::from_secs(10);
 pub(crate) struct Submit<'a> {
     cfg: &'a Config,
     server: usize,
+    incarnation: Arc<Incarnation>,
     number: u64,
     /// The term in which the server led at the call, if it did.
     term: Option<u64>,
@@ -43,12 +44,12 @@ impl Config {
                 run.notify();
             });
         });
-        Submit { cfg: self, server, number, term, result }
+        Submit { cfg: self, server, incarnation, number, term, result }
     }
 
     /// Kills a server, and then calls its `submit`.
     pub(crate) fn kill_and_submit(&self, server: usize) -> Submit<'_> {
-        let (node, _) = self.cluster().node(server).expect("the server runs");
+        let (node, incarnation) = self.cluster().node(server).expect("the server runs");
         self.kill(server);
         let (number, result) = (self.ledger.next_number(), Arc::new(OnceLock::new()));
         let slot = result.clone();
@@ -56,7 +57,7 @@ impl Config {
             let result = node.rsm.submit(Increment { number, padding: String::new() });
             slot.get_or_init(|| result);
         }));
-        Submit { cfg: self, server, number, term: None, result }
+        Submit { cfg: self, server, incarnation, number, term: None, result }
     }
 
     fn led_term(&self, server: usize) -> Option<u64> {
@@ -65,6 +66,15 @@ impl Config {
 }
 
 impl Submit<'_> {
+    pub(crate) fn has_returned(&self) -> bool {
+        self.result.get().is_some()
+    }
+
+    /// Whether the call was made on one of these servers, which has not crashed since.
+    pub(crate) fn runs_on(&self, servers: &[usize]) -> bool {
+        servers.contains(&self.server) && self.incarnation.is_alive()
+    }
+
     /// Waits for the result, and fails if it is the reply to another operation. If there is none when the run's clock
     /// reaches `deadline`, fails with the reason `why` the call should have returned.
     #[track_caller]

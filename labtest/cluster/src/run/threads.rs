@@ -175,8 +175,15 @@ pub fn current_number() -> Option<u64> {
 /// The lab whose solution contains a frame of a [`ThreadDump`], by the name of its folder: `raft` for `start at
 /// /labs/raft/src/raft.rs:1:2`. `None` for frames of libraries, of suites and of the harness.
 pub fn lab_of(frame: &str) -> Option<&str> {
-    const HARNESS: [&str; 6] =
-        ["/labcodec", "/labnode", "/labrpc", "/labtest", "/labtest/cluster", "/labtest/kit"];
+    const HARNESS: [&str; 7] = [
+        "/labcodec",
+        "/labnode",
+        "/labrpc",
+        "/labtest",
+        "/labtest/cluster",
+        "/labtest/kit",
+        "/labtest/swarm",
+    ];
     // The paths of libraries have been shortened.
     let (_, place) = frame.split_once(" at ").filter(|(_, place)| place.starts_with('/'))?;
     let (folder, file) = place.rsplit_once("/src/")?;

@@ -36,7 +36,7 @@ impl Run {
 
     /// Whether the test may cause a fault of a server, such as a crash. `matters` says whether the fault changes
     /// anything.
-    pub(crate) fn does(&self, matters: bool) -> bool {
+    pub fn does(&self, matters: bool) -> bool {
         let Some(trimmed) = self.shared.trimmed.get() else { return true };
         let name = labsim::observe(|| {
             let mut progress = trimmed.progress.lock();

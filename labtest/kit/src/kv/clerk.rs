@@ -1,6 +1,6 @@
 //! [`TestClerk`]: the operations and checks with which tests use a store.
 
-use labtest::{Rule, rules};
+use labtest::{Rule, observe, rules};
 use linearizability::models::KvInput;
 
 use super::appends;
@@ -48,7 +48,7 @@ pub enum Expected<'a> {
     },
 }
 
-/// A clerk for tests.
+/// A clerk for tests. The history keeps its inputs, so it makes them as an observer, outside the run's heap.
 pub struct TestClerk<S>(S);
 
 impl<S: Store> TestClerk<S> {
@@ -70,19 +70,19 @@ impl<S: Store> TestClerk<S> {
     /// Reads a key.
     #[track_caller]
     pub fn get(&mut self, key: &str) -> String {
-        self.0.execute(&KvInput::get(key))
+        self.0.execute(&observe(|| KvInput::get(key)))
     }
 
     /// Replaces the value of a key.
     #[track_caller]
     pub fn put(&mut self, key: &str, value: &str) {
-        self.0.execute(&KvInput::put(key, value));
+        self.0.execute(&observe(|| KvInput::put(key, value)));
     }
 
     /// Appends to the value of a key.
     #[track_caller]
     pub fn append(&mut self, key: &str, value: &str) {
-        self.0.execute(&KvInput::append(key, value));
+        self.0.execute(&observe(|| KvInput::append(key, value)));
     }
 
     /// Fails unless `key` has this value.

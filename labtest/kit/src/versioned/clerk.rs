@@ -4,7 +4,7 @@ use std::ops::Deref;
 use std::sync::Arc;
 
 use labrpc::Client;
-use labtest::{Node, Run, TestName, rules};
+use labtest::{Node, Run, TestName, observe, rules};
 use linearizability::Model;
 
 use super::attempts::Attempts;
@@ -71,7 +71,12 @@ impl TestClerk {
     #[track_caller]
     fn execute(&mut self, input: &VersionedInput) -> VersionedOutput {
         let known = self.all.newest.of(input.key());
-        let output = self.clerk.execute(input, || (self.store)(input));
+        let output = self.clerk.execute(input, || match (self.store)(input) {
+            VersionedOutput::Get(Some((value, version))) => {
+                observe(|| VersionedOutput::Get(Some((value.as_str().into(), version))))
+            }
+            other => other,
+        });
         if let Some(objection) = self.all.newest.enter(known, input, &output, self.run().elapsed()) {
             let text = format!("{} returned {output}, {objection}", self.describe(input));
             self.run().fail_under(&rules::LINEARIZABLE, text);
@@ -82,7 +87,7 @@ impl TestClerk {
     /// Returns the value and the version of a key.
     #[track_caller]
     pub fn get(&mut self, key: &str) -> Option<(String, u64)> {
-        let input = VersionedInput::Get { key: key.into() };
+        let input = observe(|| VersionedInput::Get { key: key.into() });
         let VersionedOutput::Get(read) = self.execute(&input) else {
             unreachable!("a store answers a get with a value")
         };
@@ -189,6 +194,7 @@ impl TestClerk {
     }
 }
 
+/// The history keeps inputs and answers. An observer makes them, so that they do not count as the run's heap.
 fn put(key: &str, value: &str, version: u64) -> VersionedInput {
-    VersionedInput::Put { key: key.into(), value: value.into(), version }
+    observe(|| VersionedInput::Put { key: key.into(), value: value.into(), version })
 }

@@ -55,6 +55,11 @@ impl Tally {
         self.0.values().map(|puts| puts.done + puts.maybe).sum()
     }
 
+    /// Number of puts that returned `Maybe`.
+    pub fn uncertain(&self) -> u64 {
+        self.0.values().map(|puts| puts.maybe).sum()
+    }
+
     /// Reads each key, and fails unless its version fits the results of its puts. The tally must include all
     /// puts that these keys ever had.
     #[track_caller]

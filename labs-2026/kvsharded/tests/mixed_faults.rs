@@ -1,0 +1,89 @@
+//! Random mixes of faults and operations, with one controller at a time.
+
+use std::time::Duration;
+
+use kvsharded::Gid;
+use labkit::mixed_faults::STORM;
+use labswarm::{Operation, warn_of_growth};
+use rand::RngExt;
+
+use crate::config::{Config, Net, SNAPSHOTS, members, random_successor, server_names, sharded_test};
+
+/// Time after which clerks that have not finished count as stuck. It leaves them enough of their 30 s to go on.
+const STUCK: Duration = Duration::from_secs(10);
+
+const CHANGE: Operation<Config> =
+    ("change the configuration", |cfg, random| cfg.change(&random_successor(&cfg.latest(), random)));
+
+const ABANDONED_CHANGE: Operation<Config> = ("a controller dies during a change", |cfg, random| {
+    let dying = cfg.begin_change(&random_successor(&cfg.latest(), random));
+    cfg.sleep_ms(random.random_range(0..100));
+    dying.cut_off();
+    cfg.sleep_ms(random.random_range(50..500));
+    let mut successor = cfg.controller();
+    successor.init_controller();
+    successor.query();
+});
+
+/// Group 4 leaves, and its id returns with the servers of its twin, or the other way round.
+const RETURN: Operation<Config> = ("an id returns with other servers", |cfg, _| {
+    let Some(old) = cfg.latest().groups.remove(&4) else { return };
+    remove_group_4(cfg);
+    let servers = if old == server_names(4) { server_names(TWIN) } else { server_names(4) };
+    cfg.change(&cfg.latest().join(4, servers).expect("the id is free"));
+});
+
+/// The servers of this group run under the id 4.
+const TWIN: Gid = 5;
+
+fn remove_group_4(cfg: &Config) {
+    if cfg.latest().groups.len() == 1 {
+        cfg.change(&cfg.latest().join(1, server_names(1)).expect("only group 4 has joined"));
+    }
+    cfg.change(&cfg.latest().leave(4).expect("another group stays"));
+}
+
+#[test]
+fn mixed_faults_5A() {
+    sharded_test(Net::Near, 5, SNAPSHOTS, |cfg| {
+        cfg.start_group(4);
+        cfg.start_group_as(TWIN, 4);
+        let mut swarm = cfg.swarm();
+        cfg.change(&cfg.latest().join(4, server_names(4)).expect("the id is free"));
+        let controller = swarm.client(cfg.clone(), &[CHANGE, RETURN]);
+        let has_group_4 = || cfg.latest().groups.contains_key(&4);
+        for _ in swarm.rounds(2) {
+            swarm.storm(STORM);
+            swarm.keep_majorities();
+            swarm.wait_for_client(controller);
+            // A clerk that cannot follow the id only earns a warning, so the test takes that obstacle away.
+            if !swarm.clients_finish_within(STUCK) && has_group_4() {
+                remove_group_4(cfg);
+                cfg.warn(
+                    "a clerk was stuck for 10 s after a group's id had returned with other servers: take the servers \
+                     from the current configuration",
+                );
+            }
+            swarm.finish();
+        }
+        cfg.ask_all_replicas();
+        if has_group_4() {
+            remove_group_4(cfg);
+        }
+        [4, TWIN].into_iter().for_each(|gid| members(gid).for_each(|server| swarm.spare(server)));
+        [4, TWIN].into_iter().for_each(|gid| cfg.shut_down_group(gid));
+        swarm.round_without_leaders();
+        let mut clerk = cfg.clerk();
+        warn_of_growth(cfg, cfg.cluster(), || _ = clerk.set("steady", "value"));
+    });
+}
+
+#[test]
+fn mixed_faults_5B() {
+    sharded_test(Net::Near, 3, SNAPSHOTS, |cfg| {
+        let mut swarm = cfg.swarm();
+        swarm.client(cfg.clone(), &[ABANDONED_CHANGE]);
+        swarm.round(STORM);
+        cfg.ask_all_replicas();
+    });
+}

@@ -1,0 +1,49 @@
+//! Random mixes of faults and operations.
+
+use std::cell::RefCell;
+use std::time::Duration;
+
+use labkit::mixed_faults::STORM;
+use labswarm::{Fault, Moment, Swarm, warn_of_growth};
+use rand::seq::IndexedRandom;
+
+use crate::config::{ALL, Submit, rsm_test};
+
+const MAX_RAFT_STATE: Option<usize> = Some(500);
+
+#[test]
+fn mixed_faults_RSM4() {
+    rsm_test(MAX_RAFT_STATE, |cfg| {
+        let calls: RefCell<Vec<Submit<'_>>> = RefCell::default();
+        let submit = |moment: Moment<'_>, times: usize, bytes: usize| {
+            let Some(&server) = moment.awake.choose(moment.random) else { return false };
+            calls.borrow_mut().extend((0..times).map(|_| cfg.submit_padded(server, bytes)));
+            true
+        };
+        let mut swarm = Swarm::new(cfg, cfg.cluster(), Fault::USUAL);
+        swarm.action("submit", |moment| submit(moment, 1, 0));
+        swarm.action("submit several", |moment| submit(moment, 3, 0));
+        swarm.action("submit enough for a snapshot", |moment| submit(moment, 1, 600));
+        // No new operation helps the waiting calls along.
+        let check_calls_return = |servers: &[usize]| {
+            let deadline = cfg.elapsed() + Duration::from_secs(10);
+            for call in calls.borrow().iter().filter(|call| call.has_returned() || call.runs_on(servers)) {
+                let _ = call.result_by(deadline, "the server has reached a majority for 10 s");
+            }
+        };
+        for _ in swarm.rounds(2) {
+            swarm.storm(STORM);
+            let core = swarm.keep_majorities();
+            check_calls_return(&core);
+            cfg.increment(&core, 2);
+            swarm.finish();
+            check_calls_return(&ALL);
+            cfg.check_copies();
+        }
+        cfg.restart_all();
+        cfg.increment(&ALL, 1);
+        warn_of_growth(cfg, cfg.cluster(), || cfg.increment(&ALL, 1));
+        cfg.check_logs_trimmed(ALL, MAX_RAFT_STATE);
+        cfg.check_killed_threads_ended();
+    });
+}

@@ -1,0 +1,49 @@
+//! Finds memory and disks that grow with the number of operations.
+
+use std::time::Duration;
+
+use labtest::{Cluster, Node, Run};
+
+/// The operations before each measurement. The first batch fills buffers and caches. Each later one more than doubles
+/// the total, so that a collection which keeps everything has to grow in each.
+const BATCHES: [usize; 3] = [30, 60, 120];
+
+/// Bytes for each operation, on all servers together, from which growth counts. Three replicas that keep an id need more.
+const BYTES_MIN: usize = 20;
+
+/// The network keeps the timer of each call for this long.
+const SETTLE: Duration = Duration::from_millis(7200);
+
+/// No batch begins after this time, so that a slow solution stays within the time limit of a test.
+const LAST_BATCH: Duration = Duration::from_secs(80);
+
+/// Repeats an `operation` that adds nothing to the service's data, and warns if the heap or the snapshots grow in each
+/// of two batches. Servers with a log must make snapshots. Only virtual time measures the heap, so in real time this does
+/// nothing.
+pub fn warn_of_growth<N: Node>(run: &Run, cluster: &Cluster<N>, mut operation: impl FnMut()) {
+    if labtest::heap_bytes().is_none() {
+        return;
+    }
+    run.phase("the same operation repeats, and memory and disks must not grow");
+    let (mut before, mut grows) = ([0; 2], [true; 2]);
+    for batch in BATCHES {
+        if run.elapsed() > LAST_BATCH {
+            return run.not_exercised("the test had no time left to measure the growth of memory");
+        }
+        (0..batch).for_each(|_| operation());
+        run.sleep(SETTLE);
+        let snapshots = (0..cluster.servers()).map(|server| cluster.disk(server).snapshot_size());
+        let sizes = [snapshots.sum(), labtest::heap_bytes().unwrap_or(0)];
+        log::debug!(target: "labtest::growth", "snapshots and heap after {batch} more operations: {sizes:?} bytes");
+        grows = [0, 1].map(|place| grows[place] && sizes[place] >= before[place] + batch * BYTES_MIN);
+        if grows == [false; 2] {
+            return;
+        }
+        before = sizes;
+    }
+    let what = if grows[0] { "the snapshots grow" } else { "memory grows" };
+    run.warn(format!(
+        "{what} with each operation, although the data does not: keep nothing about an operation that is over \
+         (docs/rules/log-trimmed.md)"
+    ));
+}

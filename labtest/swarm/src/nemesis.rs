@@ -1,0 +1,266 @@
+//! [`Nemesis`]: begins and ends faults.
+
+use std::mem;
+use std::sync::Arc;
+use std::time::Duration;
+
+use labrpc::{Fate, Faults};
+use labtest::{Cluster, Node, Run, servers};
+use rand::RngExt;
+use rand::rngs::StdRng;
+use rand::seq::{IndexedRandom, SliceRandom};
+
+use crate::fault::Fault;
+use crate::links::{Filter, LOST, Links, Message};
+use crate::mix::Mix;
+
+/// The end of a fault that lasts until the nemesis heals the cluster.
+const NEVER: Duration = Duration::MAX;
+
+pub(crate) struct Nemesis<'a, N> {
+    run: Run,
+    cluster: Cluster<N>,
+    mix: Arc<Mix>,
+    random: StdRng,
+    in_force: Vec<InForce>,
+    pub(crate) links: Arc<Links>,
+    /// The servers that may be victims.
+    pub(crate) targets: Vec<usize>,
+    pub(crate) crash: Box<dyn Fn(usize) + 'a>,
+    pub(crate) restart: Box<dyn Fn(usize) + 'a>,
+}
+
+struct InForce {
+    effect: Effect,
+    /// The servers that may stay faulty after the storm because of it.
+    victims: Vec<usize>,
+    text: String,
+    until: Duration,
+}
+
+enum Effect {
+    Down(usize),
+    Frozen(usize),
+    Stalling(usize),
+    Unreliable,
+    Messages(Filter),
+}
+
+/// Gives `fate` to the messages that `selects` accepts.
+fn filter(fate: Fate, selects: impl Fn(Message) -> bool + Send + Sync + 'static) -> Effect {
+    Effect::Messages(Arc::new(move |message, _| selects(message).then_some(fate)))
+}
+
+fn crosses(message: Message, side: &[usize]) -> bool {
+    let [from, to] = message.ends_in(side);
+    from != to
+}
+
+impl<'a, N: Node> Nemesis<'a, N> {
+    pub(crate) fn new(run: &Run, cluster: &'a Cluster<N>, mix: &Arc<Mix>) -> Nemesis<'a, N> {
+        Nemesis {
+            run: run.clone(),
+            cluster: cluster.clone(),
+            mix: mix.clone(),
+            random: run.rng("faults"),
+            in_force: Vec::new(),
+            links: Links::watch(run, cluster.network()),
+            targets: (0..cluster.servers()).filter(|&server| cluster.node(server).is_some()).collect(),
+            crash: Box::new(|server| cluster.crash(server)),
+            restart: Box::new(|server| {
+                cluster.start(server);
+                cluster.connect(server);
+            }),
+        }
+    }
+
+    /// The targets that are neither crashed nor frozen.
+    pub(crate) fn awake(&self) -> Vec<usize> {
+        let stops = |fault: &InForce, server| matches!(fault.effect, Effect::Down(it) | Effect::Frozen(it) if it == server);
+        let is_awake = |server: &usize| !self.in_force.iter().any(|fault| stops(fault, *server));
+        self.targets.iter().copied().filter(is_awake).collect()
+    }
+
+    fn group_of(&self, server: usize) -> Vec<usize> {
+        let groups = self.cluster.groups();
+        groups.members(groups.id_of(server)).collect()
+    }
+
+    /// Begins a fault at a victim that is awake.
+    pub(crate) fn strike(&mut self, fault: Fault, victim: usize, length: Duration) {
+        self.mix.count(&self.run, fault.name(), length);
+        let (until, group) = (self.run.elapsed() + length, self.group_of(victim));
+        let (effect, victims, text) = match fault {
+            Fault::Crash => return self.take_down(&[victim], until),
+            Fault::GroupCrash => return self.take_down(&group, until),
+            Fault::Isolation => return self.split(vec![victim], until),
+            Fault::Partition => {
+                let side =
+                    group.into_iter().filter(|&server| server == victim || self.random.random_ratio(1, 3));
+                let side = side.collect();
+                return self.split(side, until);
+            }
+            Fault::Loss if self.in_force.iter().any(|it| matches!(it.effect, Effect::Unreliable)) => return,
+            Fault::Loss => {
+                return self.begin(Effect::Unreliable, vec![], "the network is unreliable".into(), NEVER);
+            }
+            Fault::Freeze => (Effect::Frozen(victim), vec![victim], format!("server {victim} is frozen")),
+            Fault::Stalls => (Effect::Stalling(victim), vec![], format!("threads of server {victim} stall")),
+            Fault::OneWayCut => {
+                let others = Vec::from_iter(group.into_iter().filter(|&server| server != victim));
+                let Some(&other) = others.choose(&mut self.random) else { return };
+                let (from, to) = if self.random.random() { (victim, other) } else { (other, victim) };
+                let effect = filter(LOST, move |it| (it.from, it.to) == (Some(from), Some(to)));
+                (effect, vec![from, to], format!("messages from server {from} to server {to} are lost"))
+            }
+            Fault::UnreachableGroup => {
+                let text = format!("no message from outside reaches {}", servers(&group));
+                (filter(LOST, move |it| crosses(it, &group)), vec![], text)
+            }
+            Fault::LostKind => {
+                let Some(class) = self.links.random_class() else { return };
+                (filter(LOST, move |it| it.class == class), vec![], format!("{class} are lost"))
+            }
+            Fault::LateKind => {
+                let Some(class) = self.links.random_class() else { return };
+                let delay = move |it: Message, random: &mut StdRng| {
+                    let is_late = it.class == class && random.random();
+                    is_late.then(|| Fate::Delay(random.random_range(Duration::ZERO..=length)))
+                };
+                (Effect::Messages(Arc::new(delay)), vec![], format!("half of the {class} are late"))
+            }
+            Fault::Copies | Fault::ClientCopies => {
+                let is_copied =
+                    move |it: Message| it.class.is_request && it.from.is_some() == (fault == Fault::Copies);
+                let keep = move |it, random: &mut StdRng| {
+                    (is_copied(it) && random.random_ratio(1, 3)).then_some(Fate::Keep)
+                };
+                (Effect::Messages(Arc::new(keep)), vec![], format!("the network keeps {}", fault.name()))
+            }
+        };
+        self.begin(effect, victims, text, until);
+    }
+
+    fn take_down(&mut self, victims: &[usize], until: Duration) {
+        for server in self.awake().into_iter().filter(|server| victims.contains(server)) {
+            self.begin(Effect::Down(server), vec![server], format!("server {server} is down"), until);
+        }
+    }
+
+    /// Cuts some servers off from the rest of their group. Their calls fail, or hang until the cut ends.
+    fn split(&mut self, side: Vec<usize>, until: Duration) {
+        let (group, victims) = (self.group_of(side[0]), side.clone());
+        let text = format!("the group has lost contact with {}", servers(&side));
+        let fate = if until != NEVER && self.random.random_ratio(1, 3) { Fate::Hold } else { LOST };
+        let effect = filter(fate, move |it| it.ends_in(&group) == [true; 2] && crosses(it, &side));
+        self.begin(effect, victims, text, until);
+    }
+
+    fn begin(&mut self, effect: Effect, victims: Vec<usize>, text: String, until: Duration) {
+        // A shortened run leaves out some faults.
+        if !self.run.does(true) {
+            return;
+        }
+        log::info!(target: "suite::config", "a fault begins: {text}");
+        match effect {
+            Effect::Down(server) => (self.crash)(server),
+            Effect::Frozen(server) => self.cluster.freeze(server),
+            Effect::Stalling(server) => self.cluster.set_stalls(server, 16, Duration::from_millis(10)),
+            Effect::Unreliable => self.cluster.network().set_faults(Faults::unreliable()),
+            Effect::Messages(_) => {}
+        }
+        self.in_force.push(InForce { effect, victims, text, until });
+        self.publish();
+    }
+
+    fn end(&mut self, selects: impl Fn(&InForce) -> bool) {
+        let ended: Vec<InForce>;
+        (ended, self.in_force) = mem::take(&mut self.in_force).into_iter().partition(selects);
+        self.publish();
+        for fault in ended {
+            log::info!(target: "suite::config", "a fault ends: {}", fault.text);
+            match fault.effect {
+                Effect::Down(server) if self.cluster.node(server).is_none() => (self.restart)(server),
+                Effect::Down(_) => {}
+                Effect::Frozen(server) => self.cluster.thaw(server),
+                Effect::Stalling(server) => self.cluster.set_stalls(server, 0, Duration::ZERO),
+                Effect::Unreliable => self.cluster.network().set_faults(Faults::reliable()),
+                // Otherwise they arrive after later faults, at the latest when the storm ends.
+                Effect::Messages(_) if self.random.random() => self.links.release(self.cluster.network()),
+                Effect::Messages(_) => {}
+            }
+        }
+    }
+
+    /// Tells the network and the report which faults are in force.
+    pub(crate) fn publish(&self) {
+        let filters = self.in_force.iter().filter_map(|fault| match &fault.effect {
+            Effect::Messages(filter) => Some(filter.clone()),
+            _ => None,
+        });
+        self.links.set_filters(self.cluster.network(), filters.collect());
+        self.mix.set_faults_in_force(self.in_force.iter().map(|fault| fault.text.clone()).collect());
+    }
+
+    /// Ends the faults whose time is over, and returns the time at which the next one ends.
+    pub(crate) fn end_expired(&mut self) -> Duration {
+        let now = self.run.elapsed();
+        if self.in_force.iter().any(|fault| fault.until <= now) {
+            self.end(|fault| fault.until <= now);
+        }
+        self.in_force.iter().map(|fault| fault.until).min().unwrap_or(NEVER)
+    }
+
+    /// Leaves as many victims faulty as `suffices` allows, and lets the other servers recover. Returns those.
+    ///
+    /// No message of a faulty server reaches its group any more. Otherwise it could depose one leader after the
+    /// other, which Raft without pre-vote cannot prevent.
+    pub(crate) fn keep_core(&mut self, suffices: &dyn Fn(&[usize]) -> bool) -> Vec<usize> {
+        let mut victims = Vec::from_iter(self.in_force.iter().flat_map(|fault| fault.victims.clone()));
+        victims.shuffle(&mut self.random);
+        let mut core = self.targets.clone();
+        for victim in victims {
+            let smaller = Vec::from_iter(core.iter().copied().filter(|&server| server != victim));
+            if suffices(&smaller) {
+                core = smaller;
+            }
+        }
+        let running = |server: &usize| !core.contains(server) && self.cluster.node(*server).is_some();
+        for server in Vec::from_iter(self.targets.iter().copied().filter(running)) {
+            self.shut_out(server);
+        }
+        self.end(|fault| match fault.effect {
+            Effect::Down(server) => core.contains(&server),
+            _ => fault.until != NEVER,
+        });
+        self.links.release(self.cluster.network());
+        core
+    }
+
+    /// Gives a running server a fault that lasts. It is never frozen, because the test may call it.
+    fn shut_out(&mut self, server: usize) {
+        let group = self.group_of(server);
+        if !self.awake().contains(&server) {
+            let effect = filter(Fate::Hold, move |it| crosses(it, &[server]));
+            self.begin(effect, vec![], format!("calls from and to server {server} hang"), NEVER);
+        } else if self.random.random_ratio(1, 3) {
+            let effect = filter(LOST, move |it| it.from == Some(server) && it.ends_in(&group)[1]);
+            self.begin(effect, vec![], format!("messages from server {server} to its group are lost"), NEVER);
+        } else {
+            self.split(vec![server], NEVER);
+        }
+    }
+
+    /// Restarts all targets, and lets none reach its group. So none can lead.
+    pub(crate) fn prevent_elections(&mut self) {
+        let targets = self.targets.clone();
+        targets.iter().for_each(|&server| self.split(vec![server], NEVER));
+        self.take_down(&targets, Duration::ZERO);
+        self.end_expired();
+    }
+
+    pub(crate) fn heal(&mut self) {
+        self.end(|_| true);
+        self.links.release(self.cluster.network());
+    }
+}

@@ -1,0 +1,66 @@
+//! Asks every replica, although clients only ever hear from the leader.
+
+use std::time::Duration;
+
+use labrpc::Fate;
+use labtest::{Cluster, Node, Run};
+
+use crate::links::{LOST, Message};
+
+/// The error of the other servers' clocks during an election, in parts per million: a quarter of the normal speed.
+const SLOW_PPM: i64 = -750_000;
+
+/// Time for a follower to get the last entries, without which it cannot win.
+const CATCH_UP: Duration = Duration::from_millis(200);
+
+/// How many elections the test arranges for one server.
+const ELECTIONS: u32 = 2;
+
+/// How often the test looks for the new leader before it gives up, and the pause between two looks.
+const POLLS: u32 = 70;
+const POLL: Duration = Duration::from_millis(50);
+
+/// Lets each server of a group lead in turn, and calls `ask` meanwhile. No server restarts, so a wrong state in its
+/// memory shows. All servers must be connected. This replaces the network's interceptor.
+///
+/// A server that wins no election is left out, with a note. In real time no clock can be slowed, so only
+/// the present leader is asked.
+pub fn ask_each_replica<N: Node>(run: &Run, cluster: &Cluster<N>, group: u64, mut ask: impl FnMut()) {
+    ask();
+    if !labtest::is_simulated() {
+        return;
+    }
+    let asked = cluster.leader(group);
+    for server in cluster.groups().members(group).filter(|&server| Some(server) != asked) {
+        run.phase(format!("server {server} becomes the leader, and must give the same answers"));
+        // A late request may give the other servers a longer log just as the election begins.
+        let was_asked = (0..ELECTIONS).any(|_| {
+            run.sleep(CATCH_UP);
+            let is_elected = elect(run, cluster, group, server);
+            ask();
+            is_elected
+        });
+        if !was_asked {
+            run.not_exercised("one replica was not asked for its state, because it did not win an election");
+        }
+    }
+}
+
+/// Loses the requests of the group's other servers to each other and to `server`, until that one leads.
+fn elect<N: Node>(run: &Run, cluster: &Cluster<N>, group: u64, server: usize) -> bool {
+    let members = Vec::from_iter(cluster.groups().members(group));
+    let others = Vec::from_iter(members.iter().copied().filter(|&other| other != server));
+    cluster.network().intercept(move |envelope| {
+        let message = Message::of(envelope);
+        let is_muted = message.from != Some(server) && message.ends_in(&members) == [true; 2];
+        if message.class.is_request && is_muted { LOST } else { Fate::Default }
+    });
+    others.iter().for_each(|&other| cluster.set_drift(other, SLOW_PPM));
+    let is_elected = (0..POLLS).any(|_| {
+        run.sleep(POLL);
+        cluster.leader(group) == Some(server)
+    });
+    others.iter().for_each(|&other| cluster.set_drift(other, 0));
+    cluster.network().intercept(|_| Fate::Default);
+    is_elected
+}

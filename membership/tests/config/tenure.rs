@@ -1,0 +1,181 @@
+//! [`Tenures`]: checks in every test when leaders step down, and what they accept during a change or a transfer.
+//!
+//! A change of role causes no event, so the checks run whenever a test asks whether a server leads.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use labrpc::{Event, Kind, Observer, Step};
+use labtest::events::Endpoint;
+use labtest::{Incarnation, Objection, now, observe, rules};
+use parking_lot::Mutex;
+
+use super::{Config, ELECTIONS, HEARTBEATS};
+
+/// No election timeout is shorter than this.
+const TIMEOUT_MIN: Duration = Duration::from_millis(90);
+
+/// Only observers lock the fields. All times are those of [`now`].
+#[derive(Default)]
+pub(super) struct Tenures {
+    by_leader: Mutex<BTreeMap<usize, Tenure>>,
+    /// The time of the last reply, by its receiver and sender.
+    replies: Mutex<BTreeMap<(usize, usize), Duration>>,
+}
+
+#[derive(Clone)]
+struct Tenure {
+    life: Arc<Incarnation>,
+    term: u64,
+    /// The leader has run at its normal speed since then, with the same members.
+    since: Duration,
+    /// When the last accepted call of `change` began, and that of `transfer`.
+    change: Option<Duration>,
+    transfer: Option<Duration>,
+}
+
+/// A call that only a leader accepts.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Request {
+    Start,
+    Change,
+    Transfer,
+}
+
+impl Observer for Tenures {
+    fn observe(&self, event: &Event<'_>) {
+        if (event.envelope.kind, event.step) == (Kind::Reply, Step::Delivered) {
+            let [to, from] = [event.envelope.to, event.envelope.from].map(|name| Endpoint::of(name).server());
+            observe(|| self.replies.lock().extend(to.zip(from).map(|link| (link, now()))));
+        }
+    }
+}
+
+impl Tenures {
+    fn set(&self, server: usize, tenure: Tenure) {
+        observe(|| self.by_leader.lock().insert(server, tenure));
+    }
+
+    /// Removes the record of a server, for example because its clock is slow.
+    pub(super) fn forget(&self, server: usize) {
+        observe(|| self.by_leader.lock().remove(&server));
+    }
+
+    fn get(&self, server: usize, term: u64) -> Option<Tenure> {
+        let tenure = observe(|| self.by_leader.lock().get(&server).cloned());
+        tenure.filter(|tenure| tenure.term == term && tenure.life.is_alive())
+    }
+}
+
+impl Config {
+    /// The term of a server, if it says that it leads.
+    pub(crate) fn leads(&self, server: usize) -> Option<u64> {
+        let ((_, life), state) = (self.cluster.node(server)?, self.cluster.state(server)?);
+        match (self.tenures.get(server, state.term), state.is_leader) {
+            (Some(tenure), true) => self.check_has_majority(server, &tenure),
+            (Some(tenure), false) => self.warn_if_hasty(server, &tenure),
+            (None, true) if labtest::is_simulated() => {
+                self.tenures.set(
+                    server,
+                    Tenure { life, term: state.term, since: now(), change: None, transfer: None },
+                );
+            }
+            (None, _) => {}
+        }
+        state.is_leader.then_some(state.term)
+    }
+
+    /// The leaders among the servers that are `awake`. The others may be frozen.
+    pub(crate) fn leaders_among(&self, awake: &[usize]) -> Vec<usize> {
+        self.all().filter(|server| !awake.contains(server)).for_each(|server| self.tenures.forget(server));
+        awake.iter().copied().filter(|&server| self.leads(server).is_some()).collect()
+    }
+
+    /// Waits until each leader has either heard from a majority or stepped down.
+    pub(crate) fn wait_for_resignations(&self, awake: &[usize]) {
+        // Replies that are on their way do not count.
+        let since = now() + HEARTBEATS / 10;
+        self.poll(ELECTIONS + HEARTBEATS, || {
+            self.leaders_among(awake).into_iter().all(|leader| self.has_majority(leader, since)).then_some(())
+        });
+    }
+
+    /// Whether a majority of a leader's members has answered it since this time.
+    fn has_majority(&self, leader: usize, since: Duration) -> bool {
+        let members = self.members(leader);
+        let last_reply = |member| observe(|| self.tenures.replies.lock().get(&(leader, member)).copied());
+        2 * members.iter().filter(|&&it| it == leader || last_reply(it) >= Some(since)).count()
+            > members.len()
+    }
+
+    fn check_has_majority(&self, leader: usize, tenure: &Tenure) {
+        let may_lead = now() <= tenure.since + ELECTIONS || self.has_majority(leader, now() - ELECTIONS);
+        self.check_under(&rules::LEADER_RESIGNS, may_lead || !self.is_in_term(leader, tenure.term), || {
+            let members = self.members(leader);
+            let text = format!(
+                "server {leader} still leads, although no majority of {members:?} has answered it for 3 s"
+            );
+            Objection::new(text).server(leader).term(tenure.term)
+        });
+    }
+
+    /// If a leader is still in its term, then no other leader has changed its members.
+    fn is_in_term(&self, server: usize, term: u64) -> bool {
+        self.cluster.state(server).is_some_and(|state| state.term == term)
+    }
+
+    /// Judges a leader that has stepped down without hearing of a higher term.
+    fn warn_if_hasty(&self, server: usize, tenure: &Tenure) {
+        self.tenures.forget(server);
+        let Some(change) = tenure.change.filter(|change| now() < *change + TIMEOUT_MIN) else { return };
+        let is_member = self.members(server).contains(&server) && self.is_in_term(server, tenure.term);
+        if is_member && tenure.transfer < Some(change) {
+            self.warn(
+                "a leader stepped down within 90 ms of a change, and knew of no higher term: count the silence of its \
+                 members from that change at the earliest (docs/rules/leader-resigns.md)",
+            );
+        }
+    }
+
+    /// Makes a `call`, and fails if the server accepts it when it must not.
+    pub(super) fn request<T, E>(
+        &self,
+        server: usize,
+        request: Request,
+        call: impl FnOnce() -> Result<T, E>,
+    ) -> Result<T, E> {
+        let (term, asked) = (self.leads(server), now());
+        let answer = call()?;
+        let Some(mut tenure) = term.and_then(|term| self.tenures.get(server, term)) else {
+            return Ok(answer);
+        };
+        let refuse_if = |is_wrong: bool, what: &str| {
+            self.check_under(
+                &rules::TRANSFER_ENDS,
+                !is_wrong || !self.is_in_term(server, tenure.term),
+                || {
+                    Objection::new(format!("server {server} accepted {what}"))
+                        .server(server)
+                        .term(tenure.term)
+                },
+            );
+        };
+        let is_handing_over = tenure.transfer.is_some_and(|transfer| now() < transfer + TIMEOUT_MIN);
+        refuse_if(
+            is_handing_over,
+            "a request during its transfer, which lasts for the longest election timeout",
+        );
+        match request {
+            Request::Start => {}
+            Request::Change => (tenure.since, tenure.change) = (now(), Some(asked)),
+            Request::Transfer => {
+                let is_uncommitted = tenure.change.is_some_and(|change| !self.has_majority(server, change));
+                refuse_if(is_uncommitted, "a transfer before its latest configuration was committed");
+                tenure.transfer = Some(asked);
+            }
+        }
+        self.tenures.set(server, tenure);
+        Ok(answer)
+    }
+}

@@ -1,0 +1,172 @@
+//! Shards are served while others wait or move.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::time::Duration;
+
+use labrpc::{Fate, Kind, Notice};
+use labtest::rules;
+
+use super::{KEY, two_groups};
+use crate::config::{End, GROUPS, NO_SNAPSHOTS, Net, shard_of, shard_test};
+use crate::lab_4b::{check_served, keys_of};
+
+/// A shard that does not move is served as fast as ever while others move without end. A group that is down
+/// and not involved makes no difference.
+#[test]
+fn full_speed_meanwhile_4B() {
+    shard_test(Net::Near, Some(1000), |cfg| {
+        const GETS: usize = 100;
+        let config = cfg.join(&[100, 101]);
+        let mut clerk = cfg.clerk();
+        let stays = keys_of(&config, 100).swap_remove(0);
+        let moving = shard_of(&stays) + 1;
+        clerk.put(&stays, "here");
+        cfg.shut_down(102);
+        let enough = Arc::new(AtomicBool::new(false));
+        let over = enough.clone();
+        let changes = cfg.spawn("changes", move |cfg| {
+            for round in 0.. {
+                if over.load(Ordering::SeqCst) {
+                    return;
+                }
+                cfg.move_shard(moving % 10, GROUPS[round % 2]);
+                cfg.sleep_ms(20);
+            }
+        });
+        let gets = cfg.spawn("a reader", move |_| (0..GETS).for_each(|_| clerk.check(&stays, "here")));
+        cfg.check_under(&rules::SHARDS_SERVED, gets.is_done_within(Duration::from_secs(4)), || {
+            format!(
+                "{GETS} gets of a key took more than 4 s while other shards moved. The group must keep serving \
+                 shards that do not move, even to clerks that know another configuration"
+            )
+        });
+        enough.store(true, Ordering::SeqCst);
+        changes.join();
+    });
+}
+
+/// A shard cannot arrive while the group that has it is down, and arrives when that group is back. Clerks
+/// that wait for the shard must pause between their calls. The group that has waited must be able to give the
+/// shard away again.
+#[test]
+fn waiting_for_a_shard_4B() {
+    shard_test(Net::Near, Some(1000), |cfg| {
+        /// Maximum number of calls in two seconds, if answers take a few milliseconds. A clerk that pauses
+        /// for 20 ms makes up to 300. Without a pause it makes some 450.
+        const CALLS_MAX: usize = 400;
+        let mut clerk = cfg.clerk();
+        cfg.join(&[100]);
+        clerk.put(KEY, "here");
+        cfg.shut_down(100);
+        cfg.join(&[101]);
+        cfg.leave(&[100]);
+        cfg.sleep_ms(500);
+        cfg.phase("a clerk asks for a shard that cannot arrive yet");
+        let (calls, number) = (Arc::new(AtomicUsize::new(0)), clerk.number());
+        let its = calls.clone();
+        cfg.decide(move |letter| {
+            if letter.from == End::Clerk(number) {
+                its.fetch_add(1, Ordering::SeqCst);
+            }
+            Fate::Default
+        });
+        let get = cfg.spawn("a clerk", move |_| clerk.check(KEY, "here"));
+        cfg.sleep_ms(2000);
+        let calls = calls.load(Ordering::SeqCst);
+        cfg.check_under(&rules::RPC_BUDGET, calls <= CALLS_MAX, || {
+            format!(
+                "a clerk made {calls} calls in 2 s for a key that its group could not serve yet, more than \
+                 {CALLS_MAX}: it must wait before it asks again"
+            )
+        });
+        cfg.phase(
+            "the waiting group loses its own messages for a moment, so that several reads wait at once",
+        );
+        cfg.decide_for(Fate::Drop(Notice::AtOnce), |letter| letter.is_within(101));
+        cfg.sleep_ms(120);
+        let other = cfg.spawn("another clerk", |cfg| cfg.clerk().check(KEY, "here"));
+        cfg.sleep_ms(30);
+        cfg.decide(|_| Fate::Default);
+        cfg.phase("the group that has the shard is back");
+        cfg.start(100);
+        cfg.check_under(
+            &rules::SHARDS_SERVED,
+            get.is_done_within(Duration::from_secs(5)),
+            || "the new owner does not serve the shard within 5 s after the old owner's return",
+        );
+        other.join();
+        cfg.phase("the shard moves back");
+        cfg.join(&[100]);
+        cfg.leave(&[101]);
+        cfg.sleep_ms(1000);
+        let back = cfg.spawn("a clerk", |cfg| cfg.clerk().check(KEY, "here"));
+        cfg.check_under(&rules::SHARDS_SERVED, back.is_done_within(Duration::from_secs(5)), || {
+            "group 100 does not serve a shard within 6 s after group 101 has left. Before, several reads had waited \
+             at the leader of group 101 at once"
+        });
+        check_served(cfg, KEY, "here");
+    });
+}
+
+/// The group that is to get a shard is down for a while. The shard stays where it is until it is taken,
+/// however long that takes.
+#[test]
+fn taker_is_down_4B() {
+    shard_test(Net::Near, Some(1000), |cfg| {
+        let shard = two_groups(cfg);
+        let mut clerk = cfg.clerk();
+        clerk.put(KEY, "here");
+        cfg.phase("the shard goes to group 101, which is down for 20 s");
+        cfg.shut_down(101);
+        cfg.move_shard(shard, 101);
+        cfg.sleep_ms(20_000);
+        cfg.start(101);
+        let get = cfg.spawn("a clerk", move |_| clerk.get(KEY));
+        let value = get.is_done_within(Duration::from_secs(5)).then(|| get.join());
+        cfg.check_under(&rules::SHARDS_WHOLE, value.as_deref() == Some("here"), || {
+            let what = value.map_or("does not serve the shard within 5 s".to_owned(), |value| format!("has {value:?}, not \"here\""));
+            format!(
+                "group 101 was down for 20 s when it should get a shard, and now {what}. Group 100 must keep the \
+                 shard and try again until group 101 has it"
+            )
+        });
+    });
+}
+
+/// When a shard has arrived, its new owner can no longer reach the old one. It must still serve the shard.
+#[test]
+fn giver_is_gone_4B() {
+    shard_test(Net::Near, NO_SNAPSHOTS, |cfg| {
+        const VALUE: usize = 5000;
+        let shard = two_groups(cfg);
+        let mut clerk = cfg.clerk();
+        let value = "x".repeat(VALUE);
+        clerk.put(KEY, &value);
+        let has_come = Arc::new(AtomicBool::new(false));
+        let come = has_come.clone();
+        cfg.decide(move |letter| match (letter.from, letter.to) {
+            // The shard is in the log, so the new owner has fetched everything that it needs, in one call or
+            // several.
+            (End::Member(101, _), End::Member(101, _)) if letter.bytes >= VALUE => {
+                come.store(true, Ordering::SeqCst);
+                Fate::Default
+            }
+            (End::Member(101, _), End::Member(100, _))
+                if letter.kind == Kind::Request && come.load(Ordering::SeqCst) =>
+            {
+                Fate::Drop(Notice::ByTimeout)
+            }
+            _ => Fate::Default,
+        });
+        cfg.phase("the shard goes to group 101, which then cannot reach group 100");
+        cfg.move_shard(shard, 101);
+        cfg.within_ms(5000, &rules::SHARDS_SERVED, "the shard is in the log of its new owner", || {
+            has_come.load(Ordering::SeqCst)
+        });
+        let get = cfg.spawn("a clerk", move |_| clerk.check(KEY, &value));
+        cfg.check_under(&rules::SHARDS_SERVED, get.is_done_within(Duration::from_secs(5)), || {
+            "group 101 did not serve a shard within 5 s after it had arrived. It can no longer reach group 100"
+        });
+    });
+}

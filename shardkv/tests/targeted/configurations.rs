@@ -1,0 +1,266 @@
+//! Servers that learn of configurations late, and shards that return.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use labrpc::{Fate, Kind, Notice};
+use labtest::rules;
+
+use super::{KEY, two_groups};
+use crate::appends;
+use crate::config::{Config, End, GROUPS, NO_SNAPSHOTS, Net, members, shard_of, shard_test};
+use crate::load::Keys;
+
+/// Agreement is slow within the group that gives a shard away. Its log therefore has many requests after the
+/// new configuration: they were accepted before the shard left, and are executed after.
+#[test]
+fn accepted_before_executed_after_4B() {
+    shard_test(Net::Near, NO_SNAPSHOTS, |cfg| {
+        const WRITERS: usize = 5;
+        let shard = two_groups(cfg);
+        cfg.decide_for(Fate::Delay(Duration::from_millis(30)), |letter| {
+            letter.kind == Kind::Reply && (letter.is_within(100) || letter.is_within(101))
+        });
+        let enough = Arc::new(AtomicBool::new(false));
+        let writer = |client: usize| {
+            let enough = enough.clone();
+            cfg.spawn(format!("client {client}"), move |cfg| {
+                let (mut clerk, mut count) = (cfg.clerk(), 0);
+                while !enough.load(Ordering::SeqCst) {
+                    clerk.append(KEY, &appends::text(client, count));
+                    count += 1;
+                }
+                count
+            })
+        };
+        let writers: Vec<_> = (0..WRITERS).map(writer).collect();
+        for round in 0..6 {
+            cfg.sleep_ms(400);
+            cfg.move_shard(shard, GROUPS[(round + 1) % 2]);
+        }
+        cfg.sleep_ms(400);
+        enough.store(true, Ordering::SeqCst);
+        let counts: Vec<usize> = writers.into_iter().map(|writer| writer.join()).collect();
+        let mut clerk = cfg.clerk();
+        for (client, count) in counts.into_iter().enumerate() {
+            clerk.check_appends(KEY, client, count);
+        }
+    });
+}
+
+/// The leader of the group that gives a shard away was cut off from its group before that, and does not know
+/// that the shard has moved. A clerk asks it for a value.
+#[test]
+fn deposed_leader_of_a_moved_shard_4B() {
+    shard_test(Net::Near, NO_SNAPSHOTS, |cfg| {
+        let shard = two_groups(cfg);
+        let mut clerk = cfg.clerk();
+        clerk.put(KEY, "old");
+        clerk.check(KEY, "old");
+        let old = cfg.leader(100);
+        let number = cfg.clerk().number() + 1;
+        // One clerk reaches no other server of the group.
+        cfg.decide(move |letter| match (letter.from, letter.to) {
+            (End::Clerk(clerk), End::Member(100, server)) if clerk == number && server != old => {
+                Fate::Drop(Notice::AtOnce)
+            }
+            _ => Fate::Default,
+        });
+        let mut reader = cfg.clerk();
+        reader.check(KEY, "old");
+        cfg.phase(format!("server {old} is cut off, and the shard moves"));
+        cfg.cut_off_from_group(old);
+        cfg.move_shard(shard, 101);
+        let put = cfg.spawn("a writer", move |_| clerk.put(KEY, "new"));
+        cfg.check_under(&rules::SHARDS_SERVED, put.is_done_within(Duration::from_secs(20)), || {
+            format!(
+                "a put to group 101 has not returned within 20 s after the shard moved there. Server {old}, which \
+                 led group 100, is cut off from its group"
+            )
+        });
+        cfg.phase(format!("a clerk reads from server {old}"));
+        let read = cfg.spawn("a reader", move |_| reader.check(KEY, "new"));
+        cfg.sleep_ms(1000);
+        cfg.join_with_group(old);
+        read.join();
+    });
+}
+
+/// A follower of the new owner is cut off from its group before the shard moves there, and a clerk asks it first.
+#[test]
+fn follower_behind_4B() {
+    shard_test(Net::Near, NO_SNAPSHOTS, |cfg| one_is_behind(cfg, false));
+}
+
+/// Like `follower_behind_4B`, with the leader, which may not know that it is deposed.
+#[test]
+fn leader_behind_4B() {
+    shard_test(Net::Near, NO_SNAPSHOTS, |cfg| one_is_behind(cfg, true));
+}
+
+/// One server of group 101 is cut off from its group, but not from clerks, and never learns that a shard has come.
+fn one_is_behind(cfg: &Config, is_leader: bool) {
+    let shard = two_groups(cfg);
+    cfg.clerk().put(KEY, "earlier");
+    // Give group 101 the time to enter the configuration in which the shard is not its own.
+    cfg.sleep_ms(1000);
+    let leader = cfg.leader(101);
+    let mut servers = Vec::from_iter(members(101).filter(|&server| (server == leader) == is_leader));
+    let behind = servers.swap_remove(cfg.random_below(servers.len() as u64) as usize);
+    cfg.phase(format!("server {behind} is cut off from group 101, and the shard moves to that group"));
+    cfg.cut_off_from_group(behind);
+    cfg.move_shard(shard, 101);
+    // The clerk reaches the other servers only after it has tried this one.
+    let was_asked = AtomicBool::new(false);
+    cfg.decide(move |letter| match (letter.from, letter.to) {
+        (End::Clerk(_), End::Member(101, server)) if server == behind => {
+            was_asked.store(true, Ordering::SeqCst);
+            Fate::Default
+        }
+        (End::Clerk(_), End::Member(101, _)) if !was_asked.load(Ordering::SeqCst) => {
+            Fate::Drop(Notice::AtOnce)
+        }
+        _ => Fate::Default,
+    });
+    let mut clerk = cfg.clerk();
+    let put = cfg.spawn("a writer", move |_| {
+        clerk.put(KEY, "later");
+        clerk.check(KEY, "later");
+    });
+    if !put.is_done_within(Duration::from_secs(20)) {
+        let text = format!(
+            "a put and a get have not returned within 20 s, although only server {behind} of group 101 is cut off"
+        );
+        // A clerk may believe a leader that refuses a shard: the guide of earlier releases asked for no more.
+        if !cfg.cluster().state(behind).is_some_and(|state| state.is_leader) {
+            cfg.fail_under(
+                &rules::SHARDS_SERVED,
+                format!("{text}, which does not lead: {}", cfg.whereabouts(shard)),
+            );
+        }
+        cfg.warn(format!(
+            "{text}. It still takes itself for the leader: see docs/rules/shards-are-served.md"
+        ));
+    }
+    cfg.join_with_group(behind);
+    put.join();
+}
+
+/// A group is down while a shard moves from one group to another and on. It must go through all of these
+/// configurations.
+#[test]
+fn missed_by_a_whole_group_4B() {
+    shard_test(Net::Near, Some(500), |cfg| {
+        let mut clerk = cfg.clerk();
+        cfg.join(&[100]);
+        let mut keys = Keys::put(cfg, &mut clerk, 10, 5);
+        cfg.join(&[101]);
+        keys.check_and_append(cfg, &mut clerk);
+        for id in [100, 101] {
+            cfg.phase(format!("group {id} is down for five changes"));
+            cfg.shut_down(id);
+            cfg.join(&[102]);
+            cfg.leave(&[100]);
+            cfg.join(&[100]);
+            cfg.leave(&[101]);
+            cfg.leave(&[102]);
+            cfg.sleep_ms(500);
+            cfg.start(id);
+            keys.check_and_append(cfg, &mut clerk);
+            cfg.join(&[101]);
+            keys.check(&mut clerk);
+        }
+    });
+}
+
+/// A group is down while a shard moves forty times between the others. It must find all these configurations at the
+/// controller, which "stores all configurations".
+#[test]
+fn forty_changes_missed_4B() {
+    shard_test(Net::Near, NO_SNAPSHOTS, |cfg| {
+        let mut clerk = cfg.clerk();
+        cfg.join(&[100, 101, 102]);
+        let shard = shard_of(KEY);
+        cfg.move_shard(shard, 101);
+        clerk.put(KEY, "value");
+        cfg.phase("group 100 is down for forty changes");
+        cfg.shut_down(100);
+        for round in 0..40 {
+            cfg.move_shard(shard, [102, 101][round % 2]);
+        }
+        cfg.start(100);
+        cfg.phase("group 100 is back, and gets the shard");
+        cfg.move_shard(shard, 100);
+        let check = cfg.spawn("a clerk", move |_| clerk.check(KEY, "value"));
+        cfg.check_under(
+            &rules::SHARDS_SERVED,
+            check.is_done_within(Duration::from_secs(25)),
+            || "group 100 does not serve a shard that it got 25 s ago. It was down for forty changes",
+        );
+    });
+}
+
+/// Two groups give each other shards, in changes that follow each other at once. Neither may wait until the
+/// other is done.
+#[test]
+fn to_and_fro_4B() {
+    shard_test(Net::Near, NO_SNAPSHOTS, |cfg| {
+        let mut clerk = cfg.clerk();
+        let config = cfg.join(&[100, 101]);
+        let keys = Keys::put(cfg, &mut clerk, 10, 5);
+        let of = |id: u64| (0..10).find(|&shard| config.shards[shard] == id).expect("each has some");
+        let (one, other) = (of(100), of(101));
+        cfg.phase("two groups exchange two shards, again and again");
+        for round in 0..6 {
+            let (here, there) = (GROUPS[round % 2], GROUPS[(round + 1) % 2]);
+            cfg.move_shard(one, there);
+            cfg.move_shard(other, here);
+        }
+        let check = cfg.spawn("a clerk", move |_| keys.check(&mut clerk));
+        cfg.check_under(
+            &rules::SHARDS_SERVED,
+            check.is_done_within(Duration::from_secs(10)),
+            || "not all shards are served 10 s after two groups began to exchange two of them",
+        );
+    });
+}
+
+/// All groups leave, and then one joins again. Every value must be there whose write was confirmed to a
+/// clerk.
+#[test]
+fn all_leave_4B() {
+    shard_test(Net::Near, Some(500), |cfg| {
+        let mut clerk = cfg.clerk();
+        cfg.join(&[100, 101]);
+        let keys = Keys::put(cfg, &mut clerk, 10, 5);
+        for id in [102, 100] {
+            cfg.phase(format!("all groups leave, and then {id} joins"));
+            let there: Vec<u64> = if id == 102 { vec![100, 101] } else { vec![102] };
+            cfg.leave(&there);
+            cfg.sleep_ms(500);
+            cfg.join(&[id]);
+            keys.check(&mut clerk);
+        }
+    });
+}
+
+/// All groups leave, and one of them joins again. It is the last owner of its old shards, so no other group can
+/// send them.
+#[test]
+fn back_again_4B() {
+    shard_test(Net::Near, Some(500), |cfg| {
+        let mut clerk = cfg.clerk();
+        cfg.join(&[100, 101]);
+        let keys = Keys::put(cfg, &mut clerk, 10, 5);
+        cfg.phase("all groups leave, and then 100 joins again");
+        cfg.leave(&[100, 101]);
+        cfg.sleep_ms(500);
+        cfg.join(&[100]);
+        let check = cfg.spawn("a clerk", move |_| keys.check(&mut clerk));
+        cfg.check_under(&rules::SHARDS_SERVED, check.is_done_within(Duration::from_secs(10)), || {
+            "group 100 does not serve all shards, although it joined 10 s ago. All groups had left before. Group 100 \
+             was the last owner of half of the shards"
+        });
+    });
+}

@@ -1,0 +1,215 @@
+//! A group deletes a shard that it has given away, and not too early.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use labrpc::{Fate, Notice};
+use labtest::rules;
+
+use super::{KEY, two_groups};
+use crate::appends;
+use crate::config::{Config, End, GROUPS, NO_SNAPSHOTS, Net, TestClerk, members, shard_of, shard_test};
+use crate::lab_4b::keys_of;
+
+/// Two groups get shards from a third in the same change, and one of the two is down. The other must still
+/// get its shards.
+#[test]
+fn other_taker_is_down_4B() {
+    shard_test(Net::Near, NO_SNAPSHOTS, |cfg| {
+        let mut clerk = cfg.clerk();
+        cfg.join(&[100]);
+        for (down, other) in [(101, 102), (102, 101)] {
+            (0..10).for_each(|key| clerk.put(&key.to_string(), "here"));
+            // Groups that have given shards to group 100 may still have to delete them, and group 100 may
+            // wait for that.
+            cfg.sleep_ms(1000);
+            cfg.phase(format!("groups 101 and 102 join, and {down} is down: {other} gets its shards"));
+            cfg.shut_down(down);
+            let config = cfg.join(&[101, 102]);
+            let its = keys_of(&config, other);
+            let gets = cfg.spawn("a clerk", move |cfg| {
+                let mut clerk = cfg.clerk();
+                its.iter().for_each(|key| clerk.check(key, "here"));
+            });
+            cfg.check_under(&rules::SHARDS_SERVED, gets.is_done_within(Duration::from_secs(5)), || {
+                format!(
+                    "group {other} did not get its shards from group 100 within 5 s, although both are running. \
+                     Group {down}, which gets shards in the same change, is down: send shards to all groups at the \
+                     same time"
+                )
+            });
+            cfg.start(down);
+            cfg.leave(&[101, 102]);
+        }
+    });
+}
+
+/// A leader is cut off from its group as the configuration changes, and the command that it puts into its log
+/// is lost. Later it leads again.
+#[test]
+fn leads_again_4B() {
+    shard_test(Net::Near, NO_SNAPSHOTS, |cfg| {
+        let shard = two_groups(cfg);
+        let mut clerk = cfg.clerk();
+        clerk.append(KEY, &appends::text(0, 0));
+        let old = cfg.leader(100);
+        cfg.phase(format!(
+            "server {old}, which leads group 100, is cut off from its group, and the shard moves"
+        ));
+        cfg.cut_off_from_group(old);
+        // The server could not answer clerks, so they do not reach it.
+        cfg.decide(move |letter| match (letter.from, letter.to) {
+            (End::Clerk(_), End::Member(100, server)) if server == old => Fate::Drop(Notice::AtOnce),
+            _ => Fate::Default,
+        });
+        // Otherwise the next leader may put the same command at the same index, and nothing is lost.
+        clerk.append(KEY, &appends::text(0, 1));
+        cfg.move_shard(shard, 101);
+        clerk.append(KEY, &appends::text(0, 2));
+        cfg.sleep_ms(1000);
+        cfg.join_with_group(old);
+        cfg.decide(|_| Fate::Default);
+        cfg.sleep_ms(500);
+        lead_again(cfg, old);
+        cfg.phase(format!("server {old} leads again, and the shard comes back"));
+        cfg.move_shard(shard, 100);
+        let append = cfg.spawn("a clerk", move |_| {
+            clerk.append(KEY, &appends::text(0, 3));
+            clerk.check_appends(KEY, 0, 4);
+        });
+        cfg.check_under(&rules::SHARDS_SERVED, append.is_done_within(Duration::from_secs(10)), || {
+            format!(
+                "group 100 has not taken its shard for 10 s after server {old} was elected leader again. That \
+                 server was cut off during the last change"
+            )
+        });
+    });
+}
+
+/// The leader of the old owner hears that a shard has arrived, but the leader can no longer reach its own
+/// group. The command that it puts into its log is lost. Later it leads again, and the shard must still be
+/// deleted.
+#[test]
+fn lost_deletion_4B() {
+    shard_test(Net::Near, Some(1000), |cfg| {
+        const VALUE: usize = 20_000;
+        let shard = two_groups(cfg);
+        let mut clerk = cfg.clerk();
+        // Give group 100 the time to get the shard.
+        cfg.sleep_ms(500);
+        clerk.put(KEY, &"x".repeat(VALUE));
+        let old = cfg.leader(100);
+        let is_alone = Arc::new(AtomicBool::new(false));
+        let alone = is_alone.clone();
+        cfg.decide(move |letter| match (letter.from, letter.to) {
+            (End::Member(100, from), End::Member(100, to))
+                if (from == old || to == old) && alone.load(Ordering::SeqCst) =>
+            {
+                Fate::Drop(Notice::AtOnce)
+            }
+            (End::Member(100, server), End::Member(101, _))
+            | (End::Member(101, _), End::Member(100, server)) => {
+                if server == old {
+                    Fate::Default
+                } else {
+                    Fate::Drop(Notice::AtOnce)
+                }
+            }
+            // The shard is on its way into the log of its new owner.
+            (End::Member(101, _), End::Member(101, _)) if letter.bytes >= VALUE => {
+                alone.store(true, Ordering::SeqCst);
+                Fate::Default
+            }
+            // The server could not answer clerks, so they do not reach it.
+            (End::Clerk(_), End::Member(100, server)) if server == old && alone.load(Ordering::SeqCst) => {
+                Fate::Drop(Notice::AtOnce)
+            }
+            _ => Fate::Default,
+        });
+        cfg.phase(format!(
+            "the shard goes to group 101; then server {old}, which leads group 100, is cut off from its group"
+        ));
+        let config = cfg.move_shard(shard, 101);
+        cfg.sleep_ms(300);
+        clerk.append(KEY, "y");
+        cfg.sleep_ms(1000);
+        // The next leader puts another command at that place in the log.
+        clerk.put(&keys_of(&config, 100)[0], "here");
+        cfg.phase(format!("server {old} is back in its group, and leads again"));
+        is_alone.store(false, Ordering::SeqCst);
+        cfg.sleep_ms(500);
+        lead_again(cfg, old);
+        cfg.decide(|_| Fate::Default);
+        cfg.sleep_ms(3000);
+        let why = format!("Server {old}, the leader at that time, was cut off and now leads again.");
+        check_deleted(cfg, &mut clerk, VALUE, &why);
+    });
+}
+
+/// Crashes the other leaders of group 100 until `server` leads, at most thirty times.
+fn lead_again(cfg: &Config, server: usize) {
+    for _ in 0..30 {
+        let leader = cfg.leader(100);
+        if leader == server {
+            break;
+        }
+        cfg.shut_down_server(leader);
+        cfg.sleep_ms(1000);
+        cfg.start_server(leader);
+        cfg.sleep_ms(200);
+    }
+}
+
+/// Fails if group 100 still has a shard of this size.
+#[track_caller]
+pub(super) fn check_deleted(cfg: &Config, clerk: &mut TestClerk, bytes: usize, why: &str) {
+    // Write to other shards, so that the servers make new snapshots.
+    let config = cfg.move_shard(shard_of(KEY), 101);
+    for key in keys_of(&config, 100) {
+        (0..10).for_each(|_| clerk.append(&key, &"z".repeat(100)));
+    }
+    cfg.sleep_ms(500);
+    for server in members(100) {
+        let size = cfg.disk_size(server);
+        cfg.check_under(&rules::GIVEN_AWAY_DELETED, size < bytes, || {
+            format!(
+                "server {server} has {size} bytes on its disk: group 100 still has a shard of {bytes} bytes that \
+                 group 101 received seconds ago. {why} If deletion_4B fails too, start there."
+            )
+        });
+    }
+}
+
+/// In a healthy network, a shard that moves is soon served again, and twenty moves leave no old copies.
+#[test]
+fn twenty_moves_4B() {
+    shard_test(Net::Near, Some(1000), |cfg| {
+        const VALUE: usize = 5000;
+        let shard = two_groups(cfg);
+        let mut clerk = cfg.clerk();
+        clerk.put(KEY, &"x".repeat(VALUE));
+        for round in 0..20 {
+            cfg.move_shard(shard, GROUPS[(round + 1) % 2]);
+            let mut its = cfg.clerk();
+            let append = cfg.spawn("a clerk", move |_| its.append(KEY, "y"));
+            cfg.check_under(
+                &rules::SHARDS_SERVED,
+                append.is_done_within(Duration::from_secs(2)),
+                || "a shard that moved was not served for 2 s, although nothing failed",
+            );
+        }
+        cfg.sleep_ms(2000);
+        // The value is in the snapshot and once more in the log. Add some space for the rest.
+        const MAX: usize = 3 * VALUE;
+        for server in [100, 101].into_iter().flat_map(members) {
+            let size = cfg.disk_size(server);
+            cfg.check_under(&rules::GIVEN_AWAY_DELETED, size <= MAX, || {
+                format!(
+                    "server {server} has {size} bytes on its disk after twenty moves of a shard of {VALUE} \
+                         bytes, more than {MAX}"
+                )
+            });
+        }
+    });
+}
