@@ -12,12 +12,11 @@ use crate::engine::suite::{RunOptions, Seeds, Suite, TestResult};
 use crate::engine::time::Time;
 use crate::engine::workspace::{Selection, short_name};
 use crate::engine::{Engine, Plan, Unit, unit_size};
-use crate::outcome::cause::Cause;
 use crate::outcome::run::{FinishedRun, RunResult};
-use crate::outcome::tally::{Outcome, Tally};
+use crate::outcome::tally::{FirstFailure, Outcome, Tally};
 use crate::outcome::verdict::{FailedSeed, TestVerdict};
 use crate::terminal::progress_display::Board;
-use crate::terminal::text::folded;
+use crate::terminal::text::{counted, one_line};
 
 /// When this many runs of a test have failed and none has passed, the remaining seeds are skipped.
 const HOPELESS: u32 = 8;
@@ -55,8 +54,8 @@ struct QueuedTest {
 pub(crate) struct Queue {
     tests: Vec<QueuedTest>,
     time: Time,
-    /// For each cause, the first test that failed.
-    causes: BTreeMap<Cause, String>,
+    /// The failures whose headlines were printed, with the names of their tests.
+    printed: Vec<(FirstFailure, String)>,
     stop: Stop,
     /// `None` if the queue prints nothing.
     board: Option<Board>,
@@ -78,7 +77,7 @@ impl Queue {
             QueuedTest { name, tally, waiting, batches, doubtful, symptoms, units: 0, is_reported: false }
         };
         let tests = selection.tests.iter().zip(seeds).map(test).collect();
-        Queue { tests, time, causes: BTreeMap::new(), stop, board }
+        Queue { tests, time, printed: Vec::new(), stop, board }
     }
 
     /// If the queue has stopped because of slow failures, the number of those with one symptom.
@@ -110,8 +109,12 @@ impl Queue {
             test.is_reported = true;
             board.idle(&name);
             let first = test.tally.first.as_ref();
-            let known = first.map(|first| self.causes.entry(first.cause.clone()).or_insert(name.clone()));
-            board.print(&line(&test.tally, &name, known.map_or(&name, |known| &*known)));
+            let likeness = self
+                .printed
+                .iter()
+                .find_map(|(known, test)| Some(format!("{} as {test}", first?.shared_with(known)?)));
+            board.print(&line(&test.tally, &name, likeness.as_deref()));
+            self.printed.extend(first.filter(|_| likeness.is_none()).map(|first| (first.clone(), name)));
         } else if !test.is_over() {
             board.doing(&name, progress(&test.tally, &name));
         }
@@ -244,29 +247,28 @@ fn progress(tally: &Tally, name: &str) -> String {
     format!("{name:<32} {:>5} of {} seeds{failed}, {cpu:.1} s CPU", tally.tried(), tally.wanted)
 }
 
-/// The final line for a test. If `known`, the first test with the same cause, is this test, the failure follows.
-fn line(tally: &Tally, name: &str, known: &str) -> String {
+/// The final line for a test. `likeness` refers to an earlier failure, and replaces the headline.
+fn line(tally: &Tally, name: &str, likeness: Option<&str>) -> String {
     let Tally { wanted, passed, failed, .. } = *tally;
     let cpu = tally.cpu.as_secs_f64();
     let remark = tally.warnings.remark(passed.into()).map_or(String::new(), |remark| format!("; {remark}"));
+    let seeds = if tally.tried() == 1 { "seed" } else { "seeds" };
     match tally.outcome() {
-        Outcome::Passed => format!("ok      {name:<32} {passed:>5} seeds, {cpu:.1} s CPU{remark}"),
-        Outcome::Untested => format!("untried {name:<32} {passed:>5} seeds, {cpu:.1} s CPU{remark}"),
+        Outcome::Passed => format!("ok      {name:<32} {passed:>5} {seeds}, {cpu:.1} s CPU{remark}"),
+        Outcome::Untested => format!("untried {name:<32} {passed:>5} {seeds}, {cpu:.1} s CPU{remark}"),
         Outcome::Failed(first) => {
             let left = wanted - tally.tried() - tally.unknown.len() as u32;
             let left = if left > 0 { format!(" ({left} not tried)") } else { String::new() };
-            let line =
-                format!("{name:<32} {failed:>5} of {} seeds failed{left}, {cpu:.1} s CPU", tally.tried());
-            if name == known {
-                let said = format!("seed {}: {}", first.failure.seed, first.said());
-                format!("FAILED  {line}\n          {}", folded(&said, 10))
-            } else {
-                format!("FAILED  {}", folded(&format!("{line}; {} as {known}", first.cause.shared()), 8))
-            }
+            let share = format!("{failed:>5} of {} {seeds} failed{left}", tally.tried());
+            let said = likeness.unwrap_or(&first.failure.headline);
+            one_line(&format!("FAILED  {name:<32} {share}; seed {}: {said}", first.failure.seed))
         }
         Outcome::TooSlow(why) => format!("FAILED  {name:<32} {why}"),
         Outcome::Inconclusive { seed: Some(seed), why } => {
-            format!("unknown {name:<32} {} seeds were inconclusive; seed {seed}: {why}", tally.unknown.len())
+            format!(
+                "unknown {name:<32} {}; seed {seed}: {why}",
+                counted(tally.unknown.len(), "inconclusive seed")
+            )
         }
         Outcome::Inconclusive { seed: None, why } => format!("unknown {name:<32} {why}"),
         Outcome::Unfinished => format!("stopped {name:<32} {passed:>5} of {wanted} seeds passed so far"),
@@ -319,7 +321,7 @@ mod tests {
         plan.next().unwrap();
         plan.ran(0, 1, run(RunResult::Passed)).unwrap();
         plan.ended(0, Duration::ZERO).unwrap();
-        let line = line(&plan.into_tallies()[0], "a_2A", "a_2A");
+        let line = line(&plan.into_tallies()[0], "a_2A", None);
         assert!(line.starts_with("stopped a_2A") && line.ends_with("1 of 3 seeds passed so far"), "{line}");
     }
 
@@ -350,7 +352,7 @@ mod tests {
         let seeds: Vec<u64> = (1..=100).collect();
         let mut plan = plan(&[&seeds]);
         assert_eq!(carried_out(&mut plan, |_, _| RunResult::Failed), 8);
-        let line = line(&plan.into_tallies()[0], "a_2A", "a_2A");
+        let line = line(&plan.into_tallies()[0], "a_2A", None);
         assert!(line.contains("8 of 8 seeds failed (92 not tried)"), "{line}");
     }
 
@@ -406,7 +408,7 @@ mod tests {
             test.waiting = batches.next(&mut test.tally).unwrap().into();
             test.batches = batches;
             let runs = carried_out_at(&mut plan, second, |_, _| RunResult::Passed);
-            (runs, line(&plan.into_tallies()[0], "a_2A", "a_2A")[..8].trim().to_owned())
+            (runs, line(&plan.into_tallies()[0], "a_2A", None)[..8].trim().to_owned())
         };
         assert_eq!(graded(2, false), (3, "FAILED".into()));
         assert_eq!(graded(4, false), (5, "ok".into()));

@@ -35,6 +35,8 @@ pub struct Recorded {
     pub verdict: TestVerdict,
     /// The output, formatted for the terminal.
     pub shown: String,
+    /// The number of lines in `shown` before the report.
+    pub(crate) output_lines: usize,
     /// The output without colours, in a file. This file, the log and the page are `None` if the run ended
     /// before writing them.
     pub report: Option<PathBuf>,
@@ -119,7 +121,9 @@ impl Recording<'_> {
         }
         write_whole(&report, without_colours(&shown))?;
         let (report, page) = (there(report), there(page));
-        Ok(Recorded { verdict: TestVerdict::of(seed.number, &run), shown, report, log, page, build, stuck })
+        let output_lines = shown.rfind(run.text.trim()).map_or(0, |at| shown[..at].matches('\n').count());
+        let verdict = TestVerdict::of(seed.number, &run);
+        Ok(Recorded { verdict, shown, output_lines, report, log, page, build, stuck })
     }
 }
 
@@ -133,7 +137,7 @@ impl Recorded {
 }
 
 /// The text without escape sequences.
-fn without_colours(text: &str) -> String {
+pub(crate) fn without_colours(text: &str) -> String {
     let mut parts = text.split("\x1b[");
     let mut plain = parts.next().unwrap_or_default().to_owned();
     // An escape sequence ends with its first letter.

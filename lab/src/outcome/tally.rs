@@ -9,6 +9,7 @@ use super::cause::Cause;
 use super::run::{FinishedRun, RunResult};
 use super::verdict::FailedSeed;
 use super::warnings::Warnings;
+use crate::starter::student_files::is_student_file;
 
 /// The results of a test so far.
 #[derive(Debug, Default)]
@@ -148,11 +149,19 @@ impl FirstFailure {
         FirstFailure { failure, cause, symptom, text, place, report: run.text }
     }
 
-    /// The headline, followed by the location in the code or by the page of the broken rule.
-    pub(crate) fn said(&self) -> String {
-        let place = self.place.as_ref().map(|place| format!("\n  at {place}"));
-        let rule = self.failure.rule.as_ref().map(|rule| format!("\n  see docs/rules/{rule}.md"));
-        self.failure.headline.clone() + &place.or(rule).unwrap_or_default()
+    /// File and line of the failure, if it is in the student's code.
+    pub(crate) fn student_line(&self) -> Option<String> {
+        let place = self.place.as_ref()?.replace('\\', "/");
+        is_student_file(&place).then(|| Vec::from_iter(place.split(':').take(2)).join(":"))
+    }
+
+    /// If one report is enough for both failures, the feature that they share, in words.
+    pub(crate) fn shared_with(&self, other: &FirstFailure) -> Option<&'static str> {
+        let rule_and_line = |it: &FirstFailure| it.failure.rule.clone().zip(it.student_line());
+        match (rule_and_line(self), rule_and_line(other)) {
+            (None, None) => (self.cause == other.cause).then(|| self.cause.shared()),
+            (one, other) => (one == other).then_some("the same rule and line"),
+        }
     }
 }
 

@@ -88,12 +88,13 @@ fn say(to: &mut std::fs::File, nonce: [u8; 16], [became, seed, time]: [u64; 3], 
 }
 
 /// Encodes the reason of a failure as the harness does: a text, the rule that its second line names, and
-/// otherwise a location.
+/// the location that its third line names. A failure without a rule always has a location.
 fn record(text: &str) -> Vec<u8> {
     let string = |text: &str| [&(text.len() as u64).to_le_bytes(), text.as_bytes()].concat();
     let option = |text: Option<&str>| text.map_or(vec![0], |text| [&[1], &string(text)[..]].concat());
     let rule = text.lines().nth(1).and_then(|line| line.strip_prefix("rule "));
-    let place = rule.is_none().then_some("raft/src/lib.rs:1:1");
+    let place = text.lines().nth(2).and_then(|line| line.strip_prefix("at "));
+    let place = place.or(rule.is_none().then_some("raft/src/lib.rs:1:1"));
     // There are no servers, index, term, events, operations or file.
     [string(text), option(rule), option(place), vec![0; 8], vec![0; 2], vec![0; 8 + 8 + 1]].concat()
 }

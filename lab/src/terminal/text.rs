@@ -1,5 +1,6 @@
-//! Line breaks for a terminal. Chinese characters are twice as wide as others.
+//! Line breaks and plurals for a terminal. Chinese characters are twice as wide as others.
 
+use std::fmt::Display;
 use std::io;
 
 use terminal_size::terminal_size_of;
@@ -59,8 +60,32 @@ fn break_at_spaces(text: &str, width: usize) -> Vec<String> {
 /// Breaks lines at the width of the terminal, if there is one. Indents all lines but the first by `indent`
 /// columns, because the caller prints the first one at that position.
 pub(crate) fn folded(text: &str, indent: usize) -> String {
-    let width = terminal_size_of(io::stdout()).or_else(|| terminal_size_of(io::stderr()));
-    fold(text, indent, width.map(|(width, _)| width.0.into()))
+    fold(text, indent, terminal_width())
+}
+
+/// Shortens a line to the width of the terminal, if there is one.
+pub(crate) fn one_line(line: &str) -> String {
+    shorten(line, terminal_width().unwrap_or(usize::MAX))
+}
+
+/// A number and its noun: `1 seed`, `2 seeds`.
+pub(crate) fn counted(number: impl Display, noun: &str) -> String {
+    let number = number.to_string();
+    format!("{number} {noun}{}", if number == "1" { "" } else { "s" })
+}
+
+fn terminal_width() -> Option<usize> {
+    terminal_size_of(io::stdout()).or_else(|| terminal_size_of(io::stderr())).map(|(width, _)| width.0.into())
+}
+
+/// Cuts between words, because half a seed looks like another seed.
+fn shorten(line: &str, width: usize) -> String {
+    let line = cut(line, usize::MAX);
+    if line.width() <= width {
+        line
+    } else {
+        break_at_spaces(&line, width.saturating_sub(3)).remove(0) + " .."
+    }
 }
 
 fn fold(text: &str, indent: usize, width: Option<usize>) -> String {
@@ -96,6 +121,11 @@ mod tests {
         let folded = "longer longer longer longer longer\n    longer word\n      at a.rs:1:2";
         assert_eq!(fold(&text, 4, Some(44)), folded);
         assert_eq!(fold(&text, 2, None), text.replace('\n', "\n  "));
+    }
+
+    #[test]
+    fn a_shortened_line_has_only_whole_words() {
+        assert_eq!([13, 12].map(|width| shorten("  seed 123456", width)), ["  seed 123456", "  seed .."]);
     }
 
     #[test]

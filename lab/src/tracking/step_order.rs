@@ -81,6 +81,18 @@ impl Course {
         format!("{}.{}", self.lab(at), at.step + 1)
     }
 
+    /// The earliest step that has this test, and the test's position in that step.
+    pub(crate) fn find(&self, test: &str) -> Option<(At, usize)> {
+        self.all().find_map(|at| Some((at, self.step(at).tests.iter().position(|it| it == test)?)))
+    }
+
+    /// The path of the lab's guide, with the name and title of the step.
+    pub(crate) fn citation(&self, at: At, language: Language) -> String {
+        let guides = if language == Language::Chinese { "docs/zh" } else { "docs" };
+        let title = &self.step(at).words(language).title;
+        format!("{guides}/{}, step {}: {title}", self.lab(at).guide(), self.name(at))
+    }
+
     pub(crate) fn state_of(&self, at: At, test: &str, progress: &Progress, sources: &Sources) -> State {
         progress.of(test, sources.of(self.lab(at).package()))
     }

@@ -109,14 +109,8 @@ fn each_cause_is_reported_once() {
     assert_eq!(code, Some(1), "{said}");
     // It appears once when the test fails and once in the final report.
     assert_eq!(said.matches("not yet implemented").count(), 2, "{said}");
-    assert_says(&said, &["FAILED  a_2A", "FAILED  b_2B", "at raft/src/lib.rs:1:1\n"]);
-    assert_says(
-        &said,
-        &[
-            "1 other test failed with a panic at the same place; `cargo lab replay TEST`",
-            "\n  with seed 3: b_2B\n",
-        ],
-    );
+    assert_says(&said, &["FAILED  a_2A", "FAILED  b_2B", "seed 3: a panic at the same place as "]);
+    assert_says(&said, &["2 x  panic at raft/src/lib.rs:1, first in a_2A\n"]);
 }
 
 /// Regression test: the second test had "the same cause" as the first, and its report was not shown.
@@ -125,7 +119,8 @@ fn different_failures_under_one_rule_have_their_own_reports() {
     let place = tree(
         "pub fn behave(test: &str, _: u64) -> (u64, String) { (1, format!(\"{test} lags\\nrule one\")) }\n",
     );
-    let (said, code) = lab(place.path(), &["run", "2A", "2B", "--first-seed", "3", "--seeds", "1"]);
+    let (said, code) =
+        lab(place.path(), &["run", "2A", "2B", "--all-reports", "--first-seed", "3", "--seeds", "1"]);
     assert_eq!(code, Some(1), "{said}");
     assert_says(
         &said,

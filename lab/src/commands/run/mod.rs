@@ -2,10 +2,11 @@
 //! many of its seeds fail, and its CPU time.
 //!
 //! The results come through the same channel as for the grader ([`crate::engine::protocol`]), without recordings.
-//! Afterwards, one run of each cause of failures is repeated and recorded. In virtual time this is exactly
+//! Afterwards, the failed run of the earliest step is repeated and recorded. In virtual time this is exactly
 //! the same run.
 
 mod costs;
+mod failed_tests;
 mod failures;
 mod table;
 mod warnings;
@@ -30,13 +31,16 @@ use crate::system::signals::interrupts;
 use crate::terminal::progress_display::Board;
 use crate::terminal::text::folded;
 use crate::tracking::saved_results::{Progress, Sources};
+use crate::tracking::step_order::Course;
+use failures::Reports;
 
 /// Runs tests over many seeds, with progress and a summary
 ///
-/// Shows the progress of each test, and a table at the end. For each cause of failures it prints the report,
-/// the command that replays the run, and the path of its page for a browser. It also prints the warnings of runs
-/// that passed, and whatever the grader would refuse or ignore in this tree. After a speed test has
-/// passed, it shows your costs beside those of the reference solution.
+/// Shows a line for each test, and a table at the end. If tests fail, it prints one report: that of the
+/// earliest step in the guide, with the command that replays the run and the path of its page for a browser.
+/// The other reports go to a file. It also prints the warnings of runs that passed, and whatever the grader
+/// would refuse or ignore in this tree. If a speed test has passed and no run has failed, it shows your costs
+/// beside those of the reference solution.
 ///
 /// Exit code: 0 if all runs passed, 1 if some failed or, with --policy, the grader would refuse the tree, 2 if
 /// nothing could be run (no such test, code that does not compile),
@@ -60,6 +64,9 @@ pub struct Args {
     /// Virtual time or the wall clock [default: virtual time if the system supports it]
     #[arg(long, value_enum)]
     time: Option<Time>,
+    /// Print the whole report of each different failure, the simplest runs, and the costs
+    #[arg(long)]
+    all_reports: bool,
     /// Do not look for the simplest run with the same failure; see `cargo lab simplify`
     #[arg(long)]
     no_simplify: bool,
@@ -97,22 +104,32 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     if let Err(error) = remember(&workspace, &sources, &selection, &tallies) {
         eprintln!("warning: the results were not stored for `cargo lab status`: {error}");
     }
-    if over != Over::Interrupted {
-        failures::report(&selection, &tallies, time, &limits)?;
-        // Skip this after slow failures, because it needs many runs.
-        if time == Time::Sim && !args.no_simplify && slow_failures.is_none() {
-            let failures = selection.tests.iter().zip(&tallies).filter_map(|(test, tally)| {
-                tally.first.as_ref().map(|it| (test, it.failure.seed, &*it.symptom))
-            });
-            simplify::first_of_each_symptom(&selection, failures, engine.interrupts)?;
+    print!("{}", warnings::report(&selection, &tallies));
+    let has_failures = tallies.iter().any(|tally| tally.first.is_some());
+    if has_failures && over != Over::Interrupted {
+        // This command also works in a tree without steps.
+        let course = Course::read_with(workspace.root(), None, &Vec::from_iter(Lab::all())).ok();
+        let failed = failed_tests::in_order(&selection, &tallies, course.as_ref());
+        let reports = Reports { selection: &selection, time, limits: &limits };
+        // Slow failures are not simplified, because that needs many runs.
+        let simplifies = time == Time::Sim && !args.no_simplify && slow_failures.is_none();
+        let runs = failed.iter().map(|it| (it.test, it.first.failure.seed, &*it.first.symptom));
+        let mut to_simplify = runs.filter(|_| simplifies);
+        if args.all_reports {
+            reports.print_all(&failed)?;
+            simplify::first_of_each_symptom(&selection, to_simplify, engine.interrupts)?;
+        } else {
+            reports.print_earliest(&failed)?;
+            if let Some((test, seed, _)) = to_simplify.next() {
+                simplify::in_one_line(&selection, test, seed, engine.interrupts)?;
+            }
         }
     }
-    let table = table::by_lab(&selection, &tallies, workspace.syllabus()?);
-    print!("{}\n{table}", warnings::report(&selection, &tallies));
+    print!("\n{}", table::by_lab(&selection, &tallies, workspace.syllabus()?));
     if let Some(policy) = &policy {
         print!("{}", table::points(&selection, &tallies, policy, &preview));
     }
-    if time == Time::Sim && over != Over::Interrupted {
+    if time == Time::Sim && over != Over::Interrupted && (args.all_reports || !has_failures) {
         match costs::tables(workspace.root(), &engine, &tallies) {
             Ok(tables) => print!("{tables}"),
             Err(error) => eprintln!("warning: the costs cannot be shown: {error}"),

@@ -27,6 +27,7 @@ use crate::outcome::verdict::TestVerdict;
 use crate::system::exit;
 use crate::system::signals::interrupts;
 use crate::terminal::progress_display::Board;
+use crate::terminal::text::counted;
 use crate::tracking::saved_results::run_to_repeat;
 use search::{FailingRun, NotSimplified, Search};
 pub use shrink_ratio::{Gain, gain, long_failure};
@@ -171,6 +172,27 @@ pub(crate) fn first_of_each_symptom<'a>(
     Ok(())
 }
 
+/// Simplifies one failure. If there is a simpler run, records it and prints only the command that replays it.
+pub(crate) fn in_one_line(
+    selection: &Selection,
+    test: &Test,
+    seed: u64,
+    interrupts: &Receiver<()>,
+) -> io::Result<()> {
+    let found = simplify(selection, test, &seed.into(), [BY_ITSELF.1, Duration::MAX], interrupts)?;
+    let Some(simplest) = found.ok().filter(Simplest::is_simpler) else { return Ok(()) };
+    let build = simplest.record(selection, test)?.build;
+    let Simplest { first, best, .. } = simplest;
+    let gain = if best.course.messages < first.course.messages {
+        format!("{} instead of {}", counted(best.course.messages, "message"), first.course.messages)
+    } else {
+        "fewer faults".to_owned()
+    };
+    let seed = Seed { number: best.seed, trim: Some(best.trim), build };
+    println!("  simpler cargo lab replay {} {seed}   # {gain}", test.short_name());
+    Ok(())
+}
+
 impl Simplest {
     /// Whether the run deserves a second report: it has fewer messages, or the same number with fewer faults.
     fn is_simpler(&self) -> bool {
@@ -229,9 +251,10 @@ impl Simplest {
             row("threads preempted", |course| course.preemptions),
         ];
         format!(
-            "{}found after {:.1} s, among {runs} runs in {:.1} s\n{}\n{}  replay  cargo lab replay {} {seed}{}",
+            "{}found after {:.1} s, among {} in {:.1} s\n{}\n{}  replay  cargo lab replay {} {seed}{}",
             table.concat(),
             found.as_secs_f64(),
+            counted(runs, "run"),
             took.as_secs_f64(),
             neighbours.describe(),
             recorded.places(),

@@ -1,0 +1,117 @@
+//! The tests that failed, in the order of the guides' steps, and their overview.
+
+use crate::course::steps::Language;
+use crate::engine::workspace::{Selection, Test};
+use crate::outcome::cause::Cause;
+use crate::outcome::tally::{FirstFailure, Tally};
+use crate::terminal::text::{counted, one_line};
+use crate::tracking::step_order::Course;
+
+/// The maximum number of entries in the overview.
+const ENTRIES_MAX: usize = 6;
+
+pub(super) struct FailedTest<'a> {
+    pub(super) test: &'a Test,
+    pub(super) first: &'a FirstFailure,
+    /// The guide and its step, unless the test belongs to no step.
+    pub(super) guide: Option<String>,
+}
+
+/// The failed tests, earliest step first. A test without a step comes last in its lab.
+pub(super) fn in_order<'a>(
+    selection: &'a Selection,
+    tallies: &'a [Tally],
+    course: Option<&Course>,
+) -> Vec<FailedTest<'a>> {
+    let mut failed = Vec::new();
+    for (test, tally) in selection.tests.iter().zip(tallies) {
+        let Some(first) = &tally.first else { continue };
+        let lab = course.and_then(|it| it.syllabus.labs_then_others().position(|lab| lab == test.lab));
+        let step = course.and_then(|it| it.find(test.short_name()));
+        let guide = course.zip(step).map(|(course, (at, _))| course.citation(at, Language::of_user()));
+        failed.push(((lab, step.is_none(), step), FailedTest { test, first, guide }));
+    }
+    failed.sort_by_key(|(order, _)| *order);
+    failed.into_iter().map(|(_, failed)| failed).collect()
+}
+
+/// One entry for each rule and line of the student's code, with the number of its tests and the earliest one.
+pub(super) fn overview(failed: &[FailedTest<'_>]) -> String {
+    let mut entries: Vec<(String, &Test, usize)> = Vec::new();
+    for FailedTest { test, first, .. } in failed {
+        let title = title(first);
+        match entries.iter_mut().find(|(known, ..)| *known == title) {
+            Some((.., count)) => *count += 1,
+            None => entries.push((title, test, 1)),
+        }
+    }
+    let mut text = format!("{} failed:\n", counted(failed.len(), "test"));
+    for (title, test, count) in entries.iter().take(ENTRIES_MAX) {
+        text += &(one_line(&format!("{count:>4} x  {title}, first in {}", test.short_name())) + "\n");
+    }
+    match entries.iter().skip(ENTRIES_MAX).map(|(.., count)| count).sum::<usize>() {
+        0 => text,
+        others => text + &format!("{others:>4} x  something else\n"),
+    }
+}
+
+/// Names only what the failures of an entry share, because they may still come from different bugs.
+fn title(first: &FirstFailure) -> String {
+    let diagnosis = match &first.cause {
+        Cause::Diagnosis { name, .. } => format!(", diagnosis {name}"),
+        _ => String::new(),
+    };
+    match (&first.failure.rule, first.student_line()) {
+        (Some(rule), Some(line)) => format!("rule {rule} at {line}"),
+        (None, Some(line)) => format!("panic at {line}"),
+        (Some(rule), None) => format!("rule {rule}{diagnosis}"),
+        (None, None) => format!("failure without a rule{diagnosis}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::course::labs::Lab;
+    use crate::outcome::run::FinishedRun;
+
+    /// The overview of failures with these rules and places. Each has its own text.
+    fn overview_of(failures: &[(Option<&str>, &str)]) -> String {
+        let tests = Vec::from_iter(failures.iter().enumerate().map(|(number, (rule, place))| {
+            let mut run = FinishedRun::unknown(&format!("waited {number} ms"));
+            (run.objection.rule, run.objection.place) = (rule.map(Into::into), Some((*place).into()));
+            let name = format!("t{number}_2A");
+            (Test { lab: Lab::of_test(&name).unwrap(), name, suite: 0 }, FirstFailure::of(1, run))
+        }));
+        overview(&Vec::from_iter(tests.iter().map(|(test, first)| FailedTest { test, first, guide: None })))
+    }
+
+    /// Regression test: each number of milliseconds made another entry.
+    #[test]
+    fn entries_differ_by_rule_and_by_line_of_the_students_code() {
+        let text = overview_of(&[
+            (Some("a"), "raft/src/x.rs:7:1"),
+            (Some("a"), "raft/src/x.rs:8:1"),
+            (Some("b"), "raft/src/x.rs:7:1"),
+            (Some("a"), r"raft\src\x.rs:7:30"),
+            (Some("a"), "raft/src/x.rs:7"),
+            (Some("a"), "labtest/kit/src/clerks.rs:1:1"),
+            (Some("a"), "raft/tests/config.rs:2:1"),
+            (None, "labtest/kit/src/clerks.rs:1:1"),
+        ]);
+        let expected = "8 tests failed:
+   3 x  rule a at raft/src/x.rs:7, first in t0_2A
+   1 x  rule a at raft/src/x.rs:8, first in t1_2A
+   1 x  rule b at raft/src/x.rs:7, first in t2_2A
+   2 x  rule a, first in t5_2A
+   1 x  failure without a rule, first in t7_2A
+";
+        assert_eq!(text, expected);
+    }
+
+    #[test]
+    fn entries_beyond_the_limit_are_counted() {
+        let text = overview_of(&["a", "b", "c", "d", "e", "f", "g", "h", "h"].map(|rule| (Some(rule), "")));
+        assert!(text.ends_with("rule f, first in t5_2A\n   3 x  something else\n"), "{text}");
+    }
+}

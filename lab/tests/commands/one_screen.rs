@@ -1,0 +1,58 @@
+//! `cargo lab run` prints one report, however many tests fail.
+
+use std::fs;
+use std::path::Path;
+
+use crate::{assert_says, lab, tree};
+use lab::stand_in::{put, suite};
+
+/// Each test breaks one rule at one line, with its own number and a long report.
+const WAITS: &str = r#"pub fn behave(test: &str, _: u64) -> (u64, String) {
+    let (ms, details) = (test.len(), "detail\n".repeat(100));
+    (1, format!("waited {ms} ms\nrule no-wait\nat raft/src/lib.rs:7:1\n{details}end of {test}"))
+}
+"#;
+
+/// Runs lab 2, and checks that the only report is that of `test`.
+#[track_caller]
+fn run(root: &Path, options: &[&str], test: &str) -> String {
+    let (said, code) = lab(root, &[&["run", "2", "--first-seed", "3", "--seeds", "1"], options].concat());
+    let headings = Vec::from_iter(said.lines().filter(|line| line.starts_with("---- ")));
+    assert_eq!((code, headings), (Some(1), vec![&*format!("---- {test} with seed 3 ----")]), "{said}");
+    said
+}
+
+#[test]
+fn the_earliest_step_has_the_screen_and_the_rest_is_in_files() {
+    let place = tree(WAITS);
+    let root = place.path();
+    let read = |name: &str| fs::read_to_string(root.join(name)).unwrap();
+    // The steps are in another order than the tests, and `a_2A` has none.
+    put(
+        root,
+        "raft/tests/suite.rs",
+        &suite("raft", &["lab::a_2A", "lab::b_2B", "lab::mm_2A", "lab::zzz_2A"]),
+    );
+    let steps = read("docs/steps/2a.toml");
+    let second = steps.split_once('\n').unwrap().1.replace("a_2A", "mm_2A");
+    put(root, "docs/steps/2a.toml", &(steps.replace("a_2A", "zzz_2A") + &second));
+
+    let said = run(root, &[], "zzz_2A");
+    assert_says(&said, &["4 tests failed:\n   4 x  rule no-wait at raft/src/lib.rs:7, first in zzz_2A\n\n"]);
+    assert_says(&said, &["waited 11 ms", "more lines in the file below]", "failures.txt"]);
+    assert_says(&said, &["guide   docs/lab-2a.md, step 2A.1: T\n"]);
+    assert_eq!(said.matches("1 of 1 seed failed; seed 3: the same rule and line as ").count(), 3, "{said}");
+    assert!(said.matches("detail\n").count() < 45, "{said}");
+    assert_says(&read("target/lab-reports/lab.zzz_2A-seed-3.txt"), &["end of lab::zzz_2A"]);
+    let all = read("target/lab-reports/failures.txt");
+    let order = Vec::from_iter(all.lines().filter_map(|line| line.strip_prefix("end of lab::")));
+    assert_eq!(order, ["zzz_2A", "mm_2A", "a_2A", "b_2B"]);
+
+    assert_says(&run(root, &["--all-reports"], "zzz_2A"), &["end of lab::zzz_2A"]);
+    assert_says(
+        &run(root, &["--time", "real"], "zzz_2A"),
+        &["more lines in the file below]", "failures.txt"],
+    );
+    fs::remove_dir_all(root.join("docs/steps")).unwrap();
+    assert!(!run(root, &[], "a_2A").contains("  guide "));
+}
