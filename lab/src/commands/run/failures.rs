@@ -50,7 +50,7 @@ impl Reports<'_> {
         Ok(())
     }
 
-    /// Prints the whole report of each failure that is unlike those before it.
+    /// Prints the uncut report of each failure that is unlike those before it.
     pub(super) fn print_all(&self, failed: &[FailedTest<'_>]) -> io::Result<()> {
         let mut shown: Vec<&FailedTest<'_>> = Vec::new();
         for one in failed {
@@ -98,7 +98,8 @@ fn shortened(text: &str, output_lines: usize) -> String {
     Vec::from_iter([gap(from), Some(kept), gap(lines.len() - to)].into_iter().flatten()).join("\n")
 }
 
-/// `text` with a heading, the guide's step, the run's files, and the command that replays it.
+/// `text` with a heading and the replay command. Adds the guide's step and the run's files where `text` lacks
+/// them, because it was cut or comes from the harness of an earlier release.
 fn describe(failed: &FailedTest<'_>, text: &str, recorded: Option<&Recorded>) -> String {
     let (name, seed) = (failed.test.short_name(), failed.first.failure.seed);
     let mut text = format!("\n---- {name} with seed {seed} ----\n{text}\n\n");
@@ -112,8 +113,16 @@ fn describe(failed: &FailedTest<'_>, text: &str, recorded: Option<&Recorded>) ->
         }
         Some(TestVerdict::Failed(_)) | None => {}
     }
-    text.extend(failed.guide.iter().map(|guide| format!("  guide   {guide}\n")));
-    text.extend(recorded.map(Recorded::places));
+    if !text.contains(&failed.test.lab.guide()) {
+        text.extend(failed.guide.iter().map(|guide| format!("  guide   {guide}\n")));
+    }
+    if let Some(mut files) = recorded.cloned() {
+        files.report.take_if(|_| text.contains(&files.shown));
+        for file in [&mut files.log, &mut files.page] {
+            file.take_if(|path| text.contains(&*path.to_string_lossy()));
+        }
+        text += &files.places();
+    }
     let build = recorded.and_then(|recorded| Some(format!("@{}", recorded.build.as_ref()?)));
     text + &format!("  replay  cargo lab replay {name} {seed}{}\n", build.unwrap_or_default())
 }
@@ -140,6 +149,22 @@ mod tests {
         assert!(after(TestVerdict::Passed).contains("it fails\n\nThe second run did not fail"));
         let unknown = after(TestVerdict::Unknown("it was killed".into()));
         assert!(unknown.contains("was inconclusive: it was killed") && !unknown.contains("did not fail"));
+    }
+
+    #[test]
+    fn only_what_the_report_lacks_is_added() {
+        let test = Test { name: "a_2B".into(), lab: Lab::of_test("a_2B").unwrap(), suite: 0 };
+        let first = FirstFailure::of(2, FinishedRun::unknown("it fails"));
+        let failed = FailedTest { test: &test, first: &first, guide: Some("docs/lab-2b.md".into()) };
+        let [report, log, page] = ["a.txt", "a.ndjson", "a.html"].map(|path| Some(path.into()));
+        let (verdict, shown) = (TestVerdict::Failed(first.failure.clone()), "docs/lab-2b.md a.html".into());
+        let (build, stuck, output_lines) = Default::default();
+        let recorded = Recorded { verdict, shown, report, log, page, build, stuck, output_lines };
+        let added = |text| {
+            let all = describe(&failed, text, Some(&recorded));
+            Vec::from_iter(all.lines().filter_map(|it| it.strip_prefix("  ")?.split(' ').next())).join(" ")
+        };
+        assert_eq!([added(&recorded.shown), added("cut")], ["log replay", "guide report log page replay"]);
     }
 
     #[test]

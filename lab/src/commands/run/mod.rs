@@ -64,7 +64,7 @@ pub struct Args {
     /// Virtual time or the wall clock [default: virtual time if the system supports it]
     #[arg(long, value_enum)]
     time: Option<Time>,
-    /// Print the whole report of each different failure, the simplest runs, and the costs
+    /// Print the report of each different failure, the simplest runs, and the costs
     #[arg(long)]
     all_reports: bool,
     /// Do not look for the simplest run with the same failure; see `cargo lab simplify`
