@@ -31,6 +31,9 @@ const IMAGE_WITH_GDB: &str = "localhost/raft-labs-gdb:1-bookworm";
 const CRATES: &str = "/usr/local/cargo/registry";
 /// The path of this program's sources in the container.
 const SOURCES: &str = "/cargo-lab";
+/// The directory in which `.devcontainer/devcontainer.json` looks for these sources. A volume hides the
+/// tree's own `target` there. Git and the grader ignore every directory of that name.
+const FOR_DEV_CONTAINER: &str = ".devcontainer/target";
 /// The commands that run tests.
 const COMMANDS: [&str; 6] = ["run", "stress", "replay", "debug", "simplify", "watch"];
 
@@ -57,6 +60,10 @@ pub fn enter(arguments: &[OsString]) -> Option<io::Result<ExitCode>> {
     if !COMMANDS.iter().any(|name| command == name) || wants_real_time(arguments, env::var_os("LAB_TIME")) {
         return None;
     }
+    let has = |flag: &str| arguments.iter().any(|it| it == flag);
+    if has("--prepare-container") {
+        return None;
+    }
     let engine = match env::var(VARIABLE).ok() {
         Some(name) => ENGINES.into_iter().find(|engine| *engine == name)?,
         None if cfg!(target_os = "linux") => return None,
@@ -70,7 +77,19 @@ pub fn enter(arguments: &[OsString]) -> Option<io::Result<ExitCode>> {
             }
         },
     };
+    if has("--prepare") {
+        return Some(Err(io::Error::other(
+            "your tests run in a container, so the editor's debugger must run there too. In VS Code, choose \
+             \"Dev Containers: Reopen in Container\". Or debug in a terminal, without --prepare",
+        )));
+    }
     Some(start(engine, arguments))
+}
+
+/// Leaves the sources of this program for the dev container. A student's tree has neither them nor their
+/// address.
+pub(crate) fn prepare_dev_container() -> io::Result<()> {
+    own_sources(&Workspace::find()?.root().join(FOR_DEV_CONTAINER)).map(drop)
 }
 
 fn wants_real_time(arguments: &[OsString], variable: Option<OsString>) -> bool {
@@ -99,7 +118,7 @@ fn start(engine: &str, arguments: &[OsString]) -> io::Result<ExitCode> {
     }
     let variables = env::vars_os().map(|(name, _)| name);
     let variables = variables.filter(|name| name.to_string_lossy().starts_with("LAB_") && name != VARIABLE);
-    let sources = own_sources(root)?;
+    let sources = own_sources(&root.join("target/cargo-lab-sources"))?;
     let mut command = Command::new(engine);
     command.args(options(root, &inside, below, variables));
     command.args(mount("bind", sources.as_os_str(), SOURCES));
@@ -149,21 +168,20 @@ fn image(engine: &str, command: &OsStr) -> io::Result<&'static str> {
     }
 }
 
-/// Writes the sources of this program below the tree's `target`, if they are not there yet. The directory's
+/// Writes the sources of this program to a directory in `all`, if they are not there yet. The directory's
 /// name depends on their contents.
-fn own_sources(root: &Path) -> io::Result<PathBuf> {
+fn own_sources(all: &Path) -> io::Result<PathBuf> {
     let package = embedded::package()?;
     let parts = package.iter().flat_map(|(name, contents)| [name.as_bytes(), contents]);
-    let all = root.join("target/cargo-lab-sources");
     let own = all.join(format!("{:016x}", fingerprint(parts)));
     if !own.is_dir() {
         eprintln!(
             "Building `cargo lab` in the container: this happens once for each release, and takes a minute or so."
         );
         // Remove the sources of earlier releases.
-        let _ = fs::remove_dir_all(&all);
-        fs::create_dir_all(&all)?;
-        let draft = tempfile::tempdir_in(&all)?;
+        let _ = fs::remove_dir_all(all);
+        fs::create_dir_all(all)?;
+        let draft = tempfile::tempdir_in(all)?;
         embedded::write(&package, draft.path())?;
         fs::rename(draft.keep(), &own)?;
     }

@@ -13,7 +13,7 @@ use std::fs;
 use std::io;
 use std::process::ExitCode;
 
-use crate::commands::env_vars;
+use crate::commands::{container, env_vars};
 use crate::engine::seed::Seed;
 use crate::engine::time::Time;
 use crate::engine::workspace::Workspace;
@@ -43,7 +43,8 @@ const FOR_EDITOR: &str = "editor";
   cargo lab debug backup_2B 7~p.d                 in gdb, the run that `cargo lab simplify` has found")]
 pub struct Args {
     /// The name of the test, or a part of it that occurs in no other test
-    test: String,
+    #[arg(required = true)]
+    test: Option<String>,
     /// The seed, optionally with `@` and the build that found it [default: the seed of the last failure]
     seed: Option<Seed>,
     /// Print your stack and variables at each event that shows the failure
@@ -64,10 +65,16 @@ pub struct Args {
     /// Only write the files from which an editor starts gdb, to target/lab-debug/editor
     #[arg(long, conflicts_with_all = ["print", "writes"])]
     prepare: bool,
+    /// Only write the sources from which the dev container installs `cargo lab`
+    #[arg(long, hide = true, exclusive = true)]
+    prepare_container: bool,
 }
 
 /// Runs `cargo lab debug`.
 pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
+    let Some(test) = &args.test else {
+        return container::prepare_dev_container().map(|()| ExitCode::SUCCESS);
+    };
     env_vars::look(env_vars::Command::Debug)?;
     if Time::choose(None) == Time::Real {
         return Err(io::Error::other(
@@ -79,7 +86,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let root = workspace.root();
     gdb::check().map_err(|lack| io::Error::other(format!("{}: {}", lack.found, lack.remedy)))?;
     let printers = gdb::printers(root)?;
-    let (selection, seed) = run_to_repeat(&args.test, args.seed.as_ref())?;
+    let (selection, seed) = run_to_repeat(test, args.seed.as_ref())?;
 
     let sessions = root.join(SESSIONS);
     fs::create_dir_all(&sessions).map_err(naming(&sessions))?;
