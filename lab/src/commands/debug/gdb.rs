@@ -13,12 +13,15 @@ use crate::system::signals::run_in_foreground;
 
 /// The script that loads the others.
 pub(super) const ENTRY: &str = "lab_commands.py";
-const SCRIPTS: [(&str, &str); 6] = [
+const SCRIPTS: [(&str, &str); 9] = [
     (ENTRY, include_str!("scripts/lab_commands.py")),
     ("rust_values.py", include_str!("scripts/rust_values.py")),
+    ("services.py", include_str!("scripts/services.py")),
     ("stacks.py", include_str!("scripts/stacks.py")),
+    ("symbols.py", include_str!("scripts/symbols.py")),
     ("travel.py", include_str!("scripts/travel.py")),
     ("value_paths.py", include_str!("scripts/value_paths.py")),
+    ("watched.py", include_str!("scripts/watched.py")),
     ("writes.py", include_str!("scripts/writes.py")),
 ];
 /// The first version that can hide the stops on the way to an event.

@@ -6,6 +6,7 @@ the recorded run.
 
 from __future__ import annotations
 
+import contextlib
 import importlib
 import json
 import os
@@ -17,14 +18,19 @@ import gdb
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
+# For errors in the functions that gdb calls by itself.
+gdb.execute("set python print-stack message")
 
 # ruff: noqa: E402
 import writes
-from stacks import Line, Sources, Stack, variables
+from rust_values import type_name
+from services import Services
+from stacks import Line, Sources, Stack, assignment, variables
 from travel import Event, Traveller, is_running
-from value_paths import find, from_state
+from value_paths import Found, find, from_state, roots_of
 
 SETTINGS = """
+set charset UTF-8
 set confirm off
 set pagination off
 set width unlimited
@@ -54,6 +60,7 @@ class Session:
         self.sources = Sources(self.settings["root"], tuple(self.settings["sources"]))
         self.set_up_gdb()
         self.traveller = Traveller(self.events, self.sources)
+        self.services = Services(self.sources.crates())
         self.all_servers = sorted({event["server"] for event in self.events if "server" in event})
         self.failed_servers: list[int] = head["servers"] or self.all_servers
         self.starred: list[int] = head["starred"]
@@ -73,10 +80,14 @@ class Session:
         sys.path.append(self.settings["printers"])
         importlib.import_module("gdb_lookup").register_printers(gdb)
 
+    def check_server(self, server: int | None) -> int | None:
+        if server is not None and server not in self.all_servers:
+            raise gdb.GdbError(f"This run has the servers {', '.join(map(str, self.all_servers))}.")
+        return server
+
     def wanted(self) -> list[int]:
         """The events that the command line asks for."""
-        if self.server is not None and self.server not in self.all_servers:
-            raise gdb.GdbError(f"This run has the servers {', '.join(map(str, self.all_servers))}.")
+        self.check_server(self.server)
         if self.settings["at"] is not None:
             return [self.settings["at"]]
         # At the end of a run that passes, all servers have been killed.
@@ -105,6 +116,9 @@ class Session:
         is_theirs = len(others) < len(stacks) or server == self.events[self.traveller.position()].get("server")
         return [running, *others] if is_theirs else stacks
 
+    def roots(self, server: int | None) -> list[Found]:
+        return roots_of(self.stacks(server), self.services.of(server))
+
     def title(self) -> str:
         number = self.traveller.position()
         event = self.events[number]
@@ -130,6 +144,11 @@ class Session:
                     yield text
                 if stack is stacks[0] and stack.thread == self.traveller.stopped_thread:
                     yield from self.lines_run()
+            for handle in self.services.of(server):
+                if all(type_name(handle) != name for _, name in formatter.shown):
+                    formatter.line = "its service"
+                    yield formatter.line
+                    yield from ("  " + line for line in assignment("self", handle, formatter))
 
     def lines_run(self) -> Iterator[str]:
         stop = self.traveller.stop
@@ -145,9 +164,9 @@ class Session:
         for server in servers:
             if server != servers[0]:
                 self.traveller.go(number)
-            stacks, formatter = self.stacks(server), self.traveller.formatter()
+            roots, formatter = self.roots(server), self.traveller.formatter()
             try:
-                found = from_state(find(path, stacks, formatter), stacks, formatter)
+                found = from_state(find(path, roots, formatter), roots, formatter)
             except gdb.GdbError as error:
                 errors.append(error)
                 yield from [f"\nserver {server}: {error}"] if len(servers) > 1 else []
@@ -180,8 +199,9 @@ class Session:
         if len(words) > 2 or not all(word.isdecimal() for word in words):
             raise gdb.GdbError("Usage: event [NUMBER [SERVER]]")
         if words:
-            self.server = int(words[1]) if words[1:] else None
+            server = self.check_server(int(words[1]) if words[1:] else None)
             self.traveller.go(int(words[0]))
+            self.server = server
         self.arrive()
 
     def go_on(self, direction: int) -> None:
@@ -197,8 +217,8 @@ class Session:
         try:
             if not path:
                 return show(self.variables())
-            stacks = [stack for server in self.servers() for stack in self.stacks(server)]
-            found = find(path, stacks, self.traveller.formatter())
+            roots = [root for server in self.servers() for root in self.roots(server)]
+            found = find(path, roots, self.traveller.formatter())
             print(f"{found.path()} = {self.traveller.formatter().format(found.value, found.path())}")
         finally:
             if thread is not None and frame is not None:
@@ -230,9 +250,13 @@ class Session:
         """Shows where the run is, if it reaches its end or an editor's first event."""
         traveller = self.traveller
         if not traveller.is_travelling and traveller.marks in getattr(event, "breakpoints", []):
-            traveller.check_trace(traveller.marks.target)
-            traveller.marks.aim(traveller.end)
-            self.arrive()
+            try:
+                with plain_errors():
+                    traveller.check_trace(traveller.marks.target)
+                    traveller.marks.aim(traveller.end)
+                    self.arrive()
+            except gdb.GdbError as error:
+                print(error, file=sys.stderr)
 
     def add_commands(self) -> None:
         Command("event", "Go to an event of the run: event [NUMBER [SERVER]]", self.go)
@@ -283,10 +307,24 @@ class Command(gdb.Command):
         self.action = action
 
     def invoke(self, argument: str, from_tty: bool) -> None:
-        try:
+        with plain_errors():
             self.action(argument.strip())
-        except gdb.error as error:
-            raise gdb.GdbError(str(error)) from error
+
+
+@contextlib.contextmanager
+def plain_errors() -> Iterator[None]:
+    """Turns every error into one that gdb shows as a sentence."""
+    try:
+        yield
+    except gdb.GdbError:
+        raise
+    except gdb.error as error:
+        raise gdb.GdbError(str(error)) from error
+    except KeyboardInterrupt as error:
+        raise gdb.GdbError("Interrupted.") from error
+    except Exception as error:
+        text = f"The debugger has failed, which says nothing about your code: {error!r}"
+        raise gdb.GdbError(text) from error
 
 
 def show(lines: Iterable[str]) -> None:
@@ -296,7 +334,8 @@ def show(lines: Iterable[str]) -> None:
 
 def state_size(stack: Stack) -> int:
     stack.thread.switch()
-    return max((value.type.sizeof for frame in stack.frames for value in variables(frame).values()), default=0)
+    values = (value for frame in stack.frames for value in variables(frame).values())
+    return max((value.type.sizeof for value in values if value is not None), default=0)
 
 
 def ranges(lines: list[Line]) -> str:
@@ -312,8 +351,9 @@ def ranges(lines: list[Line]) -> str:
 
 def main() -> None:
     try:
-        Session().begin()
-    except (gdb.GdbError, gdb.error) as error:
+        with plain_errors():
+            Session().begin()
+    except gdb.GdbError as error:
         gdb.flush()
         print(f"error: {error}", file=sys.stderr)
         gdb.execute("quit 2")

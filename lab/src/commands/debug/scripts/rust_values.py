@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import itertools
 import json
+import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
@@ -23,6 +24,7 @@ WRAPPERS = {
 }
 MAPS = ("HashMap", "BTreeMap")
 COLLECTIONS = (*MAPS, "HashSet", "BTreeSet", "VecDeque")
+TIMES = ("Duration", "Instant")
 LIBRARIES = ("core::", "alloc::", "std::", "lock_api::")
 # Besides the student's own types, these are shown with their fields.
 OPEN = ("(", "core::option::", "core::result::", "core::ops::range::", "labnode::messages::", "labrpc::error::")
@@ -34,7 +36,13 @@ DEPTH = 10
 WIDTH = 80
 # A greater length is garbage, in a variable that was moved or dropped.
 LENGTH_MAX = 1 << 26
-GARBAGE = "<moved or dropped>"
+UNREADABLE = "<cannot be read>"
+# What gdb and Rust's pretty-printers raise for garbage, or for a type that they do not know.
+READ_ERRORS = (RuntimeError, ArithmeticError, LookupError, AttributeError, TypeError, ValueError, MemoryError)
+# The name of a pointer to `[T]` or `str`, which may follow the counts of an `Arc` or an `Rc`.
+SLICE = re.compile(
+    r"(&(mut )?|\*(const|mut) |alloc::boxed::Box<)(?P<counted>alloc::\w+::(Arc|Rc)Inner<)?(\[|(?P<str>str\b))"
+)
 
 
 def type_name(value: gdb.Value) -> str:
@@ -75,7 +83,10 @@ def unwrap(value: gdb.Value) -> gdb.Value | None:
     if code(value) == gdb.TYPE_CODE_PTR:
         return None if value.type.strip_typedefs().target().code == gdb.TYPE_CODE_FUNC else value.dereference()
     name = library_type(value)
-    names = ("v",) if name.startswith("Atomic") else WRAPPERS.get(name, ())
+    if name.startswith(("Atomic", "NonZero")):
+        # The wrappers around the number change from one version of Rust to the next.
+        return peel_number(value)
+    names = WRAPPERS.get(name, ())
     inner = fields(value) if names else {}
     return next((inner[it] for it in names if it in inner), None)
 
@@ -108,9 +119,18 @@ def pointer_of(value: gdb.Value) -> gdb.Value | None:
     return next((found for it in fields(value).values() if (found := pointer_of(it)) is not None), None)
 
 
+def is_slice(value: gdb.Value) -> bool:
+    return SLICE.match(type_name(value)) is not None and "length" in fields(value)
+
+
+def slice_has(value: gdb.Value, part: str) -> bool:
+    match = SLICE.match(type_name(value))
+    return match is not None and match[part] is not None
+
+
 def length_of(value: gdb.Value) -> gdb.Value | None:
     """The field with the number of items, if the value is a collection, a slice or a text."""
-    if library_type(value) in ("Vec", "String", *COLLECTIONS) or list(fields(value)) == ["data_ptr", "length"]:
+    if library_type(value) in ("Vec", "String", *COLLECTIONS) or is_slice(value):
         return nested(value, "len", "length", "items")
     return None
 
@@ -127,14 +147,39 @@ def sequence(value: gdb.Value) -> tuple[gdb.Value, int] | None:
         return None
     if library_type(value) == "Vec":
         pointer = pointer.cast(kind.template_argument(0).pointer())
-    return pointer, int(length)
+    elif slice_has(value, "counted"):
+        pointer = list(fields(pointer.dereference()).values())[-1].address
+    return None if pointer is None else (pointer, plausible(length))
+
+
+def plausible(length: gdb.Value | None, limit: int = LENGTH_MAX) -> int:
+    if length is None or int(length) > limit:
+        raise gdb.MemoryError("the length of a collection is garbage")
+    return int(length)
+
+
+def read_bytes(address: int, count: int) -> bytes:
+    return bytes(gdb.selected_inferior().read_memory(address, count)) if count else b""
+
+
+def memory_of(value: gdb.Value) -> bytes:
+    if value.address is None:
+        raise gdb.MemoryError("the value is not in memory")
+    return read_bytes(int(value.address), value.type.sizeof)
+
+
+def bytes_of(value: gdb.Value) -> bytes | None:
+    """The whole content, if the value is a string or a list of bytes."""
+    items = sequence(value)
+    return read_bytes(int(items[0]), items[1]) if items and items[0].type.target().name == "u8" else None
 
 
 def entries(value: gdb.Value) -> Iterator[tuple[gdb.Value | None, gdb.Value]]:
     """The keys and values of a map, or the items of a set or a queue without keys."""
-    buckets = nested(value, "bucket_mask") if library_type(value).startswith("Hash") else None
-    if buckets is not None and int(buckets) > LENGTH_MAX >> 6:
-        raise gdb.MemoryError(GARBAGE)
+    if plausible(length_of(value)) == 0:
+        return iter(())
+    if library_type(value).startswith("Hash"):
+        plausible(nested(value, "bucket_mask"), LENGTH_MAX >> 6)
     printer = gdb.default_visualizer(value)
     children = (child for _, child in getattr(printer, "children")())  # noqa: B009 - not every printer has it
     if library_type(value) in MAPS:
@@ -161,7 +206,7 @@ def text(address: int, count: int, is_string: bool) -> str:
     """A string or bytes. Of a long one, it shows both ends. Of bytes that are no text, it shows the number."""
     half = TEXT_BYTES // 2
     spans = [(0, count)] if count <= TEXT_BYTES else [(0, half), (count - half, half)]
-    parts = [bytes(gdb.selected_inferior().read_memory(address + at, size)) if size else b"" for at, size in spans]
+    parts = [read_bytes(address + at, size) for at, size in spans]
     if not is_string and not all(part.isascii() and part.decode().isprintable() for part in parts):
         return str(list(parts[0])) if count <= ITEMS else f"<{count} bytes>"
     quoted = " .. ".join(json.dumps(part.decode(errors="replace"), ensure_ascii=False) for part in parts)
@@ -189,24 +234,31 @@ class Formatter:
     def is_open(self, value: gdb.Value) -> bool:
         return type_name(value).startswith((*self.crates, *OPEN)) and "{" not in short_name(type_name(value))
 
+    def is_opaque(self, value: gdb.Value) -> bool:
+        """Whether we can show only the name of the value's type."""
+        is_known = self.is_open(value) or library_type(value) in TIMES or length_of(value) is not None
+        return code(value) in (gdb.TYPE_CODE_STRUCT, gdb.TYPE_CODE_UNION) and not is_known
+
     def has_shown(self, value: gdb.Value) -> str | None:
         """The path under which this very struct was shown."""
         earlier = None if value.address is None else self.shown.get((int(value.address), type_name(value)))
         return earlier and (earlier[0] if earlier[1] == self.line else " at ".join(earlier))
 
-    def format(self, value: gdb.Value, path: str, depth: int = 0) -> str:
+    def format(self, value: gdb.Value | None, path: str, depth: int = 0) -> str:
+        if value is None:
+            return UNREADABLE
         try:
             if value.is_optimized_out and code(value) != gdb.TYPE_CODE_STRUCT:
                 return "<optimised out>"
-            if library_type(value) == "AtomicBool" or type_name(value).endswith("::Atomic<bool>"):
-                return str(bool(int(nested(value, "value", "0") or 0))).lower()
+            if any(type_name(it).endswith(("::AtomicBool", "::Atomic<bool>")) for it in layers(value)):
+                return str(bool(int(peel(value)))).lower()
             return ".." if depth > DEPTH else self.plain(peel(value), path, depth + 1)
-        except (gdb.error, OverflowError) as error:
-            return "<optimised out>" if "optimized out" in str(error) else GARBAGE
+        except READ_ERRORS as error:
+            return "<optimised out>" if "optimized out" in str(error) else UNREADABLE
 
     def plain(self, value: gdb.Value, path: str, depth: int) -> str:
         name = library_type(value)
-        if name in ("Duration", "Instant"):
+        if name in TIMES:
             seconds, rest = (int(peel_number(it)) for it in time_fields(value))
             total = seconds * 10**9 + rest
             return duration(total) if name == "Duration" else f"Instant({(total - self.epoch) / 1e9:.3f} s)"
@@ -225,6 +277,8 @@ class Formatter:
     def struct(self, value: gdb.Value, path: str, depth: int) -> str:
         name = short_name(type_name(value))
         if not self.is_open(value):
+            if list(fields(value)) in (["data_ptr", "length"], ["pointer", "vtable"]):
+                return UNREADABLE
             return "<closure>" if "{" in name else f"{name} {{ .. }}"
         if [type_name(it) for it in fields(value).values()] == ["labrpc::client::Client"]:
             return name
@@ -242,13 +296,12 @@ class Formatter:
         return group(f"{name} {{ ", [f"{key}: {shown}" for key, shown in parts.items()], " }")
 
     def items(self, value: gdb.Value, first: gdb.Value, count: int, path: str, depth: int) -> str:
-        if count > LENGTH_MAX:
-            return GARBAGE
         if first.type.target().name == "u8":
-            return text(int(first), count, library_type(value) == "String" or type_name(value).endswith("str"))
+            return text(int(first), count, library_type(value) == "String" or slice_has(value, "str"))
 
         def item(index: int) -> str:
-            return self.format((first + index).dereference(), f"{path}[{index}]", depth)
+            place = first + index if first.type.target().sizeof else first
+            return self.format(place.dereference(), f"{path}[{index}]", depth)
 
         if count <= ITEMS:
             return group("[", [item(index) for index in range(count)], "]")
@@ -258,9 +311,7 @@ class Formatter:
         return group("[", parts, "]")
 
     def collection(self, value: gdb.Value, path: str, depth: int) -> str:
-        count = int(length_of(value) or 0)
-        if count > LENGTH_MAX:
-            return GARBAGE
+        count = plausible(length_of(value))
         parts = []
         for index, (key, item) in enumerate(itertools.islice(entries(value), min(count, ITEMS))):
             label = str(index) if key is None else self.format(key, path, depth)

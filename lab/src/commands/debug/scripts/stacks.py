@@ -10,7 +10,7 @@ from dataclasses import dataclass
 
 import gdb
 
-from rust_values import Formatter, peel
+from rust_values import READ_ERRORS, Formatter, peel
 
 # How many frames of a stack are searched, and how many of the student's are shown.
 SEARCHED, SHOWN = 400, 6
@@ -92,17 +92,21 @@ class Sources:
                 yield f"{line} in {function_name(frame)}"
                 yield f"  | {self.text(line)}"
             for name, value in named.items():
-                yield from f"    {name} = {formatter.format(value, name)}".replace("\n", "\n    ").split("\n")
+                yield from assignment(name, value, formatter)
         if len(stack.frames) > SHOWN:
             yield f"({len(stack.frames) - SHOWN} more frames)"
 
 
-def is_new(value: gdb.Value, formatter: Formatter) -> bool:
+def assignment(name: str, value: gdb.Value | None, formatter: Formatter) -> list[str]:
+    return ["    " + line for line in f"{name} = {formatter.format(value, name)}".split("\n")]
+
+
+def is_new(value: gdb.Value | None, formatter: Formatter) -> bool:
     """Whether a value has more to show than handles and state that was shown already."""
     try:
-        if formatter.has_shown(peel(value)):
+        if value is None or formatter.has_shown(peel(value)):
             return False
-    except gdb.error:
+    except READ_ERRORS:
         return False
     return len(Formatter(formatter.crates, formatter.epoch, dict(formatter.shown)).format(value, "")) > HANDLE
 
@@ -117,18 +121,18 @@ def function_name(frame: gdb.Frame) -> str:
     return f"a closure in {name}" if parts[-1].startswith("{closure") else name
 
 
-def variables(frame: gdb.Frame) -> dict[str, gdb.Value]:
-    """The variables in scope, in the order of their declarations."""
+def variables(frame: gdb.Frame) -> dict[str, gdb.Value | None]:
+    """The variables in scope, in the order of their declarations. Those that gdb cannot read are `None`."""
     blocks = []
     block: gdb.Block | None = frame.block()
     while block is not None:
         blocks.append(block)
         block = None if block.function is not None else block.superblock
-    found = {}
+    found: dict[str, gdb.Value | None] = {}
     for symbol in (symbol for block in reversed(blocks) for symbol in block):
         if (symbol.is_variable or symbol.is_argument) and symbol.addr_class != gdb.SYMBOL_LOC_STATIC:
             try:
                 found[symbol.name] = symbol.value(frame)
-            except gdb.error:
-                continue
+            except READ_ERRORS:
+                found[symbol.name] = None
     return found

@@ -21,6 +21,7 @@ import gdb
 
 from rust_values import Formatter
 from stacks import Line, Sources, Stack
+from symbols import locations
 
 # The argument of labrpc's `hand_over` for a request.
 REQUEST = 2**64 - 1
@@ -94,6 +95,15 @@ def is_running() -> bool:
     return gdb.selected_inferior().pid != 0
 
 
+def check_restart() -> None:
+    """VS Code ends its session when the process ends, so `.vscode/launch.json` sets this variable."""
+    if gdb.convenience_variable("lab_no_restart") is not None:
+        raise gdb.GdbError(
+            "This needs a restart of the run, which would end the editor's session. "
+            "Use `cargo lab debug` in a terminal."
+        )
+
+
 class Marks(gdb.Breakpoint):
     """Stops at the event `target`. A new process stops at event 0, to be told the target."""
 
@@ -117,8 +127,8 @@ class Marks(gdb.Breakpoint):
 class HandOver(gdb.Breakpoint):
     """Stops just before the student's code gets the result of `call`."""
 
-    def __init__(self, call: int) -> None:
-        super().__init__("labrpc/src/debugger.rs:hand_over", internal=True)
+    def __init__(self, location: str, call: int) -> None:
+        super().__init__(location, internal=True)
         self.call = call
 
     def stop(self) -> bool:
@@ -141,6 +151,7 @@ class Traveller:
         self.events, self.sources = events, sources
         self.end = len(events) - 1
         self.marks = Marks()
+        self.hand_over = next(iter(locations("hand_over", "labrpc")), None)
         self.stop = Stop(0)
         self.is_travelling = False
         self.last_stop: gdb.StopEvent | None = None
@@ -202,6 +213,8 @@ class Traveller:
 
     def to_mark(self, number: int) -> None:
         """Stops at the moment at which the event is recorded."""
+        if self.passed() > number:
+            check_restart()
         self.marks.aim(number)
         self.resume("continue" if 0 < self.passed() <= number else "run")
         self.check_trace(number)
@@ -223,11 +236,13 @@ class Traveller:
 
     def to_receiver(self, number: int) -> bool:
         """Stops in the code that gets the message of this event. Returns whether there is such code."""
+        if self.hand_over is None:
+            raise gdb.GdbError("The debugger cannot follow messages: this build lacks labrpc's `hand_over`.")
         self.to_mark(number)
         # The code may run after the failure, which is the last event.
         limit = number + EVENTS_TO_ARRIVE
         self.marks.aim(limit if limit < self.end else self.end + 1)
-        hand_over = HandOver(self.events[number].get("call", REQUEST))
+        hand_over = HandOver(self.hand_over, self.events[number].get("call", REQUEST))
         try:
             if hand_over.call == REQUEST:
                 hand_over.thread = gdb.selected_thread().global_num
@@ -263,6 +278,7 @@ class Traveller:
 
     def to_return(self, begun: int, number: int) -> list[Line]:
         """Stops at the last line of the handler that began at the event `begun`, and returns the lines that it ran."""
+        check_restart()
         # An `async` handler also returns whenever it waits.
         if not self.to_receiver(begun) or "{async" in (gdb.newest_frame().name() or ""):
             self.to_mark(number)
@@ -325,4 +341,6 @@ class Traveller:
 
 
 def is_call(instruction: str) -> bool:
-    return instruction.startswith(("call", "bl\t", "blr")) and "drop_in_place" not in instruction
+    # Rust 1.97 has renamed the function that drops a value.
+    is_drop = any(name in instruction for name in ("drop_in_place", "drop_glue"))
+    return instruction.startswith(("call", "bl\t", "blr")) and not is_drop

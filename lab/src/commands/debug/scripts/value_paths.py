@@ -6,6 +6,8 @@ field that can be reached from one.
 
 from __future__ import annotations
 
+import contextlib
+import json
 import re
 from collections import deque
 from collections.abc import Iterator
@@ -13,7 +15,20 @@ from dataclasses import dataclass
 
 import gdb
 
-from rust_values import COLLECTIONS, Formatter, entries, fields, library_type, peel, sequence, type_name, variant
+from rust_values import (
+    COLLECTIONS,
+    READ_ERRORS,
+    UNREADABLE,
+    Formatter,
+    bytes_of,
+    entries,
+    fields,
+    library_type,
+    peel,
+    sequence,
+    type_name,
+    variant,
+)
 from stacks import Stack, variables
 
 STEP = r'\.\w+|\[(?:"(?:[^"\\]|\\.)*"|[^\]"]+)\]'
@@ -27,9 +42,10 @@ ELSEWHERE = (
 
 @dataclass
 class Found:
-    """A value, and the way to it from the variable `name` on `stack`."""
+    """A value, and the way to it from the variable `name`."""
 
-    stack: Stack
+    # The functions of libraries and the harness that have called the code with that variable.
+    callers: list[str]
     name: str
     root: gdb.Value
     steps: list[str]
@@ -39,7 +55,7 @@ class Found:
         return self.name + "".join(self.steps)
 
     def then(self, step: str, value: gdb.Value) -> Found:
-        return Found(self.stack, self.name, self.root, [*self.steps, step], value)
+        return Found(self.callers, self.name, self.root, [*self.steps, step], value)
 
 
 def parse(path: str) -> list[str]:
@@ -67,21 +83,27 @@ def child(value: gdb.Value, step: str, formatter: Formatter) -> gdb.Value | None
         return (items[0] + int(key)).dereference() if key.isdecimal() and int(key) < items[1] else None
     if step[0] == "[" and library_type(value) in COLLECTIONS:
         for index, (its, item) in enumerate(entries(value)):
-            if key == (str(index) if its is None else formatter.format(its, "")):
+            if key in ([str(index)] if its is None else names_of(its, formatter)):
                 return item
     return child(inner["0"], step, formatter) if list(inner) == ["0"] else None
 
 
+def names_of(key: gdb.Value, formatter: Formatter) -> list[str]:
+    """A key as it is shown, and in full if it is a string."""
+    shown, whole = formatter.format(key, ""), bytes_of(peel(key))
+    if shown == UNREADABLE:
+        raise gdb.MemoryError("a key cannot be read")
+    return [shown, json.dumps(whole.decode(errors="replace"), ensure_ascii=False)] if whole else [shown]
+
+
 def walk(value: gdb.Value, steps: list[str], formatter: Formatter) -> list[gdb.Value]:
-    """The value and those after each step, as far as they exist."""
+    """The value and those after each step, as far as they exist and can be read."""
     values = [value]
-    try:
+    with contextlib.suppress(*READ_ERRORS):
         for step in steps:
             if (inner := child(values[-1], step, formatter)) is None:
                 break
             values.append(inner)
-    except gdb.error:
-        pass
     return values
 
 
@@ -94,15 +116,16 @@ def reachable(roots: list[Found], formatter: Formatter) -> Iterator[Found]:
         yield found
         try:
             value = content(found.value)
-            if (key := identity(value)) is None or key in seen:
+            if (key := identity(value)) in seen:
                 continue
-            seen.add(key)
+            if key is not None:
+                seen.add(key)
             if (items := sequence(value)) is not None and items[0].type.target().name != "u8":
                 indexes = range(min(items[1], ITEMS_SEARCHED))
                 queue.extend(found.then(f"[{index}]", (items[0] + index).dereference()) for index in indexes)
             elif formatter.is_open(value):
                 queue.extend(found.then(f".{name}", inner) for name, inner in fields(value).items())
-        except gdb.error:
+        except READ_ERRORS:
             continue
 
 
@@ -110,24 +133,24 @@ def identity(value: gdb.Value) -> tuple[int, str] | None:
     try:
         value = peel(value)
         return None if value.address is None else (int(value.address), type_name(value))
-    except gdb.error:
+    except READ_ERRORS:
         return None
 
 
-def roots_of(stacks: list[Stack]) -> list[Found]:
-    """All variables of these stacks, the innermost first."""
+def roots_of(stacks: list[Stack], handles: list[gdb.Value]) -> list[Found]:
+    """The readable variables of these stacks, the innermost first, and then a server's handles."""
     roots = []
     for stack in stacks:
         stack.thread.switch()
         for frame in stack.frames:
-            roots += [Found(stack, name, value, [], value) for name, value in variables(frame).items()]
-    return roots
+            named = variables(frame).items()
+            roots += [Found(stack.outer, name, it, [], it) for name, it in named if it is not None]
+    return roots + [Found([], "self", value, [], value) for value in handles]
 
 
-def find(path: str, stacks: list[Stack], formatter: Formatter) -> Found:
+def find(path: str, roots: list[Found], formatter: Formatter) -> Found:
     """The nearest value that the path fits."""
     nearest: Found | None = None
-    roots = roots_of(stacks)
     # A variable may stand for an index or a key.
     keys = {f"[{root.name}]": root.value for root in reversed(roots)}
     first, *rest = (f"[{formatter.format(keys[step], '')}]" if step in keys else step for step in parse(path))
@@ -143,15 +166,15 @@ def find(path: str, stacks: list[Stack], formatter: Formatter) -> Found:
                 return found
             nearest = nearest or found
     if nearest is None:
-        raise gdb.GdbError(f"No variable or field here is called `{first[1:]}`. {ELSEWHERE}")
-    text = formatter.format(nearest.value, nearest.path())
-    raise gdb.GdbError(f"`{path}` does not exist here. The path fits as far as\n{nearest.path()} = {text}\n{ELSEWHERE}")
+        raise gdb.GdbError(f"The debugger finds no variable or field `{first[1:]}` here. {ELSEWHERE}")
+    text = f"{nearest.path()} = {formatter.format(nearest.value, nearest.path())}"
+    raise gdb.GdbError(f"`{path}` was not found here. The path fits as far as\n{text}\n{ELSEWHERE}")
 
 
-def from_state(found: Found, stacks: list[Stack], formatter: Formatter) -> Found:
+def from_state(found: Found, roots: list[Found], formatter: Formatter) -> Found:
     """The same value as a part of `self`, if it is one. That path stays true when a vector is replaced."""
     wanted = identity(found.value)
-    states = [root for root in roots_of(stacks) if root.name == "self"]
+    states = [root for root in roots if root.name == "self"]
     for root in reversed(states):
         for other in reachable([root], formatter):
             if wanted is not None and identity(other.value) == wanted:

@@ -2,6 +2,8 @@
 #![forbid(unsafe_code)]
 #![cfg(target_os = "linux")]
 
+mod values;
+
 use std::io::Write as _;
 use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::path::{Path, PathBuf};
@@ -190,7 +192,7 @@ fn a_session_goes_back_and_forth_in_a_simplified_run() {
             ".request_vote(&args).on_reply(",
             "candidate",
             "inferred from messages",
-            "No variable or field here is called `nonsense`",
+            "finds no variable or field `nonsense`",
             "--server and --at",
             "is too large for the processor to watch",
             "This run has the events # to #.",
@@ -223,14 +225,74 @@ fn an_editor_starts_the_same_run_and_another_run_is_refused() {
         text.replace("${workspaceFolder}", tree.to_str().unwrap())
     };
     let (source, program) = (text("setupCommands/1/text"), text("program"));
-    let commands = format!("{source}\n-file-exec-and-symbols {program:?}\n-exec-run\nvars current_term\n");
+    let setup = text("setupCommands/2/text");
+    let commands = format!(
+        "{source}\n{setup}\n-file-exec-and-symbols {program:?}\n-exec-run\n\
+         event 9\nprevious-event\nwrites current_term\nvars current_term\n"
+    );
     let gdb = || run(&tree, Command::new("gdb").args(["-nx", "--interpreter=mi"]), &commands).0;
-    assert_says(&gdb(), &["AppendEntries term #", "current_term = #"]);
+    let (said, refusal) = (gdb(), "^error,msg=\"This needs a restart");
+    assert_says(&said, &["AppendEntries term #", refusal, refusal, refusal, "current_term = #"]);
+    // VS Code quits when it gets this notice, which going back once caused.
+    assert!(!said.split_once("current_term = ").unwrap().0.contains("=thread-group-exited"), "{said}");
 
     let stops = Path::new(&program).with_file_name("stops.ndjson");
     let recorded = fs::read_to_string(&stops).unwrap();
     fs::write(&stops, recorded.replace("\"trace\":", "\"trace\":1")).unwrap();
     assert_says(&gdb(), &["The run under gdb has left the recorded one"]);
+}
+
+/// The state of such a server was found only while it handled a call.
+#[test]
+fn a_server_without_a_thread_has_the_state_of_its_present_life() {
+    let tree = tree();
+    let (said, code) = run(&tree, &mut lab(&["debug", "crash_L0", "1", "--prepare"]), "");
+    assert_eq!(code, Some(0), "{said}");
+    let stops = fs::read_to_string(tree.join("target/lab-debug/editor/stops.ndjson")).unwrap();
+    let stops: Vec<&str> = stops.lines().skip(1).collect();
+    let restart = stops.iter().rposition(|line| line.contains("\"stop\":\"start\"")).unwrap();
+    let reply = stops.iter().rposition(|line| line.contains("\"stop\":\"caller\"")).unwrap();
+    let script = format!("event {reply} 0\nvars\nwrites total\nevent {} 0\nvars total\n", restart - 1);
+    let (shown, _) = run(&tree, &mut lab(&["debug", "crash_L0", "1"]), &script);
+    assert_says(
+        &shown,
+        &[
+            "server 0 has no thread in your code\nits service",
+            "self = PingServer {",
+            "self.counts.total of server 0 is #\nIt has changed # times",
+            "*counts = next;",
+            "self.counts.total = #",
+        ],
+    );
+    assert_eq!(shown.matches("self = PingServer").count(), 1, "the earlier lives are gone: {shown}");
+}
+
+/// The dev container had no `cargo lab`, and `--prepare` outside it wrote to a volume that no editor sees.
+#[test]
+fn an_editor_is_sent_to_the_dev_container_which_installs_the_command() {
+    let place = tempfile::tempdir().unwrap();
+    let (tree, cargo) = (place.path().join("my raft"), place.path().join("cargo"));
+    assert_eq!(run(place.path(), &mut lab(&["new", "my raft"]), "").1, Some(0));
+    let script = "#!/bin/sh\n[ $1 = lab ] && LAB_CONTAINER=docker exec \"$OWN\" \"$@\"\necho \"$@\"\n";
+    fs::write(&cargo, script).unwrap();
+    fs::set_permissions(&cargo, fs::Permissions::from_mode(0o755)).unwrap();
+    let shell = |line: &str, own: &str| {
+        run(&tree, Command::new("/bin/sh").args(["-c", line]).env("PATH", place.path()).env("OWN", own), "")
+    };
+    let settings = fs::read_to_string(tree.join(".devcontainer/devcontainer.json")).unwrap();
+    let settings: String = settings.lines().filter(|line| !line.trim().starts_with("//")).collect();
+    let settings: serde_json::Value = serde_json::from_str(&settings).unwrap();
+    let installed = env!("CARGO_BIN_EXE_cargo-lab");
+    for (own, expected) in [("/bin/false", "as README.md says"), (installed, "--path .devcontainer/target/")]
+    {
+        let [outside, inside] =
+            ["initializeCommand", "postStartCommand"].map(|it| shell(settings[it].as_str().unwrap(), own));
+        assert_eq!((outside.1, inside.1), (Some(0), Some(0)), "{outside:?} {inside:?}");
+        assert_says(&(outside.0 + &inside.0), &[expected]);
+    }
+    assert_eq!(run(&tree, Command::new("git").args(["status", "--short"]), "").0, "");
+    let (said, code) = shell("cargo lab debug crash_L0 1 --prepare", installed);
+    assert!(code == Some(2) && said.contains("Reopen in Container"), "{said}");
 }
 
 #[test]
