@@ -84,6 +84,7 @@ pub use cluster::{
     Applied, Applier, Cluster, FreshCluster, Node, NodeContext, Question, ServiceSnapshot, Shadow,
 };
 pub use compat::*;
+pub use labrecord::is_in_harness;
 /// The allocator that a suite installs, so that in virtual time addresses are the same in every run of a seed.
 pub use labsim::Alloc;
 /// The number of bytes that the run has allocated and not freed; `None` in real time.

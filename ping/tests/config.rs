@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use labrpc::{Faults, Network, NetworkOptions};
-use labtest::events::{Content, Endpoint};
+use labtest::events::{Actor, Cast, Content, Endpoint};
 use labtest::{ClientHost, Cluster, Node, NodeContext, Probe, ProbeServer, Run, Task, TestName, no_preempt};
 use parking_lot::Mutex;
 use ping::{PingClient, PingServer, PingService, Pinger, TallyReply};
@@ -105,6 +105,7 @@ impl Config {
         network.set_faults(faults);
         let cluster =
             Cluster::new(run, network, 1, |context: NodeContext| Server(PingServer::new(context.disk)));
+        run.set_cast(|| Cast::of([Actor::named("ping server")]));
         cluster.watch(|_, _| Content::Other);
         cluster.start(SERVER);
         cluster.connect(SERVER);

@@ -18,7 +18,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use labkit::shards::{self, Configurations, Contract};
-use labkit::{ClerkHistory, Endpoint, Groups, Setup, Testbed, Watchdog, kv, raft_decoder};
+use labkit::{
+    Actor, Cast, ClerkHistory, Endpoint, Groups, Partitioning, Setup, Testbed, Watchdog, kv, raft_decoder,
+};
 pub(crate) use labkit::{NO_SNAPSHOTS, Net};
 use labnode::State;
 use labrpc::{Client, Faults};
@@ -127,6 +129,15 @@ impl Server {
     }
 }
 
+fn cast() -> Cast {
+    let actor = |server| match SERVERS.id_of(server) {
+        CONTROLLER => Actor::replica(server, "controller"),
+        id => Actor::replica(server, &format!("group {id}")),
+    };
+    let partitioning = Some(Partitioning { noun: "shard", of_key: shard_of });
+    Cast { partitioning, ..Cast::of((0..SERVERS.servers()).map(actor)) }
+}
+
 fn controllers(clients: &[Client]) -> Vec<CtrlerClient> {
     clients[members(CONTROLLER)].iter().cloned().map(CtrlerClient::new).collect()
 }
@@ -168,6 +179,7 @@ impl Config {
     fn new(run: &Run, name: TestName, net: Net, limit: Option<usize>) -> Config {
         let setup = Setup { decoder: raft_decoder!(raft), ..Setup::in_groups(SERVERS, net) };
         let testbed = Testbed::new(run, setup, move |context| Server::new(context, limit));
+        run.set_cast(cast);
         testbed.start_all();
         let configurations = Arc::new(Configurations::new(run));
         let watchdog = Watchdog::start(run);

@@ -19,7 +19,7 @@ use std::time::Duration;
 use kvsharded::{Clerk, Config as Configuration, Controller, Gid, Group, GroupService, MakeEnd};
 use kvsingle::{KvClient, KvServer, KvService};
 use labkit::versioned::{self, TestClerk, TestClerks};
-use labkit::{Endpoint, Groups, Setup, Testbed, raft_decoder, versioned_store};
+use labkit::{Actor, Cast, Endpoint, Groups, Partitioning, Setup, Testbed, raft_decoder, versioned_store};
 pub(crate) use labkit::{NO_SNAPSHOTS, Net};
 use labnode::State;
 use labrpc::Client;
@@ -179,6 +179,7 @@ impl Config {
             let alias = shared.lock().get(&group_of(context.me)).copied();
             Server::new(context, limit, alias)
         });
+        run.set_cast(|| cast(testbed.all()));
         testbed.start_server(STORE);
         let clerks = TestClerks::new(&testbed, name);
         Config {
@@ -331,6 +332,15 @@ impl Config {
         self.note(format!("server {server} is back in its group"));
         self.set_group_links(server, true);
     }
+}
+
+fn cast(servers: Range<usize>) -> Cast {
+    let actor = |server| match server {
+        STORE => Actor::named("configuration store"),
+        _ => Actor::replica(server, &format!("group {}", group_of(server))),
+    };
+    let partitioning = Some(Partitioning { noun: "shard", of_key: kvsharded::shard_of });
+    Cast { partitioning, ..Cast::of(servers.map(actor)) }
 }
 
 /// A machine's client for the store, and its function that finds the others by their names. A call that is

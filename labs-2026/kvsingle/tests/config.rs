@@ -10,7 +10,7 @@ use std::ops::Deref;
 use kvsingle::{Clerk, KvClient, KvServer, KvService};
 pub(crate) use labkit::Net;
 use labkit::versioned::{self, TestClerk, TestClerks};
-use labkit::{MessageControl, Setup, Testbed, versioned_store};
+use labkit::{Actor, Cast, MessageControl, Setup, Testbed, versioned_store};
 use labtest::{Node, Probe, Run, TestName};
 
 pub(crate) use locks::{Answers, Locks, TestLock};
@@ -66,6 +66,7 @@ impl Node for Server {
 impl Config {
     fn new(run: &Run, name: TestName, net: Net) -> Config {
         let testbed = Testbed::new(run, Setup::new(1, net), |_| Server(KvServer::new()));
+        run.set_cast(|| Cast::of([Actor::named("store")]));
         let clerks = TestClerks::new(&testbed, name);
         testbed.start_all();
         Config { testbed, clerks }

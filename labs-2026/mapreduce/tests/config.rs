@@ -16,13 +16,13 @@ use std::time::Duration;
 
 use labrpc::{Client, Faults, Network, NetworkOptions};
 use labswarm::{Fault, Swarm};
-use labtest::events::{Content, Endpoint};
+use labtest::events::{Actor, Cast, Content, Endpoint};
 use labtest::{Cluster, Node, NodeContext, Run, TestName};
 use mapreduce::{Coordinator, CoordinatorClient, CoordinatorService};
 use rand::rngs::StdRng;
 
 pub(crate) use journal::{Event, Fate, Point};
-use machine::Machine;
+use machine::{Machine, TaskEnds};
 use shared::Shared;
 pub(crate) use workload::{INPUTS, N_REDUCE, Workload};
 
@@ -94,6 +94,9 @@ impl Job {
             _ => Server::Worker(context.peers[COORDINATOR].clone()),
         });
         cluster.watch(|_, _| Content::Other);
+        let worker = |number| Actor::named(&format!("worker {number}"));
+        run.set_cast(|| Cast::of([Actor::named("coordinator")].into_iter().chain((1..=workers).map(worker))));
+        labtest::observe(|| cluster.network().observe(Arc::new(TaskEnds(run.clone()))));
         let shared = Arc::new(Shared::new(workload));
         run.attach(shared.clone());
         cluster.start(COORDINATOR);

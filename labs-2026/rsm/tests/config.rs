@@ -10,7 +10,7 @@ use std::sync::Arc;
 pub(crate) use labkit::{ELECTION, NO_SNAPSHOTS};
 use labkit::{Net, Setup, Testbed, raft_decoder};
 use labnode::State;
-use labtest::{Node, NodeContext, Run, TestName, rules, servers};
+use labtest::{Node, NodeContext, Objection, Run, TestName, rules, servers};
 use raft::{Raft, RaftClient, RaftService};
 use rsm::Rsm;
 
@@ -146,10 +146,13 @@ impl Config {
             self.increment(&ALL, 1);
         }
         self.sleep(ELECTION);
-        if let Some(straggler) = self.ledger.straggler() {
+        if let Some((server, straggler)) = self.ledger.straggler() {
             let advice =
                 "every server must apply each command and each snapshot, whether or not a `submit` waits";
-            self.fail_under(&rules::NO_AGREEMENT, format!("{straggler}: {advice}"));
+            self.fail_under(
+                &rules::NO_AGREEMENT,
+                Objection::new(format!("{straggler}: {advice}")).server(server),
+            );
         }
     }
 }

@@ -15,7 +15,7 @@ use rand::seq::SliceRandom;
 use crate::history::{Answer, ClerkHistory, ClerkLog, Recordable};
 use crate::hosts::{Host, Hosts};
 use crate::network::SharedNetwork;
-use crate::recent_calls::RecentCalls;
+use crate::recent_calls::{RecentCalls, has_raft};
 use crate::testbed::Testbed;
 use crate::watchdog::{PATIENCE, Pending, Watchdog};
 
@@ -103,9 +103,11 @@ impl<M: Recordable> Clerks<M> {
 
     fn overdue(&self, clerk: usize, input: &M::Input, pending: Pending) -> String {
         let (operation, name) = (M::default().describe(input, None), Endpoint::Clerk(clerk));
-        let why = self.calls.why_unanswered(clerk, name).unwrap_or_else(|| ADVICE.to_owned());
-        let (place, limit) = (pending.place, PATIENCE.as_secs());
-        format!("{operation} of {name}, called at {place}, has not returned within {limit} s: {why}")
+        let why =
+            self.calls.why_unanswered(clerk, name).or_else(|| has_raft(&self.run).then(|| ADVICE.to_owned()));
+        let why = why.map_or_else(String::new, |why| format!(": {why}"));
+        let (place, limit) = (pending.shown_place(", called at ", ","), PATIENCE.as_secs());
+        format!("{operation} of {name}{place} has not returned within {limit} s{why}")
     }
 }
 
@@ -121,10 +123,10 @@ impl<M: Recordable> Subject for Clerks<M> {
             for (rank, (clerk, operation, pending)) in waiting.iter().take(CLERKS_NAMED).enumerate() {
                 let _ = writeln!(
                     out,
-                    "{} waits for {operation} since {} ({}); it reaches {}",
+                    "{} waits for {operation} since {}{}; it reaches {}",
                     Endpoint::Clerk(*clerk),
                     seconds(pending.since),
-                    pending.place,
+                    pending.shown_place(" (", ")"),
                     servers(&self.hosts.reach(*clerk))
                 );
                 if rank < CLERKS_DETAILED {
@@ -132,7 +134,7 @@ impl<M: Recordable> Subject for Clerks<M> {
                 }
             }
             if waiting.len() > CLERKS_NAMED {
-                let _ = writeln!(out, "({} more wait)", count(waiting.len() - CLERKS_NAMED, "clerk"));
+                let _ = writeln!(out, "(and {})", count(waiting.len() - CLERKS_NAMED, "more clerk"));
             }
             out
         })

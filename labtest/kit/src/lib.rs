@@ -33,6 +33,7 @@
 //! | to | use |
 //! |---|---|
 //! | start, crash and partition servers, find a leader, check the size of logs | [`Testbed`], made from a [`Setup`] |
+//! | name servers and their activities in reports and pages | [`set_cast`](labtest::Run::set_cast), [`begin_activity`](labtest::Run::begin_activity) |
 //! | give a clerk a machine and connections | [`Host`] |
 //! | record and supervise the operations of clerks | [`Clerks`]; or its parts [`ClerkHistory`], [`Watchdog`] and [`RecentCalls`] |
 //! | drop, delay, hold and release single messages | [`MessageControl`]; or its part [`HeldMessages`] |
@@ -70,7 +71,7 @@ mod watchdog;
 pub use clerks::{Clerk, Clerks};
 pub use history::{Answer, AnswerStore, ClerkHistory, ClerkLog, Cloned, Recordable, Request};
 pub use hosts::Host;
-pub use labtest::events::{Endpoint, Groups, raft_decoder};
+pub use labtest::events::{Actor, Cast, Endpoint, Groups, Partitioning, raft_decoder};
 pub use load::{Round, Stop, Workers};
 pub use message_control::{End, HeldMessages, MessageControl};
 pub use recent_calls::RecentCalls;

@@ -23,6 +23,14 @@ const LONG: Duration = Duration::from_millis(2500);
 /// A call that takes this long is reported as slow. Without losses, a call takes less.
 const SLOW: Duration = Duration::from_millis(100);
 
+const REPLICA_ADVICE: &str = " A server must answer every request, even if it no longer leads, and a clerk must \
+                              try another server after a while.";
+
+/// Whether the run has shown messages of Raft. Without them, a report must not speak of leaders.
+pub(crate) fn has_raft(run: &Run) -> bool {
+    run.events(|events| events.picture().reads)
+}
+
 /// Remembers the last calls of each caller. A `C` identifies a caller, such as a clerk or a group.
 pub struct RecentCalls<C> {
     run: Run,
@@ -103,9 +111,9 @@ impl<C: Ord + Send + 'static> RecentCalls<C> {
             let newest = last.back()?;
             if let Progress::Handled { since } = newest.progress {
                 if self.run.elapsed() >= since + LONG {
+                    let advice = if has_raft(&self.run) { REPLICA_ADVICE } else { "" };
                     return Some(format!(
-                        "{} has not answered the request of {name} that arrived at {}. A server must answer every request, \
-                         even if it no longer leads, and a clerk must try another server after a while.",
+                        "{} has not answered the request of {name} that arrived at {}.{advice}",
                         newest.to,
                         seconds(since)
                     ));

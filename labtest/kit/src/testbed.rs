@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use labrpc::{Network, NetworkOptions};
+use labtest::events::Cast;
 use labtest::{Cluster, Node, NodeContext, Run, observe, rules, servers};
 use parking_lot::Mutex;
 use rand::RngExt;
@@ -66,6 +67,7 @@ impl<N: Node> Testbed<N> {
         network.set_faults(setup.faults);
         let cluster = Cluster::in_groups(run, network, setup.groups, make);
         cluster.watch(setup.decoder);
+        run.set_cast(Cast::default);
         let shared = Arc::new(Shared {
             hosts: Hosts::new(run, SharedNetwork::of(&cluster), cluster.servers()),
             random: Mutex::new(run.rng("test")),

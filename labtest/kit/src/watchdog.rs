@@ -5,7 +5,7 @@ use std::panic::Location;
 use std::sync::Arc;
 use std::time::Duration;
 
-use labtest::{Rule, Run, no_preempt, seconds};
+use labtest::{Rule, Run, is_in_harness, no_preempt, seconds};
 use parking_lot::Mutex;
 
 /// Time limit for an operation. It is enough for every network of the kit, and no test cuts a clerk off for
@@ -37,10 +37,19 @@ struct Watched {
 }
 
 impl Pending {
+    /// The place between two texts. Empty if the harness began the operation.
+    pub(crate) fn shown_place(self, before: &str, after: &str) -> String {
+        if is_in_harness(self.place.file()) {
+            String::new()
+        } else {
+            format!("{before}{}{after}", self.place)
+        }
+    }
+
     /// The message for an `operation` that took too long, with a `hint` where to look.
     pub fn overdue(self, operation: &str, hint: &str) -> String {
-        let (place, since, limit) = (self.place, seconds(self.since), PATIENCE.as_secs());
-        format!("{operation}, called at {place} at {since}, has not returned within {limit} s: {hint}")
+        let (place, since, limit) = (self.shown_place(" at ", ""), seconds(self.since), PATIENCE.as_secs());
+        format!("{operation}, called{place} at {since}, has not returned within {limit} s: {hint}")
     }
 }
 

@@ -6,7 +6,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use labkit::{Clerks, Cloned, End, Groups, MessageControl, Net, Recordable, Request, Round, Setup, Testbed};
+use labkit::{
+    Actor, Cast, Clerks, Cloned, End, Groups, MessageControl, Net, Recordable, Request, Round, Setup, Testbed,
+};
 use labnode::Persister;
 use labrpc::{Fate, Kind, RpcError};
 use labtest::{Node, NodeContext, Run, TestName};
@@ -190,6 +192,9 @@ fn assert_fails<F: FnOnce(&Config) + Send + 'static>(persists: bool, parts: &[&s
     for part in parts {
         assert!(report.contains(part), "{part:?} is missing in: {report}");
     }
+    for foreign in ["leader", "kit/src"] {
+        assert!(!report.contains(foreign), "{foreign:?} is in: {report}");
+    }
 }
 
 #[test]
@@ -227,5 +232,34 @@ fn a_state_that_outgrows_its_limit_is_reported() {
         let mut clerk = cfg.clerk(&[0]);
         (0..20).for_each(|_| _ = clerk.increment());
         cfg.testbed.check_logs_trimmed([0], Some(1));
+    });
+}
+
+#[test]
+fn a_report_shows_the_calls_in_the_words_of_the_lab() {
+    let parts = ["clerk 0 -> till  increment 7 -> 1 (30 times, until ", "door: open\n", "till crashes"];
+    assert_fails(true, &parts, |cfg| {
+        cfg.testbed.set_cast(|| Cast::of([Actor::named("till")]));
+        let client = CounterClient::new(cfg.testbed.clerk_host(&[0]).into_clients().remove(0));
+        (0..30).for_each(|_| _ = client.increment(&7).wait());
+        cfg.testbed.begin_activity(&"door", &"open");
+        cfg.testbed.shut_down(0);
+        cfg.testbed.fail("it is wrong");
+    });
+}
+
+#[test]
+fn a_late_request_is_not_crowded_out_by_later_calls() {
+    assert_fails(true, &[" -> 2 (late, sent at ", " rows"], |cfg| {
+        let (control, mut held) = (MessageControl::new(&cfg.clerks), cfg.clerk(&[0]));
+        control.next(Kind::Request, End::Clerk(0), End::AnyServer, Fate::Hold);
+        let first = cfg.testbed.spawn("held", move || held.increment());
+        control.wait("the first request");
+        let mut busy = cfg.clerk(&[0]);
+        busy.increment();
+        control.release();
+        first.join();
+        (0..100).for_each(|_| _ = busy.increment());
+        cfg.testbed.fail("it is wrong");
     });
 }

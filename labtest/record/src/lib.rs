@@ -135,6 +135,11 @@ impl<R> Objection<R> {
         self.rule.as_ref().is_some_and(|rule| self.place.is_none() || of_waiting(rule))
     }
 
+    /// The place to show to a student. A line of the harness says nothing about the mistake.
+    pub fn shown_place(&self) -> Option<&str> {
+        self.place.as_deref().filter(|place| !is_in_harness(place))
+    }
+
     /// The first line of the text.
     pub fn headline(&self) -> &str {
         self.text.trim_start().lines().next().unwrap_or("no reason given")
@@ -179,6 +184,15 @@ impl Objection {
             (None, None) => self.headline().to_owned(),
         }
     }
+}
+
+/// Whether a place lies in the shared harness or in that of a lab, and so in neither a test nor a solution.
+pub fn is_in_harness(place: &str) -> bool {
+    let place = format!("/{}", place.replace('\\', "/"));
+    let is_shared = ["/labtest/", "/labrpc/", "/labsim/"].iter().any(|folder| place.starts_with(folder));
+    is_shared && place.contains("/src/")
+        || place.contains("/tests/config/")
+        || place.contains("/tests/config.rs")
 }
 
 /// The names of the rules that oracles check in every run. Single tests check the other rules.
@@ -229,6 +243,22 @@ mod tests {
         assert!(objection.is_of_any_run());
         objection.rule = None;
         assert!(!objection.is_of_any_run());
+    }
+
+    #[test]
+    fn only_places_in_tests_and_solutions_are_shown() {
+        for place in
+            ["labtest/kit/src/watchdog.rs:1:1", r"raft\tests\config\leaders.rs:1:1", "ping/tests/config.rs:1"]
+        {
+            assert!(is_in_harness(place), "{place}");
+        }
+        for place in [
+            "raft/src/config.rs:1:1",
+            "shardctrler/tests/configurations.rs:1",
+            "labtest/kit/tests/counter.rs",
+        ] {
+            assert!(!is_in_harness(place), "{place}");
+        }
     }
 
     #[test]

@@ -136,7 +136,7 @@ CHECKED {
     safety EXECUTED_ONCE "executed-once", "section 8":
         "a request that a clerk repeats is executed only once";
     progress CLERKS_ANSWERED "clerks-are-answered", "section 8":
-        "an operation returns soon if its clerk can reach a leader that a majority follows";
+        "an operation returns soon if its clerk can reach a working service";
     safety SAME_CONFIGURATION "same-configuration", "the contract of lab 4":
         "every replica computes the same configurations from the same log, and never changes one";
     safety SHARDS_BALANCED "shards-balanced", "the contract of lab 4":

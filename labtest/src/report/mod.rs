@@ -1,23 +1,28 @@
 //! The output at the end of a test: a short summary if it passed, a report if it failed.
 //!
-//! A report ([`Report`]) fits on one screen. It says what was expected and what happened, the state of every server at
+//! A report ([`Report`]) says what was expected and what happened, the state of every server at
 //! that moment, and the events that led to the failure. It lists calls that have not returned and threads that wait,
 //! and quotes the advice on the rule that was broken. The first parts are made during the run, while the servers can
-//! still answer; the rest is made when the run is over.
+//! still answer; the rest is made when the run is over. The short form fits on one screen, and is printed if the
+//! full one goes to a file.
 
 mod backtrace;
 mod causal_messages;
 pub(crate) mod eventlog;
 mod failure_scope;
+mod guide_step;
 mod hints;
 mod history;
 pub(crate) mod logger;
+mod message_text;
 mod relevant_events;
 mod required_faults;
 mod rule_text;
+mod short_form;
 pub(crate) mod stuck;
 pub(crate) mod style;
 pub(crate) mod timeline_page;
+mod trail;
 mod unasked_entry;
 
 use std::fmt::{self, Write};
@@ -32,14 +37,20 @@ use crate::rule::{Objection, Rule};
 use crate::run::{Call, Failure, Phase, Run};
 use crate::text::seconds;
 use causal_messages::{Subject, carriers, damage};
-use failure_scope::About;
+use failure_scope::{About, is_of_raft};
+use guide_step::GuideStep;
 use hints::{Case, cause};
 use history::History;
+use short_form::{Room, clip};
 use stuck::{Stuck, threads};
 use style::Style;
+use trail::Trail;
 
 /// How many phases are shown. In a long test the last ones are the most informative.
 const PHASES: usize = 4;
+
+/// How many lines a short report gives to a picture of operations, or to a list of threads.
+const DETAIL_LINES: usize = 12;
 
 /// The summary of a run that passed: `3 peers, 84 RPCs, 9,120 bytes, index 3`.
 pub(crate) fn summary(run: &Run) -> String {
@@ -63,11 +74,17 @@ pub(crate) struct Report {
     about: String,
     /// Threads that make others wait, if that may be the cause.
     keepers: String,
+    /// The calls of a service that led to the failure.
+    trail: String,
     /// The events that led to the failure.
     story: String,
     phases: String,
     /// Calls that have not returned, and the backtrace.
     rest: String,
+    /// The step of the lab's guide.
+    step: String,
+    /// The main points of the rule's page.
+    advice: String,
 }
 
 impl fmt::Display for Report {
@@ -83,9 +100,22 @@ enum Role {
 }
 
 impl Report {
-    fn parts(&self) -> [(Role, &str); 9] {
-        let Report { title, head, is_of_failure: _, needed, found, about, keepers, story, phases, rest } =
-            self;
+    fn parts(&self) -> [(Role, &str); 12] {
+        let Report {
+            title,
+            head,
+            is_of_failure: _,
+            needed,
+            found,
+            about,
+            keepers,
+            trail,
+            story,
+            phases,
+            rest,
+            step,
+            advice,
+        } = self;
         [
             (Role::Detail, title),
             (Role::Failure, head),
@@ -93,9 +123,12 @@ impl Report {
             (if head.is_empty() { Role::Failure } else { Role::Detail }, found),
             (Role::Detail, about),
             (Role::Detail, keepers),
+            (Role::Detail, trail),
             (Role::Detail, story),
             (Role::Detail, phases),
             (Role::Detail, rest),
+            (Role::Detail, step),
+            (Role::Detail, advice),
         ]
     }
 
@@ -107,6 +140,44 @@ impl Report {
             Role::Detail => style.paint(text),
         };
         self.parts().map(paint).concat()
+    }
+
+    /// Leaves out the least important parts until the rest fits on a screen.
+    fn shorten(&mut self, is_of_raft: bool) {
+        let Report {
+            title,
+            head,
+            needed,
+            found,
+            about,
+            keepers,
+            trail,
+            story,
+            phases,
+            rest,
+            step,
+            advice,
+            ..
+        } = self;
+        if is_of_raft {
+            trail.clear();
+        } else {
+            [&mut *about, story, advice].into_iter().for_each(String::clear);
+        }
+        // A check after the run mostly repeats a failure during it. Its first lines have the cause.
+        clip(found, if head.is_empty() { DETAIL_LINES } else { DETAIL_LINES / 2 });
+        clip(keepers, DETAIL_LINES);
+        clip(rest, DETAIL_LINES);
+        let mut room = Room::beside(&[title, head, needed, found, keepers, trail, rest, step]);
+        // The events that prove the failure come last, so they must not be cut.
+        if keepers.is_empty() && rest.is_empty() {
+            room.force(story)
+        } else {
+            room.whole(story)
+        }
+        room.beginning(about);
+        room.whole(phases);
+        room.whole(advice);
     }
 
     /// A report that consists only of this text.
@@ -326,15 +397,23 @@ fn ran_last(ended: &labsim::RunFailure) -> Option<&ThreadDump> {
     }
 }
 
-/// Completes the report when the run is over. Adds the threads that wait, and the advice on the rule. Returns it in
-/// the colours of `style`.
+/// Both forms of a finished report.
+pub(crate) struct Forms {
+    /// For the terminal, with its colours.
+    pub(crate) short: String,
+    pub(crate) full: String,
+    /// The full form without colours.
+    pub(crate) for_file: String,
+}
+
+/// Completes the report when the run is over. Adds the threads that wait, the calls of a service, and the advice.
 pub(crate) fn afterwards(
     mut report: Report,
     run: &Run,
     preempted: &[Preemption],
     stuck: &Stuck,
     style: Style,
-) -> String {
+) -> Forms {
     if let (Some(trim), Some(events)) = (run.trim(), run.shared.events.try_lock()) {
         let needed = required_faults::needed(trim, events.kept(), preempted);
         report.needed = format!("\n{}", style.wrap_prose(&needed));
@@ -367,10 +446,39 @@ pub(crate) fn afterwards(
     let title = "calls that have waited long for something other than a lock";
     *rest += &threads(title, &stuck.in_calls, style);
     *rest += &threads("threads of killed servers, and what they wait for", &stuck.overdue, style);
-    if let Some(heart) = rule.and_then(|rule| rule_text::heart(rule.id)) {
-        *rest += &format!("\n{}\n", style.wrap(heart.trim_end(), 4));
+    forms(report, run, rule, style)
+}
+
+/// Adds the parts that belong to the lab, which differ between the forms.
+fn forms(mut full: Report, run: &Run, rule: Option<&Rule>, style: Style) -> Forms {
+    let (progress, events) = (run.shared.progress.try_lock(), run.shared.events.try_lock());
+    // A run that was ended from outside has not recorded a failure.
+    let ended = Failure::new(Objection::default(), Duration::ZERO);
+    let failure = progress.as_ref().and_then(|progress| progress.failure.as_ref()).unwrap_or(&ended);
+    let of_raft = events.as_ref().is_none_or(|events| is_of_raft(failure, events));
+    let has_raft = events.as_ref().is_some_and(|events| events.picture().reads);
+    let part = |text: &str, indent| {
+        if text.is_empty() { String::new() } else { format!("\n{}\n", style.wrap(text.trim_end(), indent)) }
+    };
+    // The pages of the rules assume a Raft, and those of the oracles' rules blame it.
+    let page = rule.filter(|rule| of_raft || has_raft && !labrecord::is_watched(rule.id));
+    full.advice = part(&page.and_then(|rule| rule_text::heart(rule.id)).unwrap_or_default(), 4);
+    if !of_raft && !has_raft {
+        full.story.clear();
     }
-    report.painted(rule, style)
+    let mut short = full.clone();
+    if let Some(trail) = events.as_ref().and_then(|events| Trail::of(failure, events)) {
+        [short.trail, full.trail] = [trail::FEW, trail::MANY].map(|most| part(&trail.text(most), 13));
+    }
+    if let Some(GuideStep { citation, task }) = GuideStep::of(run.shared.name.short()) {
+        let page = page
+            .filter(|_| of_raft)
+            .map(|rule| format!("  the rule's usual causes: docs/rules/{}.md", rule.id));
+        short.step = part(&format!("{citation}{}", page.unwrap_or_default()), 4);
+        full.step = part(&(citation + &task), 4);
+    }
+    short.shorten(of_raft);
+    Forms { short: short.painted(rule, style), full: full.painted(rule, style), for_file: full.to_string() }
 }
 
 /// The first line: the test that failed, the time and the phase.
@@ -393,7 +501,8 @@ fn what_led_there(out: &mut String, failure: &Failure, events: &Events, style: S
     if !lines.is_empty() {
         let proven = !failure.objection.evidence.is_empty() || !about.answers.is_empty();
         let legend = if proven { " (* shows the failure)" } else { "" };
-        *out += &format!("\nwhat led there{legend}:\n");
+        let layer = if events.before().cast.is_some() { " in Raft" } else { "" };
+        *out += &format!("\nwhat led there{layer}{legend}:\n");
         lines.iter().for_each(|line| *out += &format!("{}\n", style.wrap(line, 13)));
     }
     // No event shows the failure, no server's thread failed, and no safety rule was broken. So perhaps too little

@@ -9,7 +9,8 @@ use labrpc::{Reason, Step};
 use litemap::LiteMap;
 
 use super::failure_scope::About;
-use super::history::{Call, History};
+use super::history::{Call, History, Moment};
+use super::message_text;
 use crate::events::cluster_state::{Changes, ClusterState, Role, Standing};
 use crate::events::seen_log::Cell;
 use crate::events::{Content, Event, EventKind, Events, MessageStep, Number, Party, Place, Request, Save};
@@ -89,7 +90,9 @@ pub(super) fn events_of(failure: &Failure, about: &About, events: &Events) -> Ve
     }
     for &number in evidence {
         let (at, text) = match events.get(number) {
-            Some(event) => (event.at, format!("{}{}", event.what, origin(event, events))),
+            Some(event) => {
+                (event.at, format!("{}{}", message_text::of_event(event, events), origin(event, events)))
+            }
             None => (Duration::ZERO, format!("(event {number}, whose details are no longer kept)")),
         };
         beats.push(Beat { number, at, text, servers: Vec::new(), kind: Kind::Proof });
@@ -126,6 +129,37 @@ pub(super) fn events_of(failure: &Failure, about: &About, events: &Events) -> Ve
         format!("{mark}{:>9}  {}", seconds(beat.at), beat.text)
     };
     beats.iter().map(line).collect()
+}
+
+/// The faults, new leaders and snapshots that have affected these servers, or any server if none is given.
+pub(super) fn faults(servers: &[usize], events: &Events) -> Vec<(Moment, String)> {
+    let mut beats = beats(&About::default(), events).beats;
+    let mut starts = Vec::new();
+    for event in events.kept() {
+        if matches!(event.what, EventKind::Start { .. }) {
+            starts.push(event.at);
+        }
+        if let Some(arrival) =
+            event.seen().arrival.filter(|it| matches!(it.request, Content::InstallSnapshot(_)))
+        {
+            let (text, servers) = (event.what.to_string(), vec![arrival.to.server]);
+            beats.push(Beat { number: event.number, at: event.at, text, servers, kind: Kind::Other });
+        }
+    }
+    beats.retain(|beat| match beat.kind {
+        Kind::Asks(_) | Kind::Leads(1) => false,
+        // A server is connected when it starts.
+        Kind::Links => !starts.iter().any(|start| start.abs_diff(beat.at).as_millis() == 0),
+        _ => servers.is_empty() || beat.servers.iter().any(|server| servers.contains(server)),
+    });
+    let named = |Beat { number, at, text, servers, .. }| {
+        let text = match servers[..] {
+            [one] => text.replacen(&format!("server {one}"), &events.before().actor(one).name, 1),
+            _ => text,
+        };
+        (Moment { number, at }, text)
+    };
+    shorter(beats).into_iter().map(named).collect()
 }
 
 /// File and line, as editors take them.
@@ -197,7 +231,7 @@ fn last_heard(server: usize, events: &Events) -> Option<Beat> {
         }
         _ => false,
     })?;
-    let (number, at, text) = (event.number, event.at, event.what.to_string());
+    let (number, at, text) = (event.number, event.at, message_text::of_event(event, events));
     Some(Beat { number, at, text, servers: vec![server], kind: Kind::Other })
 }
 
@@ -231,7 +265,7 @@ fn beats(about: &About, events: &Events) -> Beats {
                 let decisive =
                     about.index.and_then(|index| decisive(message, index, &before.cells, &picture));
                 if let Some(server) = decisive {
-                    add(Kind::Other, event.what.to_string(), vec![server]);
+                    add(Kind::Other, message_text::of_event(event, events), vec![server]);
                 }
             }
             EventKind::Start { life, .. } if life.incarnation > 0 => {
@@ -467,7 +501,7 @@ pub(super) fn traffic(failure: &Failure, events: &Events) -> Vec<String> {
         format!("  server {from} -> server {to}  {name}: {}", counts.join(", "))
     };
     let mut lines: Vec<String> = pairs.iter().map(line).collect();
-    lines.extend((more > 0).then(|| format!("  ({} more)", count(more, "kind"))));
+    lines.extend((more > 0).then(|| format!("  ({})", count(more, "more kind"))));
     lines
 }
 

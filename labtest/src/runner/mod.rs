@@ -23,6 +23,7 @@ use crate::report::style::{self, Style};
 use crate::report::{Report, logger};
 use crate::run::{Limits, Run, TimelineSetting, install_hook, timeline_setting};
 pub use filter::skips_optional;
+use post_run::Length;
 use single_run::run_once;
 
 /// The limits of the labs for one test and for one call. The limit for a call is so long that a thread that still holds
@@ -169,6 +170,8 @@ fn prepare(
         eprintln!("{malformed}");
         panic::resume_unwind(Box::new(malformed))
     });
+    // Only tests of a harness choose the files, and they read the whole report.
+    let length = if files.is_some() { Length::Full } else { Length::Short };
     let files = files.unwrap_or(asked);
     // Find the directory once here, not in the process of each run.
     let always = match &files {
@@ -206,7 +209,7 @@ fn prepare(
             if let Some(run) = the_run.get() {
                 let made = labsim::observe(|| made.lock().take());
                 blocking_holds::judge(run, report);
-                post_run::complete(run, made, style, report);
+                post_run::complete(run, made, style, length, report);
             }
         });
     let test = test.notes(move || ended.get().map(post_run::notes).unwrap_or_default());
@@ -344,12 +347,13 @@ pub(crate) mod tests {
 
     #[test]
     fn a_failed_check_is_reported_with_its_place_and_phase() {
-        let here = concat!("at ", file!(), ":");
+        let here = "at raft/tests/lab_2a.rs:1:2, ";
         let parts = ["in phase \"second\"", "it is wrong\n", here, "thread `test`", " s  first"];
         assert_fails(LIMITS, &parts, |run| {
             run.phase("first");
             run.phase("second");
-            run.fail("it is wrong");
+            let place = Some("raft/tests/lab_2a.rs:1:2".to_owned());
+            run.fail(crate::Objection { place, .."it is wrong".into() });
         });
     }
 

@@ -7,11 +7,20 @@ use crate::report::{self, Report, eventlog, stuck};
 use crate::rule::Objection;
 use crate::run::{Failure, Run};
 
+/// The form in which a failure is reported.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Length {
+    /// One screen, if the full report can be written to a file.
+    Short,
+    Full,
+}
+
 /// Completes the result of a run, outside of the run.
 pub(super) fn complete(
     run: &Run,
     made: Option<Box<Report>>,
     style: Style,
+    length: Length,
     report: &mut labsim::RunReport<String>,
 ) {
     // Read the cause of a run that was ended from outside now, because the report will replace it.
@@ -21,7 +30,7 @@ pub(super) fn complete(
     if !ended {
         stuck::nested_reads::warnings(&report.nested_reads).into_iter().for_each(|warning| run.warn(warning));
     }
-    write_output(run, made, style, report);
+    write_output(run, made, style, length, report);
     if let Some(objection) = cause.or_else(|| report::record(run, report)) {
         let named = run.preemptions(report);
         // Preemptions without a name here came after the failure, so they are not counted.
@@ -44,6 +53,7 @@ fn write_output(
     run: &Run,
     mut made: Option<Box<Report>>,
     style: Style,
+    length: Length,
     report: &mut labsim::RunReport<String>,
 ) {
     let files = judge(run, &mut made, style, report);
@@ -60,7 +70,7 @@ fn write_output(
     if deadlock {
         made = report::deadlock(run, &stuck.deadlock(), report.elapsed, style);
     }
-    let written = match eventlog::write(run, report, &stuck.all()) {
+    let mut written = match eventlog::write(run, report, &stuck.all()) {
         Some(Ok(eventlog::Written { page, log, debug })) => format!(
             "what happened, as a page for a browser: {}\n{files}event by event: {}\n{}",
             page.display(),
@@ -94,7 +104,14 @@ fn write_output(
             }
         }
     };
-    let mut failure_report = report::afterwards(failure_report, run, &run.preemptions(report), &stuck, style);
+    let forms = report::afterwards(failure_report, run, &run.preemptions(report), &stuck, style);
+    let mut failure_report = forms.full;
+    if length == Length::Short {
+        if let Some(Ok(path)) = run.write_report(".report.txt", || forms.for_file) {
+            written.insert_str(0, &format!("the full report: {}\n", path.display()));
+            failure_report = forms.short;
+        }
+    }
     report.stuck.clear();
     if !written.is_empty() {
         failure_report += &style.paint(&format!("\n{written}"));

@@ -218,6 +218,14 @@ impl Failed {
         Failed { output, directory, name: name.to_owned() }
     }
 
+    /// Puts the full report in the place of the short one.
+    fn in_full(mut self) -> Failed {
+        let (_, rest) = self.output.split_once("\nthe full report: ").expect("it names the file");
+        let (path, rest) = rest.split_once('\n').expect("more lines follow");
+        self.output = fs::read_to_string(path).expect("the file exists") + rest;
+        self
+    }
+
     /// Checks that the output contains these parts, in this order.
     #[track_caller]
     fn says(&self, parts: &[&str]) {
@@ -253,7 +261,7 @@ fn threads_that_wait_with_a_lock_held_are_shown() {
     if time_is_real() {
         return;
     }
-    Failed::new("bad_start", &[]).says(&[
+    Failed::new("bad_start", &[]).in_full().says(&[
         "start() of server 0 has not returned within 10s: it must not wait for other servers or the apply channel",
         "\nthread `test` of server 0 holds a lock that other threads need, and waits: ",
         "listen at ",
@@ -273,7 +281,7 @@ fn threads_that_wait_with_a_lock_held_are_shown() {
         "\nthreads that have waited long for a lock:\n  thread 'twice' of node 'server 1': waits for a lock or a signal since 0.",
         "; it holds that lock itself\n",
     ]);
-    Failed::new("bad_naps", &[]).says(&[
+    Failed::new("bad_naps", &[]).in_full().says(&[
         "\nthreads that wait while they hold a lock that other threads need:",
         "  thread 'sleeper' of node 'server 0': sleeps since ",
         " until 40.",
@@ -289,6 +297,21 @@ fn threads_that_wait_with_a_lock_held_are_shown() {
     ]);
 }
 
+#[test]
+fn the_printed_report_fits_on_a_screen_and_keeps_the_cause() {
+    if time_is_real() {
+        return;
+    }
+    let failed = Failed::new("bad_naps", &[("COLUMNS", "100")]);
+    failed.says(&["thread 'sleeper' of node 'server 0': sleeps"]);
+    let lines = |failed: &Failed| {
+        let report = failed.output.lines().skip_while(|line| !line.contains(" failed after "));
+        report.take_while(|line| !line.starts_with("what happened, as a page")).count()
+    };
+    assert!(lines(&failed) <= 35, "{}", failed.output);
+    assert!(lines(&failed.in_full()) > 35);
+}
+
 /// Such a run cannot write its own report, but everything recorded until then is reported.
 #[test]
 fn a_run_that_is_ended_from_outside_is_reported_too() {
@@ -301,7 +324,7 @@ fn a_run_that_is_ended_from_outside_is_reported_too() {
         ("bad_wait", ("LAB_TIMEOUT", "1"), "wait for ever", time),
         ("bad_appetite", ("LAB_MEMORY", "64"), "collect", memory),
     ] {
-        let failed = Failed::new(name, &[limit]);
+        let failed = Failed::new(name, &[limit]).in_full();
         failed.says(&[
             &format!("s, in phase \"{phase}\":\n\n{why}\n"),
             // The place where the run was.
@@ -322,7 +345,7 @@ fn a_run_that_is_ended_from_outside_is_reported_too() {
 /// In real time, everything except an exact replay works in the same way.
 #[test]
 fn a_failure_in_real_time_is_reported_too() {
-    let failed = Failed::new("bad_vote", &[("LAB_TIME", "real")]);
+    let failed = Failed::new("bad_vote", &[("LAB_TIME", "real")]).in_full();
     failed.says(&[
         " s, in phase \"restart a voter within a term\":\n\nserver 2 voted twice in term 7: for server 0 and for server 1. \
          It restarted in between and forgot its first vote.",
@@ -469,6 +492,7 @@ fn the_event_log_of_a_failure_is_complete() {
         .map(|line| number(line, "n").expect(line).to_string())
         .collect();
     assert!(failure.ends_with(&format!("\"evidence\":[{}]}}", votes.join(","))), "{votes:?}: {failure}");
+    assert!(of("send").any(|line| line.ends_with(",\"text\":\"7\"}")), "{log}");
     let note = r#""level":"info","target":"note","text":"</script>\"}]\n\u001b[31m"}"#;
     assert!(of("line").any(|line| line.contains("\"thread\":\"test\"") && line.ends_with(note)), "{log}");
 }

@@ -5,9 +5,10 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use kvsharded::{Config as Configuration, ConfigError, Controller};
+use labkit::shards::show_owners;
 use labkit::{Endpoint, Pending, RecentCalls, Testbed, Watchdog};
 use labrpc::Client;
-use labtest::{Task, no_preempt, rules, seconds};
+use labtest::{Task, no_preempt, observe, rules, seconds};
 use parking_lot::Mutex;
 
 use super::published::{Published, describe};
@@ -145,7 +146,9 @@ impl TestController {
     ) -> Outcome {
         self.cfg.note(format!("{} calls {function} with {}", self.name, describe(config)));
         self.cfg.controllers.published(|published| published.propose(config));
+        self.cfg.begin_activity(&self.name, &format_args!("{function} {}", config.num));
         let result = self.supervise(function, |controller| call(controller, config));
+        self.cfg.end_activity(&self.name);
         self.cfg.note(format!("{} returns {result:?}", self.name));
         if result.is_ok() {
             // A controller may report its success long after others have gone on, so any number is possible.
@@ -173,6 +176,9 @@ impl TestController {
             let text = format!("{}'s {event} {}, {objection}", self.name, describe(config));
             self.cfg.fail_under(&rules::ONE_CONFIGURATION, text);
         }
+        self.cfg
+            .controllers
+            .published(|published| observe(|| show_owners(&self.cfg, &published.latest().shards)));
     }
 }
 

@@ -122,6 +122,7 @@ impl TestLock {
         let writes = self.store.writes.load(Ordering::SeqCst);
         self.check_acquire(Ok(()));
         let TestLock { name, clerk, store, locks, .. } = self;
+        locks.cfg.begin_activity(&format_args!("lock {name:?}"), &format_args!("held by clerk {clerk}"));
         if let Some(other) = no_preempt(|| locks.holders.lock().insert(name.clone(), *clerk)) {
             locks.cfg.fail(format!(
                 "clerk {clerk} has acquired the lock {name:?} while clerk {other} holds it: each handle needs an id \
@@ -135,6 +136,7 @@ impl TestLock {
 
     #[track_caller]
     pub(crate) fn release(&mut self) {
+        self.locks.cfg.end_activity(&format_args!("lock {:?}", self.name));
         no_preempt(|| self.locks.holders.lock().remove(&self.name));
         self.locks.releasing.fetch_add(1, Ordering::SeqCst);
         self.check_release(Ok(()));

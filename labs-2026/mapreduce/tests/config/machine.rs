@@ -1,11 +1,13 @@
 //! [`Machine`]: the files and the application as one worker sees them. It checks every call that the worker makes.
 
+use std::cell::Cell;
 use std::sync::Arc;
 use std::time::Duration;
 use std::{io, thread};
 
+use labrpc::{Event, Kind, Observer, Step};
 use labtest::events::Endpoint;
-use labtest::{Incarnation, Objection, RepliesSoFar, seconds};
+use labtest::{Incarnation, Objection, RepliesSoFar, Run, seconds};
 use mapreduce::{Application, CoordinatorClient, FileSystem};
 
 use super::journal::{Fate, Point};
@@ -17,6 +19,22 @@ const DISK_TIME: Duration = Duration::from_millis(1);
 const PIECES: usize = 3;
 /// A task that is handed out every 10 s cannot run this often within the time of a test.
 const ATTEMPTS_MAX: u32 = 15;
+
+thread_local! {
+    /// Whether this thread has begun a task since its last call.
+    static IS_IN_TASK: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Ends a worker's activity when the thread of its task makes a call, which is usually its report.
+pub(super) struct TaskEnds(pub(super) Run);
+
+impl Observer for TaskEnds {
+    fn observe(&self, Event { envelope, step }: &Event<'_>) {
+        if (envelope.kind, *step) == (Kind::Request, Step::Sent) && IS_IN_TASK.replace(false) {
+            self.0.end_activity(&envelope.from);
+        }
+    }
+}
 
 /// One life of a worker.
 pub(super) struct Machine {
@@ -65,6 +83,8 @@ impl Machine {
             self.shared.state(|it| it.journal.enter(point, self.life.server(), run.elapsed()));
         if point.is_task() {
             let worker = self.life.server();
+            run.begin_activity(&Endpoint::Server(worker), &point);
+            IS_IN_TASK.set(true);
             run.check_replied(&Endpoint::Server(worker).to_string(), self.replies, &|| {
                 format!("worker {worker} began {point}")
             });

@@ -1,8 +1,10 @@
 //! [`Counter`]: the state machine of the tests. It checks that all servers apply the same operations.
 
 use std::collections::BTreeSet;
+use std::fmt::Display;
 use std::sync::Arc;
 
+use labtest::events::Endpoint;
 use labtest::{Incarnation, Objection, Rule, no_preempt, observe, rules};
 use parking_lot::Mutex;
 use rsm::StateMachine;
@@ -64,15 +66,12 @@ impl Ledger {
         self.with(|entries| labcodec::encode(&entries.steps).unwrap_or_default())
     }
 
-    /// Describes a server that does not have the newest count, if there is one.
-    pub(super) fn straggler(&self) -> Option<String> {
+    /// A server that does not have the newest count, with a sentence about it.
+    pub(super) fn straggler(&self) -> Option<(usize, String)> {
         self.with(|Entries { applied, counts, .. }| {
             let server = counts.iter().position(|&count| count != applied.len())?;
-            Some(format!(
-                "server {server} has counted to {}, and another to {}",
-                counts[server],
-                applied.len()
-            ))
+            let (count, newest) = (counts[server], applied.len());
+            Some((server, format!("server {server} has counted to {count}, and another to {newest}")))
         })
     }
 }
@@ -93,6 +92,7 @@ pub(super) fn review(evidence: &[u8]) -> Result<(), String> {
 impl Counter {
     pub(super) fn new(server: Arc<Incarnation>, ledger: &Arc<Ledger>) -> Counter {
         let mut counter = Counter { count: 0, server, ledger: ledger.clone() };
+        counter.show(&"count 0, in a new state machine");
         counter.set(0);
         counter
     }
@@ -105,6 +105,14 @@ impl Counter {
             }
         });
         no_preempt(|| self.server.run().notify());
+    }
+
+    fn show(&self, activity: &dyn Display) {
+        observe(|| {
+            if self.server.is_alive() {
+                self.server.run().begin_activity(&Endpoint::Server(self.server.server()), activity);
+            }
+        });
     }
 
     fn object(&self, rule: &'static Rule, text: String) {
@@ -120,6 +128,7 @@ impl StateMachine for Counter {
 
     fn apply(&mut self, Increment { number, .. }: Increment) -> Counted {
         let count = self.count + 1;
+        self.show(&format_args!("count {count}, by `apply` of operation {number}"));
         let (expected, first) = self.ledger.with(|Entries { applied, steps, .. }| {
             steps.insert((count, number));
             if applied.len() < count {
@@ -148,7 +157,10 @@ impl StateMachine for Counter {
     fn restore(&mut self, snapshot: &[u8]) {
         let known = self.ledger.with(|entries| entries.applied.len());
         match snapshot.try_into().map(usize::from_le_bytes) {
-            Ok(count) if count <= known => self.set(count),
+            Ok(count) if count <= known => {
+                self.show(&format_args!("count {count}, by `restore`"));
+                self.set(count);
+            }
             _ => {
                 let text = format!(
                     "called `restore` with {} bytes that `snapshot` has not returned. An empty disk has no snapshot",

@@ -46,6 +46,8 @@ pub fn table(picture: &ClusterState, answers: &[Answer]) -> String {
             role = Role::Dead;
         }
         let is_linked = picture.groups.iter().any(|group| group.contains(&server));
+        let actor = picture.cast.as_ref().and_then(|cast| cast.actors.get(server));
+        let has_terms = has_terms && actor.is_none_or(|actor| actor.has_raft);
         let name = if has_terms { role.name() } else { "running" };
         let state = match role {
             Role::Dead => "crashed".to_string(),
@@ -70,6 +72,7 @@ pub fn table(picture: &ClusterState, answers: &[Answer]) -> String {
         let known = if has_terms { format!("  {term:>4}{}", read(known)) } else { String::new() };
         let row = format!("{server:<6}  {state:<17}{known}");
         out += row.trim_end();
+        out.extend(actor.map(|actor| format!("  ({})", actor.group.as_ref().unwrap_or(&actor.name))));
         out.push('\n');
     }
     let groups: Vec<String> = picture.groups.iter().map(|group| crate::text::servers(group)).collect();

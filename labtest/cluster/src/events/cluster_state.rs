@@ -8,8 +8,8 @@ use labrpc::Step;
 
 use super::seen_log::{Cell, SeenLog};
 use super::{
-    AppendEntries, Configurations, Content, Event, EventKind, InstallSnapshot, Life, MessageStep, Party,
-    RequestVote, ServerSet,
+    Actor, AppendEntries, Cast, Configurations, Content, Endpoint, Event, EventKind, InstallSnapshot, Life,
+    MessageStep, Party, RequestVote, ServerSet,
 };
 
 /// The role of a server.
@@ -37,6 +37,8 @@ impl Role {
 /// The state of all servers.
 #[derive(Clone, Debug, Default)]
 pub struct ClusterState {
+    /// The lab's names for the servers, if the run tests a service.
+    pub cast: Option<Cast>,
     pub servers: Vec<Peer>,
     /// The sides of the partition: the sets of servers that reach each other.
     pub groups: Vec<Vec<usize>>,
@@ -99,6 +101,15 @@ pub struct Changes {
 }
 
 impl ClusterState {
+    /// A server as the lab has declared it, or else as the messages show it.
+    pub fn actor(&self, server: usize) -> Actor {
+        let declared = self.cast.as_ref().and_then(|cast| cast.actors.get(server)).cloned();
+        declared.unwrap_or_else(|| Actor {
+            has_raft: self.reads,
+            ..Actor::named(&Endpoint::Server(server).to_string())
+        })
+    }
+
     /// Updates the state with an event, and adds the differences to `changes`.
     pub fn see(&mut self, event: &Event, changes: &mut Changes) {
         *changes = Changes::default();

@@ -8,11 +8,13 @@
 //! | [`Endpoint`], [`Groups`] | the machine behind a name on the network, and the servers that form each Raft group |
 //! | [`Configurations`] | the members of a group whose members can change |
 //! | [`Events`] | the recorder: numbers the events, keeps the latest ones, and shows each to the oracles |
+//! | [`Cast`], [`Activity`], [`Payload`] | the lab's own names, activities and messages, for readers |
 //! | [`Origins`] | the lines of the code under test that made calls and saves |
 //! | `ClusterState` | the state of the servers, as far as the events show it; for readers, not for oracles |
 //!
 //! Recording only observes: it changes neither the schedule nor the clock of a run.
 
+mod cast;
 pub mod cluster_state;
 mod configurations;
 mod content;
@@ -23,6 +25,7 @@ mod extra;
 mod groups;
 mod in_flight;
 mod origins;
+mod payloads;
 mod recent_events;
 mod recorder;
 #[doc(hidden)]
@@ -44,6 +47,7 @@ use crate::text;
 #[doc(inline)]
 pub use crate::__raft_decoder as raft_decoder;
 pub use crate::compat::events::*;
+pub use cast::{Activity, Actor, Cast, Partitioning};
 pub use configurations::Configurations;
 pub use content::{
     AppendEntries, AppendEntriesReply, Command, Content, Entry, InstallSnapshot, RequestVote,
@@ -55,6 +59,7 @@ pub(crate) use extra::Extra;
 pub use extra::is_pre_vote;
 pub use groups::Groups;
 pub use origins::{Origins, Place, Save};
+pub use payloads::Payload;
 pub use recorder::{Consequences, Hook, Watcher};
 pub use recorder::{Events, Promise, Promised};
 pub use server_set::ServerSet;
@@ -423,8 +428,9 @@ impl fmt::Display for EventKind {
         match self {
             EventKind::Start { life, state_bytes, snapshot_bytes } => write!(
                 f,
-                "server {} starts with {state_bytes} bytes of state and a snapshot of {snapshot_bytes}",
-                life.server
+                "server {} starts with {} of state and a snapshot of {snapshot_bytes}",
+                life.server,
+                text::count(*state_bytes, "byte")
             ),
             EventKind::Crash { life, how } => write!(f, "server {} crashes ({how})", life.server),
             EventKind::Freeze { life } => write!(f, "server {} freezes", life.server),

@@ -1,5 +1,6 @@
 //! [`Events`]: numbers the events, keeps the latest ones, and shows each to the oracles.
 
+use std::collections::VecDeque;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,10 +11,11 @@ use rustc_hash::FxHashSet;
 use super::cluster_state::{Changes, ClusterState};
 use super::decode_cache::DecodeCache;
 use super::in_flight::{InFlight, Known};
+use super::payloads::Payloads;
 use super::recent_events::RecentEvents;
 use super::{
-    Command, Content, Death, Endpoint, Event, EventKind, Groups, Life, MessageStep, Number, Origins, Party,
-    Place, Save,
+    Activity, Cast, Command, Content, Death, Endpoint, Event, EventKind, Groups, Life, MessageStep, Number,
+    Origins, Party, Payload, Place, Save,
 };
 use crate::oracles::rules;
 use crate::rule::{Judged, Objection};
@@ -24,6 +26,9 @@ const KEPT_EVENTS: usize = 60_000;
 /// How many log entries are kept with the events, at 40 bytes each. The limit is needed because a lagging follower may
 /// be sent the whole log again and again.
 const KEPT_ENTRIES: usize = 1 << 18;
+
+/// How many activities are kept.
+const KEPT_ACTIVITIES: usize = 4_000;
 
 /// How many names of clerks and other parties that are not servers are remembered.
 const STRANGERS_MAX: usize = 64;
@@ -51,6 +56,10 @@ pub struct Events {
     /// The state of the servers before the first event that is kept.
     before: ClusterState,
     origins: Origins,
+    payloads: Payloads,
+    activities: VecDeque<Activity>,
+    /// Whether an oracle has objected.
+    has_objection: bool,
     /// The commands that the test has given to `start`, whatever the answer was.
     offered: FxHashSet<Command>,
     /// A server, and the entry of its inferred log that the failure contradicts.
@@ -169,6 +178,37 @@ impl Events {
         &self.origins
     }
 
+    /// The message that was sent by the event with this number, if it is still kept.
+    pub fn payload(&self, sent: Number) -> Option<&Payload> {
+        self.payloads.get(sent)
+    }
+
+    /// The latest activities, oldest first.
+    pub fn activities(&self) -> impl DoubleEndedIterator<Item = &Activity> {
+        self.activities.iter()
+    }
+
+    /// Whether an oracle has objected to an event.
+    pub fn has_objection(&self) -> bool {
+        self.has_objection
+    }
+
+    pub(crate) fn set_cast(&mut self, cast: Cast) {
+        self.before.cast = Some(cast);
+    }
+
+    /// Records the activity of a lane, if it has changed.
+    pub(crate) fn activity(&mut self, at: Duration, lane: String, name: Option<String>) {
+        let present = self.activities.iter().rfind(|it| it.lane == lane).and_then(|it| it.name.as_ref());
+        if self.closed || present == name.as_ref() {
+            return;
+        }
+        if self.activities.len() == KEPT_ACTIVITIES {
+            self.activities.pop_front();
+        }
+        self.activities.push_back(Activity { before: self.next, at, lane, name });
+    }
+
     /// Records the place that makes a call.
     pub(crate) fn called(&mut self, call: CallId, place: Place) {
         if !self.closed {
@@ -271,6 +311,7 @@ impl Events {
             return Consequences::default();
         };
         self.servers[server].is_alive = false;
+        self.activity(at, Endpoint::Server(server).to_string(), None);
         self.push(at, EventKind::Crash { life, how })
     }
 
@@ -318,6 +359,9 @@ impl Events {
             Some((handler, answered)) => (handler, Some(answered)),
             None => (from, None),
         };
+        if step == Step::Sent && !self.closed {
+            self.payloads.keep(self.next, envelope);
+        }
         let sender_lives = matches!(from, Party::Server(life) if self.is_alive(life));
         self.push(
             at,
@@ -373,6 +417,7 @@ impl Events {
         }
         let objection = judged.err().map(|mut objection| {
             self.closed = true;
+            self.has_objection = true;
             self.disproved = disproved_by(&objection);
             objection.evidence.push(self.next - 1);
             objection

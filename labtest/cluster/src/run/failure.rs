@@ -78,8 +78,14 @@ impl fmt::Display for Failure {
         f.write_str(&self.text())?;
         self.objection.rule.iter().try_for_each(|rule| write!(f, "\n{rule}"))?;
         let Some(thread) = &self.thread else { return Ok(()) };
+        let place = self.objection.shown_place();
+        if place != self.objection.place.as_deref() && self.server.is_none() && self.objection.rule.is_some()
+        {
+            // Both the place and the thread belong to the harness.
+            return Ok(());
+        }
         f.write_str("\n  ")?;
-        if let Some(place) = &self.objection.place {
+        if let Some(place) = place {
             write!(f, "at {place}, ")?;
         }
         write!(f, "thread `{thread}`")?;

@@ -52,6 +52,10 @@ fn caught(info: &PanicHookInfo<'_>) -> bool {
     if run.present_call() == Some("snapshot()") {
         objection.text += IN_SNAPSHOT;
     }
+    // Reports leave out places in the harness, but a panic there may be our own bug.
+    if let Some(place) = objection.place.as_ref().filter(|place| labrecord::is_in_harness(place)) {
+        objection.text += &format!("\n(the harness panicked at {place})");
+    }
     let failure = Failure {
         thread: Some(threads::current_name()),
         server: owner.incarnation.as_ref().map(|incarnation| incarnation.server()),

@@ -49,6 +49,9 @@ impl Configurations {
         let broken = no_preempt(|| {
             let mut seen = self.seen.lock();
             let objection = objection(&seen, &config);
+            if seen.keys().next_back().is_none_or(|&latest| latest < config.number) {
+                show_owners(&self.run, &config.shards);
+            }
             seen.entry(config.number).or_insert(config);
             objection
         });
@@ -68,6 +71,18 @@ impl Configurations {
     /// All configurations that are known.
     pub fn all(&self) -> BTreeMap<u64, Configuration> {
         no_preempt(|| self.seen.lock().clone())
+    }
+}
+
+/// Records the group of each shard, by the latest configuration that the test knows, as activities. 0 is no group.
+pub fn show_owners(run: &Run, owners: &[u64]) {
+    for (shard, &group) in owners.iter().enumerate() {
+        match group {
+            0 => run.end_activity(&format_args!("shard {shard}")),
+            _ => {
+                run.begin_activity(&format_args!("shard {shard}"), &format_args!("assigned to group {group}"))
+            }
+        }
     }
 }
 

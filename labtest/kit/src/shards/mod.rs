@@ -4,4 +4,4 @@ mod admin;
 mod configurations;
 
 pub use admin::{Admin, Contract};
-pub use configurations::{Configuration, Configurations};
+pub use configurations::{Configuration, Configurations, show_owners};

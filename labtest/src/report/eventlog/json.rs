@@ -55,6 +55,23 @@ impl<'a> Object<'a> {
         self
     }
 
+    /// Writes an object inside this one; `fields` writes its fields.
+    pub(super) fn object(mut self, name: &str, fields: impl FnOnce(Object<'_>) -> Object<'_>) -> Self {
+        self.name(name);
+        fields(Object::new(self.out)).close();
+        self
+    }
+
+    /// Writes a string, or leaves the field out.
+    pub(super) fn optional(self, name: &str, value: Option<&str>) -> Self {
+        value.into_iter().fold(self, |object, value| object.text(name, value))
+    }
+
+    /// Ends an object that does not end its line.
+    pub(super) fn close(self) {
+        self.out.push('}');
+    }
+
     pub(super) fn end(self) {
         self.out.push_str("}\n");
     }

@@ -11,11 +11,13 @@ use super::json::{Object, array, number, quote};
 use crate::events::cluster_state::{Changes, ClusterState, FollowerProgress, Peer, Standing};
 use crate::events::seen_log::Cell;
 use crate::events::{
-    Command, Content, Entry, Event, EventKind, Events, MessageStep, Number, Origins, Party, Request, Save,
-    ServerSet,
+    Activity, Command, Content, Endpoint, Entry, Event, EventKind, Events, MessageStep, Number, Party,
+    Request, Save, ServerSet,
 };
-use crate::report::failure_scope::About;
+use crate::report::failure_scope::{About, is_of_raft};
+use crate::report::message_text::{shortened, whole};
 use crate::report::relevant_events::line_of;
+use crate::report::trail::{self, Trail};
 use crate::rule::Objection;
 use crate::run::Failure;
 use crate::run::log_buffer::{Line, LogBuffer};
@@ -59,7 +61,7 @@ pub(crate) fn render(
         said: Vec::new(),
         members: LiteMap::new(),
         evidence: failure.map_or(&[], |failure| &failure.objection.evidence),
-        origins: events.origins(),
+        events,
         at: Duration::ZERO,
         n: 0,
     };
@@ -71,12 +73,18 @@ pub(crate) fn render(
     }
     let mut lines_left = lines.kept.iter().peekable();
     let mut saves_left = events.origins().saves().filter(|save| save.before >= left_out).peekable();
-    // Writes the log lines and saves that came before an event, in the order of their times.
+    let mut activities_left = events.activities().peekable();
+    // Writes the log lines, saves and activities that came before an event, in the order of their times.
     let mut catch_up = |writer: &mut Writer<'_>, number: Number| loop {
         let line = lines_left.peek().filter(|line| line.before <= number).map(|line| (line.before, line.at));
-        let is_next =
-            |save: &&Save| save.before <= number && line.is_none_or(|it| (save.before, save.at) < it);
-        if let Some(save) = saves_left.next_if(is_next) {
+        let save = saves_left.peek().map(|save| (save.before, save.at));
+        let is_next = |before, at| before <= number && line.is_none_or(|line| (before, at) < line);
+        let is_first =
+            |it: &&Activity| is_next(it.before, it.at) && save.is_none_or(|save| (it.before, it.at) < save);
+        if let Some(activity) = activities_left.next_if(is_first) {
+            (writer.at, writer.n) = (activity.at.max(writer.at), activity.before.max(left_out));
+            writer.activity(activity);
+        } else if let Some(save) = saves_left.next_if(|save| is_next(save.before, save.at)) {
             (writer.at, writer.n) = (save.at, save.before);
             writer.save(save);
         } else if let Some(line) = lines_left.next_if(|_| line.is_some()) {
@@ -119,7 +127,7 @@ struct Writer<'a> {
     /// The configuration last written for each server; `None` if it was unknown.
     members: LiteMap<usize, Option<ServerSet>>,
     evidence: &'a [Number],
-    origins: &'a Origins,
+    events: &'a Events,
     /// The time of the next line.
     at: Duration,
     n: Number,
@@ -128,7 +136,7 @@ struct Writer<'a> {
 impl Writer<'_> {
     fn head(&mut self, header: &Header, left_out: u64) {
         let Header { test, seed, build, simulated, servers, replay, debug, written } = header;
-        Object::new(&mut self.out)
+        let head = Object::new(&mut self.out)
             .text("schema", SCHEMA)
             .plain("version", VERSION)
             .text("test", test)
@@ -139,15 +147,24 @@ impl Writer<'_> {
             .text("replay", replay)
             .maybe("debug", debug.as_deref())
             .plain("written", written)
-            .plain("left_out", left_out)
-            .end();
+            .plain("left_out", left_out);
+        let Some(cast) = &self.picture.cast else { return head.end() };
+        let at_end = self.events.picture();
+        head.list("cast", 0..cast.actors.len().max(*servers), |out, server| {
+            let actor = at_end.actor(server);
+            let object = Object::new(out).text("name", &actor.name).optional("group", actor.group.as_deref());
+            object.plain("raft", actor.has_raft).close();
+        })
+        .end();
     }
 
     fn tail(&mut self, ok: bool, events: u64, lines: u64, left_out: (u64, u64)) {
-        self.object("end").plain("ok", ok).plain("events", events).plain("lines", lines).end();
-        // This is the only nested object, so it is added by hand.
-        self.out.truncate(self.out.len() - "}\n".len());
-        let _ = writeln!(self.out, ",\"left_out\":{{\"events\":{},\"lines\":{}}}}}", left_out.0, left_out.1);
+        self.object("end")
+            .plain("ok", ok)
+            .plain("events", events)
+            .plain("lines", lines)
+            .object("left_out", |it| it.plain("events", left_out.0).plain("lines", left_out.1))
+            .end();
     }
 
     /// Begins a line of this kind, with the present time and event number.
@@ -331,7 +348,8 @@ impl Writer<'_> {
     fn sent(&mut self, message: &MessageStep) {
         let MessageStep { id, call, method, from, to, bytes, content, stranger, is_reply, .. } = message;
         let stranger = stranger.as_deref().unwrap_or("client");
-        let place = self.origins.of_call(*call).filter(|_| !is_reply);
+        let place = self.events.origins().of_call(*call).filter(|_| !is_reply);
+        let text = self.events.payload(self.n).and_then(whole).map(|text| shortened(&text, None));
         let object = self.object("send").plain("id", id.0).plain("call", call.0);
         let object = party(party(object, "from", from, stranger), "to", to, stranger);
         let object = match content.name() {
@@ -341,7 +359,15 @@ impl Writer<'_> {
         };
         let object = object.plain("bytes", bytes);
         let object = place.iter().fold(object, |object, place| object.text("place", &line_of(place)));
-        fields(object, content).end();
+        fields(object, content).optional("text", text.as_deref()).end();
+    }
+
+    fn activity(&mut self, Activity { lane, name, .. }: &Activity) {
+        let object = match Endpoint::of(lane).server() {
+            Some(server) => self.object("activity").plain("server", server),
+            None => self.object("activity").text("lane", lane),
+        };
+        object.maybe("name", name.as_deref()).end();
     }
 
     fn save(&mut self, save: &Save) {
@@ -462,14 +488,14 @@ impl Writer<'_> {
     }
 
     fn failure(&mut self, failure: &Failure, events: &Events, stuck: &[ThreadDump]) {
-        let Failure { objection: Objection { text, rule, place, evidence, core, .. }, thread, .. } = failure;
+        let Failure { objection: Objection { text, rule, evidence, core, .. }, thread, .. } = failure;
         let about = About::of(failure, events);
         let object = self.object("failure").text("text", text);
         let object = match rule {
             Some(rule) => object.text("rule", rule.id).text("says", rule.says).text("paper", rule.paper),
             None => object,
         };
-        let object = place.iter().fold(object, |object, place| object.text("place", place));
+        let object = object.optional("place", failure.objection.shown_place());
         let object = thread.iter().fold(object, |object, thread| object.text("thread", thread));
         let object = if stuck.is_empty() {
             object
@@ -485,9 +511,29 @@ impl Writer<'_> {
             Some(term) => object.plain("term", term),
             None => object,
         };
+        let object = match Trail::of(failure, events) {
+            Some(trail) => object.object("focus", |object| focus(object, &trail, failure, events)),
+            None => object,
+        };
         let object = object.list("evidence", evidence, number);
         if core.is_empty() { object.end() } else { object.list("core", core, number).end() }
     }
+}
+
+/// Writes the place at which a page opens, and the calls that the short report shows.
+fn focus<'a>(object: Object<'a>, trail: &Trail, failure: &Failure, events: &Events) -> Object<'a> {
+    let is_of_raft = is_of_raft(failure, events);
+    let rows = trail.rows(if is_of_raft { 0 } else { trail::FEW });
+    let calls = || rows.iter().filter_map(|row| row.calls);
+    let event = if is_of_raft { failure.objection.evidence.last().copied() } else { trail.focus() };
+    object
+        .plain("event", event.unwrap_or(events.next()))
+        .optional("subject", trail.subject.as_deref().filter(|_| !is_of_raft))
+        .list("calls", calls(), |out, (call, _)| number(out, call.0))
+        .list("repeats", calls().filter(|(_, times)| *times > 1), |out, (call, times)| {
+            Object::new(out).plain("call", call.0).plain("times", times).close();
+        })
+        .plain("raft", is_of_raft)
 }
 
 fn is_application(what: &EventKind) -> bool {

@@ -1,0 +1,34 @@
+//! The functions by which a lab describes a run in its own words. They only observe.
+
+use std::fmt::Display;
+
+use super::Run;
+use crate::events::Cast;
+use crate::text::shorten;
+
+impl Run {
+    /// Declares that the run tests a service, and names its servers. Reports then show the service's calls, and
+    /// leave Raft out unless it is at fault.
+    pub fn set_cast(&self, cast: impl FnOnce() -> Cast) {
+        labsim::observe(|| self.shared.events.lock().set_cast(cast()));
+    }
+
+    /// Begins an activity, such as `held by clerk 1`, which lasts until the next one of its `lane`. A lane is a
+    /// machine's [name](crate::events::Endpoint), or a thing such as `shard 3`. A crash ends a server's activity.
+    pub fn begin_activity(&self, lane: &dyn Display, name: &dyn Display) {
+        self.set_activity(lane, Some(name));
+    }
+
+    /// Ends the activity of a lane.
+    pub fn end_activity(&self, lane: &dyn Display) {
+        self.set_activity(lane, None);
+    }
+
+    fn set_activity(&self, lane: &dyn Display, name: Option<&dyn Display>) {
+        labsim::observe(|| {
+            let (lane, name) = (shorten(&lane.to_string()), name.map(|name| shorten(&name.to_string())));
+            let mut events = self.shared.events.lock();
+            events.activity(self.elapsed(), lane, name);
+        });
+    }
+}

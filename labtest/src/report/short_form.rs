@@ -1,0 +1,58 @@
+//! Fits the parts of a report on one screen.
+
+/// The lines of a short report, without the paths and commands at its end.
+pub(super) const LINES: usize = 30;
+
+/// A part with fewer lines says too little: an empty line, a heading, two rows and the mark of the cut.
+const PART_MIN: usize = 5;
+
+/// The lines that are still free.
+pub(super) struct Room(usize);
+
+impl Room {
+    /// The room beside the parts that are always shown.
+    pub(super) fn beside(parts: &[&str]) -> Room {
+        Room(LINES.saturating_sub(parts.iter().map(|part| part.lines().count()).sum()))
+    }
+
+    /// Makes room for a part, even if the screen overflows.
+    pub(super) fn force(&mut self, part: &str) {
+        self.0 = self.0.saturating_sub(part.lines().count());
+    }
+
+    /// Keeps the part only if all of it fits.
+    pub(super) fn whole(&mut self, part: &mut String) {
+        match self.0.checked_sub(part.lines().count()) {
+            Some(left) => self.0 = left,
+            None => part.clear(),
+        }
+    }
+
+    /// Keeps as much of the part's beginning as fits.
+    pub(super) fn beginning(&mut self, part: &mut String) {
+        clip(part, self.0.max(PART_MIN));
+        self.whole(part);
+    }
+}
+
+/// Cuts a part to `most` lines, of which the last marks the cut.
+pub(super) fn clip(part: &mut String, most: usize) {
+    if part.lines().count() > most {
+        let kept: String = part.split_inclusive('\n').take(most - 1).collect();
+        *part = format!("{}\n  (more in the full report)\n", kept.trim_end());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn parts_are_cut_or_left_out_once_the_screen_is_full() {
+        let mut room = Room::beside(&[&"a\n".repeat(LINES - 8)]);
+        let mut parts = [9, 2, 9, 1].map(|lines| "b\n".repeat(lines));
+        parts[..2].iter_mut().for_each(|part| room.whole(part));
+        parts[2..].iter_mut().for_each(|part| room.beginning(part));
+        assert_eq!(parts, ["", "b\nb\n", "b\nb\nb\nb\nb\n  (more in the full report)\n", ""]);
+    }
+}

@@ -1,0 +1,286 @@
+//! [`Trail`]: the calls, activities and faults that led to the failure of a service. It knows no lab's messages.
+//!
+//! It follows the failure's key back through the content of the calls, and folds those that repeat. If the rest does
+//! not fit, each [`Strand`] in turn gives its newest row, so that busy clerks cannot crowd out one late message.
+
+mod exchange;
+mod topic;
+
+use std::time::Duration;
+
+use labrpc::CallId;
+
+use super::history::{History, Moment};
+use super::relevant_events;
+use crate::events::cluster_state::ClusterState;
+use crate::events::{Activity, Endpoint, Events, Number};
+use crate::run::Failure;
+use crate::text::{list, seconds};
+use exchange::{Exchange, exchanges};
+use topic::Topic;
+
+/// How many rows a short report shows.
+pub(super) const FEW: usize = 10;
+/// How many rows a full report shows.
+pub(super) const MANY: usize = 40;
+/// How many folds are searched for a repetition. It bounds the work for a long run.
+const NEARBY: usize = 200;
+/// An exchange that repeats this often is a loop, and not a retry.
+const LOOP: usize = 8;
+
+/// The reason for showing a row.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Strand {
+    /// A call of an operation that the failure is about.
+    Blamed,
+    /// One of several calls from equal activities, such as two reports of one task.
+    Redone,
+    /// A request that came late or twice, or whose reply was lost.
+    Disturbed,
+    /// A call that belongs to no client's operation, such as the move of a shard.
+    Internal,
+    /// A call of another operation.
+    Client,
+    Activity,
+    /// A crash, a partition or a new leader.
+    Fault,
+    /// A request that did not arrive, or that its caller took to another server. It only fills spare rows.
+    Detour,
+}
+
+/// The order in which strands give their rows.
+const TURNS: [Strand; 10] = {
+    use Strand::*;
+    [Blamed, Redone, Redone, Disturbed, Internal, Blamed, Client, Activity, Fault, Internal]
+};
+
+pub(super) struct Trail {
+    /// The key and the shard that it follows.
+    pub(super) subject: Option<String>,
+    /// Oldest first.
+    rows: Vec<Row>,
+}
+
+pub(super) struct Row {
+    moment: Moment,
+    strand: Strand,
+    text: String,
+    /// The first of the calls that the row stands for, and their number.
+    pub(super) calls: Option<(CallId, usize)>,
+}
+
+/// Equal exchanges with the servers of one group.
+struct Fold<'a> {
+    first: Exchange<'a>,
+    last_at: Duration,
+    times: usize,
+    servers: Vec<usize>,
+    strand: Strand,
+    /// The caller's activity.
+    during: Option<&'a str>,
+}
+
+impl Trail {
+    /// Returns `None` unless the run tests a service.
+    pub(super) fn of(failure: &Failure, events: &Events) -> Option<Trail> {
+        let cast = events.before().cast.as_ref()?;
+        let History { operations, now, .. } = History::of(events.before(), events.kept());
+        let topic = Topic::of(failure, &operations, cast);
+        let folds = folds(&topic, events);
+        let mut servers = failure.objection.servers.clone();
+        servers.extend(failure.server);
+        for fold in &folds {
+            servers.extend(fold.servers.iter().copied().chain(Endpoint::of(&fold.first.caller()).server()));
+        }
+        servers.sort_unstable();
+        servers.dedup();
+
+        let mut rows = Vec::new();
+        for Activity { before, at, lane, name } in events.activities() {
+            let is_concerned = match Endpoint::of(lane).server() {
+                Some(server) => servers.is_empty() || servers.contains(&server),
+                None => topic.key.is_none() || topic.is_in(lane),
+            };
+            if let Some(name) = name.as_ref().filter(|_| is_concerned) {
+                let (moment, text) =
+                    (Moment { number: *before, at: *at }, format!("{}: {name}", called(lane, &now)));
+                rows.push(Row { moment, strand: Strand::Activity, text, calls: None });
+            }
+        }
+        for (moment, text) in relevant_events::faults(&servers, events) {
+            rows.push(Row { moment, strand: Strand::Fault, text, calls: None });
+        }
+        rows.extend(folds.iter().map(|fold| fold.row(&topic, &now)));
+        rows.retain(|row| topic.until.is_none_or(|until| row.moment.number <= until));
+        rows.sort_by_key(|row| row.moment.number);
+        Some(Trail { subject: topic.name(), rows })
+    }
+
+    /// The `most` rows that matter most, oldest first.
+    pub(super) fn rows(&self, most: usize) -> Vec<&Row> {
+        let (mut is_shown, mut left) = (vec![false; self.rows.len()], most);
+        for strand in [TURNS.repeat(most), vec![Strand::Detour; most / 4]].concat() {
+            let newest =
+                (0..self.rows.len()).rfind(|&it| left > 0 && !is_shown[it] && self.rows[it].strand == strand);
+            if let Some(newest) = newest {
+                (is_shown[newest], left) = (true, left - 1);
+            }
+        }
+        self.rows.iter().zip(is_shown).filter_map(|(row, is_shown)| is_shown.then_some(row)).collect()
+    }
+
+    /// The event at which a page opens: the last call before the loops with which the run ends, if there are any.
+    pub(super) fn focus(&self) -> Option<Number> {
+        let rows = self.rows(FEW);
+        let loops = |row: &Row| row.calls.is_some_and(|(_, times)| times >= LOOP);
+        let hang = rows.iter().position(|row| row.strand == Strand::Blamed && loops(row));
+        let before = &rows[..hang.unwrap_or(rows.len())];
+        let counts =
+            |row: &Row| row.strand != Strand::Detour && (hang.is_none() || row.strand != Strand::Blamed);
+        let last_call = before.iter().rfind(|row| row.calls.is_some() && !loops(row) && counts(row));
+        last_call.or(before.last()).or(rows.first()).map(|row| row.moment.number)
+    }
+
+    /// A heading and at most `most` rows. Empty if there are no rows.
+    pub(super) fn text(&self, most: usize) -> String {
+        let rows = self.rows(most);
+        if rows.is_empty() {
+            return String::new();
+        }
+        let mut notes = Vec::from_iter(self.subject.clone());
+        if rows.len() < self.rows.len() {
+            notes.push(format!("{} of {} rows", rows.len(), self.rows.len()));
+        }
+        if rows.iter().any(|row| row.strand == Strand::Blamed) {
+            notes.push("* shows the failure".to_owned());
+        }
+        let mut out = format!("what led there{}:\n", bracketed(&notes));
+        for Row { moment, strand, text, .. } in rows {
+            let mark = if *strand == Strand::Blamed { '*' } else { ' ' };
+            out += &format!("{mark} {:>9}  {text}\n", seconds(moment.at));
+        }
+        out
+    }
+}
+
+/// The exchanges that concern the topic.
+fn folds<'a>(topic: &Topic, events: &'a Events) -> Vec<Fold<'a>> {
+    let group =
+        |server| events.groups().and_then(|it| it.iter().position(|(_, members)| members.contains(&server)));
+    let mut folds: Vec<Fold<'a>> = Vec::new();
+    for exchange in exchanges(events) {
+        let Some(strand) = strand(&exchange, topic) else { continue };
+        let (server, at, during) = (exchange.server, exchange.moment().at, activity(&exchange, events));
+        // A retry belongs to the activity of the first attempt.
+        let previous = folds.iter().rev().take(NEARBY).find(|fold| fold.first.asks_as(&exchange));
+        let during =
+            during.or(previous.filter(|fold| fold.first.lost.is_some()).and_then(|fold| fold.during));
+        let mut is_folded = false;
+        let alike = |fold: &&mut Fold<'_>| {
+            // A client that polls makes many operations. Those that the failure is about stay apart.
+            let is_blamed = strand == Strand::Blamed || fold.strand == Strand::Blamed;
+            fold.first.asks_as(&exchange)
+                && (fold.during, group(fold.first.server)) == (during, group(server))
+                && (!is_blamed || fold.first.operation == exchange.operation)
+        };
+        for fold in folds.iter_mut().rev().take(NEARBY).filter(alike) {
+            if fold.first.ends_as(&exchange) {
+                (fold.times, fold.last_at, is_folded) = (fold.times + 1, at.max(fold.last_at), true);
+                fold.servers.extend((!fold.servers.contains(&server)).then_some(server));
+                break;
+            }
+            let is_retry = fold.first.operation == exchange.operation && !fold.servers.contains(&server);
+            if is_retry && matches!(fold.strand, Strand::Internal | Strand::Client) && !exchange.is_stray() {
+                fold.strand = Strand::Detour;
+            }
+        }
+        // The end of the run interrupts the last turn of a loop.
+        let is_open = exchange.reply.is_none() && exchange.lost.is_none();
+        let is_at_end = events.kept().next_back().is_some_and(|last| last.at < at + exchange::LATE);
+        let is_cut_short =
+            is_open && is_at_end && folds.iter().any(|it| it.times >= LOOP && it.first.asks_as(&exchange));
+        if !is_folded && !is_cut_short {
+            folds.push(Fold {
+                first: exchange,
+                last_at: at,
+                times: 1,
+                servers: vec![server],
+                strand,
+                during,
+            });
+        }
+    }
+    let work: Vec<_> = folds.iter().filter_map(Fold::work).collect();
+    for fold in folds.iter_mut().filter(|fold| fold.strand != Strand::Blamed) {
+        if fold.work().is_some_and(|its| work.iter().filter(|other| **other == its).nth(1).is_some()) {
+            fold.strand = Strand::Redone;
+        } else if fold.strand == Strand::Detour && fold.times >= LOOP && fold.first.operation.is_none() {
+            fold.strand = Strand::Internal;
+        }
+    }
+    folds
+}
+
+/// `None` if the exchange does not concern the topic.
+fn strand(exchange: &Exchange<'_>, topic: &Topic) -> Option<Strand> {
+    if topic.until.is_some_and(|until| exchange.moment().number > until) {
+        return None;
+    }
+    if exchange.operation.is_some_and(|operation| topic.operations.contains(&operation)) {
+        // A clerk also makes calls that are not about its key, as for a configuration.
+        return Some(if topic.key.is_none() || mentions(exchange, topic) {
+            Strand::Blamed
+        } else {
+            Strand::Detour
+        });
+    }
+    (topic.key.is_none() || mentions(exchange, topic)).then(|| match exchange {
+        Exchange { arrived: None, .. } => Strand::Detour,
+        _ if exchange.is_stray() || exchange.lost.is_some() => Strand::Disturbed,
+        Exchange { operation: None, .. } => Strand::Internal,
+        _ => Strand::Client,
+    })
+}
+
+fn mentions(exchange: &Exchange<'_>, topic: &Topic) -> bool {
+    let mut texts = [Some(exchange.request), exchange.reply].into_iter().filter_map(|sent| sent?.whole());
+    texts.any(|text| topic.is_in(&text))
+}
+
+/// The activity of the calling server when it made the call.
+fn activity<'a>(exchange: &Exchange<'_>, events: &'a Events) -> Option<&'a str> {
+    let (caller, sent) = (exchange.caller(), exchange.request.moment.number);
+    Endpoint::of(&caller).server()?;
+    events.activities().rfind(|it| it.before <= sent && it.lane == caller)?.name.as_deref()
+}
+
+impl<'a> Fold<'a> {
+    /// The caller's activity and the procedure, if the call has arrived.
+    fn work(&self) -> Option<(&'a str, &'static str)> {
+        self.first.arrived.and(self.during).map(|during| (during, self.first.request.message.method))
+    }
+
+    fn row(&self, topic: &Topic, state: &ClusterState) -> Row {
+        let Fold { first, last_at, times, servers, strand, during } = self;
+        let mut remarks = first.remarks();
+        remarks.extend(during.map(|during| format!("in {during}")));
+        if *times > servers.len() {
+            remarks.push(format!("{times} times, until {}", seconds(*last_at)));
+        }
+        let names: Vec<String> = servers.iter().map(|&server| state.actor(server).name).collect();
+        let group = bracketed(state.actor(first.server).group.as_slice());
+        let (caller, content) = (called(&first.caller(), state), first.text(topic.key.as_deref()));
+        let text = format!("{caller} -> {}{group}  {content}{}", list(&names), bracketed(&remarks));
+        Row { moment: first.moment(), strand: *strand, text, calls: Some((first.call(), *times)) }
+    }
+}
+
+/// The lab's name for a machine or a lane.
+fn called(name: &str, state: &ClusterState) -> String {
+    let actor = Endpoint::of(name).server().map(|server| state.actor(server));
+    actor.map_or_else(|| name.to_owned(), |actor| actor.name + &bracketed(actor.group.as_slice()))
+}
+
+fn bracketed(remarks: &[String]) -> String {
+    if remarks.is_empty() { String::new() } else { format!(" ({})", remarks.join("; ")) }
+}
