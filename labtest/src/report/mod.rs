@@ -41,7 +41,7 @@ use failure_scope::{About, is_of_raft};
 use guide_step::GuideStep;
 use hints::{Case, cause};
 use history::History;
-use short_form::{Room, clip};
+use short_form::{Room, clip, drop_picture};
 use stuck::{Stuck, threads};
 use style::Style;
 use trail::Trail;
@@ -164,8 +164,11 @@ impl Report {
         } else {
             [&mut *about, story, advice].into_iter().for_each(String::clear);
         }
-        // A check after the run mostly repeats a failure during it. Its first lines have the cause.
-        clip(found, if head.is_empty() { DETAIL_LINES } else { DETAIL_LINES / 2 });
+        // A check after the run mostly repeats a failure during it.
+        if !head.is_empty() || found.lines().count() > DETAIL_LINES {
+            drop_picture(found);
+        }
+        clip(found, DETAIL_LINES);
         clip(keepers, DETAIL_LINES);
         clip(rest, DETAIL_LINES);
         let mut room = Room::beside(&[title, head, needed, found, keepers, trail, rest, step]);

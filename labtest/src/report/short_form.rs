@@ -43,9 +43,25 @@ pub(super) fn clip(part: &mut String, most: usize) {
     }
 }
 
+/// Removes the indented picture at the end of a part, and its heading. Half a picture would mislead.
+pub(super) fn drop_picture(part: &mut String) {
+    let Some(colon) = part.find(":\n  #") else { return };
+    let mut starts = part[..colon].rmatch_indices('\n').map(|(at, _)| at + 1);
+    if let Some(heading) = starts.find(|&at| !part[at..].starts_with(' ')) {
+        part.truncate(heading);
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_picture_goes_with_its_wrapped_heading() {
+        let mut part = "\nwrong:\n  very\nthese\n  two:\n  #1 |-|\n  #2  |-|\n".to_owned();
+        drop_picture(&mut part);
+        assert_eq!(part, "\nwrong:\n  very\n");
+    }
 
     #[test]
     fn parts_are_cut_or_left_out_once_the_screen_is_full() {

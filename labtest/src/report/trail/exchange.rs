@@ -136,6 +136,11 @@ impl<'a> Exchange<'a> {
         self.arrived.is_some_and(|it| self.is_copy || self.was_held || it.at >= self.request.moment.at + LATE)
     }
 
+    /// When the caller received the reply, if that took long.
+    fn slow_reply(&self) -> Option<Duration> {
+        self.heard.filter(|at| *at >= self.moment().at + LATE)
+    }
+
     /// Whether the same caller has sent the same request.
     pub(super) fn asks_as(&self, other: &Exchange<'_>) -> bool {
         let (one, two) = (self.request.message, other.request.message);
@@ -145,7 +150,8 @@ impl<'a> Exchange<'a> {
 
     /// Whether both have the same fate and the same reply.
     pub(super) fn ends_as(&self, other: &Exchange<'_>) -> bool {
-        let fate = |it: &Exchange<'_>| (it.lost, it.arrived.is_some(), it.is_stray());
+        let fate =
+            |it: &Exchange<'_>| (it.lost, it.arrived.is_some(), it.is_stray(), it.slow_reply().is_some());
         fate(self) == fate(other)
             && self.reply.as_ref().map(Sent::bytes) == other.reply.as_ref().map(Sent::bytes)
     }
@@ -175,10 +181,9 @@ impl<'a> Exchange<'a> {
             let kind = if self.is_copy { "a copy" } else { "late" };
             remarks.push(format!("{kind}, sent at {}", seconds(self.request.moment.at)));
         }
-        match self.heard {
-            Some(at) if at >= self.moment().at + LATE => remarks.push(format!("reply at {}", seconds(at))),
-            None if self.reply.is_some() && !self.is_copy => remarks.push("reply not received".to_owned()),
-            _ => {}
+        remarks.extend(self.slow_reply().map(|at| format!("reply at {}", seconds(at))));
+        if self.reply.is_some() && self.heard.is_none() && !self.is_copy {
+            remarks.push("reply not received".to_owned());
         }
         remarks
     }

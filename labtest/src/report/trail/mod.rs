@@ -15,7 +15,7 @@ use super::relevant_events;
 use crate::events::cluster_state::ClusterState;
 use crate::events::{Activity, Endpoint, Events, Number};
 use crate::run::Failure;
-use crate::text::{list, seconds};
+use crate::text::{self, list, seconds};
 use exchange::{Exchange, exchanges};
 use topic::Topic;
 
@@ -39,6 +39,8 @@ enum Strand {
     Disturbed,
     /// A call that belongs to no client's operation, such as the move of a shard.
     Internal,
+    /// An internal call that repeats again and again.
+    Loop,
     /// A call of another operation.
     Client,
     Activity,
@@ -49,9 +51,9 @@ enum Strand {
 }
 
 /// The order in which strands give their rows.
-const TURNS: [Strand; 10] = {
+const TURNS: [Strand; 11] = {
     use Strand::*;
-    [Blamed, Redone, Redone, Disturbed, Internal, Blamed, Client, Activity, Fault, Internal]
+    [Blamed, Redone, Redone, Disturbed, Internal, Blamed, Loop, Client, Activity, Fault, Internal]
 };
 
 pub(super) struct Trail {
@@ -63,6 +65,8 @@ pub(super) struct Trail {
 
 pub(super) struct Row {
     moment: Moment,
+    /// The time of its last repetition.
+    last_at: Duration,
     strand: Strand,
     text: String,
     /// The first of the calls that the row stands for, and their number.
@@ -104,11 +108,11 @@ impl Trail {
             if let Some(name) = name.as_ref().filter(|_| is_concerned) {
                 let (moment, text) =
                     (Moment { number: *before, at: *at }, format!("{}: {name}", called(lane, &now)));
-                rows.push(Row { moment, strand: Strand::Activity, text, calls: None });
+                rows.push(Row { moment, last_at: *at, strand: Strand::Activity, text, calls: None });
             }
         }
         for (moment, text) in relevant_events::faults(&servers, events) {
-            rows.push(Row { moment, strand: Strand::Fault, text, calls: None });
+            rows.push(Row { moment, last_at: moment.at, strand: Strand::Fault, text, calls: None });
         }
         rows.extend(folds.iter().map(|fold| fold.row(&topic, &now)));
         rows.retain(|row| topic.until.is_none_or(|until| row.moment.number <= until));
@@ -120,8 +124,9 @@ impl Trail {
     pub(super) fn rows(&self, most: usize) -> Vec<&Row> {
         let (mut is_shown, mut left) = (vec![false; self.rows.len()], most);
         for strand in [TURNS.repeat(most), vec![Strand::Detour; most / 4]].concat() {
-            let newest =
-                (0..self.rows.len()).rfind(|&it| left > 0 && !is_shown[it] && self.rows[it].strand == strand);
+            let newest = (0..self.rows.len())
+                .filter(|&it| left > 0 && !is_shown[it] && self.rows[it].strand == strand)
+                .max_by_key(|&it| self.rows[it].last_at);
             if let Some(newest) = newest {
                 (is_shown[newest], left) = (true, left - 1);
             }
@@ -214,8 +219,8 @@ fn folds<'a>(topic: &Topic, events: &'a Events) -> Vec<Fold<'a>> {
     for fold in folds.iter_mut().filter(|fold| fold.strand != Strand::Blamed) {
         if fold.work().is_some_and(|its| work.iter().filter(|other| **other == its).nth(1).is_some()) {
             fold.strand = Strand::Redone;
-        } else if fold.strand == Strand::Detour && fold.times >= LOOP && fold.first.operation.is_none() {
-            fold.strand = Strand::Internal;
+        } else if fold.times >= LOOP && fold.first.operation.is_none() {
+            fold.strand = Strand::Loop;
         }
     }
     folds
@@ -268,10 +273,18 @@ impl<'a> Fold<'a> {
             remarks.push(format!("{times} times, until {}", seconds(*last_at)));
         }
         let names: Vec<String> = servers.iter().map(|&server| state.actor(server).name).collect();
+        let is_numbered = names.iter().all(|name| Endpoint::of(name).server().is_some());
+        let names = if is_numbered { text::servers(servers) } else { list(&names) };
         let group = bracketed(state.actor(first.server).group.as_slice());
         let (caller, content) = (called(&first.caller(), state), first.text(topic.key.as_deref()));
-        let text = format!("{caller} -> {}{group}  {content}{}", list(&names), bracketed(&remarks));
-        Row { moment: first.moment(), strand: *strand, text, calls: Some((first.call(), *times)) }
+        let text = format!("{caller} -> {names}{group}  {content}{}", bracketed(&remarks));
+        Row {
+            moment: first.moment(),
+            last_at: *last_at,
+            strand: *strand,
+            text,
+            calls: Some((first.call(), *times)),
+        }
     }
 }
 
