@@ -33,7 +33,7 @@
 //! | to | use |
 //! |---|---|
 //! | start, crash and partition servers, find a leader, check the size of logs | [`Testbed`], made from a [`Setup`] |
-//! | name servers and their activities in reports and pages | [`set_cast`](labtest::Run::set_cast), [`begin_activity`](labtest::Run::begin_activity) |
+//! | name servers and their activities in reports | [`Cast`], [`labtest::Run::begin_activity`] |
 //! | give a clerk a machine and connections | [`Host`] |
 //! | record and supervise the operations of clerks | [`Clerks`]; or its parts [`ClerkHistory`], [`Watchdog`] and [`RecentCalls`] |
 //! | drop, delay, hold and release single messages | [`MessageControl`]; or its part [`HeldMessages`] |

@@ -23,8 +23,8 @@ const LONG: Duration = Duration::from_millis(2500);
 /// A call that takes this long is reported as slow. Without losses, a call takes less.
 const SLOW: Duration = Duration::from_millis(100);
 
-const REPLICA_ADVICE: &str = " A server must answer every request, even if it no longer leads, and a clerk must \
-                              try another server after a while.";
+const REPLICA_ADVICE: &str = " A server must answer every request, even if it no longer leads, and a clerk \
+                              must try another server after a while.";
 
 /// Whether the run has shown messages of Raft. Without them, a report must not speak of leaders.
 pub(crate) fn has_raft(run: &Run) -> bool {

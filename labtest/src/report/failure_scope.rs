@@ -63,7 +63,8 @@ impl About {
     }
 }
 
-/// Whether the failure lies in Raft, and not in a service: Raft is the lab, or an oracle, a hint or a panic points to it.
+/// Whether the failure lies in Raft, and not in a service: Raft is the lab, or an oracle, a hint or a panic
+/// points to it.
 pub(crate) fn is_of_raft(failure: &Failure, events: &Events) -> bool {
     let Objection { rule, place, servers, .. } = &failure.objection;
     let is_hinted =

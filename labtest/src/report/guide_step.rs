@@ -1,7 +1,7 @@
 //! [`GuideStep`]: the step of a lab's guide that a test belongs to.
 //!
-//! It comes from the lab's `steps` folder. We read only the few lines that we need, because a TOML parser would
-//! lengthen every student's first build.
+//! It comes from the lab's `steps` folder. We read only the few lines that we need, because a TOML parser
+//! would lengthen every student's first build.
 
 use std::fs;
 

@@ -1,4 +1,5 @@
-//! The content of a message as text: its `Debug` form on one line, with long strings and collections shortened.
+//! The content of a message as text: its `Debug` form on one line, with long strings and collections
+//! shortened.
 
 use std::iter::Peekable;
 use std::str::Chars;
@@ -18,8 +19,8 @@ const TEXT_MAX: usize = 400;
 const DEPTH_MAX: usize = 32;
 
 /// The fields of figures 2 and 13.
-const OF_THE_PAPER: &str = "term candidate_id last_log_index last_log_term vote_granted leader_id prev_log_index \
-    prev_log_term entries leader_commit success last_included_index last_included_term data";
+const OF_THE_PAPER: &str = "term candidate_id last_log_index last_log_term vote_granted leader_id \
+    prev_log_index prev_log_term entries leader_commit success last_included_index last_included_term data";
 
 /// The whole `Debug` form. `None` if the message was not kept, or if the student's code for it panics.
 pub(super) fn whole(payload: &Payload) -> Option<String> {

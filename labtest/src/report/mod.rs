@@ -3,8 +3,8 @@
 //! A report ([`Report`]) says what was expected and what happened, the state of every server at
 //! that moment, and the events that led to the failure. It lists calls that have not returned and threads that wait,
 //! and quotes the advice on the rule that was broken. The first parts are made during the run, while the servers can
-//! still answer; the rest is made when the run is over. The short form fits on one screen, and is printed if the
-//! full one goes to a file.
+//! still answer; the rest is made when the run is over. The short form fits on one screen, and is printed if
+//! the full one goes to a file.
 
 mod backtrace;
 mod causal_messages;
@@ -409,7 +409,8 @@ pub(crate) struct Forms {
     pub(crate) for_file: String,
 }
 
-/// Completes the report when the run is over. Adds the threads that wait, the calls of a service, and the advice.
+/// Completes the report when the run is over. Adds the threads that wait, the calls of a service, and the
+/// advice.
 pub(crate) fn afterwards(
     mut report: Report,
     run: &Run,

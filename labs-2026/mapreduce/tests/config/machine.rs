@@ -160,6 +160,10 @@ impl FileSystem for Machine {
             let file = state.store.get(name)?;
             if file.writers > 0 {
                 let (worker, at) = (self.life.server(), seconds(self.life.run().elapsed()));
+                self.life.run().begin_activity(
+                    &format_args!("file {name:?}"),
+                    &format_args!("read by worker {worker} while unfinished"),
+                );
                 state.unfinished_read = Some(format!(
                     "at {at}, worker {worker} read {name:?}, which a writer had left unfinished"
                 ));

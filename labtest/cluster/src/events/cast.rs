@@ -24,8 +24,8 @@ pub struct Actor {
     pub has_raft: bool,
 }
 
-/// A division of keys into numbered parts. A report follows a key's part through the messages whose fields have
-/// the `noun` in their names, and through the activities of a lane such as `shard 3`.
+/// A division of keys into numbered parts. A report follows a key's part through the messages whose fields
+/// have the `noun` in their names, and through the activities of a lane such as `shard 3`.
 #[derive(Clone, Copy, Debug)]
 pub struct Partitioning {
     /// The word for a part, in lower case: `shard`.

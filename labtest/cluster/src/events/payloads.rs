@@ -10,8 +10,8 @@ use super::{Number, is_of_the_paper};
 const TOTAL_MAX: usize = 8 << 20;
 /// The largest message that is kept, in bytes.
 const MESSAGE_MAX: usize = 64 << 10;
-/// The same for the paper's messages, whose events have most of their content already. A leader may send its whole
-/// log again and again.
+/// The same for the paper's messages, whose events have most of their content already. A leader may send its
+/// whole log again and again.
 const RAFT_MESSAGE_MAX: usize = 1 << 10;
 
 /// The latest messages, oldest first.

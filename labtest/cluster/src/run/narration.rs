@@ -7,14 +7,15 @@ use crate::events::Cast;
 use crate::text::shorten;
 
 impl Run {
-    /// Declares that the run tests a service, and names its servers. Reports then show the service's calls, and
-    /// leave Raft out unless it is at fault.
+    /// Declares that the run tests a service, and names its servers. Reports then show the service's calls,
+    /// and leave Raft out unless it is at fault.
     pub fn set_cast(&self, cast: impl FnOnce() -> Cast) {
         labsim::observe(|| self.shared.events.lock().set_cast(cast()));
     }
 
-    /// Begins an activity, such as `held by clerk 1`, which lasts until the next one of its `lane`. A lane is a
-    /// machine's [name](crate::events::Endpoint), or a thing such as `shard 3`. A crash ends a server's activity.
+    /// Begins an activity, such as `held by clerk 1`, which lasts until the next one of its `lane`. A lane is
+    /// a machine's [name](crate::events::Endpoint), or a thing such as `shard 3`. A crash ends a server's
+    /// activity.
     pub fn begin_activity(&self, lane: &dyn Display, name: &dyn Display) {
         self.set_activity(lane, Some(name));
     }

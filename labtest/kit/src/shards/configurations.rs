@@ -74,7 +74,8 @@ impl Configurations {
     }
 }
 
-/// Records the group of each shard, by the latest configuration that the test knows, as activities. 0 is no group.
+/// Records the group of each shard, by the latest configuration that the test knows, as activities. 0 is no
+/// group.
 pub fn show_owners(run: &Run, owners: &[u64]) {
     for (shard, &group) in owners.iter().enumerate() {
         match group {

@@ -141,6 +141,12 @@ impl<'a> Exchange<'a> {
         self.heard.filter(|at| *at >= self.moment().at + LATE)
     }
 
+    /// When the caller received the reply, if the network has delayed it.
+    pub(super) fn late_reply(&self) -> Option<Duration> {
+        let sent = self.reply?.moment.at;
+        self.heard.filter(|at| *at >= sent + LATE)
+    }
+
     /// Whether the same caller has sent the same request.
     pub(super) fn asks_as(&self, other: &Exchange<'_>) -> bool {
         let (one, two) = (self.request.message, other.request.message);

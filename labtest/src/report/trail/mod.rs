@@ -1,7 +1,9 @@
-//! [`Trail`]: the calls, activities and faults that led to the failure of a service. It knows no lab's messages.
+//! [`Trail`]: the calls, activities and faults that led to the failure of a service. It knows no lab's
+//! messages.
 //!
-//! It follows the failure's key back through the content of the calls, and folds those that repeat. If the rest does
-//! not fit, each [`Strand`] in turn gives its newest row, so that busy clerks cannot crowd out one late message.
+//! It follows the failure's key back through the content of the calls, and folds those that repeat. If the
+//! rest does not fit, each [`Strand`] in turn gives its newest row, so that busy clerks cannot crowd out one
+//! late message.
 
 mod exchange;
 mod topic;
@@ -35,7 +37,7 @@ enum Strand {
     Blamed,
     /// One of several calls from equal activities, such as two reports of one task.
     Redone,
-    /// A request that came late or twice, or whose reply was lost.
+    /// A request that came late or twice, or whose reply was late or lost.
     Disturbed,
     /// A call that belongs to no client's operation, such as the move of a shard.
     Internal,
@@ -59,13 +61,15 @@ const TURNS: [Strand; 11] = {
 pub(super) struct Trail {
     /// The key and the shard that it follows.
     pub(super) subject: Option<String>,
+    /// Whether the operations that the failure is about have not returned.
+    hangs: bool,
     /// Oldest first.
     rows: Vec<Row>,
 }
 
 pub(super) struct Row {
     moment: Moment,
-    /// The time of its last repetition.
+    /// The time of its last repetition, or of its late reply.
     last_at: Duration,
     strand: Strand,
     text: String,
@@ -117,7 +121,7 @@ impl Trail {
         rows.extend(folds.iter().map(|fold| fold.row(&topic, &now)));
         rows.retain(|row| topic.until.is_none_or(|until| row.moment.number <= until));
         rows.sort_by_key(|row| row.moment.number);
-        Some(Trail { subject: topic.name(), rows })
+        Some(Trail { subject: topic.name(), hangs: topic.until.is_none(), rows })
     }
 
     /// The `most` rows that matter most, oldest first.
@@ -134,11 +138,12 @@ impl Trail {
         self.rows.iter().zip(is_shown).filter_map(|(row, is_shown)| is_shown.then_some(row)).collect()
     }
 
-    /// The event at which a page opens: the last call before the loops with which the run ends, if there are any.
+    /// The event at which a page opens: the last call before the loops with which the run ends, if there are
+    /// any.
     pub(super) fn focus(&self) -> Option<Number> {
         let rows = self.rows(FEW);
         let loops = |row: &Row| row.calls.is_some_and(|(_, times)| times >= LOOP);
-        let hang = rows.iter().position(|row| row.strand == Strand::Blamed && loops(row));
+        let hang = rows.iter().position(|row| self.hangs && row.strand == Strand::Blamed && loops(row));
         let before = &rows[..hang.unwrap_or(rows.len())];
         let counts =
             |row: &Row| row.strand != Strand::Detour && (hang.is_none() || row.strand != Strand::Blamed);
@@ -219,7 +224,7 @@ fn folds<'a>(topic: &Topic, events: &'a Events) -> Vec<Fold<'a>> {
     for fold in folds.iter_mut().filter(|fold| fold.strand != Strand::Blamed) {
         if fold.work().is_some_and(|its| work.iter().filter(|other| **other == its).nth(1).is_some()) {
             fold.strand = Strand::Redone;
-        } else if fold.times >= LOOP && fold.first.operation.is_none() {
+        } else if fold.times >= LOOP && fold.first.operation.is_none() && fold.strand != Strand::Disturbed {
             fold.strand = Strand::Loop;
         }
     }
@@ -241,7 +246,9 @@ fn strand(exchange: &Exchange<'_>, topic: &Topic) -> Option<Strand> {
     }
     (topic.key.is_none() || mentions(exchange, topic)).then(|| match exchange {
         Exchange { arrived: None, .. } => Strand::Detour,
-        _ if exchange.is_stray() || exchange.lost.is_some() => Strand::Disturbed,
+        _ if exchange.is_stray() || exchange.lost.is_some() || exchange.late_reply().is_some() => {
+            Strand::Disturbed
+        }
         Exchange { operation: None, .. } => Strand::Internal,
         _ => Strand::Client,
     })
@@ -280,7 +287,7 @@ impl<'a> Fold<'a> {
         let text = format!("{caller} -> {names}{group}  {content}{}", bracketed(&remarks));
         Row {
             moment: first.moment(),
-            last_at: *last_at,
+            last_at: first.late_reply().unwrap_or_default().max(*last_at),
             strand: *strand,
             text,
             calls: Some((first.call(), *times)),
