@@ -2,6 +2,7 @@
 // ignored.
 import type { Filter } from "./filter.ts";
 import { FATES, everything } from "./filter.ts";
+import { type Folds, PARTS } from "./folds.ts";
 import { KINDS } from "./words.ts";
 
 /** The levels of log lines, in lower case. */
@@ -29,6 +30,7 @@ export interface Position {
   /** The id of the selected message. */
   m?: number;
   filter?: Filter;
+  folds?: Folds;
   lines?: LinesWanted;
 }
 
@@ -39,6 +41,7 @@ export function write(position: Position): string {
     if (value !== undefined) out.set(name, String(Math.round(value)));
   }
   if (position.even) out.set("time", "even");
+  if (position.folds) out.set("folded", [...position.folds].join(" "));
   const filter = position.filter;
   if (filter) {
     if (filter.kinds.size < KINDS.length) out.set("kinds", [...filter.kinds].join(" "));
@@ -69,6 +72,8 @@ export function read(hash: string): Position {
   if (among) filter.among = new Set(among.filter(who => /^(\d{1,3}|clients)$/.test(who)).map(who => who === "clients" ? who : Number(who)));
   if (given.get("replies") === "no") filter.replies = false;
   if (kinds || fates || among || given.has("replies")) position.filter = filter;
+  const folded = words("folded"), groups = folded?.filter(word => /^\d{1,3}$/.test(word)).map(Number) ?? [];
+  if (folded) position.folds = new Set([...PARTS.filter(part => folded.includes(part)), ...groups]);
   const level = LEVELS.indexOf(given.get("level") ?? ""), of = given.get("of"), find = given.get("find");
   if (level >= 0 || of !== null || find !== null) {
     position.lines = allLines();

@@ -3,6 +3,7 @@
 import * as address from "./address.ts";
 import { Axis, usualFlight } from "./axis.ts";
 import { type Filter, everything, shown, stops } from "./filter.ts";
+import { type Fold, firstFolds, focusSteps, unfoldedTimes } from "./folds.ts";
 import { Flights } from "./lanes.ts";
 import { memberEvents } from "./members.ts";
 import type { Message, Run } from "./model.ts";
@@ -17,7 +18,10 @@ const OPENING_SPAN = 1_500_000;
 /** How many messages the opening view may contain. If there were more, they could not be told apart. */
 const OPENING_MOST = 300;
 
-/** If there are more clients than this, they have lanes only on request. */
+/** Replaces `OPENING` if the arrows have captions, which need room. */
+const OPENING_CAPTIONED = 24;
+
+/** If there are more clients or topics than this, they have lanes only on request. */
 const CLIENTS_FEW = 6;
 
 export class App {
@@ -27,7 +31,10 @@ export class App {
   filter: Filter = everything();
   /** Selects the log lines to list. */
   lines: address.LinesWanted = address.allLines();
-  /** The clients that have a lane. */
+  folds: Set<Fold>;
+  /** A server of the Raft whose logs are shown. */
+  peer: number;
+  /** The clients and topics that have a lane. */
   clients: readonly string[];
   selected: Message | undefined;
   hovered: Message | undefined;
@@ -40,12 +47,16 @@ export class App {
   private readonly watchers: (() => void)[] = [];
 
   constructor(readonly run: Run) {
+    this.folds = firstFolds(run);
+    const rafts = run.servers.filter(server => server.raft).map(server => server.number);
+    const suspects = [run.failure?.line.servers, run.focus?.trail.at(-1)?.to].flat();
+    this.peer = rafts.find(server => suspects.includes(server)) ?? rafts[0] ?? 0;
     this.clients = this.fewClients();
     this.flights = new Flights(run, []);
     this.stops = [];
     this.changes = [...new Set(run.servers.flatMap(s => s.bands.map(band => band.step)))].sort((a, b) => a - b);
     this.unit = usualFlight(run.messages.filter(m => m.fate === "delivered").map(m => m.end!.t - m.sent.t));
-    this.axis = new Axis(run.times, true, this.unit);
+    this.axis = this.axisOf(true);
     this.view = all(this.axis.length);
     this.refilter();
     this.open();
@@ -54,7 +65,11 @@ export class App {
   watch(watcher: () => void): void { this.watchers.push(watcher); }
   private changed(): void { for (const watcher of this.watchers) watcher(); }
 
-  /** Moves to the moment of the failure, or to the beginning if there is no failure. */
+  private axisOf(shortened: boolean): Axis {
+    return new Axis(unfoldedTimes(this.run, this.folds), shortened, this.unit);
+  }
+
+  /** Moves to the focus or the moment of the failure, or to the beginning if there is no failure. */
   private open(): void {
     const { run } = this, failure = run.failure;
     // All servers start before one of them sends a message.
@@ -62,14 +77,27 @@ export class App {
     // The history of the clients is judged when the run is over, but the contradictory operations were long before.
     const last = failure?.core.at(-1);
     if (last) this.step = last.to?.step ?? last.from.step;
-    const t = last ? this.t : failure?.moment.t ?? 0;
-    const sent = run.messages.map(m => m.sent.t);
+    if (run.focus) this.step = run.focus.step;
+    if (run.focus?.trail.length && !run.focus.raft) {
+      const steps = focusSteps(run);
+      return this.frame(run.times[steps[0]!]!, run.times[steps.at(-1)!]!);
+    }
+    const t = failure ? this.t : 0, count = this.showsRaft ? OPENING : OPENING_CAPTIONED;
+    // The activities of servers need room for their text, as messages do.
+    const sent = shown(run, everything(), this.folds).map(place => run.messages[place]!.sent.t)
+      .concat(run.servers.flatMap(s => run.activities.get(s.number) ?? []).map(activity => activity.from))
+      .sort((a, b) => a - b);
     const at = above(sent, t);
-    const back = sent[Math.max(0, at - OPENING)] ?? 0;
+    const back = sent[Math.max(0, at - count)] ?? 0;
     const evidence = (failure?.evidence ?? []).map(step => run.times[step]!)
       .filter(e => e > t - OPENING_SPAN && at - above(sent, e) < OPENING_MOST);
-    const from = failure ? Math.min(back, ...evidence) : 0;
-    const to = failure ? t : sent[Math.min(OPENING, sent.length - 1)] ?? run.duration;
+    const from = failure ? Math.min(t, back, ...evidence) : 0;
+    const to = failure ? t : sent[Math.min(count, sent.length - 1)] ?? run.duration;
+    this.frame(from, to);
+  }
+
+  /** Brings a period into view, with some room around it. */
+  private frame(from: number, to: number): void {
     const { axis } = this, a = axis.u(from), b = axis.u(to), room = Math.max((b - a) * 0.06, this.unit);
     this.view = fit({ from: a - room, to: b + room }, axis.length);
   }
@@ -89,9 +117,25 @@ export class App {
   /** Shortens quiet times or restores them. The same part of the run stays in view. */
   shorten(yes: boolean): void {
     const { axis, view } = this, from = axis.t(view.from), to = axis.t(view.to);
-    this.axis = new Axis(this.run.times, yes, this.unit);
+    this.axis = this.axisOf(yes);
     this.setView({ from: this.axis.u(from), to: this.axis.u(to) });
   }
+
+  /** Whether terms and logs are shown. */
+  get showsRaft(): boolean { return this.run.raft && !this.folds.has("raft"); }
+
+  /** Folds a part away or unfolds it. The cursor keeps its place on the screen, and arrows their size. */
+  fold(part: Fold, yes: boolean): void {
+    if (yes) this.folds.add(part); else this.folds.delete(part);
+    if (part === "unrelated") this.clients = this.fewClients();
+    // Terms would be invisible in a folded group.
+    if (part === "raft" && !yes) this.run.groups.forEach((_, i) => this.folds.delete(i));
+    this.refilter();
+    const { u, view } = this;
+    this.axis = this.axisOf(this.axis.shortened);
+    this.setView({ from: view.from + this.u - u, to: view.to + this.u - u });
+  }
+  showLogsOf(peer: number): void { this.peer = peer; this.scrollLogs(undefined); }
 
   moveTo(step: number): void {
     this.step = Math.min(Math.max(step, 0), Math.max(this.run.times.length - 1, 0));
@@ -115,17 +159,31 @@ export class App {
   scrollLogs(index: number | undefined): void { this.index = index; this.changed(); }
 
   setFilter(change: (filter: Filter) => void): void { change(this.filter); this.refilter(); this.changed(); }
-  showClients(all: boolean): void { this.clients = all ? this.run.clients : this.fewClients().length < this.run.clients.length ? this.fewClients() : []; this.changed(); }
+  showClients(all: boolean): void {
+    const every = [...this.run.clients, ...this.run.topics], few = this.fewClients();
+    this.clients = all ? every : few.length < every.length ? few : [];
+    this.changed();
+  }
   setLines(change: Partial<address.LinesWanted>): void { this.lines = { ...this.lines, ...change }; this.changed(); }
-  get allClients(): boolean { return this.clients.length === this.run.clients.length; }
-  /** All clients if they are few, or else those whose operations show the failure. */
+  get allClients(): boolean {
+    return this.clients.length === this.run.clients.length + this.run.topics.length;
+  }
+  /** All clients and topics if they are few, or else those that the failure concerns, or else the first. */
   private fewClients(): readonly string[] {
-    const { clients, failure } = this.run, core = failure?.core.map(op => op.line.client) ?? [];
-    return clients.length <= CLIENTS_FEW ? clients : clients.filter(client => core.includes(client));
+    const { clients, topics, failure, focus } = this.run;
+    const concerned = new Set([
+      ...failure?.core.map(op => op.line.client) ?? [], ...focus?.trail.flatMap(m => [m.from, m.to]) ?? [],
+      ...focus?.subject.split(", ") ?? [],
+    ]);
+    return [clients, topics].flatMap(names => {
+      const chosen = names.filter(name => concerned.has(name));
+      const narrow = names.length > CLIENTS_FEW || this.folds.has("unrelated");
+      return narrow && chosen.length > 0 ? chosen : names.slice(0, CLIENTS_FEW);
+    });
   }
   private refilter(): void {
-    this.flights = new Flights(this.run, shown(this.run, this.filter));
-    this.stops = stops(this.run, this.filter);
+    this.flights = new Flights(this.run, shown(this.run, this.filter, this.folds));
+    this.stops = stops(this.run, this.filter, this.folds);
   }
   /** The steps that the filters show. */
   get visibleSteps(): readonly number[] { return this.stops; }
@@ -162,13 +220,19 @@ export class App {
   address(): string {
     const { run, step, view, selected, filter, lines, axis } = this;
     const n = run.numbers[step];
-    return address.write({ ...(n !== undefined && { n }), from: axis.t(view.from), to: axis.t(view.to), even: !axis.shortened, ...(selected && { m: selected.line.id }), filter, lines });
+    return address.write({
+      ...(n !== undefined && { n }), from: axis.t(view.from), to: axis.t(view.to), even: !axis.shortened,
+      ...(selected && { m: selected.line.id }), filter, lines, folds: this.folds,
+    });
   }
   goTo(hash: string): void {
-    const { n, from, to, m, filter, lines, even } = address.read(hash);
-    if (even === this.axis.shortened) this.axis = new Axis(this.run.times, !even, this.unit);
+    const { n, from, to, m, filter, folds, lines, even } = address.read(hash);
+    if (folds || n !== undefined) this.folds = new Set(folds ?? firstFolds(this.run));
+    if (!this.allClients) this.clients = this.fewClients();
+    this.axis = this.axisOf(!even);
     // A link made by this page leaves out the filter and the message if they are not set.
-    if (filter || n !== undefined) { this.filter = filter ?? everything(); this.refilter(); }
+    if (filter || n !== undefined) this.filter = filter ?? everything();
+    this.refilter();
     if (lines || n !== undefined) this.lines = lines ?? address.allLines();
     if (n !== undefined) this.step = Math.max(0, above(this.run.numbers, n) - 1);
     if (from !== undefined && to !== undefined && from < to) this.view = fit({ from: this.axis.u(from), to: this.axis.u(to) }, this.axis.length);

@@ -1,6 +1,6 @@
 // The layout of the picture of the servers' logs: one row per server, one cell per index.
 import type { Numeral } from "./log.ts";
-import { type ServerNow, cellAt, leaderAt, progressAt, serverAt } from "./moment.ts";
+import { type ServerNow, arePeers, cellAt, leaderAt, progressAt, serverAt } from "./moment.ts";
 import type { Run } from "./model.ts";
 
 export const LABEL = 190;
@@ -36,12 +36,14 @@ export interface CellsView { first: number; count: number; rows: RowView[]; lead
 /**
  * Lays out as many indexes as fit. The last one is a little beyond the end of the leader's log, where most changes
  * happen, or at the end of the longest log if there is no leader. If a failure is about an `index`, the range includes
- * it. If the reader has scrolled, the range begins at `wanted`.
+ * it. If the reader has scrolled, the range begins at `wanted`. Only the Raft of server `peer` is shown.
  */
-export function cellsOf(run: Run, step: number, width: number, wanted: number | undefined, index?: number): CellsView {
+export function cellsOf(
+  run: Run, step: number, width: number, wanted: number | undefined, index?: number, peer = 0,
+): CellsView {
   const count = Math.max(4, Math.floor((width - LABEL - 8) / CELL));
-  const states = run.servers.map(server => serverAt(run, server, step));
-  const leader = leaderAt(run, step), longest = Math.max(0, ...states.map(s => s.last));
+  const states = run.servers.filter(s => arePeers(run, s.number, peer)).map(s => serverAt(run, s, step));
+  const leader = leaderAt(run, step, peer), longest = Math.max(0, ...states.map(s => s.last));
   const end = Math.min(leader ? leader.last + BEHIND : longest, longest) + 1;
   let from = end - count + 1;
   if (index !== undefined && index < from) from = index - 2;

@@ -1,4 +1,5 @@
 // Selects the messages to show: by kind, by direction (request or reply), by sender and receiver, and by fate.
+import { type Folds, unfolded } from "./folds.ts";
 import type { Message, Run } from "./model.ts";
 import { type Kind, KINDS, kindOf } from "./words.ts";
 
@@ -45,22 +46,24 @@ export function shows(run: Run, filter: Filter, message: Message): boolean {
 }
 
 /** The indexes of the messages shown, in the order in which they were sent. */
-export function shown(run: Run, filter: Filter): number[] {
-  return run.messages.filter(message => shows(run, filter, message)).map(message => message.place);
+export function shown(run: Run, filter: Filter, folds: Folds = new Set()): number[] {
+  return run.messages.filter(unfolded(run, folds))
+    .filter(message => shows(run, filter, message)).map(message => message.place);
 }
 
 /** The steps at which the arrow keys stop. Steps that only concern hidden messages or log lines are skipped. */
-export function stops(run: Run, filter: Filter): number[] {
-  const out: number[] = [];
+export function stops(run: Run, filter: Filter, folds: Folds = new Set()): number[] {
+  const out: number[] = [], stays = unfolded(run, folds);
+  const isEvent = (kind: string) => OF_ITS_OWN.has(kind) || OF_RAFT.has(kind) && !folds.has("raft");
   for (let step = 0; step < run.times.length; step++) {
     let other = false;
-    for (let i = run.starts[step]!; i < run.starts[step + 1]! && !other; i++) other = OF_ITS_OWN.has(run.log.lines[i]!.kind);
-    if (other || run.about.get(step)?.some(message => shows(run, filter, message))) out.push(step);
+    for (let i = run.starts[step]!; i < run.starts[step + 1]! && !other; i++) other = isEvent(run.log.lines[i]!.kind);
+    if (other || run.about.get(step)?.some(m => stays(m) && shows(run, filter, m))) out.push(step);
   }
   return out;
 }
 
 const OF_ITS_OWN = new Set([
-  "start", "crash", "freeze", "thaw", "links", "accept", "apply", "apply-snapshot", "says", "phase", "op", "op-end", "failure", "end",
-  "initial", "ask", "refuse",
+  "start", "crash", "freeze", "thaw", "links", "phase", "op", "op-end", "failure", "end",
 ]);
+const OF_RAFT = new Set(["accept", "apply", "apply-snapshot", "says", "initial", "ask", "refuse"]);

@@ -20,6 +20,9 @@ export interface Timeline {
     readonly arrows: readonly { id: number; type: string; kind: Kind; fate: string; x: number; y: number }[];
     /** Whether every message in view has its own arrow. */
     readonly singly: boolean;
+    /** The texts on the arrows, and the names of the bars. */
+    readonly captions: readonly string[]; readonly activities: readonly string[];
+    readonly groups: readonly { name: string; y: number }[];
   };
   readonly rows: { readonly total: number; readonly visible: readonly string[] };
   readonly selected: number | undefined;
@@ -40,6 +43,9 @@ export function hooks(app: App, painted: () => { drawn: Drawn | undefined; cells
         pointers: cells?.rows.filter(row => row.next !== undefined).length ?? 0,
         arrows: (drawn?.arrows ?? []).map(a => ({ id: a.message.line.id, type: a.message.line.type, kind: kindOf(app.run, a.message), fate: a.message.fate, x: (a.x1 + a.x2) / 2, y: (a.y1 + a.y2) / 2 })),
         singly: drawn?.singly ?? true,
+        captions: drawn?.captions.map(caption => caption.lines.join(" ")) ?? [],
+        activities: drawn?.activities ?? [],
+        groups: drawn?.lanes.groups.map(({ group, top }) => ({ name: group.name, y: top })) ?? [],
       };
     },
     get rows() { const { rows } = painted(); return { total: rows.total, visible: rows.visible }; },

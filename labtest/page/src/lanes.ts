@@ -1,34 +1,66 @@
 // The layout of the timeline: a lane for each server, thinner lanes for clients, and arrows between them.
 import type { Axis } from "./axis.ts";
 import { above } from "./changes.ts";
+import type { Fold, Folds } from "./folds.ts";
 import type { Party } from "./log.ts";
-import type { Message, Run } from "./model.ts";
+import type { Group, Message, Run } from "./model.ts";
 import type { Scale } from "./view.ts";
 
 /** Width of the area to the left of the lanes, which has their names. */
-export const GUTTER = 132;
+export const GUTTER = 150;
 /** Height of the area above the lanes, which has the times and the phases of the test. */
 export const AXIS = 52;
 /** Height of a server's lane. `THIN` is that of a client's. */
 export const BAND = 24;
-export const THIN = 10;
+export const THIN = 13;
+/** Height of the name above an open group. */
+export const HEADING = 17;
+/** The least and the greatest distance between two servers. */
+const GAP_MIN = 20, GAP_MAX = 90;
 
-export interface Lane { party: Party; top: number; height: number }
-export interface Lanes { lanes: Lane[]; height: number; of: Map<Party, Lane> }
+/** A lane with a `group` stands for all servers of that folded group. */
+export interface Lane { party: Party; top: number; height: number; group?: Group }
+export interface GroupBand { group: Group; top: number; height: number; folded: boolean }
+export interface Lanes { lanes: Lane[]; groups: GroupBand[]; height: number; of: Map<Party, Lane> }
 
-/** Spreads the lanes over `height`. The result may be higher, because lanes keep a minimum distance. */
-export function lanesOf(run: Run, clients: readonly string[], height: number): Lanes {
-  const servers = run.servers.length, others = clients.length;
-  const below = others * (THIN + 4) + (others > 0 ? 22 : 0);
-  const gap = Math.min(Math.max((height - AXIS - below - servers * BAND - 26) / Math.max(servers - 1, 1), 20), 90);
-  const lanes: Lane[] = [];
+/**
+ * Spreads the lanes over `height`. The result may be higher, because lanes keep a minimum distance.
+ * `others` are the clients and topics that have a lane.
+ */
+export function lanesOf(run: Run, others: readonly string[], height: number, folds = new Set<Fold>()): Lanes {
+  const least = spaced(run, others, folds, 0).height, gaps = spaced(run, others, folds, 1).height - least;
+  const gap = Math.floor((height - least) / Math.max(gaps, 1));
+  return spaced(run, others, folds, Math.min(Math.max(gap, GAP_MIN), GAP_MAX));
+}
+
+/** The lanes with this distance between servers. Clients are twice as far, to leave room for captions. */
+export function spaced(run: Run, others: readonly string[], folds: Folds, gap: number): Lanes {
+  const lanes: Lane[] = [], groups: GroupBand[] = [], of = new Map<Party, Lane>();
   let top = AXIS + 8;
-  for (const server of run.servers) { lanes.push({ party: server.number, top, height: BAND }); top += BAND + gap; }
-  if (others > 0) {
-    top += 22 - gap + 6;
-    for (const client of clients) { lanes.push({ party: client, top, height: THIN }); top += THIN + 4; }
-  } else top += 18 - gap;
-  return { lanes, height: Math.max(top + 4, AXIS + BAND), of: new Map(lanes.map(lane => [lane.party, lane])) };
+  const add = (parties: Party[], height: number, below: number, group?: Group) => {
+    const lane = { party: parties[0]!, top, height, ...(group && { group }) };
+    lanes.push(lane);
+    for (const party of parties) of.set(party, lane);
+    top += height + below;
+  };
+  for (const { number, group } of run.servers) {
+    if (!group) add([number], BAND, gap);
+    if (!group || of.has(number)) continue;
+    const begin = top, folded = folds.has(run.groups.indexOf(group));
+    const members = group.servers.map(s => s.number);
+    if (folded) add(members, BAND, gap, group);
+    else {
+      top += HEADING;
+      for (const member of members) add([member], BAND, gap);
+    }
+    groups.push({ group, top: begin, height: top - gap - begin + 4, folded });
+  }
+  top += others.some(other => run.clients.includes(other)) ? gap : 18 - gap;
+  // The activities of a client lie above its operations.
+  for (const other of others) {
+    add([other], run.activities.has(other) && run.operationsOf.has(other) ? 2 * THIN : THIN, 3);
+  }
+  return { lanes, groups, height: Math.max(top + 4, AXIS + BAND), of };
 }
 
 export interface Arrow { message: Message; x1: number; y1: number; x2: number; y2: number; broken: boolean }

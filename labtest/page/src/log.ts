@@ -11,10 +11,15 @@ export type Numeral = number | string;
 export type Entry = [index: Numeral, term: Numeral, command: string | null, members?: number[]];
 export type Role = "follower" | "candidate" | "leader" | "dead";
 
+/** The part that a server plays in its lab. */
+export interface Actor { name: string; group?: string | null; raft?: boolean }
+
 export interface Head {
   test: string; seed: string; build: string; time: string; servers: number; replay: string; left_out: number;
   /** The command that debugs the run. Empty for a run in real time, and in logs of earlier releases. */
   debug: string;
+  /** One entry for each server. Empty in logs of earlier releases. */
+  cast: Actor[];
 }
 
 interface Common { t: number; n: number }
@@ -42,6 +47,7 @@ export type Line = Common & (
   | { kind: "ask"; server: number; request: string; target: number }
   | { kind: "refuse"; server: number; why: string }
   | { kind: "says"; server: number; term: Numeral; is_leader: boolean }
+  | { kind: "activity"; lane?: string; server?: number; name: string | null }
   | { kind: "phase"; title: string }
   | { kind: "op"; id: number; client: string; op: string; key: string; value?: string }
   | { kind: "op-end"; id: number; value: string | null }
@@ -54,6 +60,8 @@ export interface SendLine extends Common {
   term?: Numeral; last_log_index?: Numeral; last_log_term?: Numeral; vote_granted?: boolean;
   prev_log_index?: Numeral; prev_log_term?: Numeral; leader_commit?: Numeral; count?: number; entries?: Entry[];
   success?: boolean; last_included_index?: Numeral; last_included_term?: Numeral; data_bytes?: number;
+  /** The content, as `Debug` prints it. */
+  text?: string;
 }
 export interface StateLine extends Common {
   kind: "state"; server: number; role?: Role; term?: Numeral; voted_for?: number | null; leader?: number | null;
@@ -64,7 +72,11 @@ export interface LogLine extends Common {
 }
 export interface FailureLine extends Common {
   kind: "failure"; text: string; place?: string; thread?: string; stuck?: string[]; rule?: string; says?: string; paper?: string; servers?: number[]; index?: Numeral;
-  term?: Numeral; evidence?: number[]; core?: number[];
+  term?: Numeral; evidence?: number[]; core?: number[]; focus?: FocusFields;
+}
+export interface FocusFields {
+  event?: number | null; subject?: string | null; calls?: number[]; raft?: boolean;
+  repeats?: { call: number; times: number }[];
 }
 export interface EndLine extends Common {
   kind: "end"; ok: boolean; events: number; lines: number; left_out: { events: number; lines: number };
@@ -89,6 +101,15 @@ const party: Check = v => number(v) || text(v);
 const entries: Check = v => Array.isArray(v) && v.every(e => Array.isArray(e) && numeral(e[0]) && numeral(e[1]) && (e[3] === undefined || numbers(e[3])));
 const members: Check = v => v === null || numbers(v);
 const groups: Check = v => Array.isArray(v) && v.every(numbers);
+const optional = (check: Check): Check => v => v == null || check(v);
+const listOf = (check: Check): Check => v => Array.isArray(v) && v.every(check);
+const record = (fields: Record<string, Check>): Check => v => typeof v === "object" && v !== null
+  && Object.entries(fields).every(([name, check]) => check((v as Record<string, unknown>)[name]));
+const cast = listOf(record({ name: text, group: optional(text), raft: optional(truth) }));
+const focus = optional(record({
+  event: optional(number), subject: optional(text), calls: optional(numbers), raft: optional(truth),
+  repeats: optional(listOf(record({ call: number, times: number }))),
+}));
 
 /** The required fields of each kind of line. All other fields are optional. */
 const MUST: Record<Line["kind"], Record<string, Check>> = {
@@ -118,6 +139,7 @@ const MUST: Record<Line["kind"], Record<string, Check>> = {
   ask: { server: number, request: text, target: number },
   refuse: { server: number, why: text },
   says: { server: number, term: numeral, is_leader: truth },
+  activity: { name: optional(text), lane: optional(text), server: optional(number) },
   phase: { title: text },
   op: { id: number, client: text, op: text, key: text },
   "op-end": { id: number },
@@ -128,7 +150,7 @@ const MUST: Record<Line["kind"], Record<string, Check>> = {
 /** The types of optional fields. */
 const MAY: Record<string, Check> = {
   entries, place: text, thread: text, stuck: v => Array.isArray(v) && v.every(text), evidence: numbers, core: numbers, servers: v => number(v) || list(v), count: number, term: numeral, index: numeral,
-  members, first: numeral, last: numeral, commit: numeral, applied: v => v === null || numeral(v),
+  members, first: numeral, last: numeral, commit: numeral, applied: v => v === null || numeral(v), text,
 };
 
 function readable(line: unknown): line is Line {
@@ -160,11 +182,16 @@ export function parse(file: string): Log {
     if (json === "") continue;
     const line = parsed(someAreLarge ? exact(json) : json);
     if (readable(line)) {
+      if (line.kind === "failure" && !focus(line.focus)) {
+        delete line.focus;
+        notes.push("The focus of the failure could not be read.");
+      }
       lines.push(line);
       rounded ||= isRounded(line);
     } else if (!laterKind(line)) unreadable++;
   }
-  if (unreadable > 0) notes.push(`${unreadable} lines of the log could not be read and are not shown.`);
+  if (unreadable === 1) notes.push("1 line of the log could not be read and is not shown.");
+  if (unreadable > 1) notes.push(`${unreadable} lines of the log could not be read and are not shown.`);
   if (rounded) notes.push("A server's log has indexes above 9,007,199,254,740,991. Where it begins and ends is shown rounded; all other numbers have their digits.");
   if (lines.at(-1)?.kind !== "end") notes.push("The log has no last line: it is not whole.");
   const string = (name: string) => typeof head[name] === "string" ? head[name] : "";
@@ -175,6 +202,7 @@ export function parse(file: string): Log {
     head: {
       test: string("test"), seed, build: string("build"),
       time: string("time"), servers: count("servers"), replay: string("replay"), debug: string("debug"), left_out: count("left_out"),
+      cast: cast(head["cast"]) ? head["cast"] as Actor[] : [],
     },
     lines, notes,
   };

@@ -5,7 +5,7 @@ import { type CellsView, CELL, cellUnder, cellsOf } from "./cells.ts";
 import { byId, h, prepare } from "./dom.ts";
 import { hooks } from "./hooks.ts";
 import { keyboard } from "./keyboard.ts";
-import { AXIS, GUTTER, distance } from "./lanes.ts";
+import { AXIS, GUTTER, HEADING, THIN, distance, spaced } from "./lanes.ts";
 import { unpack } from "./load.ts";
 import { parse } from "./log.ts";
 import { type Message, modelOf } from "./model.ts";
@@ -15,13 +15,15 @@ import { OVERVIEW, overviewScale, paintOverview } from "./paint/overview.ts";
 import { theme } from "./paint/theme.ts";
 import { type Drawn, paintTimeline } from "./paint/timeline.ts";
 import { card } from "./panels/card.ts";
-import { cellCard, operationCard, serverCard } from "./panels/cards.ts";
+import { activityCard, cellCard, conditionCard, operationCard, serverCard } from "./panels/cards.ts";
 import { detail } from "./panels/detail.ts";
 import { head } from "./panels/head.ts";
 import { help } from "./panels/help.ts";
 import { List } from "./panels/list.ts";
-import { progress } from "./panels/progress.ts";
+import { progress, raftChoice } from "./panels/progress.ts";
 import { tools } from "./panels/tools.ts";
+import { trail } from "./panels/trail.ts";
+import { party } from "./words.ts";
 
 class Page {
   private readonly timeline = byId<HTMLCanvasElement>("timeline");
@@ -32,6 +34,7 @@ class Page {
   private readonly tip = byId("tip");
   private readonly list: List;
   private readonly updateTools: () => void;
+  private readonly updateTrail: () => void;
   private look = theme();
   private frame = 0;
   private drawn: Drawn | undefined;
@@ -40,8 +43,9 @@ class Page {
 
   constructor(private readonly app: App) {
     head(byId("head"), app);
-    document.body.classList.toggle("plain", !app.run.raft);
-    const openHelp = help(byId<HTMLDialogElement>("help"), app.run.membership);
+    this.updateTrail = trail(byId("trail"), app);
+    raftChoice(this.logs, app);
+    const openHelp = help(byId<HTMLDialogElement>("help"), app.run);
     this.list = new List(byId("list"), app);
     this.updateTools = tools(byId("tools"), app, openHelp, () => this.list.refill());
     keyboard(app, openHelp, this.list);
@@ -67,8 +71,12 @@ class Page {
 
   private paint(): void {
     const started = performance.now(), { app, look } = this;
-    // The lanes get the height that they need, up to half of the page.
-    const wanted = `${Math.min(app.run.servers.length * 56 + (app.clients.length > 0 ? app.clients.length * 14 + 24 : 0) + 50, innerHeight * 0.5)}px`;
+    document.body.classList.toggle("plain", !app.showsRaft);
+    // The lanes get the height that they need, up to half of the page. Captions need wider gaps, but the
+    // list of calls below matters more.
+    const most = innerHeight * (app.run.focus?.trail.length && !app.showsRaft ? 0.38 : 0.5);
+    const roomy = spaced(app.run, app.clients, app.folds, app.showsRaft ? 32 : 62);
+    const wanted = `${Math.min(roomy.height, most)}px`;
     if (this.lanes.style.flexBasis !== wanted) this.lanes.style.flexBasis = wanted;
     // Read all sizes before changing anything, so that the browser computes the layout only once.
     const width = this.lanes.clientWidth, height = this.lanes.clientHeight, logsWidth = Math.max(this.logs.clientWidth - 16, 0);
@@ -84,12 +92,13 @@ class Page {
     }
     paintOverview(prepare(this.overview, width, OVERVIEW), app, look, width);
     const { failure } = app.run, wrong = failure?.line.index === undefined ? undefined : Number(failure.line.index);
-    this.cellsView = cellsOf(app.run, app.step, logsWidth, app.index, failure && app.step >= (failure.evidence[0] ?? failure.moment.step) ? wrong : undefined);
+    this.cellsView = cellsOf(app.run, app.step, logsWidth, app.index, failure && app.step >= (failure.evidence[0] ?? failure.moment.step) ? wrong : undefined, app.peer);
     paintCells(prepare(this.cells, logsWidth, cellsHeight(this.cellsView)), this.cellsView, look, logsWidth, wrong);
     this.updateTools();
-    const shown = `${app.step} ${app.selected?.place}`;
+    const shown = `${app.step} ${app.selected?.place} ${app.peer} ${[...app.folds]}`;
     if (shown !== this.detailed) {
       this.detailed = shown;
+      this.updateTrail();
       progress(byId("progress"), app);
       detail(byId("detail"), app);
     }
@@ -109,6 +118,9 @@ class Page {
 
   private messageAt(x: number, y: number): Message | undefined {
     if (!this.drawn || x < GUTTER || y < AXIS) return undefined;
+    const caption = this.drawn.captions
+      .find(c => x >= c.x && x <= c.x + c.width && y >= c.y && y <= c.y + c.height);
+    if (caption) return caption.message;
     let best: Message | undefined, least = 6;
     for (const arrow of this.drawn.arrows) {
       const d = distance(arrow, x, y);
@@ -117,13 +129,26 @@ class Page {
     return best;
   }
 
-  /** The card for the position of the pointer: the state of a server, or the operation of a client. */
+  /** The index of the group whose name is at this position, or -1. */
+  private groupAt(x: number, y: number): number {
+    const groups = x < GUTTER ? this.drawn?.lanes.groups ?? [] : [];
+    return groups.findIndex(({ top, height, folded }) => y >= top && y <= top + (folded ? height : HEADING));
+  }
+
+  /** The card for the position of the pointer: an activity, the state of a server, or an operation. */
   private laneCard(x: number, y: number): HTMLElement | undefined {
     const { app: { run }, drawn } = this;
     const lane = x < GUTTER ? undefined : drawn?.lanes.lanes.find(lane => y >= lane.top && y <= lane.top + lane.height);
     if (!lane || !drawn) return undefined;
     const t = drawn.scale.t(x);
-    if (typeof lane.party === "number") return serverCard(serverAt(run, run.servers[lane.party]!, this.app.stepAt(t)), t);
+    const activity = run.activities.get(lane.party)?.find(({ from, to }) => from <= t && t <= to);
+    if (activity && !lane.group && y < lane.top + THIN) return activityCard(party(run, lane.party), activity);
+    if (typeof lane.party === "number") {
+      const now = (lane.group?.servers ?? [run.servers[lane.party]!])
+        .map(s => serverAt(run, s, this.app.stepAt(t)));
+      return !lane.group && now[0]!.raft && this.app.showsRaft
+        ? serverCard(now[0]!, t) : conditionCard(now, t);
+    }
     const op = inView(run, [lane.party], t, t)[0];
     return op && operationCard(op);
   }
@@ -142,7 +167,7 @@ class Page {
         return;
       }
       const message = this.messageAt(x, y);
-      timeline.style.cursor = message ? "pointer" : "crosshair";
+      timeline.style.cursor = message || this.groupAt(x, y) >= 0 ? "pointer" : "crosshair";
       app.hover(message);
       const shown = message ? card(app.run, message, true) : this.laneCard(x, y);
       if (shown) this.showTip(e, shown); else this.hideTip();
@@ -151,7 +176,8 @@ class Page {
       const clicked = drag && !drag.moved;
       drag = undefined;
       if (!clicked || !this.drawn) return;
-      const [x, y] = place(e), message = this.messageAt(x, y);
+      const [x, y] = place(e), message = this.messageAt(x, y), group = this.groupAt(x, y);
+      if (group >= 0) return app.fold(group, !app.folds.has(group));
       if (!message) { if (x > GUTTER) { app.select(undefined); app.moveTo(app.stepAt(this.drawn.scale.t(x))); } return; }
       app.selected = message;
       const arrow = this.drawn.arrows.find(a => a.message === message)!;

@@ -4,6 +4,7 @@
 // index of a step, from 0. Everything that changes is stored as a list of changes by step, so that binary search finds
 // the state at any moment.
 import { Changes } from "./changes.ts";
+import { type Focus, focusOf } from "./focus.ts";
 import type { EndLine, Entry, FailureLine, Line, LineOf, Log, LogLine, Numeral, Party, Role, SendLine } from "./log.ts";
 
 export interface Moment { step: number; t: number }
@@ -45,8 +46,16 @@ export interface Progress { next: Numeral; match: Numeral; term: Numeral }
 export interface Band { step: number; from: number; to: number; role: Role; term: Numeral }
 export interface Span { from: number; to: number }
 
+/** What a lane shows for a time. Activities with the same name have the same colour. */
+export interface Activity extends Span { name: string; colour: number; step: number }
+export interface Group { name: string; servers: Server[] }
+
 export interface Server {
   number: number;
+  name: string;
+  group?: Group;
+  /** Whether it runs a Raft. */
+  raft: boolean;
   state: Changes<State>;
   alive: Changes<boolean>;
   frozen: Changes<boolean>;
@@ -75,6 +84,12 @@ export interface Run {
   servers: Server[];
   /** The names of all parties that are not servers, in the order in which they appear. */
   clients: string[];
+  groups: Group[];
+  /** The activities of each server, client or topic, in order. */
+  activities: Map<Party, Activity[]>;
+  /** The lanes that only have activities, such as `shard 3`. */
+  topics: string[];
+  focus?: Focus;
   messages: Message[];
   calls: Map<number, Call>;
   /**
@@ -124,13 +139,14 @@ class Builder {
   readonly run: Run;
   private readonly byId = new Map<number, Message>();
   private readonly clients = new Set<string>();
+  private readonly colours = new Map<string, number>();
   private now: Moment = { step: -1, t: 0 };
 
   constructor(log: Log) {
     this.run = {
       log, servers: [], clients: [], messages: [], calls: new Map(), numbers: [], times: [], starts: [], links: new Changes(),
       phases: [], operations: new Map(), operationsOf: new Map(), lines: [], lineTimes: [], about: new Map(), duration: 0, applies: false, raft: false,
-      requests: [], membership: false,
+      requests: [], membership: false, groups: [], activities: new Map(), topics: [],
     };
     for (let i = 0; i < Math.min(log.head.servers, SERVERS_MAX); i++) this.server(i);
   }
@@ -152,7 +168,12 @@ class Builder {
     run.starts.push(lines.length);
     run.duration = run.times.at(-1) ?? 0;
     for (const server of run.servers) this.finish(server);
+    for (const all of run.activities.values()) this.closeSpan(all);
+    run.raft = run.servers.some(server => server.raft);
     run.clients = [...this.clients];
+    run.topics = [...run.activities.keys()].filter(lane => typeof lane === "string")
+      .filter(lane => !this.clients.has(lane)).sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
+    if (run.failure?.line.focus) run.focus = focusOf(run, run.failure.line.focus, run.failure.moment.step);
     if (run.failure) {
       run.failure.evidence = [...new Set((run.failure.line.evidence ?? [])
         .map(n => run.numbers.indexOf(n)).filter(step => step >= 0))].sort((a, b) => a - b);
@@ -167,7 +188,8 @@ class Builder {
     const { servers } = this.run;
     for (let i = servers.length; i <= number; i++) {
       servers.push({
-        number: i, state: new Changes(), alive: new Changes(), frozen: new Changes(), cells: new Map(), progress: new Map(),
+        number: i, name: this.run.log.head.cast[i]?.name ?? `server ${i}`, raft: false,
+        state: new Changes(), alive: new Changes(), frozen: new Changes(), cells: new Map(), progress: new Map(),
         lacks: new Changes(), members: new Changes(), reconfigured: [], outside: [], bands: [], dead: [], still: [],
       });
     }
@@ -197,6 +219,7 @@ class Builder {
       case "ask": run.requests.push({ line, moment: now }); break;
       case "refuse": this.answer(line); break;
       case "accept": if (line.members) this.answer(line); break;
+      case "activity": this.activity(line); break;
       case "phase": run.phases.push({ title: line.title, moment: now }); break;
       case "op": { const op: Operation = { line, from: now }; run.operations.set(line.id, op); this.operationsOf(line.client).push(op); break; }
       case "op-end": { const op = run.operations.get(line.id); if (op) { op.to = now; op.value = line.value ?? null; } break; }
@@ -211,6 +234,18 @@ class Builder {
   private closeSpan(spans: Span[] | undefined): void {
     const last = spans?.at(-1);
     if (last && last.to === Infinity) last.to = this.now.t;
+  }
+
+  private activity({ lane, server, name }: LineOf<"activity">): void {
+    const party = server == null ? lane : this.server(server)?.number;
+    if (party == null) return;
+    const all = this.run.activities.get(party) ?? [];
+    this.run.activities.set(party, all);
+    this.closeSpan(all);
+    if (name == null) return;
+    // The first two colours are those of operations, and the eighth is as grey as a leader.
+    if (!this.colours.has(name)) this.colours.set(name, this.colours.size % 5 + 3);
+    all.push({ name, colour: this.colours.get(name)!, step: this.now.step, from: this.now.t, to: Infinity });
   }
 
   private members({ server: number, members }: LineOf<"members">): void {
@@ -332,6 +367,12 @@ class Builder {
 
   private finish(server: Server): void {
     for (const span of [...server.bands, ...server.dead, ...server.still, ...server.outside]) span.to = Math.min(span.to, this.run.duration);
+    const { groups, log, raft } = this.run, actor = log.head.cast[server.number];
+    server.raft = actor?.raft ?? raft;
+    if (actor?.group == null) return;
+    const group = groups.find(group => group.name === actor.group) ?? { name: actor.group, servers: [] };
+    if (group.servers.push(server) === 1) groups.push(group);
+    server.group = group;
   }
 }
 

@@ -5,6 +5,8 @@ import { type Cell, type Message, type Operation, type Progress, type Run, type 
 
 export interface ServerNow extends State {
   number: number;
+  name: string;
+  raft: boolean;
   alive: boolean;
   frozen: boolean;
   /** The index of the server's group; -1 if it is cut off from all others. */
@@ -24,8 +26,21 @@ export function serverAt(run: Run, server: Server, step: number): ServerNow {
     ...(state ?? { role: "dead", term: 0, voted_for: undefined, leader: undefined, commit: 0, applied: null, first: 1, last: 0 }),
     ...(alive ? {} : { role: "dead" as const }),
     number: server.number, alive, frozen: server.frozen.at(step) ?? false, group: groupOf(run, server.number, step),
+    name: server.name, raft: server.raft,
     known: state !== undefined, changed: server.state.changedAt(step), members: server.members.at(step),
   };
+}
+
+/** The state of a server in a word. Only a Raft has a role. */
+export function condition({ alive, known, frozen, raft, role }: ServerNow): string {
+  if (!alive) return known ? "\u2716 crashed" : "not started";
+  return frozen ? "frozen" : raft ? role : "running";
+}
+
+/** Whether two servers belong to the same Raft. */
+export function arePeers(run: Run, a: number, b: number): boolean {
+  const one = run.servers[a]!, other = run.servers[b]!;
+  return one.raft && other.raft && one.group === other.group;
 }
 
 export function groupOf(run: Run, server: number, step: number): number {
@@ -45,9 +60,9 @@ export function cellAt(server: Server, state: State, index: number, step: number
   return server.cells.get(index)?.at(step) ?? { term: 0, command: null };
 }
 
-/** The living leader with the highest term. */
-export function leaderAt(run: Run, step: number): ServerNow | undefined {
-  return leadersAt(run, step)[0];
+/** The living leader with the highest term, in the Raft of server `peer`. */
+export function leaderAt(run: Run, step: number, peer = 0): ServerNow | undefined {
+  return leadersAt(run, step).find(leader => arePeers(run, leader.number, peer));
 }
 
 /** All servers that consider themselves leaders, the highest term first. */
@@ -80,7 +95,7 @@ export function inView(run: Run, clients: readonly string[], from: number, to: n
 /** Describes the changes that a step made to a server: `commit_index 4 -> 5`. */
 export function effects(run: Run, step: number, number: number): string[] {
   const server = run.servers[number];
-  if (!server) return [];
+  if (!server || !server.raft && run.log.head.cast.length > 0) return [];
   const out: string[] = [];
   for (const line of linesOf(run, step)) if ("server" in line && line.server === number) effect(server, step, line, out);
   return [...new Set(out)];

@@ -1,4 +1,5 @@
 // Describes the run in words: times, messages and events.
+import { replyTo } from "./focus.ts";
 import type { Entry, Line, Numeral, Party } from "./log.ts";
 import { outcome, requested, setOf } from "./members.ts";
 import { type Message, type Run, linesOf } from "./model.ts";
@@ -16,9 +17,18 @@ export function duration(t: number): string {
   return `${+(t / 1_000_000).toFixed(2)} s`;
 }
 
-export const party = (p: Party): string => typeof p === "number" ? `server ${p}` : p;
-/** The short name for a lane. */
-export const short = (p: Party): string => typeof p === "number" ? `S${p}` : p;
+/** A number with its noun: `1 server`, `290 times`. */
+export const counted = (count: number, noun: string): string =>
+  `${count.toLocaleString("en")} ${noun}${count === 1 ? "" : "s"}`;
+
+export const party = (run: Run, p: Party): string =>
+  typeof p === "number" ? run.servers[p]?.name ?? `server ${p}` : p;
+/** The short name for a lane: `S4`, `S4 (group 2)`. A name that the lab has given stays as it is. */
+export function short(run: Run, p: Party): string {
+  if (typeof p === "string" || party(run, p) !== `server ${p}`) return party(run, p);
+  const group = run.servers[p]?.group;
+  return group ? `S${p} (${group.name})` : `S${p}`;
+}
 
 /** The kinds of messages. A heartbeat is an AppendEntries without entries. */
 export type Kind = "vote" | "append" | "heartbeat" | "snapshot" | "other";
@@ -46,7 +56,8 @@ export function fields(message: Message): [name: string, value: string][] {
   const l = message.line, out: [string, string][] = [];
   const put = (name: string, value: unknown) => { if (value !== undefined) out.push([name, String(value)]); };
   put("term", l.term);
-  if (!message.reply) {
+  // The content has the real id, which differs from the number of the server if there are several Rafts.
+  if (!message.reply && l.text === undefined) {
     if (message.method === "RequestVote") put("candidate_id", message.from);
     if (message.method === "AppendEntries" || message.method === "InstallSnapshot") put("leader_id", message.from);
   }
@@ -61,7 +72,7 @@ export function fields(message: Message): [name: string, value: string][] {
   put("last_included_index", l.last_included_index);
   put("last_included_term", l.last_included_term);
   if (l.data_bytes !== undefined) put("data", `${l.data_bytes} bytes`);
-  if (l.more_fields) put("and", "fields of its author's own");
+  if (l.more_fields && l.text === undefined) put("and", "fields of its author's own");
   return out;
 }
 
@@ -88,13 +99,35 @@ export function message(m: Message): string {
     case "AppendEntriesReply": return `AppendEntries reply${term}: ${yes(l.success, "success", "refused") || "?"}`;
     case "InstallSnapshot": return `InstallSnapshot${term}, up to ${l.last_included_index} of term ${l.last_included_term}`;
     case "InstallSnapshotReply": return `InstallSnapshot reply${term}`;
-    default: return m.reply ? `${m.method} reply` : l.type;
+    default: return m.reply ? `${m.method} reply${l.text === undefined ? "" : `: ${l.text}`}` : content(m);
   }
+}
+
+/** The content of a message. A request also has the name of its procedure, unless its type says the same. */
+export function content({ line: { text }, method, reply }: Message): string {
+  if (text === undefined) return reply ? "a reply" : method;
+  const plain = (name: string) => name.replaceAll("_", "").toLowerCase();
+  return reply || plain(text).startsWith(plain(method)) ? text : `${method} ${text}`;
+}
+
+/**
+ * The content of a request where only its beginning fits. A struct in the first of several fields is left
+ * out, since that is usually the id of the request.
+ */
+export function gist(request: Message): string {
+  const rest = /^\w+ \{ \w+: \w+ \{[^{}"]*\}, (.*) \}$/.exec(request.line.text ?? "")?.[1];
+  return rest === undefined ? content(request) : `${request.method} \u2026 ${rest}`;
+}
+
+/** The content of the reply to a request. */
+export function answer(run: Run, request: Message): string {
+  const reply = replyTo(run, request);
+  return reply ? content(reply) : "no reply";
 }
 
 const plus = (a: Numeral, b: number): Numeral => typeof a === "number" ? a + b : String(BigInt(a) + BigInt(b));
 
-export const between = (m: Message): string => `${short(m.from)} \u2192 ${short(m.to)}`;
+export const between = (run: Run, m: Message): string => `${short(run, m.from)} \u2192 ${short(run, m.to)}`;
 
 const WHY: Record<string, string> = {
   LinkDisabled: "the link was cut when it was sent", NoServer: "the server was down when it was sent",
@@ -130,34 +163,39 @@ export function fate(m: Message): string {
 /** Describes an event in one line, without its effects. Returns `undefined` for lines that only report effects. */
 export function sentence(run: Run, step: number, line: Line): string | undefined {
   const about = (id: number) => run.about.get(step)?.find(m => m.line.id === id);
+  const who = "server" in line && line.server != null ? party(run, line.server) : "";
   switch (line.kind) {
-    case "start": return `server ${line.server} starts${line.life > 0 ? ` again, with ${line.state_bytes} bytes of state` : ""}`;
-    case "crash": return `server ${line.server} crashes${line.how ? ` (${line.how})` : ""}`;
-    case "freeze": return `server ${line.server} stands still`;
-    case "thaw": return `server ${line.server} goes on`;
+    case "start": {
+      const snapshot = line.snapshot_bytes > 0 ? ` and a snapshot of ${line.snapshot_bytes} bytes` : "";
+      const again = line.life > 0 ? ` again, with ${line.state_bytes} bytes of state${snapshot}` : "";
+      return `${who} starts${again}`;
+    }
+    case "crash": return `${who} crashes${line.how ? ` (${line.how})` : ""}`;
+    case "freeze": return `${who} stands still`;
+    case "thaw": return `${who} goes on`;
     case "links": {
       if (line.groups[0]?.length === run.servers.length) return "all servers reach each other";
       const groups = line.groups.filter(g => g.length > 1).map(g => `{${g.join(", ")}}`);
       const alone = run.servers.map(s => s.number).filter(s => !line.groups.some(g => g.length > 1 && g.includes(s)));
       return [groups.length ? `connected: ${groups.join(" ")}` : "", alone.length ? `cut off: ${alone.join(", ")}` : ""].filter(Boolean).join("; ");
     }
-    case "send": { const m = about(line.id); return m && `sent ${between(m)}  ${message(m)}`; }
-    case "deliver": { const m = about(line.id); return m && `arrived ${between(m)}  ${message(m)}`; }
-    case "drop": { const m = about(line.id); return m && `${lost(line.why)} ${between(m)}  ${message(m)} (${line.why})`; }
-    case "duplicate": { const m = about(line.id); return m && `duplicated ${between(m)}  ${message(m)}`; }
-    case "release": { const m = about(line.id); return m && `released ${between(m)}  ${message(m)}`; }
-    case "apply": return `server ${line.server} applies ${line.command} at index ${line.index}`;
-    case "apply-snapshot": return `server ${line.server} hands its service a snapshot up to ${line.index} of term ${line.term}`;
-    case "accept": return `server ${line.server} accepts ${line.command} at index ${line.index} in term ${line.term}`;
+    case "send": { const m = about(line.id); return m && `sent ${between(run, m)}  ${message(m)}`; }
+    case "deliver": { const m = about(line.id); return m && `arrived ${between(run, m)}  ${message(m)}`; }
+    case "drop": { const m = about(line.id); return m && `${lost(line.why)} ${between(run, m)}  ${message(m)} (${line.why})`; }
+    case "duplicate": { const m = about(line.id); return m && `duplicated ${between(run, m)}  ${message(m)}`; }
+    case "release": { const m = about(line.id); return m && `released ${between(run, m)}  ${message(m)}`; }
+    case "apply": return `${who} applies ${line.command} at index ${line.index}`;
+    case "apply-snapshot": return `${who} hands its service a snapshot up to ${line.index} of term ${line.term}`;
+    case "accept": return `${who} accepts ${line.command} at index ${line.index} in term ${line.term}`;
     case "initial": return `the first members are ${setOf(line.members)}`;
-    case "ask": return `server ${line.server} is asked to ${requested(line)}`;
+    case "ask": return `${who} is asked to ${requested(line)}`;
     case "refuse": {
       const request = run.requests.find(request => request.answer === line);
-      return `${request ? outcome(request) : `server ${line.server} refuses: ${line.why}`}${Object.hasOwn(REFUSED, line.why) ? ` (${REFUSED[line.why]})` : ""}`;
+      return `${request ? outcome(request) : `${who} refuses: ${line.why}`}${Object.hasOwn(REFUSED, line.why) ? ` (${REFUSED[line.why]})` : ""}`;
     }
-    case "says": return `server ${line.server} says that it ${line.is_leader ? "leads" : "does not lead"} term ${line.term}`;
+    case "says": return `${who} says that it ${line.is_leader ? "leads" : "does not lead"} term ${line.term}`;
     case "phase": return `the test: ${line.title}`;
-    case "op": return `${line.client}: ${line.op}(${line.key}${line.value === undefined ? "" : `, ${line.value}`}) begins`;
+    case "op": return `${line.client}: ${line.op}(${line.key}${line.value === undefined ? "" : `, ${line.value || '""'}`}) begins`;
     case "op-end": {
       const op = run.operations.get(line.id);
       return op && `${op.line.client}: ${op.line.op}(${op.line.key}) ends${line.value == null ? "" : ` with ${line.value}`}`;
@@ -175,5 +213,5 @@ export function stepSentence(run: Run, step: number): string {
     if (told !== undefined) return told;
   }
   const log = linesOf(run, step).find(line => line.kind === "line");
-  return log?.kind === "line" ? `${log.server === undefined ? log.thread : `server ${log.server}`} logs: ${log.text}` : "";
+  return log?.kind === "line" ? `${log.server === undefined ? log.thread : party(run, log.server)} logs: ${log.text}` : "";
 }

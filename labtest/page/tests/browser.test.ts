@@ -8,7 +8,7 @@ import { gunzipSync } from "node:zlib";
 import { type Browser, type Page, chromium } from "playwright-core";
 import type { Timeline } from "../src/hooks.ts";
 import { parse } from "../src/log.ts";
-import { HOSTILE, Script, large, pageOf, replication, votedTwice } from "./script.ts";
+import { HOSTILE, Script, large, lostShard, pageOf, replication, votedTwice } from "./script.ts";
 
 const program = process.env["CHROMIUM"];
 const skip = program ? false : "CHROMIUM is not set; no page was opened";
@@ -233,6 +233,71 @@ describe("in a browser", { skip }, () => {
     await two.close();
   });
 
+  async function click(page: Page, name: string) {
+    await page.getByRole("button", { name, exact: true }).click();
+    return press(page);
+  }
+
+  // The page used to open at the heartbeats that came 30 seconds after the cause.
+  test("a hang opens at its cause, with the content of the calls and the repeats folded", async () => {
+    const { page, complaints, close } = await open(lostShard({ noise: 100 }).text);
+    const { drawn, shown } = await seen(page);
+    assert.deepEqual(drawn.captions.toSorted(), [
+      "#1 Freeze { shard: 3, num: 2 } \u2192 Gone", '#2 get "k3" 290 times \u2192 WrongGroup',
+    ]);
+    assert.deepEqual(drawn.activities, ["owned by group 1", "owned by group 2"]);
+    assert.match(await page.locator("#trail").innerText(), /shard 3.*Freeze.*Gone.*WrongGroup +290 times/s);
+    assert.match(await page.locator("#detail").innerText(), /Freeze \{ shard: 3, num: 2 \}.*Gone/s);
+    assert.doesNotMatch(await page.locator("body").innerText(), /term|AppendEntries|follower/);
+    await click(page, "#2");
+    assert.match(await page.locator("#detail").innerText(), /290 times.*WrongGroup/s);
+    assert.equal((await click(page, "repeats")).shown, shown + 2 * 289);
+    assert.equal((await click(page, "unlisted calls")).shown, shown + 2 * 389);
+    assert.deepEqual(complaints, []);
+    await close();
+  });
+
+  test("groups and Raft unfold, and a link keeps that", async () => {
+    const { page, close } = await open(lostShard().text);
+    const { drawn } = await seen(page);
+    await page.locator("#timeline").click({ position: { x: 30, y: drawn.groups[1]!.y + 8 } });
+    assert.equal((await press(page)).drawn.lanes, drawn.lanes + 1);
+    assert.equal((await click(page, "group 2")).drawn.lanes, drawn.lanes);
+    const unfolded = await click(page, "Raft");
+    const named = async () => (await page.locator("#progress").innerText()).match(/(leader|server) \d/g);
+    assert.deepEqual(await named(), ["leader 3", "server 4"]);
+    await page.getByLabel("whose logs").selectOption("logs of group 1");
+    await settled(page);
+    assert.deepEqual(await named(), ["leader 1", "server 2"]);
+    await page.waitForFunction(() => location.hash.endsWith("folded=repeats+unrelated"));
+    const other = await open(lostShard().text, new URL(page.url()).hash), linked = await seen(other.page);
+    assert.deepEqual([linked.shown, linked.drawn.lanes], [unfolded.shown, drawn.lanes + 2]);
+    await Promise.all([close(), other.close()]);
+  });
+
+  test("if Raft is at fault, its logs are shown, and the fields that a student has added", async () => {
+    const { page, close } = await open(lostShard({ focus: { raft: true, event: 6 } }).text);
+    assert.ok(await page.locator("#logs").isVisible());
+    assert.match(await page.locator("#detail").innerText(), /mine: 7/);
+    await close();
+  });
+
+  test("one plain server hears nothing of Raft, and names and contents stay text", async () => {
+    const s = new Script(1, { cast: [{ name: HOSTILE, group: HOSTILE, raft: false }] });
+    s.line("activity", { lane: HOSTILE, name: HOSTILE });
+    const calls = [s.call("clerk 0", 0, "put", HOSTILE, "\u952e &amp;")];
+    s.line("failure", { text: "wrong", focus: { subject: HOSTILE, calls } }).end(false);
+    const { page, complaints, close } = await open(s.text);
+    await press(page, "?");
+    const text = await page.locator("body").innerText();
+    assert.match(text, /1 server,/);
+    assert.doesNotMatch(text, /leader|follower|\bterm|Raft|\u202e/);
+    assert.match(await page.locator("#trail td").innerText(), /^put <\/script>.*\u952e &amp;$/);
+    assert.deepEqual(await page.evaluate(() => [document.scripts.length, document.images.length]), [2, 0]);
+    assert.deepEqual(complaints, []);
+    await close();
+  });
+
   test("a damaged page says so", async () => {
     const file = join(folder, "damaged.html");
     writeFileSync(file, pageOf(replication().text).replace(/(id="data">)..../, "$1AAAA"));
@@ -259,12 +324,30 @@ describe("in a browser", { skip }, () => {
       assert.ok(state.messages > 0 && state.drawn.arrows.length > 0, name);
       const failure = log.split("\n").find(line => line.startsWith('{"kind":"failure"'));
       assert.equal(failure === undefined, name.startsWith("passed"), name);
-      if (failure !== undefined) assert.equal(state.cursor.n, JSON.parse(failure).n, name);
-      else {
+      if (failure !== undefined) {
+        const { focus, n } = JSON.parse(failure);
+        assert.equal(state.cursor.n, focus?.event ?? n, name);
+      } else {
         const { lines } = parse(log), sent = lines.find(line => line.kind === "send")!;
         assert.equal(state.cursor.n, lines.findLast(line => line.n < sent.n)!.n, name);
       }
       assert.deepEqual(complaints, [], name);
+      await close();
+    }
+  });
+
+  test("the first view of a real failure has the calls that did the damage", async () => {
+    for (const [name, damage] of [
+      ["installed-twice", /version: 2.*late copy.*install\w* \{ shard: 0, num: 3/is],
+      ["counted-twice", /(worker \d \u2192 coordinator\s+finished \{ is_map: true, id: 0.*){2}/is],
+    ] as const) {
+      const { page, close } = await open(gunzipSync(readFileSync(`tests/logs/${name}.ndjson.gz`)).toString());
+      await settled(page);
+      const texts = await page.locator("#trail tr").evaluateAll((rows: HTMLElement[]) => rows.filter(row => {
+        const { x, y, height } = row.getBoundingClientRect();
+        return row.contains(document.elementFromPoint(x + 5, y + height / 2));
+      }).map(row => row.innerText));
+      assert.match(texts.join("\n"), damage);
       await close();
     }
   });

@@ -60,7 +60,7 @@ test("servers keep all digits of their numbers, and where they lose some it is s
   const line = `{"kind":"phase","t":99999999,"n":99999,"title":"a,${HUGE},[${HUGE}]\\",${HUGE},"}`;
   const phase = parse(text.replace(/{"kind":"end"/, `${line}\n$&`)).lines.find(line => line.kind === "phase" && line.title.includes("1844"));
   assert.ok(phase?.kind === "phase" && phase.title === `a,${HUGE},[${HUGE}]",${HUGE},`, JSON.stringify(phase));
-  assert.match(read("state", "server", HUGE).notes, /1 lines of the log could not be read/);
+  assert.match(read("state", "server", HUGE).notes, /1 line of the log could not be read/);
 });
 
 test("what is no log is refused", () => {
@@ -80,7 +80,7 @@ test("a file that ends early says so", () => {
   const script = replication();
   script.lines.pop();
   assert.match(parse(script.text).notes.join(), /not whole/);
-  assert.match(parse(script.text.slice(0, -30)).notes.join(), /1 lines.*not whole/);
+  assert.match(parse(script.text.slice(0, -30)).notes.join(), /1 line .*not whole/);
   assert.match(parse(replication().text.replace('"version":1', '"version":2')).notes.join(), /version 2/);
 });
 

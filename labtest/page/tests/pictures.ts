@@ -7,6 +7,8 @@
 //   vote-never-saved          staff/mutants/41, vote_kept_2C
 //   commit-by-counting        staff/mutants/19, figure8_2C
 //   commit-to-own-last-index  staff/mutants/24, commit_bound_2B
+//   installed-twice           a group that installs a late copy of a shard, late_calls_5A
+//   counted-twice             a coordinator that counts both reports of a task, late_map_report_MR1
 //   passed                    the solution, basic_agree_2B
 //   passed-2015               the solution, add_and_remove_of_2015_2E with seed 1
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -53,9 +55,10 @@ const PICTURES: Picture[] = [
   { name: "repaired", log: "rejoin_2B", at: "#n=233&from=2527000&to=2534500", height: 1000, only: "#logs" },
   { name: "voted-twice", log: "vote-never-saved", height: 670 },
   { name: "figure-8", log: "commit-by-counting", height: 1000, downTo: "#overview" },
-  { name: "figure-8-logs", log: "commit-by-counting", height: 1000, only: "#logs" },
+  { name: "figure-8-logs", log: "commit-by-counting", height: 1070, only: "#logs" },
   { name: "own-last-index", log: "commit-to-own-last-index", dark: true, height: 900, downTo: "#overview" },
-  { name: "own-last-index-logs", log: "commit-to-own-last-index", dark: true, height: 1000, only: "#logs" },
+  { name: "own-last-index-logs", log: "commit-to-own-last-index", dark: true, height: 1070, only: "#logs" },
+  { name: "service", log: "installed-twice", width: 1300, height: 930 },
   { name: "members-2015", log: "passed-2015", at: "#n=370&from=600000&to=2450000&kinds=vote+append", height: 864 },
   {
     name: "hover", log: "passed", height: 660,

@@ -48,6 +48,13 @@ export class Script {
     this.line("send", { ...sent, bytes: 9, ...fields });
     return sent;
   }
+  /** Adds a whole call of a service, and returns its number. */
+  call(from: Party, to: Party, type: string, text: string, answer: string): number {
+    const request = this.wait(3000).send(from, to, type, { text });
+    const reply = this.wait(1000).deliver(request).reply(request, { text: answer });
+    this.wait(1000).deliver(reply);
+    return request.call;
+  }
   copy(of: Sent): Sent {
     const id = this.ids++;
     this.line("duplicate", { id, of: of.id });
@@ -178,6 +185,30 @@ export function votedTwice(): Script {
     says: "a server votes for at most one candidate in a term", paper: "section 5.2; figure 2, votedFor", servers: [2, 3, 4], term: 2, index: 1, evidence: [one, s.n],
   });
   return s.end(false);
+}
+
+/**
+ * A store and two groups with a Raft each. A freeze is refused, and then a clerk asks 290 times in vain.
+ * `noise` is the number of calls about another shard in between.
+ */
+export function lostShard({ noise = 1, focus = {} }: { noise?: number; focus?: Fields } = {}): Script {
+  const members = [1, 1, 2, 2].map((g, i) => ({ name: `server ${i + 1}`, group: `group ${g}`, raft: true }));
+  const s = new Script(5, { cast: [{ name: "configuration store", raft: false }, ...members] });
+  const beat = (from: number) => s.deliver(s.wait(50_000).send(from, from + 1, "AppendEntries", {
+    term: 1, prev_log_index: 0, prev_log_term: 0, leader_commit: 0, text: "AppendEntriesArgs { mine: 7 }",
+  }));
+  for (const leader of [1, 3]) beat(leader).state(leader, { role: "leader", term: 1 });
+  for (let i = 0; i < 12; i++) s.line("activity", { lane: `shard ${i}`, name: "owned by group 1" });
+  const calls = [s.call("controller 0", 1, "freeze", "Freeze { shard: 3, num: 2 }", "Gone")];
+  const event = s.n;
+  for (let i = 0; i < noise; i++) s.call("controller 0", 1, "freeze", "Freeze { shard: 4, num: 2 }", "Done");
+  s.line("activity", { lane: "shard 3", name: "owned by group 2" });
+  const asked = Array.from({ length: 290 }, () => beat(3).call("clerk 0", 3, "get", '"k3"', "WrongGroup"));
+  const repeats = [{ call: asked[0], times: asked.length }];
+  return s.line("failure", {
+    text: "get has not returned",
+    focus: { event, subject: 'key "k3", shard 3', calls, repeats, raft: false, ...focus },
+  }).end(false);
 }
 
 /** The largest log that may occur: seven servers, fifteen clerks, lost messages, and the given number of events. */

@@ -28,7 +28,8 @@ export class ArrowPen extends Pen {
       g.fillRect(x, bottom + 10 - 8 * lost[i]! / most, 3, 8 * lost[i]! / most);
     }
     g.globalAlpha = 1;
-    this.plate(`${total.toLocaleString("en")} messages in view, shown as shading (red below: lost); only RequestVote and InstallSnapshot as arrows. Zoom in for all.`, GUTTER + 8, bottom + 14, width - GUTTER - 16);
+    const rare = app.showsRaft ? "; only RequestVote and InstallSnapshot as arrows" : "";
+    this.plate(`${total.toLocaleString("en")} messages in view, shown as shading (red below: lost)${rare}. Zoom in for all.`, GUTTER + 8, bottom + 14, width - GUTTER - 16);
   }
 
   arrow(arrow: Arrow, faint: boolean, strong = false): void {

@@ -28,7 +28,7 @@ export function paintOverview(g: CanvasRenderingContext2D, app: App, look: Theme
       if (band.role !== "leader") continue;
       g.fillStyle = look.ink;
       g.fillRect(scale.x(band.from), y, Math.max(scale.x(band.to) - scale.x(band.from), 1), row - 1);
-      g.fillStyle = look.term(band.term);
+      g.fillStyle = app.showsRaft ? look.term(band.term) : look.line;
       g.fillRect(scale.x(band.from), y + 0.5, Math.max(scale.x(band.to) - scale.x(band.from), 1), row - 2);
     }
     g.fillStyle = look.hatch(g, look.dead, "\\");

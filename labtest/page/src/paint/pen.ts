@@ -54,7 +54,7 @@ export class Pen {
     }
     g.fillStyle = colour;
     g.textAlign = "left";
-    g.fillText(shown, x, y);
+    g.fillText(shown, x, y, room);
   }
 
   /** Draws a label on its own background. */

@@ -1,18 +1,38 @@
 // Draws the servers' lanes: roles and terms as bands, crashes, freezes and partitions as shading, and a dashed frame
 // while a server is not a member.
 import { above } from "../changes.ts";
-import { GUTTER } from "../lanes.ts";
+import { BAND, GUTTER } from "../lanes.ts";
 import type { Server, Span } from "../model.ts";
 import { whole } from "../moment.ts";
 import { Pen } from "./pen.ts";
 import { BOLD, SMALL } from "./theme.ts";
 
 export class ServerPen extends Pen {
+  /** Draws a band behind the lanes of each group. */
+  groups(): void {
+    const { g, look } = this;
+    g.fillStyle = look.accent;
+    g.globalAlpha = 0.07;
+    for (const { top, height } of this.lanes.groups) g.fillRect(GUTTER, top - 4, this.width, height + 4);
+    g.globalAlpha = 1;
+  }
+
+  /** The place of a server. In a folded group, that is a stripe of the group's lane. */
+  private stripe(server: Server): { top: number; height: number } {
+    const { top, height, group } = this.lanes.of.get(server.number)!, all = group?.servers ?? [server];
+    return { top: top + all.indexOf(server) * height / all.length, height: height / all.length };
+  }
+
   server(server: Server): void {
-    const { g, look, scale, width } = this, lane = this.lanes.of.get(server.number)!;
-    const { top, height } = lane;
+    const { g, look, scale, width } = this, { top, height } = this.stripe(server);
     g.fillStyle = look.lane;
     g.fillRect(GUTTER, top, width - GUTTER, height);
+    const terms = server.raft && this.app.showsRaft && height === BAND;
+    if (!terms) {
+      g.fillStyle = look.line;
+      g.fillRect(GUTTER, top + height - 1, width - GUTTER, 1);
+    }
+    if (!server.raft) return;
     const first = Math.max(0, above(server.bands.map(b => b.from), scale.from) - 1);
     let drawn = -Infinity;
     for (let i = first; i < server.bands.length; i++) {
@@ -23,6 +43,14 @@ export class ServerPen extends Pen {
       if (b < a || b - Math.max(a, drawn) < 0.5) continue;
       drawn = b;
       if (band.role === "dead") continue;
+      if (!terms) {
+        // Who leads matters to a service too: it explains a WrongLeader.
+        if (band.role !== "leader") continue;
+        g.fillStyle = look.line;
+        g.fillRect(a, top, b - a, height);
+        if (height === BAND) this.label("leader", a + 5, top + height - 6, b - a - 8, look.ink, SMALL);
+        continue;
+      }
       g.fillStyle = look.term(band.term);
       if (band.role === "leader") g.fillRect(a, top, b - a, height);
       else {
@@ -30,7 +58,7 @@ export class ServerPen extends Pen {
         if (band.role === "candidate") { g.fillRect(a, top + 4, b - a, height - 4); g.fillStyle = look.hatch(g, look.ink, "/"); g.fillRect(a, top + 4, b - a, height - 4); }
       }
       if (band.role === "leader") { g.strokeStyle = look.ink; g.lineWidth = 1.5; g.strokeRect(a + 0.75, top + 0.75, Math.max(b - a - 1.5, 0.5), height - 1.5); }
-      if (b - a < 12 || !this.app.run.raft) continue;
+      if (b - a < 12) continue;
       const name = band.role === "leader" ? `LEADER, term ${band.term}` : band.role === "candidate" ? `candidate, term ${band.term}` : `term ${band.term}`;
       const brief = band.role === "leader" ? `L${band.term}` : band.role === "candidate" ? `C${band.term}` : `${band.term}`;
       g.font = band.role === "leader" ? BOLD : SMALL;
@@ -43,6 +71,10 @@ export class ServerPen extends Pen {
         g.fillText(text, a + 5, band.role === "follower" ? top + 8 : top + height / 2 + 1);
       }
     }
+  }
+
+  faults(server: Server): void {
+    const { g, look, scale, width } = this, { top, height } = this.stripe(server);
     this.cutOff(server, top, height);
     for (const span of server.still) this.shade(span.from, span.to, top, height, look.frozen, ".", "frozen");
     for (const span of server.dead) {
@@ -89,7 +121,7 @@ export class ServerPen extends Pen {
     g.fillStyle = look.hatch(g, colour, kind);
     g.fillRect(a, top, b - a, height);
     g.globalAlpha = 1;
-    this.plate(text, a + 5, top + height / 2, b - a - 10);
+    if (height === BAND) this.plate(text, a + 5, top + height / 2, b - a - 10);
   }
 
   /** Marks lanes, above and below, when a server cannot be reached or the network is split into parts. */
@@ -104,7 +136,10 @@ export class ServerPen extends Pen {
       if (b <= a) continue;
       const several = groups.filter(group => group.length > 1);
       const at = several.findIndex(group => group.includes(server.number));
-      if (at < 0) {
+      if (height < BAND) {
+        g.fillStyle = look.hatch(g, look.cut, "/");
+        if (at < 0) g.fillRect(a, top, b - a, height);
+      } else if (at < 0) {
         g.fillStyle = look.hatch(g, look.cut, "/");
         g.fillRect(a, top - 7, b - a, 6);
         g.fillRect(a, top + height + 1, b - a, 6);

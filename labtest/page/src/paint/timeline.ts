@@ -1,11 +1,14 @@
 // Draws the timeline: the axis, the lanes with their messages, the failure and the cursor.
 import { above } from "../changes.ts";
 import type { App } from "../app.ts";
-import { type Arrow, AXIS, GUTTER, type Lane, type Lanes, arrowOf, lanesOf } from "../lanes.ts";
-import { inView, serverAt } from "../moment.ts";
+import { type Arrow, AXIS, GUTTER, type Lane, type Lanes, THIN, arrowOf, lanesOf } from "../lanes.ts";
+import { inView } from "../moment.ts";
 import { Scale, ticks } from "../view.ts";
 import { duration, seconds } from "../words.ts";
+import { ActivityPen } from "./activities.ts";
 import { ArrowPen } from "./arrows.ts";
+import { type Caption, CaptionPen } from "./captions.ts";
+import { NamePen } from "./names.ts";
 import { type Frame, Pen, diamond } from "./pen.ts";
 import { ServerPen } from "./servers.ts";
 import { BOLD, FONT, SMALL, type Theme } from "./theme.ts";
@@ -16,11 +19,15 @@ export const ARROWS_MAX = 700;
 /** The largest number of arrows with letters. With more, the letters would hide the arrows. */
 const LETTERS_MAX = 160;
 
-export interface Drawn { lanes: Lanes; scale: Scale; arrows: Arrow[]; messages: number; singly: boolean }
+export interface Drawn {
+  lanes: Lanes; scale: Scale; arrows: Arrow[]; messages: number; singly: boolean;
+  captions: Caption[]; activities: string[];
+}
 
 export function paintTimeline(g: CanvasRenderingContext2D, app: App, look: Theme, width: number, height: number): Drawn {
   const { run, view } = app;
-  const lanes = lanesOf(run, app.clients, height), scale = new Scale(app.axis, view, GUTTER, width);
+  const lanes = lanesOf(run, app.clients, height, app.folds);
+  const scale = new Scale(app.axis, view, GUTTER, width);
   const frame: Frame = { app, lanes, scale, width, height: Math.max(height, lanes.height) };
   const picture = new Picture(g, look, frame), servers = new ServerPen(g, look, frame);
   g.fillStyle = look.paper;
@@ -31,7 +38,10 @@ export function paintTimeline(g: CanvasRenderingContext2D, app: App, look: Theme
   g.rect(GUTTER, 0, width - GUTTER, frame.height);
   g.clip();
   picture.axis();
+  servers.groups();
   for (const server of run.servers) servers.server(server);
+  const activities = new ActivityPen(g, look, frame).activities();
+  for (const server of run.servers) servers.faults(server);
   picture.operations();
   const { messages, total } = app.flights.within(scale.from, scale.to, ARROWS_MAX);
   const singly = messages.length === total;
@@ -45,9 +55,10 @@ export function paintTimeline(g: CanvasRenderingContext2D, app: App, look: Theme
   if (singly) picture.members();
   picture.failure();
   picture.cursor();
+  const captions = new CaptionPen(g, look, frame).captions(arrows, singly && arrows.length < LETTERS_MAX);
   g.restore();
-  picture.names();
-  return { lanes, scale, arrows, messages: total, singly };
+  new NamePen(g, look, frame).names();
+  return { lanes, scale, arrows, messages: total, singly, captions, activities };
 }
 
 class Picture extends Pen {
@@ -62,7 +73,9 @@ class Picture extends Pen {
       // Mark a part of the axis that is not to scale.
       g.fillStyle = look.hatch(g, look.line, "/");
       g.fillRect(a + 3, AXIS - 6, b - a - 6, 6);
-      const text = `${duration(gap.to - gap.from)} quiet`, left = Math.max(a, GUTTER) + 6;
+      const folded = app.stepAt(gap.to - 1) > app.stepAt(gap.from);
+      const text = `${duration(gap.to - gap.from)} ${folded ? "folded" : "quiet"}`;
+      const left = Math.max(a, GUTTER) + 6;
       if (g.measureText(text).width < b - left) this.label(text, left, AXIS - 12, width, look.soft, SMALL);
     }
     for (const t of ticks(scale, 100)) {
@@ -94,12 +107,13 @@ class Picture extends Pen {
       // If several operations fall on the same pixel, draw only one.
       if (b - (drawn.get(lane) ?? -Infinity) < 0.5 && !core.has(op)) continue;
       drawn.set(lane, b);
+      const top = lane.top + lane.height - THIN;
       g.fillStyle = op.line.op === "get" ? look.term(1) : look.term(2);
-      g.fillRect(a, lane.top, Math.max(b - a - 1, 1), lane.height);
+      g.fillRect(a, top, Math.max(b - a - 1, 1), THIN);
       // Operations that contradict each other have a frame.
-      if (core.has(op)) { g.strokeStyle = look.bad; g.lineWidth = 2.5; g.strokeRect(a, lane.top - 1, Math.max(b - a - 1, 3), lane.height + 2); }
-      if (!op.to) { g.globalAlpha = 0.4; g.fillStyle = look.hatch(g, look.ink, "/"); g.fillRect(a, lane.top, b - a, lane.height); g.globalAlpha = 1; }
-      this.label(`${op.line.op} ${op.line.key}${op.line.value === undefined ? "" : ` ${op.line.value}`}`, a + 3, lane.top + lane.height / 2 + 0.5, b - a - 6, look.oncolour, SMALL);
+      if (core.has(op)) { g.strokeStyle = look.bad; g.lineWidth = 2.5; g.strokeRect(a, top - 1, Math.max(b - a - 1, 3), THIN + 2); }
+      if (!op.to) { g.globalAlpha = 0.4; g.fillStyle = look.hatch(g, look.ink, "/"); g.fillRect(a, top, b - a, THIN); g.globalAlpha = 1; }
+      this.label(`${op.line.op} ${op.line.key}${op.line.value === undefined ? "" : ` ${op.line.value}`}`, a + 3, top + THIN / 2 + 0.5, b - a - 6, look.oncolour, SMALL);
     }
   }
 
@@ -199,27 +213,5 @@ class Picture extends Pen {
     g.beginPath();
     g.moveTo(x - 6, 0); g.lineTo(x + 6, 0); g.lineTo(x, 8);
     g.fill();
-  }
-
-  /** Draws the names of the lanes, with the state of each server at the cursor. */
-  names(): void {
-    const { g, look, app } = this;
-    g.fillStyle = look.paper;
-    g.fillRect(0, 0, GUTTER - 1, this.height);
-    g.fillStyle = look.line;
-    g.fillRect(GUTTER - 1, 0, 1, this.height);
-    g.textAlign = "left";
-    for (const { party, top, height } of this.lanes.lanes) {
-      if (typeof party === "string") { this.label(party, 8, top + height / 2, GUTTER - 14, look.soft, SMALL); continue; }
-      const now = serverAt(app.run, app.run.servers[party]!, app.step);
-      g.font = BOLD;
-      g.fillStyle = look.ink;
-      g.fillText(`server ${party}`, 8, top + 7);
-      const role = !now.alive ? (now.known ? "\u2716 crashed" : "not started") : now.frozen ? "frozen" : app.run.raft ? now.role : "running";
-      this.label(app.run.raft ? `${role}, term ${now.term}` : role, 8, top + 21, GUTTER - 12, now.role === "leader" ? look.ink : look.soft, SMALL);
-      if (now.members === undefined) continue;
-      const members = now.members ? `${now.members.includes(party) ? "in" : "not in"} {${now.members.join(",")}}` : "members not known";
-      this.label(members, 8, top + 34, GUTTER - 12, look.other, SMALL);
-    }
   }
 }

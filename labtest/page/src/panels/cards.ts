@@ -2,8 +2,8 @@
 import type { CellHit } from "../cells.ts";
 import { h } from "../dom.ts";
 import { majority, setOf } from "../members.ts";
-import type { Operation } from "../model.ts";
-import type { ServerNow } from "../moment.ts";
+import type { Activity, Operation } from "../model.ts";
+import { type ServerNow, condition } from "../moment.ts";
 import { seconds } from "../words.ts";
 
 export function serverCard(server: ServerNow, t: number): HTMLElement {
@@ -14,9 +14,20 @@ export function serverCard(server: ServerNow, t: number): HTMLElement {
   if (members !== undefined) rows.push(["members", `${setOf(members)}${members?.includes(server.number) === false ? ", without itself" : ""}`]);
   if (members) rows.push(["majority", majority(members)]);
   const role = !server.known ? "not started" : !server.alive ? "crashed" : server.frozen ? `${server.role}, frozen` : server.role;
-  return h("div", { class: "card" }, h("h2", {}, `server ${server.number} at ${seconds(t)}: ${role}`),
+  return h("div", { class: "card" }, h("h2", {}, `${server.name} at ${seconds(t)}: ${role}`),
     h("table", {}, ...rows.map(([name, value]) => h("tr", {}, h("th", {}, name), h("td", {}, String(value))))),
     h("div", { class: "fate" }, "as far as can be known from outside"));
+}
+
+/** The card of a folded group, or of a server whose terms are not shown. */
+export function conditionCard(servers: ServerNow[], t: number): HTMLElement {
+  return h("div", { class: "card" },
+    ...servers.map(s => h("h2", {}, `${s.name} at ${seconds(t)}: ${condition(s)}`)));
+}
+
+export function activityCard(lane: string, { name, from, to }: Activity): HTMLElement {
+  return h("div", { class: "card" }, h("h2", {}, `${lane}: ${name}`),
+    h("div", { class: "fate" }, `from ${seconds(from)} to ${seconds(to)}`));
 }
 
 export function operationCard({ line, from, to, value }: Operation): HTMLElement {
@@ -28,6 +39,6 @@ export function operationCard({ line, from, to, value }: Operation): HTMLElement
 
 export function cellCard({ row, cell }: CellHit): HTMLElement {
   const state = cell.kind === "snapshot" ? "in its snapshot" : `${cell.committed ? "known to be committed" : "not known to be committed"}${cell.applied ? ", applied" : ""}`;
-  return h("div", { class: "card" }, h("h2", {}, `server ${row.server.number}, index ${cell.index}`),
+  return h("div", { class: "card" }, h("h2", {}, `${row.server.name}, index ${cell.index}`),
     h("div", {}, cell.kind === "entry" ? `term ${cell.term}: ${cell.command ?? "command not known"}` : cell.kind === "unknown" ? "an entry, not known which" : ""), h("div", { class: "fate" }, state));
 }

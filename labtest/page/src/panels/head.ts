@@ -1,7 +1,7 @@
 // The top of the page: the run and its result, the rule that was broken, and the events that show it.
 import type { App } from "../app.ts";
 import { h } from "../dom.ts";
-import { seconds, stepSentence } from "../words.ts";
+import { counted, seconds, stepSentence } from "../words.ts";
 
 export function head(element: HTMLElement, app: App): void {
   const { run } = app, { head, notes } = run.log, { failure } = run;
@@ -10,7 +10,9 @@ export function head(element: HTMLElement, app: App): void {
   const lines = failure?.line.text.trim().split("\n") ?? [];
   const title = failure ? `Failed: ${lines[0] ?? ""}` : passed ? "Passed" : "How this run ended is not known";
   const rule = failure?.line.rule, { place, thread, stuck = [] } = failure?.line ?? {};
-  const where = [place && `at ${place}`, thread && `in thread ${thread}`].filter(Boolean).join(", ");
+  // In a service, a failure without a place was found by a thread of the harness.
+  const where = run.focus && !place ? ""
+    : [place && `at ${place}`, thread && `in thread ${thread}`].filter(Boolean).join(", ");
   const left = run.end?.left_out;
   const missing = [
     (left?.events ?? head.left_out) > 0 && `The first ${(left?.events ?? head.left_out).toLocaleString("en")} events were left out to keep the file small; what they led to is there.`,
@@ -18,10 +20,10 @@ export function head(element: HTMLElement, app: App): void {
   ].filter(note => note !== false);
   element.replaceChildren();
   element.append(...[
-    h("div", { class: "run" }, `${head.test}, seed ${head.seed}${head.time === "real" ? ", in real time" : ""}, ${run.servers.length} servers, ${seconds(run.duration)}${failure ? `, failed at ${seconds(failure.moment.t)}` : ""}`),
+    h("div", { class: "run" }, `${head.test}, seed ${head.seed}${head.time === "real" ? ", in real time" : ""}, ${counted(run.servers.length, "server")}, ${seconds(run.duration)}${failure ? `, failed at ${seconds(failure.moment.t)}` : ""}`),
     h("h1", {}, title),
     rule !== undefined && h("p", {}, h("b", {}, `Rule ${rule}: `), `${failure?.line.says ?? ""} `,
-      h("span", { class: "soft" }, `(${failure?.line.paper ?? ""}; docs/rules/${rule}.md tells the usual causes)`)),
+      h("span", { class: "soft" }, `(${failure?.line.paper ? `${failure.line.paper}; ` : ""}docs/rules/${rule}.md tells the usual causes)`)),
     where !== "" && h("p", { class: "soft" }, where),
     failure && failure.evidence.length > 0 && h("div", { id: "evidence" }, "Seen in:", ...failure.evidence.map((step, i) =>
       h("button", { class: "chip", click: () => app.moveTo(step) }, h("b", {}, `${i + 1} `), `event ${run.numbers[step]}, ${seconds(run.times[step]!)}  ${stepSentence(run, step)}`))),

@@ -4,8 +4,8 @@ import type { App } from "../app.ts";
 import { above } from "../changes.ts";
 import { h } from "../dom.ts";
 import { memberEvents } from "../members.ts";
-import type { Run } from "../model.ts";
-import { seconds, stepSentence } from "../words.ts";
+import { type Run, linesOf } from "../model.ts";
+import { seconds, short, stepSentence } from "../words.ts";
 
 const HIGH = 19;
 
@@ -22,25 +22,34 @@ export function rowsOf(run: Run, wanted: Wanted, steps: readonly number[]): Row[
     const note = line.target === "note";
     if (!note && level > wanted.level) continue;
     if (wanted.server !== undefined && line.server !== wanted.server) continue;
-    const who = line.server === undefined ? line.thread : `S${line.server}`;
+    const who = line.server === undefined ? line.thread : short(run, line.server);
     add({ step: moment.step, t: moment.t, server: line.server, look: note ? "note" : LEVELS[level] ?? "info", text: `${who} ${note ? "\u270e" : line.level.toLowerCase()} ${line.text.replaceAll("\n", " \u21b5 ")}` });
   }
   if (wanted.server === undefined) for (const { title, moment } of run.phases) add({ step: moment.step, t: moment.t, server: undefined, look: "phase", text: `\u25b8 ${title}` });
   for (const { step, server, text } of memberEvents(run)) {
     if (wanted.server === undefined || server === wanted.server) add({ step, t: run.times[step]!, server, look: "members", text: `\u25c6 ${text}` });
   }
+  for (const [lane, all] of run.activities) {
+    if (wanted.server !== undefined && lane !== wanted.server) continue;
+    for (const { step, from, name } of all) {
+      add({ step, t: from, server: undefined, look: "event", text: `${short(run, lane)}: ${name}` });
+    }
+  }
   if (run.failure) add({ step: run.failure.moment.step, t: run.failure.moment.t, server: undefined, look: "failure", text: `\u2716 ${run.failure.line.text.split("\n", 1)[0]}` });
   if (wanted.events) {
-    const concerned = new RegExp(`\\b(S|server )${wanted.server}\\b`);
+    const concerns = (step: number) =>
+      run.about.get(step)?.some(m => m.from === wanted.server || m.to === wanted.server)
+      ?? linesOf(run, step)
+        .some(line => line.kind !== "line" && "server" in line && line.server === wanted.server);
     const listed = new Set(run.requests.map(request => request.moment.step));
     for (const step of steps) {
       const text = stepSentence(run, step);
       if (listed.has(step) || text === "" || text.startsWith("the test:") || text.startsWith("FAILURE")) continue;
-      if (wanted.server !== undefined && !concerned.test(text)) continue;
+      if (wanted.server !== undefined && !concerns(step)) continue;
       add({ step, t: run.times[step]!, server: undefined, look: "event", text });
     }
   }
-  return rows.sort((a, b) => a.step - b.step);
+  return rows.sort((a, b) => a.step - b.step || a.t - b.t);
 }
 
 
@@ -58,6 +67,7 @@ export class List {
   private readonly count: HTMLElement;
   readonly search: HTMLInputElement;
   private step = -1;
+  private height = 0;
 
   constructor(element: HTMLElement, private readonly app: App) {
     const { run } = app;
@@ -68,7 +78,7 @@ export class List {
       return made;
     };
     this.level = select("least level of log lines", LEVELS.map((name, i) => [String(i), i === 0 ? "errors only" : i === 4 ? "all levels" : `${name} and above`]), v => app.setLines({ level: Number(v) }));
-    this.server = select("whose log lines", [["", "all servers"], ...run.servers.map((s): [string, string] => [String(s.number), `server ${s.number}`])], v => app.setLines({ server: v === "" ? undefined : Number(v) }));
+    this.server = select("whose log lines", [["", "all servers"], ...run.servers.map((s): [string, string] => [String(s.number), s.name])], v => app.setLines({ server: v === "" ? undefined : Number(v) }));
     this.search = h("input", { type: "search", placeholder: "search (/)", "aria-label": "search the lines", input: () => { app.setLines({ text: this.search.value }); this.refill(); } });
     const events = h("input", { type: "checkbox", change: () => { this.events = events.checked; this.refill(); } });
     events.checked = this.events;
@@ -95,10 +105,11 @@ export class List {
     this.follow();
   }
 
-  /** Scrolls to the cursor's line if the cursor has moved. Reads the layout before changing it. */
+  /** Scrolls to the cursor's line if the cursor or the height has changed. Reads the layout first. */
   follow(): void {
     const { clientHeight } = this.scroller;
-    if (this.step !== this.app.step) {
+    if (this.step !== this.app.step || this.height !== clientHeight) {
+      this.height = clientHeight;
       // A list without a layout cannot be scrolled yet, so try again next time.
       this.step = clientHeight === 0 ? -1 : this.app.step;
       const at = Math.max(0, above(this.steps, this.app.step) - 1) * HIGH, top = this.scroller.scrollTop;

@@ -1,0 +1,47 @@
+// Draws the names of groups and lanes, with the state of each server at the cursor.
+import { GUTTER, HEADING } from "../lanes.ts";
+import type { Group } from "../model.ts";
+import { condition, serverAt } from "../moment.ts";
+import { counted } from "../words.ts";
+import { Pen } from "./pen.ts";
+import { BOLD, SMALL } from "./theme.ts";
+
+const ROOM = GUTTER - 12;
+
+export class NamePen extends Pen {
+  names(): void {
+    const { g, look } = this;
+    g.fillStyle = look.paper;
+    g.fillRect(0, 0, GUTTER - 1, this.height);
+    g.fillStyle = look.line;
+    g.fillRect(GUTTER - 1, 0, 1, this.height);
+    for (const { group, top, height, folded } of this.lanes.groups) {
+      g.fillStyle = look.accent;
+      g.fillRect(0, top, 3, height);
+      const name = `${folded ? "\u25b8" : "\u25be"} ${group.name}`;
+      this.label(name, 8, top + HEADING / 2 - 1, ROOM, look.accent, BOLD);
+    }
+    for (const { party, top, height, group } of this.lanes.lanes) {
+      if (group) this.folded(group, top);
+      else if (typeof party === "number") this.server(party, top);
+      else this.label(party, 8, top + height / 2, ROOM, look.ink, SMALL);
+    }
+  }
+
+  private folded({ servers }: Group, top: number): void {
+    const down = servers.filter(server => !server.alive.at(this.app.step)).length;
+    const text = counted(servers.length, "server") + (down > 0 ? `, ${down} down` : "");
+    this.label(text, 8, top + 21, ROOM, this.look.soft, SMALL);
+  }
+
+  private server(number: number, top: number): void {
+    const { look, app } = this, now = serverAt(app.run, app.run.servers[number]!, app.step);
+    this.label(now.name, 8, top + 7, ROOM, look.ink, BOLD);
+    const state = condition(now) + (now.raft && app.showsRaft ? `, term ${now.term}` : "");
+    this.label(state, 8, top + 21, ROOM, now.role === "leader" ? look.ink : look.soft, SMALL);
+    if (now.members === undefined) return;
+    const members = now.members
+      && `${now.members.includes(number) ? "in" : "not in"} {${now.members.join(",")}}`;
+    this.label(members ?? "members not known", 8, top + 34, ROOM, look.other, SMALL);
+  }
+}

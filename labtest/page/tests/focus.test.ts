@@ -1,0 +1,80 @@
+// Tests what a lab adds to its log: cast, activities, and the focus of a failure.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { App } from "../src/app.ts";
+import { firstFolds } from "../src/folds.ts";
+import { lanesOf } from "../src/lanes.ts";
+import { parse } from "../src/log.ts";
+import { modelOf } from "../src/model.ts";
+import { condition, serverAt } from "../src/moment.ts";
+import { gist, stepSentence } from "../src/words.ts";
+import { Script, lostShard, votedTwice } from "./script.ts";
+
+const runOf = (script: Script) => modelOf(parse(script.text));
+
+test("a server has the name that its lab gives it, and a role only with a Raft", () => {
+  const run = runOf(lostShard());
+  assert.equal(stepSentence(run, 0), "configuration store starts");
+  const conditions = run.servers.map(server => condition(serverAt(run, server, run.focus!.step)));
+  assert.deepEqual(conditions, ["running", "leader", "follower", "leader", "follower"]);
+});
+
+test("the servers of a group lie together, and share a lane when it is folded", () => {
+  const run = runOf(new Script(3, { cast: ["a", "b", "a"].map(group => ({ name: "x", group })) }).end());
+  assert.deepEqual(lanesOf(run, [], 400).lanes.map(lane => lane.party), [0, 2, 1]);
+  const { of, lanes } = lanesOf(run, [], 400, new Set([0]));
+  assert.deepEqual([0, 1, 2].map(server => lanes.indexOf(of.get(server)!)), [0, 1, 0]);
+});
+
+test("an activity lasts until the next one of its lane", () => {
+  const s = new Script(1).line("activity", { lane: "lock", name: "held" });
+  for (const name of ["map 1", "map 2", null]) s.wait(10).line("activity", { server: 0, name });
+  const run = runOf(s.wait(10).end());
+  const bars = [...run.activities].flatMap(([lane, all]) => all.map(a => [lane, a.name, a.from, a.to]));
+  assert.deepEqual(bars, [["lock", "held", 0, 40], [0, "map 1", 10, 20], [0, "map 2", 20, 30]]);
+  assert.deepEqual(run.topics, ["lock"]);
+});
+
+test("Raft is folded unless it is at fault", () => {
+  const folds = (script: Script) => [...firstFolds(runOf(script))];
+  assert.deepEqual(folds(lostShard()), ["raft", 0, 1, "repeats", "unrelated"]);
+  assert.deepEqual(folds(lostShard({ focus: { raft: true } })), []);
+  assert.deepEqual(folds(votedTwice()), []);
+});
+
+test("a call with another answer is no repeat", () => {
+  const s = new Script(1);
+  const calls = ["No", "No", "Yes", "No"].map(answer => s.call("clerk 0", 0, "get", "Get", answer));
+  s.line("failure", { text: "hangs", focus: { repeats: [{ call: calls[0], times: 3 }] } });
+  assert.deepEqual([...runOf(s).focus!.repeats.keys()], [calls[1], calls[3]]);
+});
+
+test("a late request is listed where it arrived", () => {
+  const s = new Script(1), late = s.send("clerk 0", 0, "put");
+  const calls = [late.call, s.call("clerk 1", 0, "put", "Put", "Ok")];
+  s.deliver(late).line("failure", { text: "wrong", focus: { calls } });
+  assert.deepEqual(runOf(s).focus!.trail.map(request => request.from), ["clerk 1", "clerk 0"]);
+});
+
+test("a caption names the procedure once, and skips the id of a request", () => {
+  const s = new Script(1);
+  for (const text of ["GetArgs(1)", '"k"', "Request { id: Id { seq: 1 }, op: Get }"]) {
+    s.send(0, 0, "get", { text });
+  }
+  assert.deepEqual(runOf(s).messages.map(gist), ["GetArgs(1)", 'get "k"', "get \u2026 op: Get"]);
+});
+
+test("a damaged cast or focus does not hide the failure", () => {
+  for (const focus of [{ calls: "all" }, { repeats: [null] }, { subject: 3 }]) {
+    const run = runOf(lostShard({ focus }));
+    assert.ok(run.failure && !run.focus);
+    assert.match(run.log.notes.join(), /focus .* could not be read/);
+  }
+  assert.equal(runOf(new Script(1, { cast: [null] })).servers[0]!.name, "server 0");
+});
+
+test("a focus may name calls and an event that the log has left out", () => {
+  const app = new App(runOf(lostShard({ focus: { event: 0, calls: [99_999], repeats: [] } })));
+  assert.deepEqual([app.step, app.run.focus!.trail], [0, []]);
+  assert.ok(app.view.from <= app.u && app.u <= app.view.to);
+});
