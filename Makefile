@@ -3,7 +3,7 @@ CARGO ?= cargo
 # These crates build only on Linux: the grader's jail needs it, and the checks of the documentation need the grader.
 LINUX_ONLY := labgrade labdocs
 # The tests of the other crates here need virtual time or signals.
-TESTED_ON_LINUX := $(LINUX_ONLY) labsim labcluster labkit labtest raft-labs
+TESTED_ON_LINUX := $(LINUX_ONLY) labsim labcluster labkit labswarm labtest raft-labs
 ifneq ($(if $(filter Windows_NT,$(OS)),Windows,$(shell uname -s)),Linux)
 SKIPPED := $(TESTED_ON_LINUX)
 endif
@@ -14,7 +14,7 @@ PYTHON_FILES = $(shell git ls-files '*.py'; git grep -l '^.!/usr/bin/env python'
 with = @if command -v $(1) >/dev/null; then $(MAKE) --no-print-directory $(2); \
     else echo 'SKIPPED: `make $(2)` needs $(1)' >&2; [ -z "$(NO_SKIP)" ]; fi
 
-.PHONY: check_solutions lint generate costs check_browser check_debugger check_workflows lint_python type_check_python
+.PHONY: pairs check_solutions lint generate costs check_browser check_debugger check_workflows lint_python type_check_python
 .PHONY: help test test_fresh test_real seeds mutants check_patches check_mutants page check_page screenshots measure_page check_docs sentences steps check_steps recording recording_serve mdbook book site starter check check_layout check_handout check_attacks check_class check_packages check_aarch64 check_targets fix bench bench_growth bench_labs bench_peers bench_stores check_store fuzz_store bench_first_result bench_edit_and_test bench_recording package check_update
 
 help: ## this list
@@ -38,6 +38,10 @@ test_real: ## every test of the labs in real time: some minutes
 
 seeds: ## N=1000: runs the labs' tests, each with N seeds
 	LAB_RUNS=$(or $(N),1000) $(CARGO) test -- $(addprefix _,$(shell git grep -h '^parts' -- '*/lab.toml' | tr -cs '0-9A-Z' ' '))
+
+pairs: ## TEST=mixed_faults_3B N=50: how often each pair of faults and operations met in a test, rarest first
+	@LAB_LOG=labtest::pairs=trace LAB_RUNS=$(or $(N),50) $(CARGO) test --quiet $(or $(TEST),mixed_faults_3B) -- --nocapture 2>&1 | \
+	    awk -F'|' '/labtest::pairs/ { met[$$2] += $$3 } END { for (pair in met) print met[pair], pair }' | sort -n | grep .
 
 mutants: ## the kill matrix: which test objects first to each known bug
 	$(CARGO) run -q -p labgrade -- mutants --markdown docs/kill-matrix.md

@@ -10,6 +10,9 @@ use rand::seq::{IndexedRandom, IteratorRandom};
 
 use crate::config::{Config, members_test};
 
+/// The lengths of the storms. The shortest is one fault and one request, which meet a leader that is ready.
+const STORMS_MS: [u64; 10] = [0, 0, 0, 0, 200, 0, 0, 0, 0, 2000];
+
 #[test]
 fn random_changes_2E() {
     members_test(3, 5, |cfg| {
@@ -26,12 +29,15 @@ fn random_changes_unreliable_2E() {
 
 fn churn(cfg: &Config, faults: Faults) {
     let mut swarm = cfg.swarm();
-    swarm.action("add or remove a server", |moment| {
-        ask_leader(cfg, moment, |leader, other| resize(cfg, leader, other))
+    swarm.action("add a server", |moment| ask_leader(cfg, moment, |leader, other| add(cfg, leader, other)));
+    swarm.action("remove a follower", |moment| {
+        ask_leader(cfg, moment, |leader, other| {
+            other != leader && cfg.try_change(leader, Remove(other)).is_ok()
+        })
     });
     swarm.action("remove the leader", |moment| {
         ask_leader(cfg, moment, |leader, other| match cfg.members(leader).len() {
-            ..3 => cfg.try_change(leader, Add(other)).is_ok(),
+            ..3 => add(cfg, leader, other),
             _ => cfg.try_change(leader, Remove(leader)).is_ok(),
         })
     });
@@ -43,9 +49,10 @@ fn churn(cfg: &Config, faults: Faults) {
         ask_leader(cfg, moment, |_, _| false);
         server.is_some()
     });
-    for round in swarm.rounds(6) {
+    for round in swarm.rounds(30) {
+        cfg.agree(&format!("before round {round}"));
         cfg.set_faults(faults.clone());
-        swarm.storm(Duration::from_secs(2));
+        swarm.storm(Duration::from_millis(STORMS_MS[round as usize % STORMS_MS.len()]));
         cfg.wait_for_resignations(&swarm.awake());
         let possible = cfg.possible_configurations();
         let core = swarm.keep_core(|core| {
@@ -71,7 +78,9 @@ fn ask_leader(cfg: &Config, moment: Moment<'_>, request: impl Fn(usize, usize) -
     leaders.into_iter().choose(moment.random).is_some_and(|leader| request(leader, other))
 }
 
-fn resize(cfg: &Config, leader: usize, server: usize) -> bool {
-    let is_member = cfg.members(leader).contains(&server);
-    server != leader && cfg.try_change(leader, if is_member { Remove(server) } else { Add(server) }).is_ok()
+/// Asks a leader to add the next server from `first` on that is not a member.
+fn add(cfg: &Config, leader: usize, first: usize) -> bool {
+    let members = cfg.members(leader);
+    let spare = cfg.all().skip(first).chain(cfg.all()).find(|server| !members.contains(server));
+    cfg.try_change(leader, Add(spare.unwrap_or(first))).is_ok()
 }

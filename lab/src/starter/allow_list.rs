@@ -45,6 +45,7 @@ const KEPT_BACK: &[&str] = &[
     "labsim/tests/",
     "labtest/cluster/tests/",
     "labtest/kit/tests/",
+    "labtest/swarm/tests/",
     "labtest/tests/",
     "linearizability/tests/",
 ];

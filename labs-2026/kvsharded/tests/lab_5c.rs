@@ -160,7 +160,7 @@ fn compete_at_random(controller: &mut TestController, random: &mut StdRng) {
 #[test]
 fn all_at_once_5C() {
     sharded_test(Net::Near, 3, SNAPSHOTS, |cfg| {
-        let mut swarm = cfg.swarm();
+        let mut swarm = cfg.swarm(3);
         (0..3).for_each(|_| _ = swarm.client((cfg.clone(), cfg.controller()), RIVAL_OPERATIONS));
         swarm.rounds(3).for_each(|_| swarm.round(STORM));
         cfg.ask_all_replicas();

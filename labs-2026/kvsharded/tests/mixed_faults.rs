@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
-use kvsharded::Gid;
+use kvsharded::{Gid, SHARDS};
 use labkit::mixed_faults::STORM;
 use labswarm::{Operation, warn_of_growth};
 use rand::RngExt;
 
 use crate::config::{Config, Net, SNAPSHOTS, members, random_successor, server_names, sharded_test};
+use crate::load::Keys;
 
 /// Time after which clerks that have not finished count as stuck. It leaves them enough of their 30 s to go on.
 const STUCK: Duration = Duration::from_secs(10);
@@ -48,11 +49,11 @@ fn mixed_faults_5A() {
     sharded_test(Net::Near, 5, SNAPSHOTS, |cfg| {
         cfg.start_group(4);
         cfg.start_group_as(TWIN, 4);
-        let mut swarm = cfg.swarm();
+        let mut swarm = cfg.swarm(3);
         cfg.change(&cfg.latest().join(4, server_names(4)).expect("the id is free"));
         let controller = swarm.client(cfg.clone(), &[CHANGE, RETURN]);
         let has_group_4 = || cfg.latest().groups.contains_key(&4);
-        for _ in swarm.rounds(2) {
+        for _ in swarm.rounds(3) {
             swarm.storm(STORM);
             swarm.keep_majorities();
             swarm.wait_for_client(controller);
@@ -81,9 +82,10 @@ fn mixed_faults_5A() {
 #[test]
 fn mixed_faults_5B() {
     sharded_test(Net::Near, 3, SNAPSHOTS, |cfg| {
-        let mut swarm = cfg.swarm();
+        let mut swarm = cfg.swarm(1);
         swarm.client(cfg.clone(), &[ABANDONED_CHANGE]);
-        swarm.round(STORM);
-        cfg.ask_all_replicas();
+        swarm.round(STORM / 2);
+        let mut clerk = cfg.clerk();
+        (0..SHARDS).for_each(|shard| drop(clerk.get(&Keys::first_of(shard))));
     });
 }

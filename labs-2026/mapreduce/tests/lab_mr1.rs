@@ -233,7 +233,7 @@ fn all_faults_MR1() {
         let tasks = Vec::from_iter((0..INPUTS).map(Point::Map).chain((0..N_REDUCE).map(Point::Reduce)));
         // Each stall costs many seconds, so most steps of a storm plan none.
         let draw = |points: &[Point], random: &mut StdRng| {
-            points.choose(random).copied().filter(|_| random.random_ratio(1, 8))
+            points.choose(random).copied().filter(|_| random.random_ratio(1, 10))
         };
         let stall = |points: &[Point], random: &mut StdRng| {
             let time = random.random_range(Duration::ZERO..20 * SECOND);
@@ -243,15 +243,23 @@ fn all_faults_MR1() {
         };
         let mut swarm = job.swarm();
         swarm.action("stalls in tasks", |moment| stall(&tasks, moment.random));
-        swarm.action("stalls in files", |moment| stall(&[Point::Read, Point::Write], moment.random));
+        swarm.action("stalls in files", |moment| {
+            stall(&[Point::Read, Point::Write, Point::Rename], moment.random)
+        });
         swarm.action("a task that is always slow", |moment| {
             draw(&tasks, moment.random)
                 .inspect(|&task| plan(&|stalls| stalls.slow_task = Some(task)))
                 .is_some()
         });
-        for _ in swarm.rounds(3) {
-            swarm.finish();
-            swarm.storm(8 * SECOND);
+        // Faults among the map tasks delay the reduce tasks until the storms are over.
+        if job.rng("start").random() {
+            job.wait_for(Point::Reduce(0), 1);
+        }
+        for round in swarm.rounds(4) {
+            if round > 0 {
+                swarm.finish();
+            }
+            swarm.storm(4 * SECOND);
         }
         plan(&|stalls| stalls.once.clear());
         swarm.keep_core(|workers| workers.len() >= 2);

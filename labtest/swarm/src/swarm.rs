@@ -14,8 +14,8 @@ use crate::links::Message;
 use crate::mix::{Feature, Mix};
 use crate::nemesis::Nemesis;
 
-/// A storm has this many steps. Each may execute an action.
-const STEPS: u32 = 50;
+/// The mean time between two steps of a storm. Each step executes an action.
+const STEP: Duration = Duration::from_millis(50);
 
 /// The numbers of faults from which a storm draws its mean.
 const FAULTS_PER_STORM: [u32; 3] = [2, 5, 10];
@@ -103,7 +103,8 @@ impl<'a, N: Node> Swarm<'a, N> {
         self.finish();
     }
 
-    /// Draws a mix, and applies it for `length`. The last faults then stay in force, and the clients keep working.
+    /// Draws a mix, and applies it for `length`. It ends with one more fault and one more action. The last faults
+    /// stay in force, and the clients keep working.
     pub fn storm(&mut self, length: Duration) {
         if self.storms == 0 {
             self.mix.declare(self.actions.iter().map(|action| action.0).collect());
@@ -118,9 +119,11 @@ impl<'a, N: Node> Swarm<'a, N> {
         let end = self.run.elapsed() + length;
         while self.run.elapsed() < end {
             let next_end = self.nemesis.end_expired().saturating_sub(self.run.elapsed());
-            let pause = self.random.random_range(Duration::ZERO..=2 * length / STEPS).min(next_end);
+            let pause = self.random.random_range(Duration::ZERO..=2 * STEP).min(next_end);
             let trigger = self.run.wait_until(pause, || links.take_trigger());
-            if trigger.is_some() || !strikes_at_messages && self.random.random_ratio(faults, STEPS) {
+            let is_due =
+                !strikes_at_messages && self.random.random_range(Duration::ZERO..length) < faults * STEP;
+            if trigger.is_some() || is_due {
                 self.strike(trigger, length);
             }
             self.act();

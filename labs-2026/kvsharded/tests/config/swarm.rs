@@ -15,13 +15,13 @@ use crate::load::Keys;
 const GROUPS: [Gid; 3] = [1, 2, 3];
 
 impl Config {
-    /// Starts the groups 2 and 3, and returns an engine with three clerks. The test adds the controllers.
-    pub(crate) fn swarm(&self) -> Swarm<'_, Server> {
+    /// Starts the groups 2 and 3, and returns an engine with this many clerks. The test adds the controllers.
+    pub(crate) fn swarm(&self, clerks: usize) -> Swarm<'_, Server> {
         GROUPS[1..].iter().for_each(|&gid| self.start_group(gid));
         let mut swarm = Swarm::new(self, self.cluster(), Fault::USUAL);
         swarm.spare(STORE);
         let keys = Vec::from_iter((0..SHARDS).map(Keys::first_of));
-        for cfg in vec![self.clone(); 3] {
+        for cfg in vec![self.clone(); clerks] {
             swarm.client(Client::new(&keys, move || cfg.clerk()), VERSIONED_OPERATIONS);
         }
         swarm.action("late copies of a controller's calls", |moment| {

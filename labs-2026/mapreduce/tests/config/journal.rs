@@ -21,6 +21,8 @@ pub(crate) enum Point {
     Read,
     /// In a write, after the first piece.
     Write,
+    /// Just after a rename.
+    Rename,
 }
 
 /// The fate of a worker at a point.
@@ -114,6 +116,7 @@ impl fmt::Display for Point {
             Point::Reduce(task) => write!(f, "reduce task {task}"),
             Point::Read => f.write_str("a read of an intermediate file"),
             Point::Write => f.write_str("a write"),
+            Point::Rename => f.write_str("the return from a rename"),
         }
     }
 }

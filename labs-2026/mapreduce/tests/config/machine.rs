@@ -190,7 +190,7 @@ impl FileSystem for Machine {
         self.check_is_scratch(from, "renamed");
         let Some(task) = task_of_output(to) else {
             self.check_is_scratch(to, "replaced");
-            return self.access(|state| state.store.rename(from, to));
+            return self.access(|state| state.store.rename(from, to)).map(|()| self.reach(Point::Rename));
         };
         let bytes = self.access(|state| {
             state.store.rename(from, to)?;
@@ -199,6 +199,7 @@ impl FileSystem for Machine {
         if let Err(what) = self.shared.workload.check_output(task, &bytes) {
             self.fail(&format!("renamed {from:?} to {to}, which {what}"));
         }
+        self.reach(Point::Rename);
         Ok(())
     }
 
