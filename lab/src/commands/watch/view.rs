@@ -221,7 +221,8 @@ fn without_links(text: &str, guides: &str) -> String {
 fn about(report: &FailedTest) -> String {
     let FirstFailure { failure, place, .. } = &report.first;
     let rule = failure.rule.as_ref().map(|rule| format!("rule: docs/rules/{rule}.md\n"));
-    let place = place.as_ref().map(|place| format!("at {place}\n"));
+    let place = place.as_ref().filter(|place| !labrecord::is_in_harness(place));
+    let place = place.map(|place| format!("at {place}\n"));
     let replay = format!("cargo lab replay {} {}", report.test, failure.seed);
     rule.unwrap_or_default() + &place.unwrap_or_default() + &replay
 }
