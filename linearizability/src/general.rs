@@ -126,10 +126,13 @@ impl<M: Model> ModelProcedure<'_, M> {
             partition: self.part.name().to_string(),
             title: "no order explains it".into(),
             sentence: format!(
-                "no order explains {} {}'s \"{answer}\": after {} operations in a valid order, {state}",
+                "no order explains {} {}'s \"{answer}\": after {} in a valid order, {state}",
                 self.part.who(),
                 op.client,
-                stuck.partial.len(),
+                match stuck.partial.len() {
+                    1 => "1 operation".to_owned(),
+                    count => format!("{count} operations"),
+                },
             ),
             core: core.into_iter().map(|op| self.part.id(op)).collect(),
             core_is_minimal,

@@ -8,7 +8,7 @@ use labswarm::Moment;
 use rand::RngExt;
 use rand::seq::{IndexedRandom, IteratorRandom};
 
-use crate::config::{Config, members_test};
+use crate::config::{Config, HEARTBEATS, members_test};
 
 /// The lengths of the storms. The shortest is one fault and one request, which meet a leader that is ready.
 const STORMS_MS: [u64; 10] = [0, 0, 0, 0, 200, 0, 0, 0, 0, 2000];
@@ -61,6 +61,12 @@ fn churn(cfg: &Config, faults: Faults) {
                 .all(|members| 2 * core.iter().filter(|it| members.contains(it)).count() > members.len())
         });
         cfg.agree_among(&core, &format!("end of round {round}"));
+        if core.len() < cfg.all().len() && round % 2 == 0 {
+            cfg.phase("the leader gets a request after the faults have lasted for an election timeout");
+            cfg.sleep(2 * HEARTBEATS);
+            swarm.act();
+            cfg.wait_for_resignations(&swarm.awake());
+        }
         swarm.finish();
     }
     cfg.agree("by all members");

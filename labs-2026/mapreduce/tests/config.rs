@@ -7,6 +7,7 @@ mod journal;
 mod machine;
 mod probe;
 mod shared;
+mod stale_replies;
 mod store;
 mod workload;
 
@@ -24,6 +25,7 @@ use rand::rngs::StdRng;
 pub(crate) use journal::{Event, Fate, Point};
 use machine::{Machine, TaskEnds};
 use shared::Shared;
+use stale_replies::StaleReplies;
 pub(crate) use workload::{INPUTS, N_REDUCE, Workload};
 
 const COORDINATOR: usize = 0;
@@ -168,19 +170,27 @@ impl Job {
         swarm
     }
 
-    /// Waits until the coordinator says that the job is done.
+    /// Counts the replies that do not arrive from now on.
+    pub(crate) fn watch_stale_replies(&self) -> Arc<StaleReplies> {
+        let replies = Arc::new(StaleReplies::default());
+        self.cluster.network().observe(replies.clone());
+        replies
+    }
+
+    /// Fails unless the coordinator has said that the job is done, for which the test has `waited`.
     #[track_caller]
-    pub(crate) fn wait_for_end(&self) {
-        self.check(self.is_done_within(PATIENCE), || {
+    pub(crate) fn check_is_done(&self, waited: Duration) {
+        self.check(self.is_done_within(Duration::ZERO), || {
             let why = self.shared.check_outputs().err().unwrap_or("the output is complete".into());
-            format!("`done` is still false after {} s: {why}", PATIENCE.as_secs())
+            format!("`done` is still false after {} s: {why}", waited.as_secs())
         });
     }
 
     /// Waits until the job is done and all workers have returned, and checks the output.
     #[track_caller]
     pub(crate) fn finish(&self) {
-        self.wait_for_end();
+        self.is_done_within(PATIENCE);
+        self.check_is_done(PATIENCE);
         self.phase("the job is done, and the workers return");
         self.calm();
         let stalls = self.shared.state(|state| state.journal.end_of_stalls()).saturating_sub(self.elapsed());

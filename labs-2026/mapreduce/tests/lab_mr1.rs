@@ -263,21 +263,31 @@ fn all_faults_MR1() {
         }
         plan(&|stalls| stalls.once.clear());
         swarm.keep_core(|workers| workers.len() >= 2);
-        // Each lost reply costs 10 s, so no time limit would be safe with random loss.
-        job.set_faults(Faults::reliable());
-        let (since, slow_task) = (job.elapsed(), shielded(|| stalls.lock().slow_task));
-        if !job.is_done_within(FAULTY_TIME) {
-            let attempts =
-                job.history().into_iter().filter(|it| Some(it.point) == slow_task && it.at > since);
-            if attempts.count() >= 3 {
-                job.warn(
-                    "a task that always takes 12 s runs again and again: accept the report of a late attempt",
-                );
-            }
-            job.calm();
+        if ends_with_few_workers(job, shielded(|| stalls.lock().slow_task)) {
+            swarm.finish();
+            job.finish();
         }
-        job.wait_for_end();
-        swarm.finish();
-        job.finish();
     });
+}
+
+/// Waits for the end of the job. Returns false, after a warning, if a design that the guide allows has used up the time.
+fn ends_with_few_workers(job: &Job, slow_task: Option<Point>) -> bool {
+    // Each lost reply costs 10 s, so no time limit would be safe with random loss.
+    job.set_faults(Faults::reliable());
+    let since = job.elapsed();
+    if job.is_done_within(FAULTY_TIME) {
+        return true;
+    }
+    let attempts = job.history().into_iter().filter(|it| Some(it.point) == slow_task && it.at > since);
+    if attempts.count() >= 3 {
+        job.warn("a task that always takes 12 s runs again and again: accept the report of a late attempt");
+    }
+    job.calm();
+    let stale_replies = job.watch_stale_replies();
+    if !job.is_done_within(35 * SECOND) && stale_replies.count() > 0 {
+        job.warn("the coordinator gives tasks to calls whose workers no longer wait: answer each call within a second");
+        return false;
+    }
+    job.check_is_done(job.elapsed() - since);
+    true
 }

@@ -159,7 +159,8 @@ impl<'a, N: Node> Swarm<'a, N> {
         }
     }
 
-    fn act(&mut self) {
+    /// Executes one action of the present mix.
+    pub fn act(&mut self) {
         let Some((name, action)) = self.mix.choose(&self.actions, |action| action.0, &mut self.random) else {
             return;
         };
