@@ -3,6 +3,8 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::fs;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -262,4 +264,24 @@ fn a_late_request_is_not_crowded_out_by_later_calls() {
         (0..100).for_each(|_| _ = busy.increment());
         cfg.testbed.fail("it is wrong");
     });
+}
+
+#[test]
+fn the_event_log_says_where_the_page_opens_and_what_repeats() {
+    fn log_of<F: FnOnce(&Run) + Send + 'static>(test: F) -> String {
+        let files = Path::new(env!("CARGO_TARGET_TMPDIR")).join("focus");
+        let report = labtest::objection(TestName::of::<F>(), Some(files), test).expect("the test passed");
+        let path = report.lines().find_map(|line| line.strip_prefix("event by event: "));
+        fs::read_to_string(path.expect(&report)).expect("the log was written")
+    }
+    let log = log_of(|run| {
+        let cfg = Config::new(run, Setup::new(1, Net::Near), true);
+        let client = CounterClient::new(cfg.testbed.clerk_host(&[0]).into_clients().remove(0));
+        (0..30).for_each(|_| _ = client.increment(&7).wait());
+        cfg.testbed.fail("it is wrong");
+    });
+    let (_, focus) = log.split_once(r#""focus":"#).expect(&log);
+    for part in [r#""event":"#, r#""times":30"#, r#""raft":false"#] {
+        assert!(focus.contains(part), "{part} is missing in: {focus}");
+    }
 }
