@@ -6,7 +6,7 @@ use labtest::{Cluster, Node, Run};
 
 /// The operations before each measurement. The first batch fills buffers and caches. Each later one more than doubles
 /// the total, so that a collection which keeps everything has to grow in each.
-const BATCHES: [usize; 3] = [30, 60, 120];
+const BATCHES: [usize; 4] = [30, 60, 120, 240];
 
 /// Bytes for each operation, on all servers together, from which growth counts. Three replicas that keep an id need more.
 const BYTES_MIN: usize = 20;
@@ -18,7 +18,7 @@ const SETTLE: Duration = Duration::from_millis(7200);
 const LAST_BATCH: Duration = Duration::from_secs(80);
 
 /// Repeats an `operation` that adds nothing to the service's data, and warns if the heap or the snapshots grow in each
-/// of two batches. Servers with a log must make snapshots. Only virtual time measures the heap, so in real time this does
+/// of three batches. Servers with a log must make snapshots. Only virtual time measures the heap, so in real time this does
 /// nothing.
 pub fn warn_of_growth<N: Node>(run: &Run, cluster: &Cluster<N>, mut operation: impl FnMut()) {
     if labtest::heap_bytes().is_none() {
