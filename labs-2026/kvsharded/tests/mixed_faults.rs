@@ -10,7 +10,8 @@ use rand::RngExt;
 use crate::config::{Config, Net, SNAPSHOTS, members, random_successor, server_names, sharded_test};
 use crate::load::Keys;
 
-/// Time after which clerks that have not finished count as stuck. It leaves them enough of their 30 s to go on.
+/// Time after which clerks that have not finished count as stuck. It leaves them enough of their 30 s to go
+/// on.
 const STUCK: Duration = Duration::from_secs(10);
 
 const CHANGE: Operation<Config> =
@@ -61,8 +62,8 @@ fn mixed_faults_5A() {
             if !swarm.clients_finish_within(STUCK) && has_group_4() {
                 remove_group_4(cfg);
                 cfg.warn(
-                    "a clerk was stuck for 10 s after a group's id had returned with other servers: take the servers \
-                     from the current configuration",
+                    "a clerk was stuck for 10 s after a group's id had returned with other servers: take \
+                     the servers from the current configuration",
                 );
             }
             swarm.finish();

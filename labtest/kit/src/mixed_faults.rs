@@ -97,8 +97,8 @@ pub const VERSIONED_OPERATIONS: &[Operation<Client<versioned::TestClerk>>] = &[
     }),
 ];
 
-/// Three clerks work on a replicated store in rounds of mixed faults. Each replica is then asked for all keys, and waste
-/// is measured. `extra` are the faults that the lab allows beyond the usual ones.
+/// Three clerks work on a replicated store in rounds of mixed faults. Each replica is then asked for all
+/// keys, and waste is measured. `extra` are the faults that the lab allows beyond the usual ones.
 pub fn replicated_store<S>(cfg: &S, extra: &[Fault], operations: &[Operation<Client<S::Clerk>>])
 where
     S: ReplicatedStore + Clone + Send + 'static,

@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
-use labtest::{Cluster, Node, Run};
+use labtest::{Cluster, Node, Run, rules};
 
-/// The operations before each measurement. The first batch fills buffers and caches. Each later one more than doubles
-/// the total, so that a collection which keeps everything has to grow in each.
+/// The operations before each measurement. The first batch fills buffers and caches. Each later one more than
+/// doubles the total, so that a collection which keeps everything has to grow in each.
 const BATCHES: [usize; 4] = [30, 60, 120, 240];
 
-/// Bytes for each operation, on all servers together, from which growth counts. Three replicas that keep an id need more.
+/// Bytes for each operation, on all servers together, from which growth counts. Three replicas that keep an
+/// id need more.
 const BYTES_MIN: usize = 20;
 
 /// The network keeps the timer of each call for this long.
@@ -17,9 +18,8 @@ const SETTLE: Duration = Duration::from_millis(7200);
 /// No batch begins after this time, so that a slow solution stays within the time limit of a test.
 const LAST_BATCH: Duration = Duration::from_secs(80);
 
-/// Repeats an `operation` that adds nothing to the service's data, and warns if the heap or the snapshots grow in each
-/// of three batches. Servers with a log must make snapshots. Only virtual time measures the heap, so in real time this does
-/// nothing.
+/// Repeats an `operation` that adds nothing to the service's data, and warns if the heap or the snapshots
+/// grow in each of three batches. Only virtual time measures the heap, so in real time this does nothing.
 pub fn warn_of_growth<N: Node>(run: &Run, cluster: &Cluster<N>, mut operation: impl FnMut()) {
     if labtest::heap_bytes().is_none() {
         return;
@@ -30,12 +30,20 @@ pub fn warn_of_growth<N: Node>(run: &Run, cluster: &Cluster<N>, mut operation: i
         if run.elapsed() > LAST_BATCH {
             return run.not_exercised("the test had no time left to measure the growth of memory");
         }
+        let logs = untrimmed_logs(cluster);
         (0..batch).for_each(|_| operation());
         run.sleep(SETTLE);
         let snapshots = (0..cluster.servers()).map(|server| cluster.disk(server).snapshot_size());
         let sizes = [snapshots.sum(), labtest::heap_bytes().unwrap_or(0)];
-        log::debug!(target: "labtest::growth", "snapshots and heap after {batch} more operations: {sizes:?} bytes");
+        log::debug!(target: "labtest::growth", "bytes of snapshots and heap after {batch} more: {sizes:?}");
         grows = [0, 1].map(|place| grows[place] && sizes[place] >= before[place] + batch * BYTES_MIN);
+        if grows[1] && batch != BATCHES[0] && untrimmed_logs(cluster) > logs {
+            run.check_relaxed(
+                &rules::LOG_TRIMMED,
+                "the growth of memory is not judged while a log without snapshots grows",
+            );
+            grows[1] = false;
+        }
         if grows == [false; 2] {
             return;
         }
@@ -46,4 +54,11 @@ pub fn warn_of_growth<N: Node>(run: &Run, cluster: &Cluster<N>, mut operation: i
         "{what} with each operation, although the data does not: keep nothing about an operation that is over \
          (docs/rules/log-trimmed.md)"
     ));
+}
+
+/// The bytes of Raft state on the servers without a snapshot. A shard controller makes none, and may log each
+/// query.
+fn untrimmed_logs<N: Node>(cluster: &Cluster<N>) -> usize {
+    let disks = (0..cluster.servers()).map(|server| cluster.disk(server));
+    disks.filter(|disk| disk.snapshot_size() == 0).map(|disk| disk.state_size()).sum()
 }

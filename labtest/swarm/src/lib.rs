@@ -1,15 +1,16 @@
 //! The engine of random faults that the suites share. It knows no lab and reads no message.
 //!
-//! A test gives a [`Swarm`] the [`Fault`]s and operations that its lab allows. Each round then has three parts:
+//! A test gives a [`Swarm`] the [`Fault`]s and operations that its lab allows. Each round then has three
+//! parts:
 //!
 //! 1. A storm with a random subset of them, at random strengths. Leaving some out makes rare combinations of
 //!    the others common (Groce and others, *Swarm Testing*).
-//! 2. A core of servers recovers, the others stay faulty, and the clients must finish. Healing everything would
-//!    hide a server that waits for a dead one (TigerBeetle, *Simulation Testing For Liveness*).
+//! 2. A core of servers recovers, the others stay faulty, and the clients must finish. Healing everything
+//!    would hide a server that waits for a dead one (TigerBeetle, *Simulation Testing For Liveness*).
 //! 3. All faults end, and the test checks the servers, for example with [`ask_each_replica`].
 //!
-//! `labtest/kit/src/mixed_faults.rs` is a whole test. The engine is a crate of its own, so that `cargo test 2B`
-//! does not build it.
+//! `labtest/kit/src/mixed_faults.rs` is a whole test. The engine is a crate of its own, so that `cargo test
+//! 2B` does not build it.
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
 

@@ -76,8 +76,11 @@ impl<'a, N: Node> Nemesis<'a, N> {
 
     /// The targets that are neither crashed nor frozen.
     pub(crate) fn awake(&self) -> Vec<usize> {
-        let stops = |fault: &InForce, server| matches!(fault.effect, Effect::Down(it) | Effect::Frozen(it) if it == server);
-        let is_awake = |server: &usize| !self.in_force.iter().any(|fault| stops(fault, *server));
+        let stopped = |fault: &InForce| match fault.effect {
+            Effect::Down(server) | Effect::Frozen(server) => Some(server),
+            _ => None,
+        };
+        let is_awake = |server: &usize| self.in_force.iter().all(|fault| stopped(fault) != Some(*server));
         self.targets.iter().copied().filter(is_awake).collect()
     }
 
@@ -213,8 +216,8 @@ impl<'a, N: Node> Nemesis<'a, N> {
 
     /// Leaves as many victims faulty as `suffices` allows, and lets the other servers recover. Returns those.
     ///
-    /// No message of a faulty server reaches its group any more. Otherwise it could depose one leader after the
-    /// other, which Raft without pre-vote cannot prevent.
+    /// No message of a faulty server reaches its group any more. Otherwise it could depose one leader after
+    /// the other, which Raft without pre-vote cannot prevent.
     pub(crate) fn keep_core(&mut self, suffices: &dyn Fn(&[usize]) -> bool) -> Vec<usize> {
         let mut victims = Vec::from_iter(self.in_force.iter().flat_map(|fault| fault.victims.clone()));
         victims.shuffle(&mut self.random);

@@ -7,7 +7,8 @@ use labtest::{Cluster, Node, Run};
 
 use crate::links::{LOST, Message};
 
-/// The error of the other servers' clocks during an election, in parts per million: a quarter of the normal speed.
+/// The error of the other servers' clocks during an election, in parts per million: a quarter of the normal
+/// speed.
 const SLOW_PPM: i64 = -750_000;
 
 /// Time for a follower to get the last entries, without which it cannot win.
@@ -20,8 +21,8 @@ const ELECTIONS: u32 = 2;
 const POLLS: u32 = 70;
 const POLL: Duration = Duration::from_millis(50);
 
-/// Lets each server of a group lead in turn, and calls `ask` meanwhile. No server restarts, so a wrong state in its
-/// memory shows. All servers must be connected. This replaces the network's interceptor.
+/// Lets each server of a group lead in turn, and calls `ask` meanwhile. No server restarts, so a wrong state
+/// in its memory shows. All servers must be connected. This replaces the network's interceptor.
 ///
 /// A server that wins no election is left out, with a note. In real time no clock can be slowed, so only
 /// the present leader is asked.

@@ -23,7 +23,8 @@ const FAULTS_PER_STORM: [u32; 3] = [2, 5, 10];
 /// No round begins after this time, so that a slow solution stays within the time limit of a test.
 const LAST_ROUND: Duration = Duration::from_secs(40);
 
-/// Equal calls a second that one machine may make to another in vain. The guides ask for pauses of 10 ms or more.
+/// Equal calls a second that one machine may make to another in vain. The guides ask for pauses of 10 ms or
+/// more.
 const IDLE_RATE_MAX: u32 = 100;
 
 /// The moment at which the engine executes an action.
@@ -103,8 +104,8 @@ impl<'a, N: Node> Swarm<'a, N> {
         self.finish();
     }
 
-    /// Draws a mix, and applies it for `length`. It ends with one more fault and one more action. The last faults
-    /// stay in force, and the clients keep working.
+    /// Draws a mix, and applies it for `length`. It ends with one more fault and one more action. The last
+    /// faults stay in force, and the clients keep working.
     pub fn storm(&mut self, length: Duration) {
         if self.storms == 0 {
             self.mix.declare(self.actions.iter().map(|action| action.0).collect());
@@ -174,8 +175,8 @@ impl<'a, N: Node> Swarm<'a, N> {
         self.nemesis.awake()
     }
 
-    /// Lets servers recover until they suffice, and returns them. The other victims of the storm stay down or cut
-    /// off. Random loss stays too. No server is frozen any more.
+    /// Lets servers recover until they suffice, and returns them. The other victims of the storm stay down or
+    /// cut off. Random loss stays too. No server is frozen any more.
     pub fn keep_core(&mut self, suffices: impl Fn(&[usize]) -> bool) -> Vec<usize> {
         let core = self.nemesis.keep_core(&suffices);
         self.run.phase(format!("round {}: the work must go on with {}", self.storms, servers(&core)));
@@ -208,21 +209,22 @@ impl<'a, N: Node> Swarm<'a, N> {
         self.nemesis.heal();
     }
 
-    /// Starts the clients while the test blocks their operations, and warns of those that ask again without a pause.
-    /// Then unblock them, and call [`finish`](Swarm::finish).
+    /// Starts the clients while the test blocks their operations, and warns of those that ask again without a
+    /// pause. Then unblock them, and call [`finish`](Swarm::finish).
     pub fn warn_of_idle_calls(&mut self) {
         self.start_clients();
         let calls = self.nemesis.links.count_calls(Duration::from_secs(1));
         // The calls at both ends of the second may count.
         if let Some(((.., class), _)) = calls.iter().find(|(_, count)| **count > IDLE_RATE_MAX + 1) {
             self.run.warn(format!(
-                "one caller sends a server more than {IDLE_RATE_MAX} {class} a second while none can succeed: pause \
-                 before you ask again (docs/rules/rpc-budget.md)"
+                "one caller sends a server more than {IDLE_RATE_MAX} {class} a second while none can \
+                 succeed: pause before you ask again (docs/rules/rpc-budget.md)"
             ));
         }
     }
 
-    /// Restarts all servers, and [counts the calls](Swarm::warn_of_idle_calls) while no server can be elected.
+    /// Restarts all servers, and [counts the calls](Swarm::warn_of_idle_calls) while no server can be
+    /// elected.
     pub fn round_without_leaders(&mut self) {
         self.run.phase("all servers restart, and none can be elected for a second");
         self.nemesis.prevent_elections();

@@ -1,4 +1,5 @@
-//! [`Tenures`]: checks in every test when leaders step down, and what they accept during a change or a transfer.
+//! [`Tenures`]: checks in every test when leaders step down, and what they accept during a change or a
+//! transfer.
 //!
 //! A change of role causes no event, so the checks run whenever a test asks whether a server leads.
 
@@ -132,8 +133,8 @@ impl Config {
         let is_member = self.members(server).contains(&server) && self.is_in_term(server, tenure.term);
         if is_member && tenure.transfer < Some(change) {
             self.warn(
-                "a leader stepped down within 90 ms of a change, and knew of no higher term: count the silence of its \
-                 members from that change at the earliest (docs/rules/leader-resigns.md)",
+                "a leader stepped down within 90 ms of a change, and knew of no higher term: count the \
+                 silence of its members from that change at the earliest (docs/rules/leader-resigns.md)",
             );
         }
     }

@@ -26,7 +26,8 @@ const CHANGES: &[Operation<(Config, Vec<u64>)>] = &[
     }),
 ];
 
-/// The longest pause after a change. Groups take changes one by one, and clerks wait until they have caught up.
+/// The longest pause after a change. Groups take changes one by one, and clerks wait until they have caught
+/// up.
 const CHANGE_PAUSE_MS: u64 = 1500;
 
 fn swarm(cfg: &Config) -> Swarm<'_, Server> {
