@@ -72,7 +72,7 @@ impl Config {
             answer
         };
         let record = || self.cluster.change(&incarnation, change, after.as_ref().unwrap_or(&before), call);
-        let start = self.request(server, Request::Change, record)?;
+        let start = self.request(server, Request::Change(change), record)?;
         self.accepted.lock().extend(after.map(|after| (start.index, after)));
         Ok(start)
     }

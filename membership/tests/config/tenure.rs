@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use labnode::membership::MemberChange;
 use labrpc::{Event, Kind, Observer, Step};
 use labtest::events::Endpoint;
 use labtest::{Incarnation, Objection, now, observe, rules};
@@ -34,13 +35,15 @@ struct Tenure {
     /// When the last accepted call of `change` began, and that of `transfer`.
     change: Option<Duration>,
     transfer: Option<Duration>,
+    /// The server that the last change has added.
+    added: Option<usize>,
 }
 
 /// A call that only a leader accepts.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Request {
     Start,
-    Change,
+    Change(MemberChange),
     Transfer,
 }
 
@@ -79,7 +82,14 @@ impl Config {
             (None, true) if labtest::is_simulated() => {
                 self.tenures.set(
                     server,
-                    Tenure { life, term: state.term, since: now(), change: None, transfer: None },
+                    Tenure {
+                        life,
+                        term: state.term,
+                        since: now(),
+                        change: None,
+                        transfer: None,
+                        added: None,
+                    },
                 );
             }
             (None, _) => {}
@@ -104,9 +114,17 @@ impl Config {
 
     /// Whether a majority of a leader's members has answered it since this time.
     fn has_majority(&self, leader: usize, since: Duration) -> bool {
+        self.has_majority_with(leader, leader, since)
+    }
+
+    /// The same, if `excused` counts as having answered.
+    fn has_majority_with(&self, leader: usize, excused: usize, since: Duration) -> bool {
         let members = self.members(leader);
         let last_reply = |member| observe(|| self.tenures.replies.lock().get(&(leader, member)).copied());
-        2 * members.iter().filter(|&&it| it == leader || last_reply(it) >= Some(since)).count()
+        2 * members
+            .iter()
+            .filter(|&&it| [leader, excused].contains(&it) || last_reply(it) >= Some(since))
+            .count()
             > members.len()
     }
 
@@ -130,10 +148,12 @@ impl Config {
     fn warn_if_hasty(&self, server: usize, tenure: &Tenure) {
         self.tenures.forget(server);
         let Some(change) = tenure.change.filter(|change| now() < *change + TIMEOUT_MIN) else { return };
+        let lately = now().saturating_sub(2 * TIMEOUT_MIN);
+        let had_majority = tenure.added.is_some_and(|added| self.has_majority_with(server, added, lately));
         let is_member = self.members(server).contains(&server) && self.is_in_term(server, tenure.term);
-        if is_member && tenure.transfer < Some(change) {
+        if had_majority && is_member && tenure.transfer < Some(change) {
             self.warn(
-                "a leader stepped down within 90 ms of a change, and knew of no higher term: count the \
+                "a leader stepped down within 90 ms of an addition, although the others answered: count the \
                  silence of its members from that change at the earliest (docs/rules/leader-resigns.md)",
             );
         }
@@ -169,7 +189,10 @@ impl Config {
         );
         match request {
             Request::Start => {}
-            Request::Change => (tenure.since, tenure.change) = (now(), Some(asked)),
+            Request::Change(change) => {
+                (tenure.since, tenure.change) = (now(), Some(asked));
+                tenure.added = if let MemberChange::Add(server) = change { Some(server) } else { None };
+            }
             Request::Transfer => {
                 let is_uncommitted = tenure.change.is_some_and(|change| !self.has_majority(server, change));
                 refuse_if(is_uncommitted, "a transfer before its latest configuration was committed");
