@@ -15,8 +15,8 @@ const BYTES_MIN: usize = 20;
 /// The network keeps the timer of each call for this long.
 const SETTLE: Duration = Duration::from_millis(7200);
 
-/// No batch begins after this time, so that a slow solution stays within the time limit of a test.
-const LAST_BATCH: Duration = Duration::from_secs(80);
+/// No operation begins after this time, so that a slow solution stays within the time limit of a test.
+const LAST_OPERATION: Duration = Duration::from_secs(100);
 
 /// Repeats an `operation` that adds nothing to the service's data, and warns if the heap or the snapshots
 /// grow in each of three batches. Only virtual time measures the heap, so in real time this does nothing.
@@ -27,11 +27,13 @@ pub fn warn_of_growth<N: Node>(run: &Run, cluster: &Cluster<N>, mut operation: i
     run.phase("the same operation repeats, and memory and disks must not grow");
     let (mut before, mut grows) = ([0; 2], [true; 2]);
     for batch in BATCHES {
-        if run.elapsed() > LAST_BATCH {
-            return run.not_exercised("the test had no time left to measure the growth of memory");
-        }
         let logs = untrimmed_logs(cluster);
-        (0..batch).for_each(|_| operation());
+        for _ in 0..batch {
+            if run.elapsed() > LAST_OPERATION {
+                return run.not_exercised("the test had no time left to measure the growth of memory");
+            }
+            operation();
+        }
         run.sleep(SETTLE);
         let snapshots = (0..cluster.servers()).map(|server| cluster.disk(server).snapshot_size());
         let sizes = [snapshots.sum(), labtest::heap_bytes().unwrap_or(0)];

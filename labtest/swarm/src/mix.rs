@@ -33,6 +33,14 @@ struct State {
     in_force: Vec<String>,
 }
 
+impl State {
+    fn drawn(&self) -> String {
+        let on = self.strengths.iter().filter(|(_, strength)| **strength > 0);
+        let on = Vec::from_iter(on.map(|(feature, strength)| format!("{feature} ({strength})")));
+        on.join(", ")
+    }
+}
+
 impl Mix {
     fn with<T>(&self, f: impl FnOnce(&mut State) -> T) -> T {
         observe(|| f(&mut self.0.lock()))
@@ -54,6 +62,11 @@ impl Mix {
                 }
             }
         });
+    }
+
+    /// The features that are on, with their strengths.
+    pub(crate) fn drawn(&self) -> String {
+        self.with(|state| state.drawn())
     }
 
     /// Chooses one of some declared alternatives by their strengths. `None` if there are none.
@@ -86,10 +99,8 @@ impl Mix {
 impl Subject for Mix {
     fn report(&self, _broken: Option<&'static Rule>) -> String {
         self.with(|state| {
-            let on = state.strengths.iter().filter(|(_, strength)| **strength > 0);
-            let on = Vec::from_iter(on.map(|(feature, strength)| format!("{feature} ({strength})")));
             let faults = if state.in_force.is_empty() { "none".into() } else { state.in_force.join("; ") };
-            format!("the last mix, with its strengths: {}\nfaults in force: {faults}\n", on.join(", "))
+            format!("the last mix, with its strengths: {}\nfaults in force: {faults}\n", state.drawn())
         })
     }
 

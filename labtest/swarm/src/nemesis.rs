@@ -230,7 +230,12 @@ impl<'a, N: Node> Nemesis<'a, N> {
         }
         let running = |server: &usize| !core.contains(server) && self.cluster.node(*server).is_some();
         for server in Vec::from_iter(self.targets.iter().copied().filter(running)) {
+            let faults = self.in_force.len();
             self.shut_out(server);
+            // A shortened run may leave that fault out.
+            if self.in_force.len() == faults {
+                core.push(server);
+            }
         }
         self.end(|fault| match fault.effect {
             Effect::Down(server) => core.contains(&server),
@@ -241,11 +246,12 @@ impl<'a, N: Node> Nemesis<'a, N> {
     }
 
     /// Gives a running server a fault that lasts. It is never frozen, because the test may call it.
+    /// Calls to it fail and do not hang, because not every guide demands a timeout.
     fn shut_out(&mut self, server: usize) {
         let group = self.group_of(server);
         if !self.awake().contains(&server) {
-            let effect = filter(Fate::Hold, move |it| crosses(it, &[server]));
-            self.begin(effect, vec![], format!("calls from and to server {server} hang"), NEVER);
+            let effect = filter(LOST, move |it| crosses(it, &[server]));
+            self.begin(effect, vec![], format!("calls from and to server {server} fail"), NEVER);
         } else if self.random.random_ratio(1, 3) {
             let effect = filter(LOST, move |it| it.from == Some(server) && it.ends_in(&group)[1]);
             self.begin(effect, vec![], format!("messages from server {server} to its group are lost"), NEVER);

@@ -111,8 +111,8 @@ impl<'a, N: Node> Swarm<'a, N> {
             self.mix.declare(self.actions.iter().map(|action| action.0).collect());
         }
         self.storms += 1;
-        self.run.phase(format!("round {}: a random mix of faults and operations", self.storms));
         self.start_clients();
+        self.run.phase(format!("round {}: a mix of {}", self.storms, self.mix.drawn()));
         let faults = *FAULTS_PER_STORM.choose(&mut self.random).expect("there are numbers");
         let strikes_at_messages: bool = self.random.random();
         let links = self.nemesis.links.clone();
