@@ -63,7 +63,7 @@ impl About {
     }
 }
 
-/// Whether the failure lies in Raft, and not in a service: Raft is the lab, or an oracle, a hint or a panic
+/// Whether Raft caused the failure, and not a service: Raft is the lab, or an oracle, a hint or a panic
 /// points to it.
 pub(crate) fn is_of_raft(failure: &Failure, events: &Events) -> bool {
     let Objection { rule, place, servers, .. } = &failure.objection;

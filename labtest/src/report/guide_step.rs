@@ -9,7 +9,7 @@ use std::fs;
 pub(super) struct GuideStep {
     /// The step's number and title, the guide, and the story of the test.
     pub(super) citation: String,
-    /// What the step asks for.
+    /// The step's task.
     pub(super) task: String,
 }
 

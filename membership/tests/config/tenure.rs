@@ -117,7 +117,7 @@ impl Config {
         self.has_majority_with(leader, leader, since)
     }
 
-    /// The same, if `excused` counts as having answered.
+    /// Like `has_majority`, but counts `excused` as having answered.
     fn has_majority_with(&self, leader: usize, excused: usize, since: Duration) -> bool {
         let members = self.members(leader);
         let last_reply = |member| observe(|| self.tenures.replies.lock().get(&(leader, member)).copied());

@@ -1,6 +1,6 @@
 //! [`StaleReplies`]: notices answers to calls whose workers have crashed or given up.
 //!
-//! A call may wait in the coordinator. If it outlives its caller, it takes a task that nobody executes, and
+//! A call may wait in the coordinator. If it outlives its caller, it takes a task that no worker executes, and
 //! the job loses 10 s. The guide allows that design, so such a job must not fail for being slow.
 
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -34,7 +34,7 @@ pub struct Partitioning {
     pub of_key: fn(&str) -> usize,
 }
 
-/// The beginning or the end of an activity. It is no event, because no rule is about it.
+/// The beginning or the end of an activity. Only reports and pages use it.
 #[derive(Clone, Debug)]
 pub struct Activity {
     /// The number of the next event.

@@ -180,7 +180,7 @@ impl<'a> Exchange<'a> {
         format!("{request} -> {result}")
     }
 
-    /// What the network has done to the request and the reply.
+    /// The network's faults on the request and the reply.
     pub(super) fn remarks(&self) -> Vec<String> {
         let mut remarks = Vec::new();
         if self.is_stray() {
