@@ -52,7 +52,7 @@ fn measure_commits(cfg: &Config) -> Option<()> {
     speed.report("latency of a commit");
     if speed.latency() > SLOW {
         cfg.warn(format!(
-            "commands take too long for lab 3, more than {SLOW:?} each: {}",
+            "commands take too long for the key/value service, more than {SLOW:?} each: {}",
             speed.slowest_stage()
         ));
     }

@@ -13,6 +13,7 @@ use std::process::ExitCode;
 use clap_complete::Shell;
 
 use crate::course::labs::Package;
+use crate::course::names::Names;
 use crate::course::syllabus::Syllabus;
 use crate::course::test_names;
 use crate::engine::workspace::tree_around;
@@ -137,11 +138,20 @@ fn next(words: &[String], whole: &clap::Command, tree: &Path) -> Vec<String> {
         _ => return Vec::new(),
     };
     let all: Vec<String> = Package::all().flat_map(|package| test_names::tests(tree, package)).collect();
-    let order = Syllabus::of_tree(tree).unwrap_or(Syllabus::DEFAULT).labs_then_others();
-    let there = order.filter(|lab| all.iter().any(|test| lab.has(test)));
-    let there = there.filter(|_| labs).map(|lab| lab.name().to_owned());
-    let short = all.iter().filter_map(|test| test.rsplit("::").next()).filter(|_| tests);
-    let mut names: Vec<String> = there.chain(short.map(str::to_owned)).collect();
+    let known = Names::of_tree(tree).unwrap_or_else(|_| Names::of(Syllabus::DEFAULT));
+    let mut names = Vec::new();
+    if labs {
+        let ours = known.syllabus().labs_then_others().filter(|lab| all.iter().any(|test| lab.has(test)));
+        let others = known.file().into_iter().flat_map(|file| file.names).map(|(name, _)| name);
+        names.extend(ours.map(String::from).chain(others.filter(|name| known.labs_in(tree, name).is_ok())));
+    }
+    if tests {
+        let ours = Vec::from_iter(all.iter().filter_map(|test| test.rsplit("::").next()));
+        let of_mit = labindex::mit_tests(known.syllabus().name()).filter(|mit| ours.contains(&mit.twin));
+        names.extend(
+            ours.iter().map(|it| (*it).to_owned()).chain(of_mit.map(|mit| format!("Test{}", mit.name))),
+        );
+    }
     // A test and a scenario can have the same name.
     let mut seen = BTreeSet::new();
     names.retain(|name| seen.insert(name.clone()));

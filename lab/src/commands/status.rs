@@ -30,17 +30,17 @@ use crate::tracking::step_order::{At, Course};
   cargo lab status --json     for programs; docs/running.md describes it")]
 pub struct Args {
     /// Labs whose steps to show
-    #[arg(value_parser = lab)]
-    labs: Vec<Lab>,
+    labs: Vec<String>,
     /// Print everything as JSON
     #[arg(long)]
     json: bool,
 }
 
-/// Parses the name of a lab as people type it: in any letter case, or 0 for lab 0. In a tree, the error
-/// names only the labs of its course.
+/// Parses the name of a lab as people type it: in a tree, any of its names there. A name for several labs
+/// gives the first.
 pub fn lab(name: &str) -> Result<Lab, String> {
-    Workspace::find().map_or_else(|_| name.parse(), |workspace| workspace.lab(name))
+    let Ok(workspace) = Workspace::find() else { return name.parse() };
+    workspace.labs(name).map(|labs| labs[0]).map_err(|error| error.to_string())
 }
 
 /// The progress of one lab.
@@ -80,12 +80,14 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let workspace = Workspace::find()?;
     let root = workspace.root();
     let (sources, progress, language) = (Sources::read(root), Progress::read(root)?, Language::of_user());
-    let optional = args.labs.iter().copied().find(|lab| lab.is_optional());
-    let course = Course::read_with(root, optional, &args.labs)?;
+    let named: Vec<Vec<Lab>> = args.labs.iter().map(|it| workspace.labs(it)).collect::<Result<_, _>>()?;
+    let named = named.concat();
+    let optional = named.iter().copied().find(|lab| lab.is_optional());
+    let course = Course::read_with(root, optional, &named)?;
     let lab = |(lab, steps): &(Lab, LabSteps)| LabStatus {
         lab: *lab,
-        mit: course.syllabus.mit_name(*lab),
-        label: course.syllabus.label(*lab),
+        mit: course.names.syllabus().mit_name(*lab),
+        label: course.names.label(*lab),
         title: steps.title(language).to_owned(),
         steps: Vec::new(),
     };
@@ -105,15 +107,15 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
         });
     }
     if args.json {
-        labs.retain(|status| args.labs.is_empty() || args.labs.contains(&status.lab));
+        labs.retain(|status| named.is_empty() || named.contains(&status.lab));
         let document = serde_json::json!({ "version": 1, "labs": labs });
         println!("{}", serde_json::to_string_pretty(&document)?);
         return Ok(ExitCode::SUCCESS);
     }
     let next = course.present(&progress, &sources);
     let is_next = |lab: Lab| next.is_some_and(|at| course.lab(at) == lab);
-    println!("{}", shown(&labs, |lab| args.labs.contains(&lab) || args.labs.is_empty() && is_next(lab)));
-    if args.labs.is_empty() {
+    println!("{}", shown(&labs, |lab| named.contains(&lab) || named.is_empty() && is_next(lab)));
+    if named.is_empty() {
         print!("{}", optional_labs(&course, language)?);
     }
     match next {
@@ -127,7 +129,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
 /// A line for each optional lab of the tree.
 fn optional_labs(course: &Course, language: Language) -> io::Result<String> {
     let mut text = String::new();
-    for lab in course.syllabus.labs().filter(|lab| lab.is_optional()) {
+    for lab in course.names.syllabus().labs().filter(|lab| lab.is_optional()) {
         if let Some(steps) = LabSteps::read(&course.root, lab)? {
             text += &format!("Optional: {lab}, {}. See `cargo lab status {lab}`.\n\n", steps.title(language));
         }

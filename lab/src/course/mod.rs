@@ -2,6 +2,7 @@
 
 pub(crate) mod embedded;
 pub mod labs;
+pub mod names;
 pub mod steps;
 pub mod syllabus;
 pub mod test_names;

@@ -31,7 +31,7 @@ pub struct LabSteps {
 pub struct Description {
     /// The name of the test, without its modules.
     pub name: String,
-    /// The tests of MIT's present labs that this one ports, without `Test` at the beginning of their names.
+    /// Only trees of earlier releases name MIT's tests here. [`labindex::mit_tests`] lists them.
     #[serde(default)]
     pub mit: Vec<String>,
     en: [String; 2],

@@ -11,6 +11,7 @@ use labindex::{COURSE_FILE, CourseFile};
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::labs::{DEFAULT_COURSE, Lab, Package};
+use super::names::Names;
 use crate::system::files::naming;
 
 /// The labs of a course. Users name it by a year, as in `--course 2026`.
@@ -43,9 +44,8 @@ impl Syllabus {
     }
 
     /// The file that tells a tree its course. A tree of the default course has none.
-    pub(crate) fn file(self) -> Option<CourseFile> {
-        let names = self.labs().filter_map(|lab| Some((self.mit_name(lab)?.to_owned(), lab.to_string())));
-        (self != Syllabus::DEFAULT).then(|| CourseFile { name: self.0.to_owned(), names: names.collect() })
+    pub fn file(self) -> Option<CourseFile> {
+        Names::of(self).file()
     }
 
     pub fn name(self) -> &'static str {
@@ -93,22 +93,17 @@ impl Syllabus {
 
     /// If `typed` is MIT's name for a lab of this course and not ours, a sentence that gives ours.
     pub fn translation(self, typed: &str) -> Option<String> {
-        self.file()?.translation(typed)
+        let names = self.labs().filter_map(|lab| Some((self.mit_name(lab)?.to_owned(), lab.to_string())));
+        CourseFile { name: self.0.to_owned(), names: names.collect() }.translation(typed)
     }
 
-    /// The lab of this course that has this name. The error says which labs there are, or what MIT's name means.
+    /// The one lab of this course that has this name, ours or MIT's. The error says which labs there are.
     pub fn lab(self, name: &str) -> Result<Lab, String> {
-        let known = name.parse::<Lab>().ok();
-        if let Some(lab) = known.filter(|lab| self.has(lab.package())) {
-            return Ok(lab);
+        let names = Names::of(self);
+        match &names.labs(name)?[..] {
+            [lab] => Ok(*lab),
+            labs => Err(format!("`{name}` stands for several labs: {}", names.list(labs.iter().copied()))),
         }
-        Err(self.translation(name).unwrap_or_else(|| {
-            let labs = Vec::from_iter(self.labs().map(Lab::name)).join(", ");
-            match known.and_then(|lab| lab.package().courses().next()) {
-                Some(other) => format!("`{name}` is a lab of course {other}; course {self} has {labs}"),
-                None => format!("`{name}` is not a lab; labs are {labs}"),
-            }
-        }))
     }
 }
 
@@ -164,7 +159,8 @@ mod tests {
     fn mits_names_are_translated_and_labs_of_other_courses_refused() {
         let present: Syllabus = "2026".parse().unwrap();
         assert_eq!(present.label(present.lab("2b").unwrap()), "2B (MIT's 3B)");
-        assert_eq!(present.lab("3a").unwrap_err(), "MIT's lab 3A is called 2A here");
+        assert_eq!(present.lab("3a"), "2A".parse());
+        assert!(present.lab("3").unwrap_err().contains("several labs"));
         assert!(present.lab("2z").unwrap_err().starts_with("`2z` is not a lab; labs are L0, "));
         assert!(Syllabus::DEFAULT.lab("3a").is_ok());
         assert!("2062".parse::<Syllabus>().unwrap_err().contains("courses are 2023, 2026"));

@@ -5,6 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use crate::course::labs::{Lab, Package};
+use crate::course::names::{Filter, Names};
 use crate::course::syllabus::Syllabus;
 use crate::course::test_names;
 use crate::engine::builder::build_shown;
@@ -66,20 +67,30 @@ impl Workspace {
         Syllabus::of_tree(&self.root)
     }
 
-    /// The lab with this name, if the tree or its course has it. The error is for the user.
-    pub(crate) fn lab(&self, name: &str) -> Result<Lab, String> {
-        match name.parse::<Lab>() {
-            Ok(lab) if lab.package().is_in(&self.root) => Ok(lab),
-            _ => self.syllabus().map_err(|error| error.to_string())?.lab(name),
-        }
+    /// The names of the tree's labs and tests.
+    pub fn names(&self) -> io::Result<Names> {
+        Names::of_tree(&self.root)
     }
 
-    /// Builds the necessary suites and selects the tests that match any of `filters`. The name of a lab
-    /// selects all its tests. Any other text selects the tests whose names contain it, in any letter case.
+    /// The labs of this tree that have this name: at least one.
+    pub(crate) fn labs(&self, name: &str) -> io::Result<Vec<Lab>> {
+        self.names()?.labs_in(&self.root, name).map_err(io::Error::other)
+    }
+
+    /// Each word with the tests that it selects.
+    fn filters<'a>(&self, words: &'a [String]) -> io::Result<Vec<(&'a str, Filter)>> {
+        let names = self.names()?;
+        let filter = |word| names.filter(&self.root, word).map(|it| (word, it)).map_err(io::Error::other);
+        words.iter().map(String::as_str).map(filter).collect()
+    }
+
+    /// Builds the necessary suites and selects the tests that match any of `filters`. Any of the [`Names`]
+    /// selects its tests. Any other text selects the tests whose names contain it, in any letter case.
     /// Without filters, selects all tests except those of optional labs. Cargo prints its progress. If a filter
     /// matches nothing, returns an error that names it, before building anything.
     pub fn select(&self, filters: &[String]) -> io::Result<Selection> {
         let mut selection = Selection { suites: Vec::new(), tests: Vec::new() };
+        let filters = &self.filters(filters)?;
         let packages = self.packages(filters)?;
         self.left_out(filters, &packages).iter().for_each(|note| eprintln!("note: {note}"));
         for package in packages {
@@ -93,21 +104,21 @@ impl Workspace {
             selection.suites.push(suite);
         }
         // The sources may contain a test that is not compiled.
-        if let Some(filter) =
-            filters.iter().find(|filter| !selection.tests.iter().any(|it| means(filter, &it.name)))
+        if let Some((word, _)) =
+            filters.iter().find(|(_, filter)| !selection.tests.iter().any(|it| filter.selects(&it.name)))
         {
             let names: Vec<_> = selection.tests.iter().map(|test| test.name.clone()).collect();
-            return Err(io::Error::other(no_such_test(filter, &names, self.syllabus()?)));
+            return Err(io::Error::other(no_such_test(word, &names, &self.names()?)));
         }
         selection
             .tests
-            .retain(|test| filters.is_empty() || filters.iter().any(|filter| means(filter, &test.name)));
+            .retain(|test| filters.is_empty() || filters.iter().any(|(_, it)| it.selects(&test.name)));
         Ok(selection)
     }
 
-    /// The packages whose suites have tests that match the filters. If a filter matches tests in several
-    /// packages, only the first counts, so that a student at lab 2 need not wait for the build of lab 3.
-    fn packages(&self, filters: &[String]) -> io::Result<Vec<Package>> {
+    /// The packages whose suites have tests that match the filters. If a part of a name occurs in several
+    /// packages, only the first counts, so that a student need not wait for the build of a later lab.
+    fn packages(&self, filters: &[(&str, Filter)]) -> io::Result<Vec<Package>> {
         let syllabus = self.syllabus()?;
         let mut there: Vec<Package> = syllabus.labs_then_others().map(Lab::package).collect();
         there.retain(|package| package.is_in(&self.root));
@@ -117,43 +128,44 @@ impl Workspace {
             there.retain(|package| !package.is_optional());
             return Ok(there);
         }
-        // MIT's `2` would match the tests of Raft, which is not what the student means.
-        if let Some(translation) = filters.iter().find_map(|filter| syllabus.translation(filter)) {
-            return Err(io::Error::other(translation));
-        }
-        let (mut packages, mut known) = (Vec::new(), Vec::new());
-        let mut left: Vec<&String> = filters.iter().collect();
-        for package in there {
-            if left.is_empty() {
-                break;
+        let mut packages = Vec::new();
+        let tests = |package: &Package| test_names::tests(&self.root, *package);
+        for (word, filter) in filters {
+            // Reading the sources of all labs would delay each `cargo lab run 2B`.
+            let may_have = |package: &&Package| match filter {
+                Filter::Labs(labs) => labs.iter().any(|lab| lab.package() == **package),
+                _ => true,
+            };
+            let having = there
+                .iter()
+                .filter(may_have)
+                .filter(|package| tests(package).iter().any(|name| filter.selects(name)));
+            let having = Vec::from_iter(
+                having.take(if matches!(filter, Filter::Part(_)) { 1 } else { usize::MAX }).copied(),
+            );
+            if having.is_empty() {
+                let known = Vec::from_iter(there.iter().flat_map(tests));
+                return Err(io::Error::other(no_such_test(word, &known, &self.names()?)));
             }
-            let names = test_names::tests(&self.root, package);
-            let before = left.len();
-            left.retain(|filter| !names.iter().any(|name| means(filter, name)));
-            if left.len() < before {
-                packages.push(package);
-            }
-            known.extend(names);
+            packages.extend(having);
         }
-        match left.first() {
-            Some(filter) => Err(io::Error::other(no_such_test(filter, &known, syllabus))),
-            None => Ok(packages),
-        }
+        there.retain(|package| packages.contains(package));
+        Ok(there)
     }
 
     /// A note for each filter that also matches tests outside of the `packages` that are built.
-    fn left_out(&self, filters: &[String], packages: &[Package]) -> Vec<String> {
-        let note = |filter: &String| {
+    fn left_out(&self, filters: &[(&str, Filter)], packages: &[Package]) -> Vec<String> {
+        let note = |(word, filter): &(&str, Filter)| {
             let others =
                 Package::all().filter(|package| !packages.contains(package) && !package.is_optional());
             let names = others.flat_map(|package| test_names::tests(&self.root, package));
-            let names: Vec<_> = names.filter(|name| means(filter, name)).collect();
+            let names: Vec<_> = names.filter(|name| filter.selects(name)).collect();
             let (count, example) = (names.len(), short_name(names.first()?));
             Some(format!(
-                "{filter:?} also matches {count} of another crate's tests, which do not run; name one in full, as {example}"
+                "{word:?} also matches {count} of another crate's tests, which do not run; name one in full, as {example}"
             ))
         };
-        filters.iter().filter(|filter| filter.parse::<Lab>().is_err()).filter_map(note).collect()
+        filters.iter().filter(|(_, filter)| matches!(filter, Filter::Part(_))).filter_map(note).collect()
     }
 
     /// The labs among `labs` whose suites are in this tree.
@@ -164,19 +176,14 @@ impl Workspace {
 
     /// The short name of the only test that matches a text. Builds nothing.
     pub(crate) fn test(&self, text: &str) -> io::Result<String> {
-        let packages = self.packages(&[text.to_owned()])?;
+        let words = [text.to_owned()];
+        let filters = self.filters(&words)?;
+        let packages = self.packages(&filters)?;
         let names: Vec<_> =
             packages.into_iter().flat_map(|package| test_names::tests(&self.root, package)).collect();
-        let meant: Vec<&str> = names.iter().map(String::as_str).filter(|name| means(text, name)).collect();
+        let meant: Vec<&str> =
+            names.iter().map(String::as_str).filter(|name| filters[0].1.selects(name)).collect();
         one(text, &meant).map(|place| short_name(meant[place]).to_owned())
-    }
-}
-
-/// Whether a filter matches a test.
-fn means(filter: &str, test: &str) -> bool {
-    match filter.parse::<Lab>() {
-        Ok(lab) => lab.has(test),
-        Err(_) => test.to_lowercase().contains(&filter.to_lowercase()),
     }
 }
 
@@ -226,20 +233,26 @@ impl Test {
 }
 
 /// The error message for a filter that matches none of `tests`.
-fn no_such_test(filter: &str, tests: &[String], syllabus: Syllabus) -> String {
-    if let Ok(lab) = filter.parse::<Lab>() {
-        return syllabus.lab(filter).err().unwrap_or(format!("this tree has no tests of lab {lab}"));
+fn no_such_test(filter: &str, tests: &[String], names: &Names) -> String {
+    if let Ok(labs) = names.labs(filter) {
+        return format!("this tree has no tests of lab {}", labs[0]);
+    }
+    let has_tests = |lab: &Lab| tests.iter().any(|test| lab.has(test));
+    if let Some(lab) = names.syllabus().labs().find(|lab| lab.has(filter) && !has_tests(lab)) {
+        return labindex::not_released(filter, lab.name());
     }
     let said = format!("no test has {filter:?} in its name");
     let likeness = |test: &String| strsim::jaro_winkler(filter, short_name(test));
-    let nearest = tests.iter().max_by(|one, other| likeness(one).total_cmp(&likeness(other)));
+    let of_mit = labindex::mit_tests(names.syllabus().name());
+    let of_mit = of_mit.filter(|mit| tests.iter().any(|test| short_name(test) == mit.twin));
+    let of_mit = Vec::from_iter(of_mit.map(|mit| format!("Test{}", mit.name)));
+    let nearest = tests.iter().chain(&of_mit).max_by(|one, other| likeness(one).total_cmp(&likeness(other)));
     if let Some(test) = nearest.filter(|test| likeness(test) > ALIKE) {
         return format!("{said}; did you mean {}?", short_name(test));
     }
-    let labs: Vec<_> = syllabus.labs().map(Lab::name).collect();
     format!(
         "{said}. A filter is a lab ({}) or a part of a test's name, which the lab's guide in docs lists",
-        labs.join(", ")
+        names.list(names.syllabus().labs().filter(has_tests))
     )
 }
 
@@ -255,9 +268,9 @@ mod tests {
         for (filter, hint) in [
             ("3a", "this tree has no tests of lab 3A"),
             ("basic_agre_2B", "no test has \"basic_agre_2B\" in its name; did you mean basic_agree_2B?"),
-            ("zzz", "A filter is a lab (L0, 2A, 2B, 2C, 2D, 2E, 3A, 3B, 4A, 4B) or a part of a test's name"),
+            ("zzz", "A filter is a lab (2B, 2C) or a part of a test's name"),
         ] {
-            let said = no_such_test(filter, &names, Syllabus::DEFAULT);
+            let said = no_such_test(filter, &names, &Names::of(Syllabus::DEFAULT));
             assert!(said.contains(hint), "{said}");
         }
     }
@@ -265,6 +278,8 @@ mod tests {
     /// `2b` once meant the module `lab_2b`, which contains only a fifth of the lab's tests.
     #[test]
     fn a_filter_with_a_lab_selects_all_its_tests_in_any_letter_case() {
+        let means =
+            |word, test| Names::of(Syllabus::DEFAULT).filter(Path::new(".."), word).unwrap().selects(test);
         for filter in ["2b", "2B", "_2b", "AGREE", "agree_2b"] {
             assert!(means(filter, "scenarios::late_agree_2B"), "{filter}");
         }
@@ -296,7 +311,10 @@ mod tests {
         let workspace = Workspace { root: place.path().to_owned() };
         let packages = |filters: &[&str]| {
             let filters: Vec<_> = filters.iter().map(|it| (*it).to_owned()).collect();
-            workspace.packages(&filters).map_err(|error| error.to_string())
+            workspace
+                .filters(&filters)
+                .and_then(|it| workspace.packages(&it))
+                .map_err(|error| error.to_string())
         };
         let [raft, kvraft, ping] = [
             Package::named("raft").unwrap(),
@@ -307,10 +325,12 @@ mod tests {
         assert_eq!(packages(&["one_client"]), Ok(vec![kvraft]));
         assert_eq!(packages(&["2B", "3a"]), Ok(vec![raft, kvraft]));
         assert_eq!(packages(&["basic"]), Ok(vec![raft]), "the first that has such tests");
-        let notes = workspace.left_out(&["basic".into(), "figure8".into()], &[raft]);
+        let notes =
+            workspace.left_out(&workspace.filters(&["basic".into(), "figure8".into()]).unwrap(), &[raft]);
         assert!(notes.len() == 1 && notes[0].ends_with("as basic_3A"), "{notes:?}");
         assert_eq!(packages(&["l0"]), Ok(vec![ping]));
         assert_eq!(packages(&[]), Ok(vec![raft, kvraft, ping]));
+        assert!(packages(&["8"]).unwrap_err().starts_with("`8` is not a lab"));
         assert_eq!(packages(&["2"]), Ok(vec![raft]));
         assert_eq!(packages(&["2e", "change"]), Ok(vec![Package::named("membership").unwrap()]));
         assert!(packages(&["2B", "bogus"]).unwrap_err().contains("no test has \"bogus\" in its name"));

@@ -440,7 +440,6 @@ mod tests {
             ("labs = []", "nothing would be graded"),
             ("labs = [\"2z\"]", "`2z` is not a lab; labs are L0, 2A"),
             ("course = 2062", "`2062` is not a course; courses are 2023, 2026"),
-            ("course = \"2026\"\nlabs = [\"3A\"]", "`labs`: MIT's lab 3A is called 2A here"),
             ("assigment = \"x\"", "unknown field `assigment`"),
             ("points = -1.0", "points are 0 or more"),
             ("points = nan", "points are 0 or more"),

@@ -6,15 +6,15 @@ use std::path::{Path, PathBuf};
 use serde::Serialize;
 
 use crate::course::labs::Lab;
+use crate::course::names::Names;
 use crate::course::steps::{LabSteps, Language, Step};
-use crate::course::syllabus::Syllabus;
 use crate::tracking::saved_results::{Progress, Sources, State};
 
 /// All labs that have steps, except the optional ones that the user has not named.
 #[derive(Debug)]
 pub(crate) struct Course {
     pub(crate) root: PathBuf,
-    pub(crate) syllabus: Syllabus,
+    pub(crate) names: Names,
     pub(crate) labs: Vec<(Lab, LabSteps)>,
     /// The index of the lab to begin with, if the user chose one.
     first: Option<usize>,
@@ -34,8 +34,9 @@ impl Course {
 
     /// Also reads the optional labs among `named`.
     pub(crate) fn read_with(root: &Path, from: Option<Lab>, named: &[Lab]) -> io::Result<Course> {
-        let (syllabus, mut labs) = (Syllabus::of_tree(root)?, Vec::new());
-        for lab in syllabus.labs_then_others().filter(|lab| !lab.is_optional() || named.contains(lab)) {
+        let (names, mut labs) = (Names::of_tree(root)?, Vec::new());
+        for lab in names.syllabus().labs_then_others().filter(|lab| !lab.is_optional() || named.contains(lab))
+        {
             labs.extend(LabSteps::read(root, lab)?.map(|steps| (lab, steps)));
         }
         let first = from.and_then(|from| labs.iter().position(|(lab, _)| *lab == from));
@@ -46,7 +47,7 @@ impl Course {
             );
             return Err(io::Error::other(why));
         }
-        Ok(Course { root: root.to_owned(), syllabus, labs, first })
+        Ok(Course { root: root.to_owned(), names, labs, first })
     }
 
     /// All steps, in order.
@@ -64,7 +65,7 @@ impl Course {
     /// The name and title of the lab, such as `2A leader election`.
     pub(crate) fn lab_title(&self, at: At, language: Language) -> String {
         let (lab, steps) = &self.labs[at.lab];
-        format!("{} {}", self.syllabus.label(*lab), steps.title(language))
+        format!("{} {}", self.names.label(*lab), steps.title(language))
     }
 
     pub(crate) fn step(&self, at: At) -> &Step {

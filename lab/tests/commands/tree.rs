@@ -168,10 +168,6 @@ fn a_tree_changes_its_course_and_loses_no_work() {
 
     let (said, _) = lab(&tree, &["status"], &[]);
     assert!(said.contains("\n2B (MIT's 3B) ") && !said.contains("\n3A"), "{said}");
-    for command in ["run", "stress", "watch", "status"] {
-        let (said, done) = lab(&tree, &[command, "3a"], &[]);
-        assert!(!done && said.contains("MIT's lab 3A is called 2A here"), "{command}: {said}");
-    }
 
     let (said, done) = lab(&tree, &["update", "--course", "2023", "--yes"], &[]);
     assert!(done && contents(&tree) == before, "{said}");

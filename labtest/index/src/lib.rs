@@ -1,8 +1,16 @@
 //! Finds labs and tests by reading the sources. This takes a few milliseconds, while building a suite takes up to a minute.
 #![forbid(unsafe_code)]
 
+mod names;
+mod request;
+mod translate;
+
 use std::path::Path;
 use std::{fmt, fs, io};
+
+pub use names::{Meaning, MitTest, Resolver, mit_tests, not_released};
+pub use request::Request;
+pub use translate::translate;
 
 /// The directories of the members of the workspace at `root`.
 pub fn members(root: &Path) -> io::Result<Vec<String>> {
@@ -25,18 +33,17 @@ pub fn is_lab(root: &Path, member: &str) -> bool {
 /// The value of a key in the `lab.toml` of a lab's crate, if it is a text in quotes.
 pub fn declared(package: &Path, key: &str) -> Option<String> {
     let text = fs::read_to_string(package.join("lab.toml")).ok()?;
-    let (_, value) = text.lines().filter_map(|line| line.split_once('=')).find(|(it, _)| it.trim() == key)?;
-    value.split(['"', '\'']).nth(1).map(str::to_owned)
+    names::value(&text, key)?.split(['"', '\'']).nth(1).map(str::to_owned)
 }
 
-/// The file in which a tree names its course. A tree of the default course has none.
+/// The file in which a tree names its course. A tree of the default course needs none.
 pub const COURSE_FILE: &str = ".course";
 
 /// The contents of [`COURSE_FILE`].
 #[derive(Debug)]
 pub struct CourseFile {
     pub name: String,
-    /// MIT's name and ours, for each lab where they differ.
+    /// Other names for labs, each with ours, separated by spaces. The first entry of a name counts.
     pub names: Vec<(String, String)>,
 }
 
@@ -66,7 +73,7 @@ impl CourseFile {
 impl fmt::Display for CourseFile {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "# To change the course, run `cargo lab update --course`.\ncourse = {}", self.name)?;
-        writeln!(f, "# MIT's names for the labs, and ours.")?;
+        writeln!(f, "# Other names for the labs, and ours. The first line of a name counts.")?;
         self.names.iter().try_for_each(|(mit, ours)| writeln!(f, "{mit} = {ours}"))
     }
 }

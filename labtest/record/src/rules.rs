@@ -137,23 +137,23 @@ CHECKED {
         "a request that a clerk repeats is executed only once";
     progress CLERKS_ANSWERED "clerks-are-answered", "section 8":
         "an operation returns soon if its clerk can reach a working service";
-    safety SAME_CONFIGURATION "same-configuration", "the contract of lab 4":
+    safety SAME_CONFIGURATION "same-configuration", "the contract of the sharded store":
         "every replica computes the same configurations from the same log, and never changes one";
-    safety SHARDS_BALANCED "shards-balanced", "the contract of lab 4":
+    safety SHARDS_BALANCED "shards-balanced", "the contract of the sharded store":
         "after a join or leave, the groups' numbers of shards differ by at most one, and as few shards as possible have moved";
-    safety CHANGES_REFUSED "refused-changes", "the contract of lab 4":
+    safety CHANGES_REFUSED "refused-changes", "the contract of the sharded store":
         "the controller refuses a change that names an impossible group or shard, and creates no configuration for it";
-    safety ONE_OWNER "one-owner-per-shard", "the contract of lab 4":
+    safety ONE_OWNER "one-owner-per-shard", "the contract of the sharded store":
         "only the group that owns a shard executes requests for it";
-    safety SHARDS_WHOLE "shards-arrive-whole", "the contract of lab 4":
+    safety SHARDS_WHOLE "shards-arrive-whole", "the contract of the sharded store":
         "a shard arrives at its next owner with the effects of all requests that were executed on it";
-    safety GIVEN_AWAY_DELETED "given-away-deleted", "the contract of lab 4":
+    safety GIVEN_AWAY_DELETED "given-away-deleted", "the contract of the sharded store":
         "a group deletes a shard once the shard's new owner has it";
-    progress SHARDS_SERVED "shards-are-served", "the contract of lab 4":
+    progress SHARDS_SERVED "shards-are-served", "the contract of the sharded store":
         "a shard that does not move stays available, and one that moves is available as soon as it has arrived";
-    safety ONE_CONFIGURATION "one-configuration-per-number", "the contract of lab 5":
+    safety ONE_CONFIGURATION "one-configuration-per-number", "the contract of the sharded store":
         "configurations are published in the order of their numbers, and each number belongs to one configuration";
-    progress CHANGES_FINISH "changes-finish", "the contract of lab 5":
+    progress CHANGES_FINISH "changes-finish", "the contract of the sharded store":
         "a change of the configuration finishes once its groups are running, and every controller that can reach the store returns";
 }}
 

@@ -1,5 +1,4 @@
-//! Reads the filters on the command line: whether they name an optional lab, and whether they have the name of a lab in
-//! lower case. Cargo would accept that as a filter, but would select the wrong tests.
+//! Reads the filters on the command line: whether they name an optional lab, and whether they must be translated.
 
 use std::io::{self, Write as _};
 use std::sync::Once;
@@ -38,28 +37,43 @@ fn is_named(lab: &str, mut words: impl Iterator<Item = String>) -> bool {
     false
 }
 
-/// Ends the process with an error if a word of its command line differs from the name of the test's lab only in case.
-/// `cargo test 2b` would run only the few tests of `lab_2b.rs`, and all of them might pass.
-pub(super) fn refuse_miswritten_lab(test: TestName) {
+/// If the command line needs a translation, runs this program again with it, and ends the process with that result.
+/// Otherwise `cargo test 2b` would run only the few tests of `lab_2b.rs`, and `cargo test 3` would run `persist3_2C`.
+/// All tests wait here, so none of the wrong ones begins.
+pub(super) fn restart_if_translated() {
     static ONCE: Once = Once::new();
-    if let Some((word, lab)) = miswritten_lab(test.short(), env::args().skip(1)) {
-        ONCE.call_once(|| {
+    ONCE.call_once(|| match restart() {
+        Ok(None) => {}
+        Ok(Some(status)) => process::exit(status.code().unwrap_or(FAILED)),
+        Err(why) => {
             // `eprintln` would not be shown before the end of the test.
-            let _ = writeln!(io::stderr(), "\nerror: there is no lab `{word}`; did you mean `{lab}`?");
+            let _ = writeln!(io::stderr(), "\nerror: {why}");
             process::exit(FAILED);
-        });
-    }
+        }
+    });
 }
 
-/// The miswritten word, and the lab's name as it ends the names of its tests.
-fn miswritten_lab(test: &str, mut words: impl Iterator<Item = String>) -> Option<(String, &str)> {
-    let (_, lab) = test.rsplit_once('_')?;
-    let is_lab = lab.contains(char::is_uppercase) && !lab.contains(char::is_lowercase);
-    let is_meant = |word: &String| {
-        let word = word.trim_matches('_');
-        word != lab && word.eq_ignore_ascii_case(lab)
+fn restart() -> io::Result<Option<process::ExitStatus>> {
+    let typed: Vec<String> = env::args().skip(1).collect();
+    // `cargo lab`, nextest and the grader give full names.
+    if typed.is_empty() || typed.iter().any(|word| word == "--exact") {
+        return Ok(None);
+    }
+    let directory = env::current_dir()?;
+    let Some(root) = directory.ancestors().find(|it| it.join("labtest/index").is_dir()) else {
+        return Ok(None);
     };
-    words.find(|word| is_lab && is_meant(word)).map(|word| (word, lab))
+    let meant = labindex::translate(root, &typed).map_err(io::Error::other)?;
+    if meant == typed {
+        return Ok(None);
+    }
+    writeln!(
+        io::stderr(),
+        "\nnote: starting again, because `{}` means `{}`",
+        typed.join(" "),
+        meant.join(" ")
+    )?;
+    process::Command::new(env::current_exe()?).args(meant).status().map(Some)
 }
 
 #[cfg(test)]
@@ -76,17 +90,5 @@ mod tests {
         for words in ["", "7", "add", "--skip 7X", "--skip=7X 7", "--logfile 7x.txt"] {
             assert!(!asks(words), "{words}");
         }
-    }
-
-    #[test]
-    fn only_the_name_of_a_lab_in_the_wrong_case_is_refused() {
-        let refused = |test, words: &str| miswritten_lab(test, words.split(' ').map(str::to_owned)).is_some();
-        for words in ["2b", "--nocapture _2b", "agree 2b_"] {
-            assert!(refused("basic_agree_2B", words), "{words}");
-        }
-        for words in ["2B", "_2B", "lab_2b", "lab_2b::", "2a", "--exact lab_2b::basic_agree_2B"] {
-            assert!(!refused("basic_agree_2B", words), "{words}");
-        }
-        assert!(refused("one_client_L0", "l0") && !refused("that_is_It", "it") && !refused("alone", "ALONE"));
     }
 }

@@ -121,7 +121,7 @@ type Body = Box<dyn FnOnce(&Run) + Send>;
 
 /// This function is not generic, so it is compiled once and not again for each test.
 fn run_body_of(name: TestName, seeds: u32, review: Option<Review>, probes: Vec<Probe>, body: Body) {
-    filter::refuse_miswritten_lab(name);
+    filter::restart_if_translated();
     let is_probed = !probes.is_empty();
     let body = Box::new(move |run: &Run| {
         if is_probed {

@@ -63,14 +63,25 @@ fn tree(name: &str) -> Place {
         put(&format!("{package}/src/lib.rs"), source);
         put(&format!("{package}/tests/suite.rs"), &format!("#![allow(non_snake_case)]\n{suite}"));
     }
-    put("more/lab.toml", "# extends = \"ping\"\r\nextends = \"raft\"\r\nbegun_by='again' # First.\r\n");
+    let optional = "# extends = \"ping\"\r\nextends = \"raft\"\r\nbegun_by='again' # First.\r\n";
+    for (package, number, parts, more) in [
+        ("ping", 0, "'L0'", ""),
+        ("raft", 2, "'2A'", ""),
+        ("more", 2, "'2X'", optional),
+        ("kvraft", 3, "'3A', '3B'", ""),
+    ] {
+        put(&format!("{package}/lab.toml"), &format!("number = {number}\r\nparts = [{parts}]\r\n{more}"));
+    }
     for file in [
         "index/Cargo.toml",
         "index/src/lib.rs",
+        "index/src/mit-2026.txt",
+        "index/src/names.rs",
+        "index/src/request.rs",
+        "index/src/translate.rs",
         "root/Cargo.toml",
         "root/src/profile.rs",
         "root/tests/other_labs/main.rs",
-        "root/tests/other_labs/request.rs",
     ] {
         put(&format!("labtest/{file}"), &fs::read_to_string(file).unwrap());
     }
@@ -130,13 +141,17 @@ fn the_tests_that_are_asked_for_run_or_their_absence_is_an_error() {
         assert_runs("3B", Err("test fails_3B ... FAILED"));
         assert_runs("nonsense", Err("error: no test matches `nonsense`"));
         assert_runs("electz", Err("; did you mean `elects_2A`?"));
-        assert_runs("3a", Err("error: there is no lab `3a`; did you mean `3A`?"));
+        assert_runs("3a", Ok(&["puts_3A"]));
+        assert_runs("8", Err("error: there is no lab `8`"));
         assert_runs("-- --exact elects", Err("error: no test matches `elects`"));
         assert_runs("2A -- --skip elects", Err("error: no test matches `2A`"));
         assert_runs("-- --ignored", Err("error: these options leave no test"));
         assert_runs("-- 2A nonsense", Err("error: no test matches `nonsense`"));
-        fs::write(root.join(labindex::COURSE_FILE), "course = 2026\n4A = 2A\n").unwrap();
-        assert_runs("4A", Err("error: MIT's lab 4A is called 2A here"));
+        fs::write(root.join(labindex::COURSE_FILE), "course = 2026\n4A = 2A\n3 = L0 2A\n5 = 5A\n").unwrap();
+        assert_runs("4A", Ok(&["elects_2A"]));
+        assert_runs("3", Ok(&["answers_L0", "elects_2A"]));
+        assert_runs("5", Err("error: `5` is not released yet"));
+        fs::remove_file(root.join(labindex::COURSE_FILE)).unwrap();
 
         // The optional lab has not run so far.
         assert_runs("2", Ok(&["elects_2A"]));
@@ -151,6 +166,52 @@ fn the_tests_that_are_asked_for_run_or_their_absence_is_an_error() {
         fs::rename(root, &moved.0).unwrap();
         self::assert_runs(&moved.0, new_layout, "L0", Ok(&["answers_L0"]));
     }
+}
+
+#[test]
+fn mits_names_become_filters_for_exactly_their_tests() {
+    let place = tree("translated");
+    fs::write(place.0.join(labindex::COURSE_FILE), "course = 2026\n1 = L0\n7 = 2A 2X\n").unwrap();
+    fs::write(place.0.join("raft/tests/votes.rs"), "fn re_election_2A() {}").unwrap();
+    let translate = |line: &str| {
+        labindex::translate(&place.0, &Vec::from_iter(line.split(' ').map(String::from)))
+            .map(|it| it.join(" "))
+    };
+    for (typed, meant) in [
+        ("testreelection3a elects", "votes::re_election_2A elects"),
+        ("7 --test-threads 1 --skip 1 --skip=7 --skip 9", "2A --test-threads 1 --skip L0 --skip=2A"),
+    ] {
+        // If a second translation changed anything, a suite would restart for ever.
+        assert_eq!([typed, meant].map(|it| translate(it).unwrap()), [meant; 2]);
+    }
+    assert!(translate("TestWc").unwrap_err().contains("not released yet"));
+}
+
+/// Only the next test needs this one. Its name contains the number of a lab that it does not belong to.
+#[test]
+fn bystander3() {
+    fn run<F: FnOnce(&labtest::Run) + Send + 'static>(body: F) {
+        labtest::run_seeds(labtest::TestName::of::<F>(), 1, body);
+    }
+    run(|_| {});
+}
+
+/// Regression test: `cargo test 3` ran `persist3_2C`.
+#[test]
+fn a_suite_runs_no_test_for_a_digit_in_its_name() {
+    let place = tree("restarted");
+    let run = |names: &str| {
+        fs::write(place.0.join(labindex::COURSE_FILE), format!("course = 2026\n{names}")).unwrap();
+        let output =
+            Command::new(env::current_exe().unwrap()).arg("3").current_dir(&place.0).output().unwrap();
+        let said = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert!(!said.contains("bystander3 ... ok"), "{said}");
+        (output.status.success(), said)
+    };
+    let (success, said) = run("3 = 2X");
+    assert!(success && said.contains("`3` means `2X`") && said.contains("running 0 tests"), "{said}");
+    let (success, said) = run("3 = 5A");
+    assert!(!success && said.contains("not released yet"), "{said}");
 }
 
 #[test]

@@ -21,7 +21,7 @@ pub(crate) fn renewed(path: &Path, text: &str, syllabus: Syllabus) -> Result<Str
     let mark = |what: &str| format!("<!-- Made by `make generate`: the {what} of course {syllabus}. -->");
     let guides = if path.starts_with(docs) { "" } else { "docs/" };
     let text = with_part(text, &mark("labs"), || table_of_labs(syllabus, language, guides))?;
-    with_part(&text, &mark("tests"), || Ok(Twins::read(syllabus)?.table(language)))
+    with_part(&text, &mark("tests"), || Ok(Twins::of(syllabus).table(language)))
 }
 
 /// Replaces the part that begins with `mark`, if the page has one.
@@ -37,7 +37,7 @@ fn table_of_labs(syllabus: Syllabus, language: Language, guides: &str) -> Result
         Language::English => "lab | what you build | tests (MIT's among them) | at MIT | you write in",
         Language::Chinese => "实验 | 要做什么 | 测试数（其中 MIT 的） | MIT 的编号 | 代码写在",
     };
-    let (twins, all_tests) = (Twins::read(syllabus)?, lab_tests());
+    let (twins, all_tests) = (Twins::of(syllabus), lab_tests());
     let mut table = format!("| {header} |\n|---|---|---|---|---|\n");
     for lab in syllabus.labs() {
         let steps = LabSteps::read(&root(), lab).map_err(|error| error.to_string())?;

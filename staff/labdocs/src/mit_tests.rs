@@ -1,62 +1,18 @@
-//! [`Twins`]: MIT's tests of a course, each with the tests that port it. `mit-2026.txt` in this crate lists MIT's.
-
-use std::fs;
+//! [`Twins`]: MIT's tests of a course, each with the test that ports it.
 
 use lab::course::labs::Lab;
-use lab::course::steps::{LabSteps, Language};
+use lab::course::steps::Language;
 use lab::course::syllabus::Syllabus;
-
-use crate::workspace::root;
+use labindex::MitTest;
 
 /// MIT's tests, in the order of its labs.
 #[derive(Debug)]
 pub struct Twins(Vec<MitTest>);
 
-#[derive(Debug)]
-struct MitTest {
-    lab: String,
-    name: String,
-    twins: Vec<String>,
-}
-
 impl Twins {
-    /// Reads the list of a course, and the steps of its labs. A course without a list has no twins.
-    ///
-    /// # Errors
-    /// Returns an error if a file cannot be read, or if steps name a test that is not in the list.
-    pub fn read(syllabus: Syllabus) -> Result<Twins, String> {
-        let file = format!("staff/labdocs/mit-{syllabus}.txt");
-        if !root().join(&file).exists() {
-            return Ok(Twins(Vec::new()));
-        }
-        let at = |error: String| format!("{file}: {error}");
-        let list = fs::read_to_string(root().join(&file)).map_err(|error| at(error.to_string()))?;
-        let mut twins = Twins::parse(&list).map_err(at)?;
-        for lab in syllabus.labs() {
-            let steps = LabSteps::read(&root(), lab).map_err(|error| error.to_string())?;
-            for test in steps.iter().flat_map(|steps| &steps.tests) {
-                test.mit.iter().try_for_each(|mit| twins.add(mit, &test.name)).map_err(at)?;
-            }
-        }
-        Ok(twins)
-    }
-
-    fn parse(list: &str) -> Result<Twins, String> {
-        let test = |line: &str| {
-            let mut words = line.split_whitespace().map(str::to_owned);
-            let (lab, name) = words.next().zip(words.next()).ok_or(format!("{line:?} names no test"))?;
-            Ok(MitTest { lab, name, twins: words.collect() })
-        };
-        let lines = list.lines().filter(|line| !line.trim().is_empty() && !line.starts_with('#'));
-        lines.map(test).collect::<Result<_, String>>().map(Twins)
-    }
-
-    fn add(&mut self, mit: &str, ours: &str) -> Result<(), String> {
-        let test = self.0.iter_mut().find(|test| test.name == mit);
-        test.ok_or(format!("there is no {mit}, which the steps give as the twin of {ours}"))?
-            .twins
-            .push(ours.into());
-        Ok(())
+    /// A course without a list has no twins.
+    pub fn of(syllabus: Syllabus) -> Twins {
+        Twins(labindex::mit_tests(syllabus.name()).collect())
     }
 
     /// The number of MIT's tests.
@@ -66,14 +22,12 @@ impl Twins {
 
     /// The names of MIT's tests that have no twin, or one that is not among our `tests`.
     pub fn unported(&self, tests: &[String]) -> Vec<&str> {
-        let is_ported =
-            |it: &MitTest| !it.twins.is_empty() && it.twins.iter().all(|twin| tests.contains(twin));
-        self.0.iter().filter(|test| !is_ported(test)).map(|test| test.name.as_str()).collect()
+        self.0.iter().filter(|mit| !tests.iter().any(|it| it == mit.twin)).map(|mit| mit.name).collect()
     }
 
     /// The number of MIT's tests that have a twin in this lab.
     pub(crate) fn in_lab(&self, lab: Lab) -> usize {
-        self.0.iter().filter(|test| test.twins.iter().any(|twin| lab.has(twin))).count()
+        self.0.iter().filter(|test| lab.has(test.twin)).count()
     }
 
     /// A table with a row for each of MIT's tests.
@@ -82,10 +36,7 @@ impl Twins {
             Language::English => "MIT's lab | MIT's test | our test",
             Language::Chinese => "MIT 的实验 | MIT 的测试 | 我们的测试",
         };
-        let row = |MitTest { lab, name, twins }: &MitTest| {
-            let twins: Vec<String> = twins.iter().map(|twin| format!("`{twin}`")).collect();
-            format!("| {lab} | `Test{name}` | {} |\n", twins.join(", "))
-        };
+        let row = |MitTest { lab, name, twin }: &MitTest| format!("| {lab} | `Test{name}` | `{twin}` |\n");
         format!("| {header} |\n|---|---|---|\n{}", String::from_iter(self.0.iter().map(row)))
     }
 }
@@ -96,10 +47,8 @@ mod tests {
 
     #[test]
     fn a_missing_twin_and_an_unknown_name_are_found() {
-        let mut twins = Twins::parse("# A list.\n\n1 Wc\n1 Indexer\n3A Old3A gone_2A\n").unwrap();
-        twins.add("Wc", "words_MR1").unwrap();
-        assert_eq!(twins.unported(&["words_MR1".into()]), ["Indexer", "Old3A"]);
-        assert!(twins.add("WC", "words_MR1").unwrap_err().contains("no WC"));
-        assert!(Twins::parse("Wc\n").is_err());
+        let tests = [("Wc", "words_MR1"), ("Indexer", ""), ("Old", "gone_MR1")];
+        let twins = Twins(tests.map(|(name, twin)| MitTest { lab: "1", name, twin }).into());
+        assert_eq!(twins.unported(&["words_MR1".into()]), ["Indexer", "Old"]);
     }
 }

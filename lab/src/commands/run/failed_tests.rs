@@ -26,7 +26,8 @@ pub(super) fn in_order<'a>(
     let mut failed = Vec::new();
     for (test, tally) in selection.tests.iter().zip(tallies) {
         let Some(first) = &tally.first else { continue };
-        let lab = course.and_then(|it| it.syllabus.labs_then_others().position(|lab| lab == test.lab));
+        let lab =
+            course.and_then(|it| it.names.syllabus().labs_then_others().position(|lab| lab == test.lab));
         let step = course.and_then(|it| it.find(test.short_name()));
         let guide = course.zip(step).map(|(course, (at, _))| course.citation(at, Language::of_user()));
         failed.push(((lab, step.is_none(), step), FailedTest { test, first, guide }));

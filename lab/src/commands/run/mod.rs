@@ -55,7 +55,7 @@ use failures::Reports;
 pub struct Args {
     /// Labs, or parts of test names [default: all tests, except those of optional labs]
     filter: Vec<String>,
-    /// Number of seeds for each test [default: 20, and 5 in labs 3 and 4; 1 in real time]
+    /// Number of seeds for each test [default: 5 to 20, depending on the lab; 1 in real time]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1_000_000), conflicts_with = "policy")]
     seeds: Option<u32>,
     /// The first seed; the others follow it [default: random]
@@ -125,7 +125,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
             }
         }
     }
-    print!("\n{}", table::by_lab(&selection, &tallies, workspace.syllabus()?));
+    print!("\n{}", table::by_lab(&selection, &tallies, &workspace.names()?));
     if let Some(policy) = &policy {
         print!("{}", table::points(&selection, &tallies, policy, &preview));
     }

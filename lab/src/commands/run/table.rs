@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::course::syllabus::Syllabus;
+use crate::course::names::Names;
 use crate::engine::workspace::Selection;
 use crate::grading::policy::{Policy, points_text};
 use crate::grading::preview::Preview;
@@ -10,13 +10,13 @@ use crate::outcome::tally::{Outcome, Tally};
 use crate::terminal::text::folded;
 
 /// A table with one row for each lab.
-pub(super) fn by_lab(selection: &Selection, tallies: &[Tally], syllabus: Syllabus) -> String {
-    let width = selection.tests.iter().map(|test| syllabus.label(test.lab).len()).fold(4, usize::max);
+pub(super) fn by_lab(selection: &Selection, tallies: &[Tally], names: &Names) -> String {
+    let width = selection.tests.iter().map(|test| names.label(test.lab).len()).fold(4, usize::max);
     let mut table = format!(
         "{:<width$} {:>6} {:>7} {:>7} {:>8} {:>8} {:>9}\n",
         "lab", "tests", "passed", "failed", "unknown", "runs", "CPU"
     );
-    for lab in syllabus.labs_then_others() {
+    for lab in names.syllabus().labs_then_others() {
         let of_lab: Vec<&Tally> = selection
             .tests
             .iter()
@@ -32,7 +32,7 @@ pub(super) fn by_lab(selection: &Selection, tallies: &[Tally], syllabus: Syllabu
         let cpu: Duration = of_lab.iter().map(|tally| tally.cpu).sum();
         table += &format!(
             "{:<width$} {:>6} {:>7} {:>7} {:>8} {:>8} {:>7.1} s\n",
-            syllabus.label(lab),
+            names.label(lab),
             of_lab.len(),
             count(|outcome| outcome.is_pass()),
             count(|outcome| outcome.is_failure()),

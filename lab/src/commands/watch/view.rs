@@ -180,9 +180,10 @@ fn detail(app: &App, at: At, width: usize) -> Vec<Line> {
 /// The text at the end of a lab: questions to check the work, and the next lab.
 fn closing(app: &App, at: At) -> String {
     let (lab, steps) = &app.course.labs[at.lab];
-    let next = app.course.all().find(|it| *it > at).map(|next| app.course.lab(next));
+    let next = app.course.all().find(|it| *it > at).map(|next| app.course.names.label(app.course.lab(next)));
     // Lab `L0` is called lab 0 in texts.
-    let lab = lab.name().trim_start_matches('L');
+    let lab = app.course.names.label(*lab);
+    let lab = lab.trim_start_matches('L');
     let (title, check, way, guides) = match app.language {
         Language::English => (
             format!("Lab {lab} is done."),

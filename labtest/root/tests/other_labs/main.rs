@@ -1,24 +1,23 @@
 //! Runs the tests of the labs other than Raft for `cargo test` at the root.
 //!
 //! Cargo builds every test binary before it runs one, whatever the filter is. So `cargo test 2B` would build the suites
-//! of all labs, which would take most of the time to the first result. Instead, Cargo at the root builds only lab 2's
+//! of all labs, which would take most of the time to the first result. Instead, Cargo at the root builds only Raft's
 //! suite and this small program. The program looks for the filter in the sources of the other labs, and starts `cargo
 //! test` for the crates that have such a test.
 //!
 //! It leaves out an optional lab until the student has begun it, unless a filter has the lab's name.
 //!
+//! It translates names such as `3` or `TestWc` first, and then runs Raft's tests too if Cargo has missed them.
+//!
 //! It runs last, so it also reports an error if a filter has matched no test at all.
 #![forbid(unsafe_code)]
-
-mod request;
 
 use std::env;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 
-use labindex::{CourseFile, Sources};
-use request::Request;
+use labindex::{Request, Sources};
 
 /// The crate whose suite `cargo test` at the root has run before this program.
 const DONE: &str = "raft";
@@ -27,12 +26,11 @@ const FAILED: u8 = 101;
 
 fn main() -> ExitCode {
     let arguments: Vec<String> = env::args().skip(1).collect();
-    let request = Request::new(&arguments);
     // Each crate lists its own tests.
-    if request.is_question {
+    if Request::new(&arguments).is_question {
         return ExitCode::SUCCESS;
     }
-    match run(&arguments, &request) {
+    match run(&arguments) {
         Ok(()) => ExitCode::SUCCESS,
         Err(why) => {
             if let Some(why) = why {
@@ -45,7 +43,7 @@ fn main() -> ExitCode {
 
 /// Runs the requested tests of the other labs. Returns an error if a test fails or if no lab has such a test. The error
 /// has no message if Cargo has already printed one.
-fn run(arguments: &[String], request: &Request<'_>) -> Result<(), Option<String>> {
+fn run(typed: &[String]) -> Result<(), Option<String>> {
     // Read the variable at run time, because the tree may have been moved since this program was built.
     let package = env::var_os("CARGO_MANIFEST_DIR").ok_or("start this program by `cargo test`".to_owned())?;
     let root = Path::new(&package).join("../..");
@@ -55,6 +53,11 @@ fn run(arguments: &[String], request: &Request<'_>) -> Result<(), Option<String>
     let labs = members.iter().filter(|member| labindex::is_lab(&root, member));
     let crates: Vec<_> = labs.map(|directory| Package::read(&root, directory)).collect();
     let (mut asked, mut left): (Vec<_>, Vec<_>) = crates.iter().partition(|package| package.name == DONE);
+    let arguments = &labindex::translate(&root, typed)?;
+    let request = &Request::new(arguments);
+    if arguments != typed && !cargo.has_restarted(&asked, &Request::new(typed))? {
+        left.append(&mut asked);
+    }
     left.retain(|package| package.is_wanted(&crates, &request.filters));
 
     if request.filters.is_empty() {
@@ -65,16 +68,6 @@ fn run(arguments: &[String], request: &Request<'_>) -> Result<(), Option<String>
     }
 
     let names: Vec<&str> = crates.iter().flat_map(|package| package.sources.tests()).collect();
-    if let Some((filter, lab)) =
-        request.filters.iter().find_map(|filter| labindex::miswritten(filter, &names))
-    {
-        return Err(Some(format!("there is no lab `{filter}`; did you mean `{lab}`?")));
-    }
-    // A filter such as `2` is one of MIT's names too, but it selects tests.
-    let unknown = request.filters.iter().find(|filter| !names.iter().any(|name| name.contains(*filter)));
-    if let Some(translation) = unknown.and_then(|filter| CourseFile::read(&root).ok()??.translation(filter)) {
-        return Err(Some(translation));
-    }
     let mut missing = request.filters.clone();
     // First look for functions marked `#[test]`. Then look for the name anywhere, since a macro may define the test.
     for may_have in [Sources::has_test, Sources::mentions] {
@@ -95,7 +88,9 @@ fn run(arguments: &[String], request: &Request<'_>) -> Result<(), Option<String>
         }
     }
     let meant = labindex::nearest(missing[0], &names).map(|name| format!("; did you mean `{name}`?"));
-    let hint = meant.unwrap_or_else(|| ": give a lab, such as `2A`, or a part of a test's name".to_owned());
+    let hint = meant.unwrap_or_else(|| {
+        ": give a lab, as `cargo lab status` lists them, or a part of a test's name".to_owned()
+    });
     Err(Some(format!("no test matches `{}`{hint}", missing[0])))
 }
 
@@ -144,8 +139,20 @@ impl Cargo<'_> {
         ended.success().then_some(()).ok_or(None)
     }
 
+    /// Whether the suite of one of `packages` has run the translated request already. The harness does that as soon
+    /// as the `typed` one starts any of its tests.
+    fn has_restarted(&self, packages: &[&Package], typed: &Request<'_>) -> Result<bool, Option<String>> {
+        let started = self.list(packages, typed)?;
+        let mut tests = packages.iter().flat_map(|package| package.sources.of_suite());
+        Ok(!typed.options.contains(&"--exact")
+            && tests.any(|test| labindex::lab_of(&test).is_some() && started.contains(&test)))
+    }
+
     /// The names of the tests that the request selects. The tests of these packages have already been run.
     fn list(&self, packages: &[&Package], request: &Request<'_>) -> Result<Vec<String>, Option<String>> {
+        if packages.is_empty() {
+            return Ok(Vec::new());
+        }
         let mut command = self.command(packages);
         let listed = command.arg("--list").args(&request.options).args(&request.filters).output();
         let listed = listed.map_err(no_cargo)?;

@@ -61,10 +61,10 @@ fn generated_parts_are_current() {
 
 #[test]
 fn each_of_mits_present_tests_has_a_twin() {
-    let twins = Twins::read("2026".parse().unwrap()).unwrap();
+    let twins = Twins::of("2026".parse().unwrap());
     assert_eq!(twins.count(), 98);
     let objection =
-        |test: &str| format!("MIT's {test} has no twin: name it by `mit` in the steps of its lab");
+        |test: &str| format!("MIT's {test} has no twin: name it in labtest/index/src/mit-2026.txt");
     check(twins.unported(&lab_tests()).into_iter().map(objection).collect());
 }
 

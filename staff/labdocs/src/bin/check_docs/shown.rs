@@ -50,11 +50,11 @@ pub(crate) fn unchanged(sandbox: &Sandbox) -> Result<(), String> {
     if changed.is_empty() { Ok(()) } else { Err(format!("files were changed:\n{changed}")) }
 }
 
-/// `cargo test` must fail for a lab's name in lower case and for a name that no test has, and warn about a
+/// `cargo test` must fail for a number that no lab has and for a name that no test has, and warn about a
 /// misspelt variable.
 fn misspelt(sandbox: &Sandbox) -> Result<(), String> {
     for (command, message) in [
-        ("cargo test 2b", "error: there is no lab `2b`; did you mean `2B`?"),
+        ("cargo test 8", "error: there is no lab `8`"),
         ("cargo test no_such", "error: no test matches `no_such`"),
     ] {
         sandbox.expect(&sandbox.clone, command, Ending::Fails(message))?;

@@ -1,22 +1,22 @@
 //! Parses the command line of a test program.
 
 /// Options that take the next word as their value.
-const WITH_VALUE: [&str; 6] =
+pub(crate) const WITH_VALUE: [&str; 6] =
     ["--test-threads", "--skip", "--logfile", "--color", "--format", "--shuffle-seed"];
 
 /// The selection of tests to run.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct Request<'a> {
+pub struct Request<'a> {
     /// Parts of test names. An empty list selects all tests.
-    pub(crate) filters: Vec<&'a str>,
+    pub filters: Vec<&'a str>,
     /// Options that exclude some of these tests, with their values.
-    pub(crate) options: Vec<&'a str>,
+    pub options: Vec<&'a str>,
     /// Whether the user only asks for a list of tests or options, so that no test is to run.
-    pub(crate) is_question: bool,
+    pub is_question: bool,
 }
 
 impl<'a> Request<'a> {
-    pub(crate) fn new(arguments: &'a [String]) -> Request<'a> {
+    pub fn new(arguments: &'a [String]) -> Request<'a> {
         let mut request = Request::default();
         let mut words = arguments.iter().map(String::as_str);
         while let Some(word) = words.next() {
