@@ -10,7 +10,7 @@
 //! | `watch` | runs the tests of the current step whenever a file is saved | 0, 2 |
 //! | `status` | shows the finished steps and the next one | 0, 2 |
 //! | `simplify` | finds the simplest run with the same failure | 0, 1, 2, 3, 130 |
-//! | `serve` | runs the store of lab 3 on real sockets and disks, with a program of the tree | its own |
+//! | `serve` | runs the key/value service on real sockets and disks, with a program of the tree | its own |
 //! | `doctor` | checks what this machine lacks for the labs | 0, 1, 2 |
 //! | `completions` | prints completion scripts for shells | 0, 2 |
 //! | `new`, `update` | write a new tree, or bring an older one to this release | 0, 2 |
@@ -53,7 +53,7 @@ use std::panic;
 use std::process::ExitCode;
 
 use clap::error::{ContextKind, ContextValue};
-use clap::{CommandFactory as _, Parser as _};
+use clap::{CommandFactory as _, FromArgMatches as _};
 
 use commands::{completions, legacy_tree, new, replay, run, stress, update, watch};
 pub use compat::*;
@@ -117,11 +117,13 @@ impl Command {
 pub fn main(arguments: Vec<OsString>) -> ExitCode {
     be_silent_without_reader();
     let tree = tree_around(&env::current_dir().unwrap_or_default());
-    let earlier = tree.and_then(|tree| legacy_tree::hand_over(&tree, &arguments));
+    let earlier = tree.as_ref().and_then(|tree| legacy_tree::hand_over(tree, &arguments));
     if let Some(done) = earlier.or_else(|| commands::staff::hand_over(&arguments)) {
         return end(done);
     }
-    let parsed = Cli::try_parse_from([OsString::from("lab")].iter().chain(&arguments));
+    let whole = tree.map_or_else(Cli::command, |tree| commands::help::fit(Cli::command(), &tree));
+    let matches = whole.try_get_matches_from([OsString::from("lab")].iter().chain(&arguments));
+    let parsed = matches.and_then(|matches| Cli::from_arg_matches(&matches));
     let command = parsed.unwrap_or_else(|error| suggest(error).exit()).command;
     end(commands::container::enter(&arguments).unwrap_or_else(|| command.run(Cli::command())))
 }

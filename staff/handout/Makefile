@@ -4,7 +4,7 @@ CARGO ?= cargo
 
 help: ## this list
 	@grep -hE '^[a-z_]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([^:]+):.*## /  make \1\t/' | expand -t 30
-	@printf '  make test_2a, test_2b ...\tone lab'"'"'s suite\n' | expand -t 30
+	@printf '  make test_LAB\tone lab'"'"'s suite\n' | expand -t 30
 
 test: ## the suites of all labs
 	$(CARGO) test

@@ -1,6 +1,7 @@
 //! The parts of the course: labs, their order, steps and tests, and the files of a new tree.
 
 pub(crate) mod embedded;
+pub(crate) mod examples;
 pub mod labs;
 pub mod names;
 pub mod steps;

@@ -1,22 +1,32 @@
-//! Fits the guides and the README of a tree to its course.
+//! Fits the guides and the README of a tree to its course and to the labs that it has.
 //!
-//! The guides of other courses' labs are left out. So are the lines between `<!-- only course 2026 -->` and
-//! `<!-- end of course -->`, unless the tree is of that course.
+//! The guides of other labs are left out, with their rows in tables. So are the lines between
+//! `<!-- only course 2026 -->` and `<!-- end of course -->`, unless the tree is of that course, and those between
+//! `<!-- only lab 2A -->` and `<!-- end of lab -->`, unless it has that lab. Marks do not nest.
 
 use super::files::Files;
+use crate::course::examples;
 use crate::course::labs::Lab;
 use crate::course::syllabus::Syllabus;
 
-const BEGIN: [&str; 2] = ["<!-- only course ", " -->"];
-const END: &str = "<!-- end of course -->";
+const BEGIN: [&str; 2] = ["<!-- only ", " -->"];
+const ENDS: [&str; 2] = ["<!-- end of course -->", "<!-- end of lab -->"];
+
+/// The pages whose commands are examples for any lab. Other pages show what their commands print.
+const WITH_EXAMPLES: [&str; 3] = ["README.md", "docs/running.md", "docs/zh/running.md"];
 
 /// The directory of each edition, and what stands before and after MIT's name in the title of a guide.
 const EDITIONS: [(&str, [&str; 2]); 2] =
     [("docs/", [" (MIT's lab ", ")"]), ("docs/zh/", ["（MIT 的实验 ", "）"])];
 
 pub(super) fn fit(tree: &mut Files, syllabus: Syllabus) {
-    let own = pages_of(syllabus);
-    let left_out: Vec<String> = Syllabus::all().flat_map(pages_of).filter(|it| !own.contains(it)).collect();
+    let is_there = |lab: &Lab| tree.contains_key(&format!("{}/tests/suite.rs", lab.package().directory()));
+    let (labs, withheld): (Vec<Lab>, Vec<Lab>) = syllabus.labs().partition(is_there);
+    let of_courses = Syllabus::all().filter(|it| *it != syllabus).map(|it| format!("course-{it}.md"));
+    let left_out =
+        Vec::from_iter(Lab::all().filter(|lab| !labs.contains(lab)).flat_map(pages_of).chain(of_courses));
+    let marks =
+        Vec::from_iter(labs.iter().map(|lab| format!("lab {lab}")).chain([format!("course {syllabus}")]));
     for (directory, _) in EDITIONS {
         left_out.iter().for_each(|page| drop(tree.remove(&format!("{directory}{page}"))));
     }
@@ -24,25 +34,53 @@ pub(super) fn fit(tree: &mut Files, syllabus: Syllabus) {
     let is_page = |name: &str| name.ends_with(".md") && !name.starts_with("docs/rules/");
     for (name, contents) in tree.iter_mut().filter(|(name, _)| is_page(name)) {
         let Ok(text) = std::str::from_utf8(contents) else { continue };
-        let text = without_links(&without_other_courses(text, syllabus), &left_out);
+        let mut text = without_links(&without_rows(&without_marks(text, &marks), &withheld), &left_out);
+        if WITH_EXAMPLES.contains(&name.as_str()) {
+            text = examples::fit(&text, syllabus, &labs);
+        } else if name.ends_with("/SUMMARY.md") {
+            text = in_order(&text, &labs);
+        }
         *contents = with_mits_name(name, text, syllabus).into_bytes().into();
     }
 }
 
-/// The names of the pages about a course and its labs.
-fn pages_of(syllabus: Syllabus) -> Vec<String> {
-    let of_lab = |lab: Lab| lab.package().pages().map(str::to_owned).chain([lab.guide()]);
-    syllabus.labs().flat_map(of_lab).chain([format!("course-{syllabus}.md")]).collect()
+/// The names of the pages about a lab.
+fn pages_of(lab: Lab) -> impl Iterator<Item = String> {
+    lab.package().pages().map(str::to_owned).chain([lab.guide()])
 }
 
-/// Removes the marks, and the lines that they reserve for another course.
-fn without_other_courses(text: &str, syllabus: Syllabus) -> String {
+/// Removes the rows of tables in which a cell is one of `labs`, its directory or one of its tests.
+fn without_rows(text: &str, labs: &[Lab]) -> String {
+    let is_about = |row: &str, lab: &Lab| {
+        let mut cells = row.split('|').map(|cell| cell.trim().trim_matches('`'));
+        // Other columns than the first may have MIT's names.
+        row.starts_with(&format!("| {lab} |")) || cells.any(|it| it == lab.package().sources() || lab.has(it))
+    };
+    let is_kept = |line: &&str| !line.starts_with('|') || !labs.iter().any(|lab| is_about(line, lab));
+    text.split_inclusive('\n').filter(is_kept).collect()
+}
+
+/// Puts the guides in a table of contents into the order of `labs`, each with the pages below it.
+fn in_order(text: &str, labs: &[Lab]) -> String {
+    let place = |line: &str| labs.iter().position(|lab| line.contains(&format!("({})", lab.guide())));
+    let (mut lines, mut last) = (Vec::new(), None);
+    for line in text.split_inclusive('\n') {
+        // Pages before the first guide stay there, and the others follow the last guide.
+        last = place(line).or(if line.starts_with(' ') { last } else { last.and(Some(labs.len())) });
+        lines.push((last, if place(line).is_some() { line.trim_start() } else { line }));
+    }
+    lines.sort_by_key(|(place, _)| *place);
+    lines.into_iter().map(|(_, line)| line).collect()
+}
+
+/// Removes the marks, and the lines below those that are not the tree's `own`.
+fn without_marks(text: &str, own: &[String]) -> String {
     let (mut kept, mut is_other, mut follows_mark) = (String::new(), false, false);
     for line in text.split_inclusive('\n') {
         let bare = line.trim_end();
-        let course = bare.strip_prefix(BEGIN[0]).and_then(|rest| rest.strip_suffix(BEGIN[1]));
-        if course.is_some() || bare == END {
-            (is_other, follows_mark) = (course.is_some_and(|it| it != syllabus.name()), true);
+        let mark = bare.strip_prefix(BEGIN[0]).and_then(|rest| rest.strip_suffix(BEGIN[1]));
+        if mark.is_some() || ENDS.contains(&bare) {
+            (is_other, follows_mark) = (mark.is_some_and(|mark| own.iter().all(|it| it != mark)), true);
         } else if !is_other {
             // A mark has an empty line on each side, and one of them is enough.
             if !(follows_mark && bare.is_empty()) {
@@ -102,11 +140,19 @@ fn with_mits_name(name: &str, mut text: String, syllabus: Syllabus) -> String {
 mod tests {
     use super::*;
 
+    /// The pages in a tree that has only Raft and the key/value service.
     fn fitted(course: &str, files: &[(&str, &str)]) -> Vec<String> {
-        let mut tree =
-            files.iter().map(|(name, text)| ((*name).to_owned(), text.as_bytes().into())).collect();
+        let suites = [("raft/tests/suite.rs", ""), ("kvraft/tests/suite.rs", "")];
+        let mut tree = files
+            .iter()
+            .chain(&suites)
+            .map(|(name, text)| ((*name).to_owned(), text.as_bytes().into()))
+            .collect();
         fit(&mut tree, course.parse().unwrap());
-        tree.values().map(|text| String::from_utf8_lossy(text).into_owned()).collect()
+        tree.values()
+            .filter(|text| !text.is_empty())
+            .map(|text| String::from_utf8_lossy(text).into_owned())
+            .collect()
     }
 
     #[test]
@@ -114,6 +160,13 @@ mod tests {
         let page = "a\n\n<!-- only course 2023 -->\n\nold\n\n<!-- only course 2026 -->\n\nnew\n\n<!-- end of course -->\n\nz\n";
         assert_eq!(fitted("2023", &[("README.md", page)]), ["a\n\nold\n\nz\n"]);
         assert_eq!(fitted("2026", &[("README.md", page)]), ["a\n\nnew\n\nz\n"]);
+    }
+
+    #[test]
+    fn a_withheld_lab_has_no_guide_no_row_and_no_marked_lines() {
+        let page = "| 3A | 4B |\n| 4B | x |\n| `shardkv/src` |\n| x | `join_4B` |\n\
+                    <!-- only lab 4A -->\nlater\n<!-- only lab 2A -->\nnow\n<!-- end of lab -->\n";
+        assert_eq!(fitted("2023", &[("README.md", page), ("docs/lab-4a.md", "# A")]), ["| 3A | 4B |\nnow\n"]);
     }
 
     #[test]

@@ -3,6 +3,7 @@
 
 mod costs;
 mod grading;
+mod names;
 mod one_screen;
 mod students;
 mod tree;

@@ -48,7 +48,7 @@ use failures::Reports;
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   cargo lab run 2B                       a lab
-  cargo lab run basic_agree rejoin       some tests
+  cargo lab run basic_agree rejoin       tests by name
   cargo lab run 2A 2B --seeds 200        more seeds
   cargo lab run --policy student.toml    what the course has published of its policy, scored
   cargo lab run 2A --time real           on the wall clock")]

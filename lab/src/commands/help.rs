@@ -1,0 +1,31 @@
+//! Fits `--help` to the tree in which it is asked for.
+
+use std::path::Path;
+
+use clap::Command;
+
+use crate::course::examples;
+use crate::course::names::Names;
+
+/// The commands that only some trees can run, each with the crate that it needs.
+const NEEDS: [(&str, &str); 2] = [("serve", "labserve"), ("mapreduce", "labjob")];
+
+/// Lists the tree's labs, puts the first into the examples, and hides the commands that the tree cannot run.
+pub(crate) fn fit(whole: Command, root: &Path) -> Command {
+    // The command itself reports a damaged course file.
+    let Ok(names) = Names::of_tree(root) else { return whole };
+    let labs = Vec::from_iter(names.syllabus().labs().filter(|lab| lab.package().is_in(root)));
+    let fit = |command: Command| {
+        let is_lacking =
+            NEEDS.iter().any(|(name, it)| *name == command.get_name() && !root.join(it).is_dir());
+        let command = if is_lacking { command.hide(true) } else { command };
+        match command.get_after_help().map(ToString::to_string) {
+            Some(text) => command.after_help(examples::fit(&text, names.syllabus(), &labs)),
+            None => command,
+        }
+    };
+    let list = names.list(labs.iter().copied());
+    whole
+        .mut_subcommands(fit)
+        .after_help(format!("Begin with `cargo lab watch`. The labs of this tree: {list}."))
+}
