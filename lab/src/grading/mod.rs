@@ -1,7 +1,9 @@
 //! The rules of grading: the policy and the checks of a submission. The grader and the students'
 //! commands share this code, so that they agree.
 
+pub mod added_tests;
 mod forbidden_code;
+mod named_tests;
 pub mod policy;
 pub(crate) mod preview;
 pub mod submission;

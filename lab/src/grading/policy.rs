@@ -13,8 +13,11 @@ use labsim_protocol::variable;
 use serde::{Deserialize, Serialize};
 use toml::value::Datetime;
 
+use super::added_tests::is_added;
+use super::named_tests::with_suggestion;
 use crate::course::labs::Lab;
 use crate::course::syllabus::Syllabus;
+use crate::course::test_names;
 use crate::engine::batches::Batches;
 use crate::engine::workspace::short_name;
 use crate::system::files::{digest, naming, read_text};
@@ -28,6 +31,9 @@ pub const SEEDS_MAX: u32 = 10_000;
 pub const ASSIGNMENT: &str = "raft labs";
 /// The minimum length of a secret, in bytes.
 const SECRET_MIN: usize = 16;
+/// A test's share of a lab's points is a multiple of this. Such numbers add up without rounding errors, so a
+/// course system that sums the tests gets 40 for full marks, and not 39.99999.
+const SHARE_STEP: f64 = 1.0 / (1_u64 << 40) as f64;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
@@ -46,6 +52,12 @@ pub struct Policy {
     pub hidden: Option<PathBuf>,
     pub visibility: Visibility,
     pub points: f64,
+    /// The points of each lab. If they are given, the points of tests are weights within their lab.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    lab_points: BTreeMap<Lab, f64>,
+    /// Each test's share of `lab_points`, by its short name. See [`Policy::share_points`].
+    #[serde(skip)]
+    shares: BTreeMap<String, f64>,
     pub seeds: SeedPolicy,
     pub limits: LimitPolicy,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -89,6 +101,9 @@ pub struct DeadlinePolicy {
     pub due: Datetime,
     #[serde(default)]
     pub points_per_day: f64,
+    /// A percentage of the maximum, as in Canvas's late policy.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub percent_per_day: Option<f64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub days_max: Option<u32>,
 }
@@ -126,6 +141,8 @@ impl Default for Policy {
             hidden: None,
             visibility: Visibility::Visible,
             points: 1.0,
+            lab_points: BTreeMap::new(),
+            shares: BTreeMap::new(),
             seeds: SeedPolicy::default(),
             limits: LimitPolicy::default(),
             deadline: None,
@@ -221,8 +238,19 @@ impl Policy {
         }
     }
 
-    /// Like [`read`](Policy::read), for a command that runs no hidden tests and does not need their directory.
-    pub(crate) fn read_without_hidden_tests(path: &Path) -> io::Result<Policy> {
+    /// Reads a policy for the tests of the student's tree at `root`. It needs no directory of hidden tests.
+    pub(crate) fn read_for_tree(path: &Path, root: &Path) -> io::Result<Policy> {
+        let mut policy = Policy::read_without_hidden_tests(path)?;
+        policy.check_names(root).map_err(|why| {
+            naming(path)(io::Error::other(format!("{why}. If the test is new, run `cargo lab update`")))
+        })?;
+        let packages: BTreeSet<_> = policy.labs.iter().map(|lab| lab.package()).collect();
+        let tests = Vec::from_iter(packages.into_iter().flat_map(|package| test_names::tests(root, package)));
+        policy.share_points(tests.iter().map(String::as_str));
+        Ok(policy)
+    }
+
+    fn read_without_hidden_tests(path: &Path) -> io::Result<Policy> {
         let wrong = |what: String| naming(path)(io::Error::other(what));
         let text = read_text(path).map_err(naming(path))?;
         let mut policy = Policy::parse(&text).map_err(wrong)?;
@@ -273,13 +301,7 @@ impl Policy {
                 ));
             }
         }
-        let named = self.test.iter().filter_map(|(name, test)| Some((name.as_str(), test.points?)));
-        let late = self.deadline.iter().map(|deadline| ("each late day", deadline.points_per_day));
-        for (name, points) in named.chain(late).chain([("each test", self.points)]) {
-            if !(points.is_finite() && points >= 0.0) {
-                return Err(format!("`points` of {name} is {points}: points are 0 or more"));
-            }
-        }
+        self.check_points()?;
         let SeedPolicy { published, derived } = self.seeds;
         match self.secret.as_ref().map(String::len) {
             None if derived > 0 => {
@@ -311,17 +333,38 @@ impl Policy {
         Ok(())
     }
 
+    fn check_points(&self) -> Result<(), String> {
+        let named = self.test.iter().filter_map(|(name, test)| Some((name.as_str(), test.points?)));
+        let labs = self.lab_points.iter().map(|(lab, points)| (lab.name(), *points));
+        let late = self.deadline.iter().map(|deadline| ("each late day", deadline.points_per_day));
+        for (name, points) in named.chain(labs).chain(late).chain([("each test", self.points)]) {
+            if !(points.is_finite() && points >= 0.0) {
+                return Err(format!("`points` of {name} is {points}: points are 0 or more"));
+            }
+        }
+        let is_missing = |lab: &&Lab| !self.lab_points.is_empty() && !self.lab_points.contains_key(lab);
+        if let Some(lab) = self.labs.iter().find(is_missing) {
+            return Err(format!("`lab_points` lacks lab {lab}: give its points, or leave it out of `labs`"));
+        }
+        if let Some(DeadlinePolicy { percent_per_day: Some(percent), points_per_day, .. }) = self.deadline {
+            if !(0.0..=100.0).contains(&percent) {
+                return Err(format!("`deadline.percent_per_day` is {percent}: it must be from 0 to 100"));
+            }
+            if points_per_day > 0.0 {
+                return Err("there is both `points_per_day` and `percent_per_day`: give one of them".into());
+            }
+        }
+        Ok(())
+    }
+
     /// Checks the test names in the policy. `tests` are the full names of all tests.
     pub fn check_tests<'a>(&self, tests: impl Iterator<Item = &'a str>) -> Result<(), String> {
         let tests: BTreeSet<&str> = tests.map(short_name).collect();
         // A policy may name tests of labs that it does not grade at the moment.
         let is_graded = |name: &&str| Lab::of_test(name).is_none_or(|lab| self.labs.contains(&lab));
         let named = self.named_tests().into_iter().filter(is_graded);
-        let unknown = named.filter(|name| !tests.contains(name)).map(|name| {
-            let likeness = |test: &&&str| (1e6 * strsim::jaro_winkler(name, test)) as u64;
-            format!("{name} (perhaps {})", tests.iter().max_by_key(likeness).unwrap_or(&""))
-        });
-        let unknown: Vec<_> = unknown.collect();
+        let unknown = named.filter(|name| !tests.contains(name));
+        let unknown: Vec<_> = unknown.map(|name| with_suggestion(name, tests.iter().copied())).collect();
         if !unknown.is_empty() {
             let labs: Vec<_> = self.labs.iter().map(|lab| lab.name()).collect();
             return Err(format!("there is no such test in labs {}: {}", labs.join(", "), unknown.join(", ")));
@@ -329,31 +372,64 @@ impl Policy {
         if tests.iter().all(|test| !self.grades(test) || self.points_of(test) == 0.0) {
             return Err("all tests have 0 points".into());
         }
+        for lab in self.labs.iter().filter(|lab| self.lab_points.get(lab).is_some_and(|it| *it > 0.0)) {
+            if !tests.iter().any(|test| lab.has(test) && self.grades(test) && self.weight_of(test) > 0.0) {
+                return Err(format!("nobody can earn the `lab_points` of {lab}: none of its tests counts"));
+            }
+        }
         Ok(())
+    }
+
+    /// Divides the points of each lab among its graded tests, by their weights. `tests` are all tests of the
+    /// labs, even if only some of them will run.
+    pub fn share_points<'a>(&mut self, tests: impl Iterator<Item = &'a str>) {
+        let tests = Vec::from_iter(tests.filter(|test| self.grades(test) && self.weight_of(test) > 0.0));
+        for (lab, points) in &self.lab_points {
+            let of_lab = || tests.iter().filter(|test| lab.has(test));
+            let total: f64 = of_lab().map(|test| self.weight_of(test)).sum();
+            let points_for = |weight: f64| (weight / total * points / SHARE_STEP).round() * SHARE_STEP;
+            let mut before = 0.0;
+            for test in of_lab() {
+                let after = before + self.weight_of(test);
+                self.shares.insert(short_name(test).to_owned(), points_for(after) - points_for(before));
+                before = after;
+            }
+        }
     }
 
     /// The part of the policy that affects the runs of these labs, and therefore which tests pass. Leaves out
     /// points, visibility, the location of hidden tests and the deadline.
     pub fn of_runs(&self, labs: &[Lab]) -> Policy {
         let Policy { points, visibility, .. } = Policy::default();
-        let policy = self.clone();
+        let policy = Policy { lab_points: BTreeMap::new(), ..self.clone() };
         let (hidden, deadline, test) = (None, None, BTreeMap::new());
         Policy { course: None, labs: labs.to_owned(), points, visibility, hidden, deadline, test, ..policy }
     }
 
     /// A digest of the points and the visibility of tests.
     pub fn worth(&self) -> serde_json::Result<String> {
-        let points = serde_json::to_string(&(self.points, self.visibility, &self.test))?;
+        let mut points = serde_json::to_string(&(self.points, self.visibility, &self.test))?;
+        if !self.lab_points.is_empty() {
+            points += &serde_json::to_string(&self.lab_points)?;
+        }
         Ok(digest([points.as_bytes()]))
     }
 
     /// Whether a test of the graded labs is graded. `test` may be the full name or the short one.
     pub fn grades(&self, test: &str) -> bool {
-        self.only.is_empty() || self.only.iter().any(|name| name == short_name(test))
+        if !self.only.is_empty() {
+            return self.only.iter().any(|name| name == short_name(test));
+        }
+        !is_added(test) || !self.lab_points.is_empty() || self.test.contains_key(short_name(test))
     }
 
-    /// The points for a test. `test` may be the full name or the short one.
+    /// The points for a test. `test` may be the full name or the short one. If the policy has points for each
+    /// lab, call [`share_points`](Policy::share_points) first.
     pub fn points_of(&self, test: &str) -> f64 {
+        self.shares.get(short_name(test)).copied().unwrap_or_else(|| self.weight_of(test))
+    }
+
+    fn weight_of(&self, test: &str) -> f64 {
         self.test.get(short_name(test)).and_then(|test| test.points).unwrap_or(self.points)
     }
 
@@ -443,6 +519,11 @@ mod tests {
             ("assigment = \"x\"", "unknown field `assigment`"),
             ("points = -1.0", "points are 0 or more"),
             ("points = nan", "points are 0 or more"),
+            ("lab_points.2A = -1", "`points` of 2A is -1"),
+            ("lab_points.2Z = 1", "`2Z` is not a lab"),
+            ("labs = ['2A', '2B']\nlab_points.2A = 1", "`lab_points` lacks lab 2B"),
+            (&format!("{DEADLINE}percent_per_day = 101"), "from 0 to 100"),
+            (&format!("{DEADLINE}percent_per_day = 10\npoints_per_day = 1"), "give one of them"),
             ("", "there is no `secret`"),
             ("secret = \"short\"", "5 bytes"),
             (&format!("{SECRET}secret_file = \"key\""), "both `secret` and `secret_file`"),
@@ -504,11 +585,40 @@ mod tests {
             runs("points = 3.0\nvisibility = \"hidden\"\nhidden = \"unseen\"\n[test.a_2B]\npoints = 0.0");
         assert_eq!(runs(""), same);
         assert_eq!(runs(""), runs(DEADLINE));
+        assert_eq!(runs(""), runs("labs = ['2B']\nlab_points.2B = 40"));
         for other in
             ["assignment = \"x\"", "only = [\"a_2B\"]", "[seeds]\nderived = 1", "[limits]\nrun_s = 59"]
         {
             assert_ne!(runs(""), runs(other), "{other}");
         }
+    }
+
+    #[test]
+    fn a_lab_keeps_its_points_with_any_number_of_tests() {
+        let text = format!("{SECRET}labs = ['2B']\nlab_points.2b = 40\ntest.t0_2B.points = 3");
+        for count in 1..100 {
+            let tests = Vec::from_iter((0..count).map(|number| format!("lab::t{number}_2B")));
+            let mut policy = read(&text).unwrap();
+            policy.share_points(tests.iter().map(String::as_str));
+            assert_eq!(tests.iter().rev().map(|test| policy.points_of(test)).sum::<f64>(), 40.0);
+            assert!((policy.points_of("t0_2B") - 40.0 * 3.0 / f64::from(count + 2)).abs() < 1e-9);
+        }
+        let text = format!("{SECRET}labs = ['2A', '2B']\nonly = ['a_2A']\n[lab_points]\n2A = 1\n2B = 1");
+        let error = read(&text).unwrap().check_tests(["a_2A", "b_2B"].into_iter()).unwrap_err();
+        assert!(error.starts_with("nobody can earn the `lab_points` of 2B"), "{error}");
+    }
+
+    #[test]
+    fn an_added_test_counts_with_points_for_its_lab_or_by_name() {
+        let policy = |text: &str| read(&format!("{SECRET}labs = ['3A']\n{text}")).unwrap();
+        let added = "mixed_faults::mixed_faults_3A";
+        assert!(!policy("").grades(added) && policy("").grades("hidden::mixed_faults_3A"));
+        for text in ["lab_points.3A = 10", "only = ['mixed_faults_3A']", "[test.mixed_faults_3A]"] {
+            assert!(policy(text).grades(added), "{text}");
+        }
+        // Stored classes have this digest, and `merge` compares it with that of new parts.
+        assert_eq!(policy("").worth().unwrap(), "0ce2d7c34537182eb06757e0ecfcf3be");
+        assert_ne!(policy("").worth().unwrap(), policy("lab_points.3A = 10").worth().unwrap());
     }
 
     #[test]

@@ -90,10 +90,25 @@ fn a_policy_limits_the_cpu_time_of_a_test() {
     }"#;
     let place = tree(spins);
     put(place.path(), "kvraft/src/lib.rs", "not_written!();");
-    put(place.path(), "student.toml", &format!("{POLICY}[limits]\nrun_s = 1\ntest_s = 1\n[test.new_2A]\n"));
+    put(place.path(), "student.toml", &format!("{POLICY}[limits]\nrun_s = 1\ntest_s = 1\n"));
     let (said, code) = lab(place.path(), &["run", "--policy", "student.toml"]);
     assert_eq!(code, Some(1), "{said}");
-    let parts =
-        ["FAILED  a_2A", "used more than 1 s of CPU time together", "\n0 of 1 points", "has not: new_2A."];
+    let parts = ["FAILED  a_2A", "used more than 1 s of CPU time together", "\n0 of 1 points"];
     assert_says(&said, &parts);
+}
+
+#[test]
+fn a_policy_has_points_for_each_lab_and_no_unknown_test() {
+    let place = tree(GOOD);
+    let root = place.path();
+    put(root, "raft/tests/suite.rs", &lab::stand_in::suite("raft", &["lab::a_2A", "lab::other_2A"]));
+    let run = |more: &str| {
+        put(root, "student.toml", &format!("{POLICY}{more}"));
+        lab(root, &["run", "other", "--policy", "student.toml"])
+    };
+    let (said, code) = run("[test.ohter_2A]\n");
+    assert_eq!(code, Some(2), "{said}");
+    assert_says(&said, &["no such test: ohter_2A (perhaps other_2A)"]);
+    // A filter does not change a test's share.
+    assert_says(&run("[lab_points]\n2A = 30\n").0, &["\n15 of 15 points"]);
 }

@@ -80,7 +80,8 @@ pub struct Args {
 
 /// Runs `cargo lab run`.
 pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
-    let policy = args.policy.as_deref().map(Policy::read_without_hidden_tests).transpose()?;
+    let read = |path| Policy::read_for_tree(path, Workspace::find()?.root());
+    let policy = args.policy.as_deref().map(read).transpose()?;
     env_vars::look(if policy.is_some() { env_vars::Command::RunPolicy } else { env_vars::Command::Run })?;
     let workspace = Workspace::find()?;
     let (sources, preview) = (Sources::read(workspace.root()), Preview::of(workspace.root()));

@@ -194,7 +194,8 @@ enum PolicyCommand {
     /// Print the part of a policy that students may have: published seeds, visible tests, limits
     Student {
         policy: PathBuf,
-        /// The course's workspace, to tell hidden tests from its own [default: the one around the current directory]
+        /// The course's workspace, to check the names of tests [default: the one around the current
+        /// directory]
         #[arg(long, value_name = "DIR", env = "LABGRADE_COURSE")]
         course: Option<PathBuf>,
     },
@@ -302,14 +303,19 @@ fn for_students(file: &Path, course: Option<&Path>) -> io::Result<Policy> {
         names.map(|name| short_name(&name).to_owned()).collect()
     };
     let mut hidden = policy.hidden.as_deref().map(tests_in).unwrap_or_default();
-    // The hidden files may repeat tests of the course. Only the course can tell which.
-    if policy.named_tests().iter().any(|test| hidden.contains(*test)) {
-        let course =
-            course.map_or_else(|| course::around(&env::current_dir()?), |course| Ok(course.to_owned()))?;
-        see(&course)?;
-        hidden = &hidden - &tests_in(&course);
+    let refused = |why| text::naming(file, io::Error::other(why));
+    match course.map_or_else(|| course::around(&env::current_dir()?), |course| Ok(course.to_owned())) {
+        _ if policy.named_tests().is_empty() => {}
+        Ok(course) => {
+            see(&course)?;
+            policy.check_names(&course).map_err(refused)?;
+            hidden = &hidden - &tests_in(&course);
+        }
+        // The hidden files may repeat tests of the course. Only the course can tell which.
+        Err(error) if policy.named_tests().iter().any(|test| hidden.contains(*test)) => return Err(error),
+        Err(error) => eprintln!("warning: the names of the tests were not checked: {error}"),
     }
-    policy.for_students(|test| hidden.contains(test)).map_err(|why| text::naming(file, io::Error::other(why)))
+    policy.for_students(|test| hidden.contains(test)).map_err(refused)
 }
 
 /// Runs `labgrade policy check`.

@@ -130,6 +130,11 @@ pub(crate) fn labs_of<'a>(tests: impl IntoIterator<Item = &'a GradedTest>) -> Ve
     tests.into_iter().map(|test| test.lab).filter(|lab| seen.insert(*lab)).collect()
 }
 
+/// A sum of points to nine decimals, so that three shares of 0.4 points are written as 1.2.
+pub(crate) fn total(points: impl Iterator<Item = f64>) -> f64 {
+    (points.sum::<f64>() * 1e9).round() / 1e9
+}
+
 impl Results {
     /// The result before any test has run: zero points.
     pub(crate) fn unfinished(assignment: &str, submission: &str) -> Results {
@@ -143,11 +148,11 @@ impl Results {
     }
 
     pub(crate) fn points(&self) -> f64 {
-        self.tests.iter().map(|test| test.points).sum()
+        total(self.tests.iter().map(|test| test.points))
     }
 
     pub(crate) fn points_max(&self) -> f64 {
-        self.tests.iter().map(|test| test.points_max).sum()
+        total(self.tests.iter().map(|test| test.points_max))
     }
 
     /// The points that count: none until grading is complete.

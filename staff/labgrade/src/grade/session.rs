@@ -10,6 +10,7 @@ use std::process::Stdio;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use lab::grading::added_tests::is_added;
 use lab::grading::submission::Refusal;
 use lab::outcome::run::RunResult;
 use lab::starter::tokio;
@@ -35,6 +36,7 @@ use crate::progress::ProgressLine;
 use crate::protocol::{self, Answer};
 use crate::suite::{LIST_ARGUMENTS, UNRECORDED, listed_tests, test_arguments};
 use crate::tree::{Scratch, Tree, fingerprint};
+use crate::workspace::short_name;
 
 /// The tests found when the suites were built with the starter files.
 #[derive(Serialize, Deserialize)]
@@ -87,6 +89,7 @@ impl Session {
     /// the grader, not from a submission.
     pub(crate) fn open(policy: Policy, course: &Path, work: &Path, weak: bool) -> io::Result<Session> {
         let course = Course::open(course)?;
+        policy.check_names(&course.root).map_err(|why| io::Error::other(format!("the policy: {why}")))?;
         // In a container, the default directory may be read-only or belong to another user.
         let with_remedy = |error| {
             io::Error::other(format!(
@@ -126,6 +129,7 @@ impl Session {
         session.tests = session.prepared(&work.join("prepared.json"))?;
         session.builder.limit = limit;
         let Session { policy, tests, .. } = &mut session;
+        policy.share_points(tests.iter().map(|(test, ..)| test.as_str()));
         policy.check_tests(tests.iter().map(|(test, ..)| test.as_str())).map_err(io::Error::other)?;
         tests.retain(|(test, ..)| policy.grades(test));
         session.graded_with = session.digest_of_rules(&session.policy.labs)?;
@@ -208,6 +212,9 @@ impl Session {
         let none = Tree::default();
         let trees = [self.tree(&none, false)?, self.tree(&none, true)?];
         let parts = trees.iter().flatten().flat_map(tree_parts);
+        // The points of a policy decide whether these tests run, and results without them are of no use then.
+        let added = self.tests.iter().filter(|(test, lab, _)| labs.contains(lab) && is_added(test));
+        let parts = parts.chain(added.map(|(test, ..)| test.as_bytes()));
         Ok(digest(parts.chain([policy.as_bytes(), self.builder.compiler.as_bytes()])))
     }
 
@@ -249,7 +256,7 @@ impl Session {
                 let mut listed = self.list(&suite)?;
                 let usual: &Vec<String> = usual.entry(package).or_insert_with(|| listed.clone());
                 if hidden {
-                    listed.retain(|test| !usual.contains(test));
+                    listed.retain(|test| !usual.iter().any(|ours| is_same_test(ours, test)));
                     self.check_hidden(package, &listed)?;
                 }
                 for test in listed {
@@ -607,6 +614,13 @@ impl Session {
         jail.user = suite.user;
         jail
     }
+}
+
+/// Whether a test of the hidden suite is this test of the course. The hidden files may include a copy of a
+/// module that the course has since divided into submodules.
+fn is_same_test(ours: &str, hidden: &str) -> bool {
+    let has_moved = |(module, name)| ours.starts_with(&format!("{module}::")) && short_name(ours) == name;
+    ours == hidden || hidden.rsplit_once("::").is_some_and(has_moved)
 }
 
 fn digest_of(taken: &Result<Accepted, State>) -> String {

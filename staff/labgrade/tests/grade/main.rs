@@ -7,4 +7,5 @@ mod one;
 #[allow(dead_code)]
 #[path = "../packing/mod.rs"]
 mod packing;
+mod points;
 mod rosters;

@@ -8,6 +8,13 @@ const TIMES: [&str; 2] = ["--times", "Handed in"];
 /// Merges the stored results with a roster. Returns the gradebook, or the message if the exit code is not 0.
 #[track_caller]
 fn merge(roster: &str, options: &[&str], code: i32) -> String {
+    let (gradebook, said) = merged(roster, options, code);
+    if code == 0 { gradebook } else { said }
+}
+
+/// The gradebook, which is empty if the exit code is not 0, and the output.
+#[track_caller]
+fn merged(roster: &str, options: &[&str], code: i32) -> (String, String) {
     let place = tempfile::tempdir().unwrap();
     let place = place.path();
     put(place, "roster.csv", roster);
@@ -15,7 +22,7 @@ fn merge(roster: &str, options: &[&str], code: i32) -> String {
     let said =
         run(place, code, &[&["merge", stored, "--out", "out", "--roster", "roster.csv"], options].concat());
     assert_eq!(place.join("out/gradebook.csv").exists(), code == 0, "{said}");
-    if code == 0 { file(place, "out/gradebook.csv") } else { said }
+    (if code == 0 { file(place, "out/gradebook.csv") } else { String::new() }, said)
 }
 
 fn with_times(amy: &str, bob: &str) -> String {
@@ -64,4 +71,62 @@ fn a_team_shares_its_grade_its_time_and_its_extension() {
     assert_eq!(grades(&merge(roster, &["--teams", "Team"], 0)), ["4", "4", "2"]);
     let roster = "Name,Login,Team,Handed in,Extension\nAmy Lee,amy,red,2026-12-29 10:00,\nAl Fox,al,red,,2\n";
     assert_eq!(grades(&merge(roster, &TIMES, 0)), ["3", "3"]);
+}
+
+#[test]
+fn moodles_worksheet_keeps_its_extensions_and_is_scaled_on_request() {
+    let roster = "Identifier,Full name,Email address,Status,Maximum grade,Last modified (submission),Grade\n\
+        Participant 1,Amy Lee,amy@example.org,\
+        Submitted - Extension granted until: 31 December 2026 11:59 PM -  - ,100.00,30 December 2026 10:00,\n\
+        Participant 2,Bob Ray,bob@example.org,Submitted -  - ,100.00,27 December 2026 10:00,\n";
+    let (gradebook, said) = merged(roster, &[], 0);
+    assert_eq!(grades(&gradebook), ["4", "1"]);
+    assert_says(&said, &["\"Status\": extensions (1); ", "means 2026-12-31 23:59:00 +01:00", "use --scale"]);
+    let (gradebook, said) = merged(roster, &["--scale"], 0);
+    assert_eq!(grades(&gradebook), ["100", "25"]);
+    assert!(said.contains("scaled from 4 points to 100") && !said.contains("use --scale"), "{said}");
+    assert_says(&merge(&roster.replacen("100.00", "50", 1), &["--scale"], 2), &["\"50\" in one row"]);
+}
+
+#[test]
+fn scaling_needs_a_clear_maximum() {
+    let canvas = |title: &str, maximum: &str| {
+        format!("Student,ID,SIS Login ID,{title}\n    Points Possible,,,\"{maximum}\"\nBob Ray,2,bob,\n")
+    };
+    let title = "lab 2A tiny (7)";
+    assert!(merge(&canvas(title, "12,50"), &["--scale"], 0).ends_with("bob,6.25\n"));
+    for roster in [canvas(title, "0.00"), canvas(title, "1,000"), canvas(title, ""), canvas("Essay (8)", "9")]
+    {
+        assert_says(&merge(&roster, &["--scale"], 2), &["--scale-to 100"]);
+    }
+    assert_eq!(grades(&merge(&canvas("Essay (8)", "9"), &["--scale-to", "30"], 0)), ["30", "15"]);
+    let blackboard = "Username,lab 2A tiny [Total Pts: 10 Score] |99\nbob,\n";
+    assert_eq!(grades(&merge(blackboard, &["--scale"], 0)), ["5"]);
+}
+
+#[test]
+fn every_column_deduction_and_changed_grade_is_listed() {
+    let roster = "Name,Login,Handed in,Slip days,Room,Grade\n\
+                  Amy Lee,amy,2026-12-28 10:00,2,B,2.00\nBob Ray,bob,2026-12-30 10:00,0,C,3.5\n";
+    let said = merged(roster, &TIMES, 0).1;
+    let parts = [
+        "- \"Login\": identifies students\n- \"Handed in\": times of submissions (2)",
+        "- \"Grade\": grades\n- ignored: \"Slip days\", \"Room\"\n",
+        "- amy keeps 2 of 4 points: 2 days late (due 2026-12-26 23:59:00, handed in 2026-12-28 10:00:00); a \
+         day costs 1 point\n",
+        "Changed grades:\n- Bob Ray: 3.5 becomes 0, because bob has 2 of 4 points; 4 days late",
+        "no points after 3 days",
+        "\"Slip days\" was not read",
+    ];
+    assert_says(&said, &parts);
+}
+
+#[test]
+fn an_extension_that_cannot_be_read_is_refused() {
+    let roster = "Name,Login,Handed in,Extension (Stunden)\nAmy Lee,amy,2026-12-29 10:00,24\n";
+    assert_says(&merge(roster, &TIMES, 2), &["row 2", "name the column with --extensions"]);
+    assert_eq!(grades(&merge(&roster.replace("-29", "-26"), &TIMES, 0)), ["4"], "it makes no difference");
+    let named = [TIMES, ["--extensions", "Extension (Stunden)"]].concat();
+    assert_says(&merge(roster, &named, 2), &["row 2", "--extension-unit"]);
+    assert_eq!(grades(&merge(roster, &[&named[..], &["--extension-unit", "hours"]].concat(), 0)), ["2"]);
 }

@@ -31,18 +31,17 @@ pub(super) fn best(
     let archives = tempfile::tempdir()?;
     let mut best: Option<(f64, Results, Commit)> = None;
     for Candidate { commit, days } in candidates(clone, deadline)? {
-        let left = |points| deadline.reduced(points, days);
-        if best
-            .as_ref()
-            .is_some_and(|(points, results, _)| *points > 0.0 && *points >= left(results.points_max()))
-        {
+        let left = |points, results: &Results| deadline.reduced(points, results.points_max(), days);
+        if best.as_ref().is_some_and(|(points, results, _)| {
+            *points > 0.0 && *points >= left(results.points_max(), results)
+        }) {
             break;
         }
         let results = grade(&source(clone, &commit, last, archives.path())?)?;
         if !is_final(&results) {
             return Ok(results);
         }
-        let points = left(results.final_points());
+        let points = left(results.final_points(), &results);
         if best.as_ref().is_none_or(|(best, ..)| points > *best || *best == 0.0) {
             best = Some((points, results, commit));
         }

@@ -102,6 +102,7 @@ fn batch(args: &Args) -> io::Result<ExitCode> {
     // Find mistakes in the roster now, and not after hours of grading.
     if let Some(roster) = &roster {
         roster.column_for_grades(&session.policy.assignment)?;
+        roster.scale(&session.policy.assignment)?;
     }
     let mut class = class_of(&plan, &args.out, roster)?;
     class.members.iter_mut().flat_map(|it| &mut it.results).for_each(|results| session.renew(results));

@@ -32,14 +32,18 @@ impl Class {
 pub(super) fn conclude(class: &Class, out: &Path, hand_back: Option<&Path>) -> io::Result<ExitCode> {
     class.write(out)?;
     println!("{}", class.summary());
+    for (heading, lines) in class.account() {
+        println!("{heading}:");
+        lines.iter().for_each(|line| println!("- {}", printable(line)));
+    }
     let warnings = class.warnings();
     if !warnings.is_empty() {
         println!("{MISREAD}");
         warnings.iter().for_each(|warning| println!("- {}", printable(warning)));
     }
-    if let Some((gradebook, said)) = class.gradebook()? {
-        write_whole(&out.join("gradebook.csv"), gradebook)?;
-        println!("{}/gradebook.csv is the roster with grades: {said}.", out.display());
+    if let Some(gradebook) = class.gradebook()? {
+        write_whole(&out.join("gradebook.csv"), gradebook.table)?;
+        println!("{}/gradebook.csv is the roster with grades: {}.", out.display(), gradebook.summary);
     }
     if let Some(to) = hand_back {
         let count = class.hand_back(to)?;

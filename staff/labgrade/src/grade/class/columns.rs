@@ -14,6 +14,9 @@ pub(super) const TEAMS: &str = "team teams teamname group groups groupname grupp
 pub(super) const TIMES: &str = "lastmodifiedsubmission";
 /// Moodle's worksheet has the column `Due date` if some students have an override.
 pub(super) const EXTENSIONS: &str = "extension extensions extendeduntil duedate 延期";
+/// Words for an extension, in a longer title or in a status.
+pub(super) const EXTENSION_WORDS: &str =
+    "extension extensions extended verlangerung prolongation prorroga proroga uitstel 延期";
 /// The columns of Canvas's gradebook that are no assignments (`lib/gradebook_importer.rb`).
 const OF_CANVAS: &str =
     "student lastname firstname id sisuserid sisloginid integrationid rootaccount section";
@@ -76,6 +79,17 @@ fn terms(title: &str) -> Vec<String> {
     terms.filter(|term| !term.is_empty()).collect()
 }
 
+/// Whether a text has one of these words. A word may end a longer one, as in `ExtraHours`, unless it is so
+/// short that this happens by chance. Chinese and Japanese have no spaces, so their words may be anywhere.
+pub(super) fn mentions(text: &str, words: &str) -> bool {
+    let terms = terms(text);
+    words.split(' ').any(|word| {
+        let is_east_asian = word.starts_with(|c| c >= '\u{3000}');
+        let ends = |term: &String| term == word || word.chars().count() > 4 && term.ends_with(word);
+        is_east_asian && text.contains(word) || terms.iter().any(ends)
+    })
+}
+
 impl Roster {
     /// The column for the grades of an assignment, or `None` if they need a new one. Returns an error if a
     /// column only resembles the assignment, because it may hold the grades of another.
@@ -122,29 +136,30 @@ impl Roster {
             || self.table.rows.iter().any(is_sum)
     }
 
-    /// Whether the title of a column has one of these words.
-    pub(super) fn mentions(&self, column: usize, words: &str) -> bool {
-        terms(&self.header()[column]).iter().any(|term| is_one_of(words, term))
+    /// The columns that are not read, although their titles have one of these words for extensions. Empty if
+    /// the staff has named the column.
+    pub(super) fn unread_extensions(&self, words: &str) -> Vec<usize> {
+        let header = self.header();
+        let is_unread =
+            |column: &usize| self.options.extensions.is_none() && self.extensions != Some(*column);
+        let fits = |cell: &str| mentions(cell, words) && title(cell) == cell.trim();
+        (0..header.len()).filter(is_unread).filter(|column| fits(&header[*column])).collect()
     }
 
     /// Warnings about titles that say more than the grader has understood.
     pub(super) fn ignored_titles(&self) -> Vec<String> {
         let header = self.header();
-        let may_be_extensions = |column: &usize| {
-            let words =
-                "extension extensions extended verlangerung prolongation prorroga proroga uitstel 延期";
-            self.extensions.is_none()
-                && self.mentions(*column, words)
-                && title(&header[*column]) == header[*column].trim()
-        };
-        let extensions = (0..header.len()).filter(may_be_extensions).map(|column| {
+        let words = format!("{EXTENSION_WORDS} slip grace deadline");
+        let extensions = self.unread_extensions(&words).into_iter().map(|column| {
             format!(
                 "the column {:?} was not read. If it has extensions, name it with --extensions",
                 header[column]
             )
         });
-        let zones =
-            [self.times, self.extensions].into_iter().flatten().filter(|it| self.mentions(*it, "utc gmt"));
+        let zones = [self.times, self.extensions]
+            .into_iter()
+            .flatten()
+            .filter(|it| mentions(&header[*it], "utc gmt"));
         let zones = zones.map(|column| {
             format!(
                 "times in the column {:?} count at the deadline's offset from UTC, unless each ends in its own",

@@ -63,7 +63,7 @@ fn every_student_of_an_exported_class_has_the_right_cell() {
         let export = export(system, &place.path().join("class"));
         fs::write(place.path().join("roster.csv"), &export.roster).unwrap();
         let class = class(place.path());
-        let (gradebook, _) = class.gradebook().unwrap().unwrap();
+        let gradebook = class.gradebook().unwrap().unwrap().table;
         assert_eq!(export.mistakes(&gradebook), [""; 0], "{system:?}:\n{gradebook}");
         // Canvas says which submissions are late, but not how late.
         let warnings = class.warnings();

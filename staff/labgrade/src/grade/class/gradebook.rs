@@ -8,7 +8,18 @@ use super::super::formats::markdown::plain as escaped;
 use super::super::results::number;
 use super::lists::part;
 use super::member::Member;
-use super::roster::{Roster, Rule, is_points_possible, plain};
+use super::roster::{Roster, Rule, is_points_possible};
+use super::scale::decimal;
+
+/// The roster with grades.
+pub(in super::super) struct Gradebook {
+    /// The file to import.
+    pub(in super::super) table: String,
+    /// A sentence about it.
+    pub(in super::super) summary: String,
+    /// A line for each grade that replaces another.
+    pub(super) changes: Vec<String>,
+}
 
 pub(super) struct ByStudent<'a> {
     roster: &'a Roster,
@@ -113,26 +124,27 @@ impl<'a> ByStudent<'a> {
         self.by.values().flatten().chain(&self.unmatched).map(|it| it.points_max()).fold(0.0, f64::max)
     }
 
-    /// The course system's maximum for an assignment: Moodle's column, or Canvas's row.
-    pub(super) fn points_possible(&self, assignment: &str) -> Option<f64> {
-        let roster = self.roster;
-        let column = roster.column_for_grades(assignment).ok()??;
-        let moodle = roster.header().iter().position(|title| plain(title) == "maximumgrade");
-        let cell = match moodle.filter(|_| !roster.students.is_empty()) {
-            Some(column) => roster.cell(0, column),
-            None => roster.table.rows.iter().find(|row| is_points_possible(row))?.get(column)?,
-        };
-        cell.trim().replace(',', ".").parse().ok()
+    /// Says why a student's grade `old` becomes `new`. `None` if there was no grade, or the same.
+    fn change(&self, student: usize, old: &str, new: &str, counted: &Member) -> Option<String> {
+        if matches!(old, "" | "-") || decimal(old) == decimal(new) {
+            return None;
+        }
+        let [points, most] = [counted.points(), counted.points_max()].map(number);
+        let mut why = vec![format!("{} has {points} of {most} points", counted.name)];
+        why.extend(counted.reason().map(str::to_owned));
+        why.extend(counted.deduction());
+        why.extend((new != number(counted.points_that_count())).then(|| "scaled".to_owned()));
+        Some(format!("{}: {old} becomes {new}, because {}", self.name(student), why.join("; ")))
     }
 
-    /// The roster with grades, and a sentence about it. Students without a judged submission keep their
-    /// previous cell.
-    pub(super) fn gradebook(&self, assignment: &str) -> io::Result<(String, String)> {
+    /// The roster with grades. Students without a judged submission keep their previous cell.
+    pub(super) fn gradebook(&self, assignment: &str) -> io::Result<Gradebook> {
         let students = &self.roster.students;
         let mut table = self.roster.table.clone();
         let rows = &mut table.rows;
         let header = self.roster.header();
         let there = self.roster.column_for_grades(assignment)?;
+        let scale = self.roster.scale(assignment)?;
         let widest = rows.iter().map(Vec::len).max().unwrap_or_default();
         let place = there.unwrap_or(widest);
         // All rows need the same length, because Canvas finds the separator by counting cells.
@@ -141,16 +153,18 @@ impl<'a> ByStudent<'a> {
         if there.is_none() {
             self.roster.header.into_iter().for_each(|row| rows[row][place].clone_from(&title));
             let possible = rows.iter_mut().find(|row| is_points_possible(row));
-            possible.into_iter().for_each(|row| row[place] = number(self.points_max()));
+            possible.into_iter().for_each(|row| row[place] = number(scale.unwrap_or(self.points_max())));
         }
-        let (mut filled, mut excused) = (0, 0);
+        let (mut filled, mut excused, mut changes) = (0, 0, Vec::new());
         for (student, submissions) in &self.by {
             let cell = &mut rows[students[*student].row][place];
             // Canvas's mark for a student who is excused from the assignment.
             if cell.trim().eq_ignore_ascii_case("EX") {
                 excused += 1;
             } else if let Some(counted) = self.counted(submissions) {
-                *cell = number(counted.points_that_count());
+                let grade = number(counted.grade(scale));
+                changes.extend(self.change(*student, cell.trim(), &grade, counted));
+                *cell = grade;
                 filled += 1;
             }
         }
@@ -162,13 +176,16 @@ impl<'a> ByStudent<'a> {
         let which = if there.is_some() { "its" } else { "the new" };
         let mut said =
             format!("{filled} of {} students have a grade in {which} column {title:?}", students.len());
+        if let Some(scale) = scale {
+            said += &format!(", scaled from {} points to {}", number(self.points_max()), number(scale));
+        }
         if excused > 0 {
             said += &format!("; excused students who keep their EX: {excused}");
         }
         if !self.unmatched.is_empty() {
             said += &format!("; submissions of no student in it: {}", self.unmatched.len());
         }
-        Ok((table.to_upload()?, said))
+        Ok(Gradebook { table: table.to_upload()?, summary: said, changes })
     }
 }
 
@@ -207,7 +224,8 @@ mod tests {
     }
 
     fn gradebook(roster: Roster, members: impl Into<Vec<Member>>, assignment: &str) -> (String, String) {
-        class(members, Some(roster)).by_student().unwrap().gradebook(assignment).unwrap()
+        let gradebook = class(members, Some(roster)).by_student().unwrap().gradebook(assignment).unwrap();
+        (gradebook.table, gradebook.summary)
     }
 
     #[test]
@@ -222,7 +240,7 @@ mod tests {
         ];
         let class = class(members, Some(canvas()));
         let students = class.by_student().unwrap();
-        let (table, said) = students.gradebook("lab 2B").unwrap();
+        let Gradebook { table, summary: said, .. } = students.gradebook("lab 2B").unwrap();
         let count = "1 of 3 students have a grade in its column \"Lab 2B (8)\"";
         assert_eq!(said, format!("{count}; submissions of no student in it: 1"));
         assert!(table.contains("\n\"Lee, Amy\",1234,s01,alee,B,9,6,90\n"), "{table}");

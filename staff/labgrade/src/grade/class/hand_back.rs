@@ -26,6 +26,7 @@ impl Class {
         let counted: Option<BTreeSet<&str>> = self
             .by_student()
             .map(|students| students.all_counted().map(|member| member.name.as_str()).collect());
+        let scale = self.scale()?;
         let mut written = 0;
         for member in &self.members {
             let folder = to.join(member.folder());
@@ -46,6 +47,10 @@ impl Class {
                     number(member.points())
                 ));
             }
+            results.notes.extend(member.deduction().map(|why| format!("Deduction: {why}.")));
+            results.notes.extend(scale.map(|maximum| {
+                format!("In the gradebook: {} of {}.", number(member.grade(scale)), number(maximum))
+            }));
             for format in FORMATS {
                 for (name, contents) in format.render(&results)? {
                     write_whole(&folder.join(format!("{}{name}", member.prefix())), contents)?;

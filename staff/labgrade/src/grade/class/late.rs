@@ -6,6 +6,7 @@ use chrono::{DateTime, FixedOffset, NaiveDateTime, SecondsFormat};
 use serde::{Deserialize, Serialize};
 
 use super::super::policy::DeadlinePolicy;
+use super::super::results::number;
 
 const SECONDS_A_DAY: i64 = 24 * 3600;
 
@@ -14,6 +15,8 @@ const SECONDS_A_DAY: i64 = 24 * 3600;
 pub(in super::super) struct Deadline {
     due: Due,
     points_per_day: f64,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    percent_per_day: Option<f64>,
     days_max: Option<u32>,
 }
 
@@ -65,9 +68,9 @@ impl TryFrom<&DeadlinePolicy> for Deadline {
     type Error = io::Error;
 
     fn try_from(policy: &DeadlinePolicy) -> io::Result<Deadline> {
-        let DeadlinePolicy { due, points_per_day, days_max } = *policy;
+        let DeadlinePolicy { due, points_per_day, percent_per_day, days_max } = *policy;
         let due = Due::try_from(due.to_string()).map_err(io::Error::other)?;
-        Ok(Deadline { due, points_per_day, days_max })
+        Ok(Deadline { due, points_per_day, percent_per_day, days_max })
     }
 }
 
@@ -108,15 +111,31 @@ impl Deadline {
     /// Whether work that is late by `days` is on time, or loses fewer points than after `later` days.
     pub(in super::super) fn costs_less(&self, days: u32, later: u32) -> bool {
         let is_accepted = |days| self.days_max.is_none_or(|max| days <= max);
-        days < later && (days == 0 || is_accepted(days) && (self.points_per_day > 0.0 || !is_accepted(later)))
+        let days_cost = self.cost_of_day(1.0) > 0.0;
+        days < later && (days == 0 || is_accepted(days) && (days_cost || !is_accepted(later)))
     }
 
-    /// The points that remain of `points` for work that is late by `days`.
-    pub(in super::super) fn reduced(&self, points: f64, days: u32) -> f64 {
+    /// The points that a late day costs in an assignment of `points_max`.
+    fn cost_of_day(&self, points_max: f64) -> f64 {
+        self.percent_per_day.map_or(self.points_per_day, |percent| points_max * percent / 100.0)
+    }
+
+    /// The rule of the policy for work that is late by `days`, in words.
+    pub(super) fn rule(&self, points_max: f64, days: u32) -> String {
+        match (self.days_max, self.percent_per_day) {
+            (Some(max), _) if days > max => format!("no points after {}", Lateness::Days(max)),
+            (_, Some(percent)) => format!("a day costs {percent} % of {} points", number(points_max)),
+            _ if self.points_per_day == 1.0 => "a day costs 1 point".to_owned(),
+            _ => format!("a day costs {} points", self.points_per_day),
+        }
+    }
+
+    /// The points that remain of `points`, out of `points_max`, for work that is late by `days`.
+    pub(in super::super) fn reduced(&self, points: f64, points_max: f64, days: u32) -> f64 {
         if self.days_max.is_some_and(|max| days > max) {
             return 0.0;
         }
-        (points - self.points_per_day * f64::from(days)).max(0.0)
+        (points - self.cost_of_day(points_max) * f64::from(days)).max(0.0)
     }
 }
 
@@ -126,7 +145,12 @@ pub(in super::super) mod tests {
 
     /// A deadline on 1 December 2026 at 23:59, in the time zone +01:00.
     pub(in super::super::super) fn deadline(points_per_day: f64, days_max: Option<u32>) -> Deadline {
-        Deadline { due: "2026-12-01T23:59:00+01:00".to_owned().try_into().unwrap(), points_per_day, days_max }
+        Deadline {
+            due: "2026-12-01T23:59:00+01:00".to_owned().try_into().unwrap(),
+            points_per_day,
+            percent_per_day: None,
+            days_max,
+        }
     }
 
     #[test]
@@ -141,11 +165,19 @@ pub(in super::super) mod tests {
             ("2026-12-04T10:00:00", 3, 0.0),
         ] {
             let late = rule.days_until(time.parse().unwrap());
-            assert_eq!((late, rule.reduced(4.0, late)), (days, points), "{time}");
+            assert_eq!((late, rule.reduced(4.0, 8.0, late)), (days, points), "{time}");
         }
         // Points do not go below 0, and without `days_max` there is no last day.
-        assert_eq!(deadline(1.5, None).reduced(4.0, 3), 0.0);
-        assert_eq!(deadline(0.0, None).reduced(4.0, 300), 4.0);
+        assert_eq!(deadline(1.5, None).reduced(4.0, 8.0, 3), 0.0);
+        assert_eq!(deadline(0.0, None).reduced(4.0, 8.0, 300), 4.0);
+    }
+
+    #[test]
+    fn a_percentage_is_one_of_the_maximum() {
+        let rule = Deadline { percent_per_day: Some(10.0), ..deadline(0.0, None) };
+        assert_eq!([0, 1, 2, 7].map(|days| rule.reduced(30.0, 50.0, days)), [30.0, 25.0, 20.0, 0.0]);
+        // Otherwise a clone's commit of the first late day would not be graded.
+        assert!(rule.costs_less(1, 2) && !deadline(0.0, None).costs_less(1, 2));
     }
 
     #[test]

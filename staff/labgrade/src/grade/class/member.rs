@@ -90,10 +90,21 @@ impl Member {
         }
     }
 
+    /// The reason for the deduction, if the submission loses points for being late.
+    pub(super) fn deduction(&self) -> Option<String> {
+        let (deadline, time) = self.deadline.zip(self.handed_in())?;
+        let late @ Lateness::Days(days) = self.lateness() else { return None };
+        let (due, rule) = (deadline.due().naive_local(), deadline.rule(self.points_max(), days));
+        let loses_points = self.points_that_count() < self.points();
+        loses_points.then(|| format!("{late} late (due {due}, handed in {time}); {rule}"))
+    }
+
     /// The points after the deduction for late work.
     pub(super) fn points_that_count(&self) -> f64 {
         match (self.deadline, self.lateness()) {
-            (Some(deadline), Lateness::Days(days)) => deadline.reduced(self.points(), days),
+            (Some(deadline), Lateness::Days(days)) => {
+                deadline.reduced(self.points(), self.points_max(), days)
+            }
             _ => self.points(),
         }
     }

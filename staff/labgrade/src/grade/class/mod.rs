@@ -1,5 +1,6 @@
 //! A class: its submissions, the roster, and the staff's tables about them.
 
+mod account;
 pub(super) mod clones;
 mod columns;
 mod dates;
@@ -11,20 +12,23 @@ mod exports;
 mod gradebook;
 mod hand_back;
 pub(super) mod late;
+mod lengths;
 mod lists;
 mod member;
 mod overview;
 mod owners;
 pub(super) mod roster;
 mod roster_times;
+mod scale;
 mod similar_failures;
 pub(super) mod submissions;
 mod teams;
 pub(super) mod warnings;
 
+use std::collections::BTreeMap;
 use std::io;
 
-use gradebook::ByStudent;
+use gradebook::{ByStudent, Gradebook};
 use late::Deadline;
 pub(super) use member::Member;
 use owners::Owners;
@@ -36,6 +40,8 @@ pub(super) struct Class {
     deadline: Option<Deadline>,
     /// Warnings about the roster's teams and extensions.
     doubts: Vec<String>,
+    /// How the roster's columns with times and extensions were read.
+    time_columns: BTreeMap<usize, String>,
 }
 
 impl Class {
@@ -47,7 +53,9 @@ impl Class {
         deadline: Option<Deadline>,
     ) -> io::Result<Class> {
         members.iter_mut().for_each(|member| member.deadline = deadline);
-        let Some(roster) = roster else { return Ok(Class { members, roster, deadline, doubts: Vec::new() }) };
+        let Some(roster) = roster else {
+            return Ok(Class { members, roster, deadline, doubts: Vec::new(), time_columns: BTreeMap::new() });
+        };
         let owners = Owners::new(&roster, &members.iter().map(|it| &it.entry).collect::<Vec<_>>());
         let senders: Vec<Vec<usize>> = members.iter().map(|member| owners.of(&member.entry)).collect();
         let mut students = senders.clone();
@@ -58,6 +66,9 @@ impl Class {
             students.iter().filter_map(|student| times.get(student)).max().copied()
         };
         let extensions = reader.extensions()?;
+        let described = extensions.iter().map(|(at, ends)| (*at, reader.describe(*at, "extensions", ends)));
+        let mut time_columns: BTreeMap<_, _> = described.collect();
+        let extensions = roster_times::latest_of(extensions);
         doubts.extend(deadline.iter().flat_map(|_| roster.ignored_titles()));
         doubts.extend(roster_times::without_effect(&roster, deadline, &extensions));
         for (member, students) in members.iter_mut().zip(students) {
@@ -69,7 +80,9 @@ impl Class {
         for (member, senders) in members.iter_mut().zip(senders) {
             member.listed = latest(&times, &senders).or(latest(&times, &member.students));
         }
-        Ok(Class { members, roster: Some(roster), deadline, doubts })
+        reader.check_unread(&members)?;
+        time_columns.extend(roster.times.map(|at| (at, reader.describe(at, "times of submissions", &times))));
+        Ok(Class { members, roster: Some(roster), deadline, doubts, time_columns })
     }
 
     pub(super) fn is_complete(&self) -> bool {
@@ -85,8 +98,14 @@ impl Class {
         self.members.iter().flat_map(|it| &it.results).map(|it| it.assignment.as_str()).next()
     }
 
-    /// The roster with grades, and a sentence about it. `None` without a roster or without any results.
-    pub(super) fn gradebook(&self) -> io::Result<Option<(String, String)>> {
+    /// The grade for full marks, if grades are scaled.
+    fn scale(&self) -> io::Result<Option<f64>> {
+        let both = self.roster.as_ref().zip(self.assignment());
+        both.map_or(Ok(None), |(roster, assignment)| roster.scale(assignment))
+    }
+
+    /// The roster with grades. `None` without a roster or without any results.
+    pub(super) fn gradebook(&self) -> io::Result<Option<Gradebook>> {
         let both = self.by_student().zip(self.assignment());
         both.map(|(students, assignment)| students.gradebook(assignment)).transpose()
     }

@@ -119,6 +119,10 @@ impl Class {
             text += &format!("| {name} | {state} | {points} | {} |\n", of_labs.join(" | "));
         }
         text += &self.by_student().map_or(String::new(), |students| students.markdown());
+        for (heading, lines) in self.account() {
+            text += &format!("\n## {heading}\n\n");
+            text.extend(lines.iter().map(|line| format!("- {}\n", plain(line))));
+        }
         text += &self.late_work();
         text += &self.extensions();
         text += &self.notes();

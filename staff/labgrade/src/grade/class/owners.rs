@@ -145,8 +145,8 @@ impl<'a> Owners<'a> {
         column.filter(|column| agreeing(*column) * 2 > named.len()).or_else(by_header)
     }
 
-    /// Finds students by name and number. `by_id_alone` says that the number always belongs to a student,
-    /// even next to a group's name.
+    /// Finds the students of a submission by its name and number. Set `by_id_alone` for Canvas, which gives a
+    /// group's file the ID of one member. Moodle gives it the group's number, which a student may have too.
     fn by_name_and_id(&self, name: &str, id: &str, by_id_alone: bool) -> Vec<usize> {
         let with_id = if id.is_empty() { Vec::new() } else { found(&self.by_id, id) };
         let named = self.named(name, id);
@@ -230,7 +230,7 @@ fn found(index: &Index<'_>, text: &str) -> Vec<usize> {
 }
 
 /// Whether a text is long enough to identify a student. Shorter texts occur in many names and rows by chance.
-fn is_long(name: &str) -> bool {
+pub(super) fn is_long(name: &str) -> bool {
     name.chars().count() > if name.bytes().all(|it| it.is_ascii_digit()) { 3 } else { 1 }
 }
 

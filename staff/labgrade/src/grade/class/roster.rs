@@ -12,6 +12,8 @@ use unicode_normalization::UnicodeNormalization as _;
 use super::super::table::{self, Table};
 use super::columns::{self, EXTENSIONS, FIRST_NAMES, LAST_NAMES, TEAMS, TIMES};
 use super::dates::Order;
+use super::lengths::Unit;
+use super::scale::parse_maximum;
 
 /// The roster, the rules for grades in it, and the reports to hand back.
 #[derive(Clone, Debug, Default, clap::Args)]
@@ -35,6 +37,16 @@ pub(crate) struct RosterArgs {
     /// Moodle's "Due date"]
     #[arg(long, value_name = "NAME", requires = "roster")]
     pub(super) extensions: Option<String>,
+    /// The unit of extensions that are bare numbers [default: the one in the column's title, or days]
+    #[arg(long, value_name = "UNIT", requires = "roster")]
+    pub(super) extension_unit: Option<Unit>,
+    /// Scale the grades, so that full marks give the maximum that the roster has for the assignment
+    #[arg(long, requires = "roster")]
+    pub(super) scale: bool,
+    /// Scale the grades, so that full marks give this number
+    #[arg(long, value_name = "MAX", requires = "roster", conflicts_with = "scale")]
+    #[arg(value_parser = parse_maximum)]
+    pub(super) scale_to: Option<f64>,
     /// The order of the numbers in the roster's dates, if the dates themselves do not show it
     #[arg(long, value_name = "ORDER", requires = "roster")]
     pub(super) date_order: Option<Order>,
@@ -198,6 +210,16 @@ fn without_point(cell: &str) -> &str {
     number.filter(|it| !it.is_empty()).unwrap_or(cell)
 }
 
+/// The texts by which a cell may identify a student.
+pub(super) fn names_in(cell: &str) -> impl Iterator<Item = String> {
+    let cell = without_point(cell);
+    let login = cell.split_once('@').map(|(login, _)| plain(login));
+    // For names such as `Participant 12346`, in any language.
+    let number = cell.chars().skip_while(|c| !c.is_ascii_digit()).collect();
+    let turned = cell.split_once(',').map(|(surname, name)| plain(name) + &plain(surname));
+    [plain(cell), number].into_iter().chain(login).chain(turned)
+}
+
 impl Student {
     /// `halves` are the columns of first and last names. `teams` is the column with teams.
     fn of(row: usize, cells: &[String], halves: Option<(usize, usize)>, teams: Option<usize>) -> Student {
@@ -215,13 +237,7 @@ impl Student {
             teams.map_or("", cell).split([',', ';']).map(plain).filter(|team| !team.is_empty()).collect();
         let mut names = BTreeSet::new();
         let whole = cells.iter().enumerate().filter(|(place, _)| !is_half(*place) && teams != Some(*place));
-        for (_, cell) in whole {
-            names.insert(plain(cell));
-            names.extend(cell.split_once('@').map(|(login, _)| plain(login)));
-            // For names such as `Participant 12346`, in any language.
-            names.insert(cell.chars().skip_while(|c| !c.is_ascii_digit()).collect());
-            names.extend(cell.split_once(',').map(|(surname, name)| plain(name) + &plain(surname)));
-        }
+        names.extend(whole.flat_map(|(_, cell)| names_in(cell)));
         // Without known headers, two neighbouring cells may be the first and last name.
         let pairs = cells.windows(2).map(|pair| [pair[0], pair[1]]);
         let pairs = pairs.filter(|pair| halves.is_none() && pair.iter().all(|cell| !cell.trim().is_empty()));

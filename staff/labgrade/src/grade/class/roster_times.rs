@@ -2,14 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
-use std::sync::LazyLock;
 
-use chrono::{NaiveDateTime, NaiveTime, TimeDelta, Timelike as _};
-use regex_lite::Regex;
+use chrono::{NaiveDateTime, NaiveTime, Timelike as _};
 
+use super::columns::{EXTENSION_WORDS, mentions};
 use super::dates::{self, Time};
-use super::late::Deadline;
+use super::late::{Deadline, Lateness};
+use super::lengths::{Unit, length};
 use super::lists::listed;
+use super::member::Member;
 use super::roster::{Roster, plain};
 
 /// Local times by student, as an index into the roster.
@@ -27,47 +28,78 @@ pub(super) struct Reader<'a> {
 }
 
 impl Reader<'_> {
-    /// The ends of extensions, from the column for them and from Moodle's status. The later one counts.
-    pub(super) fn extensions(&self) -> io::Result<Times> {
+    /// The ends of extensions by column: from Moodle's status, and from the column for them.
+    pub(super) fn extensions(&self) -> io::Result<BTreeMap<usize, Times>> {
+        let mut columns = BTreeMap::new();
         let Some(due) = self.deadline.map(|deadline| deadline.due().naive_local()) else {
-            return Ok(Times::new());
+            return Ok(columns);
         };
-        let mut ends = Vec::new();
-        let mut read = |column, cells: &[(usize, &str)]| -> io::Result<()> {
-            let times = self.read(column, cells)?.into_iter();
-            ends.extend(
-                times.map(|(student, it)| (student, it.date.and_time(it.clock.unwrap_or(due.time())))),
-            );
-            Ok(())
-        };
-        let statuses = self.statuses();
-        for column in statuses.iter().copied() {
+        for column in self.statuses() {
             let cells = self.cells(column).filter_map(|(student, cell)| Some((student, in_status(cell)?)));
-            read(column, &cells.collect::<Vec<_>>())?;
+            columns.insert(column, self.ends(column, &cells.collect::<Vec<_>>(), due)?);
         }
-        if let Some(column) = self.roster.extensions.filter(|column| !statuses.contains(column)) {
-            let units = [("h hour hours hrs", "h"), ("week weeks", "week")];
-            let unit =
-                units.iter().find(|(words, _)| self.roster.mentions(column, words)).map_or("", |it| it.1);
-            let length = |cell: &str| length(cell, unit);
-            let is_unknown = |(student, cell): &(usize, &str)| {
-                self.graded.contains(student)
-                    && length(cell).is_none()
-                    && !dates::is_time(cell, self.deadline.map(Deadline::due))
+        if let Some(column) = self.roster.extensions.filter(|column| !columns.contains_key(column)) {
+            columns.insert(column, self.lengths_or_ends(column, due)?);
+        }
+        columns.values_mut().for_each(|ends| ends.retain(|_, end| *end != due));
+        Ok(columns)
+    }
+
+    /// Reads new deadlines. A date alone has the time of day of `due`.
+    fn ends(&self, column: usize, cells: &[(usize, &str)], due: NaiveDateTime) -> io::Result<Times> {
+        let times = self.read(column, cells)?.into_iter();
+        Ok(times.map(|(student, it)| (student, it.date.and_time(it.clock.unwrap_or(due.time())))).collect())
+    }
+
+    fn lengths_or_ends(&self, column: usize, due: NaiveDateTime) -> io::Result<Times> {
+        let unit = self.roster.options.extension_unit.or(Unit::of_title(&self.roster.header()[column]));
+        let others: Vec<_> = self.cells(column).filter(|(_, cell)| length(cell, unit).is_none()).collect();
+        let is_unknown = |(student, cell): &&(usize, &str)| {
+            self.graded.contains(student) && !dates::is_time(cell, self.deadline.map(Deadline::due))
+        };
+        if let Some((student, cell)) = others.iter().find(is_unknown) {
+            let why = if unit.is_none() && length(cell, Some(Unit::Hours)).is_some() {
+                "has no unit, and the grader cannot read the one in the title: add --extension-unit with \
+                 minutes, hours, days or weeks, or write each length as in 36 h"
+            } else {
+                "is no extension: write a length such as 2 days or 36 h, or a date such as 2026-12-29"
             };
-            if let Some((student, _)) = self.cells(column).find(is_unknown) {
+            return Err(self.roster.error_in(*student, column, why));
+        }
+        let mut ends = self.ends(column, &others, due)?;
+        ends.extend(self.cells(column).filter_map(|(student, it)| Some((student, due + length(it, unit)?))));
+        Ok(ends)
+    }
+
+    /// Returns an error if a late student has no extension, but an entry in a column such as `Extension
+    /// granted`, which is not read.
+    pub(super) fn check_unread(&self, members: &[Member]) -> io::Result<()> {
+        let is_late = |member: &&Member| {
+            matches!(member.lateness(), Lateness::Days(_)) && member.deadline.as_ref() == self.deadline
+        };
+        let late: BTreeSet<_> = members.iter().filter(is_late).flat_map(|member| &member.students).collect();
+        let matters = |(student, cell): &(usize, &str)| {
+            late.contains(student)
+                && !["", "no", "none", "na", "false"].contains(&plain(cell).trim_matches('0'))
+        };
+        for column in self.roster.unread_extensions(EXTENSION_WORDS) {
+            if let Some((student, _)) = self.cells(column).find(matters) {
                 let why =
-                    "is no extension: write a length such as 2 days or 36 h, or a date such as 2026-12-29";
+                    "may be an extension for late work: name the column with --extensions, or rename it";
                 return Err(self.roster.error_in(student, column, why));
             }
-            let dates: Vec<_> = self.cells(column).filter(|(_, cell)| length(cell).is_none()).collect();
-            read(column, &dates)?;
-            ends.extend(
-                self.cells(column).filter_map(|(student, cell)| Some((student, due + length(cell)?))),
-            );
         }
-        ends.sort();
-        Ok(ends.into_iter().filter(|(_, end)| *end != due).collect())
+        Ok(())
+    }
+
+    /// Says how a column was read, with its latest time as an example.
+    pub(super) fn describe(&self, column: usize, what: &str, times: &Times) -> String {
+        let Some((student, time)) = times.iter().max_by_key(|(_, time)| **time) else {
+            return format!("{what} (none)");
+        };
+        let cell = self.roster.cell(*student, column);
+        let offset = self.deadline.map_or(String::new(), |deadline| format!(" {}", deadline.due().offset()));
+        format!("{what} ({}); {:?} means {time}{offset}", times.len(), in_status(cell).unwrap_or(cell))
     }
 
     /// The times of the submissions. `deadline_of` gives the deadline of a student.
@@ -124,6 +156,12 @@ impl Reader<'_> {
     }
 }
 
+/// The latest time of each student in any column.
+pub(super) fn latest_of(columns: BTreeMap<usize, Times>) -> Times {
+    let sorted: BTreeSet<_> = columns.into_values().flatten().collect();
+    sorted.into_iter().collect()
+}
+
 /// A warning about extensions that have no effect.
 pub(super) fn without_effect(roster: &Roster, deadline: Option<Deadline>, ends: &Times) -> Option<String> {
     let Some(deadline) = deadline else {
@@ -140,31 +178,25 @@ pub(super) fn without_effect(roster: &Roster, deadline: Option<Deadline>, ends: 
 
 /// The time in a status such as `Submitted for grading - Extension granted until: Tuesday, 1 December 2026,
 /// 10:11 AM`. No other part of a status has a year (`col_status` in `mod/assign/gradingtable.php`).
+///
+/// Moodle's versions separate the parts by dashes or by line breaks, and some add empty parts. The result is
+/// all that follows the label, so that an unknown form is refused and not overlooked.
 fn in_status(status: &str) -> Option<&str> {
-    let (_, last) = status.rsplit_once(" - ")?;
-    let has_year = last.split(|c: char| !c.is_ascii_digit()).any(|number| number.len() == 4);
-    let label =
-        last.split_once([':', '：']).filter(|(label, _)| !label.contains(|c: char| c.is_ascii_digit()));
-    has_year.then(|| label.map_or(last, |(_, time)| time))
-}
-
-/// Reads the length of an extension: `2`, `+2 days`, `1.5 days`, `36 h` or `1 week`. A number alone has
-/// the `unit` from the column's title, or else means days.
-fn length(cell: &str, unit: &str) -> Option<TimeDelta> {
-    static LENGTH: LazyLock<Regex> = LazyLock::new(|| {
-        Regex::new(r"(?i)^\+?\s*(\d{1,3}(?:[.,]\d+)?)\s*(|d|days?|天|h|hours?|weeks?)$")
-            .expect("a constant pattern")
-    });
-    let parts = LENGTH.captures(cell.trim())?;
-    let number: f64 = parts[1].replace(',', ".").parse().ok()?;
-    let hours = match parts[2].to_lowercase().chars().chain(unit.chars()).next() {
-        // 28.12 may be a date.
-        None if number.fract() != 0.0 => return None,
-        Some('h') => 1.0,
-        Some('w') => 7.0 * 24.0,
-        _ => 24.0,
+    let status = status.trim_end_matches(|c: char| c.is_whitespace() || "-–—".contains(c));
+    let separators = [" - ", " – ", "\n"].into_iter().flat_map(|sign| status.match_indices(sign));
+    let starts = separators.map(|(at, sign)| at + sign.len()).chain([0]);
+    let has_extension = |start: &usize| {
+        let rest = &status[*start..];
+        let has_year = rest.split(|c: char| !c.is_ascii_digit()).any(|number| number.len() == 4);
+        // Other rosters have a status too, such as `Enrolled 2026` or `Extension student`.
+        let grants =
+            mentions(rest, "granted until") || rest.contains(|c: char| c == ':' || c.is_ascii_digit());
+        *start > 0 && has_year || grants && mentions(rest, EXTENSION_WORDS)
     };
-    Some(TimeDelta::minutes((number * hours * 60.0).round() as i64))
+    let rest = &status[starts.filter(has_extension).max()?..];
+    let label =
+        rest.split_once([':', '：']).filter(|(label, _)| !label.contains(|c: char| c.is_ascii_digit()));
+    Some(label.map_or(rest, |(_, time)| time).trim())
 }
 
 #[cfg(test)]
@@ -179,7 +211,11 @@ mod tests {
     }
 
     fn extensions(roster: &Roster) -> Result<String, String> {
-        shown(Reader { roster, deadline: Some(&deadline(1.0, None)), graded: [0, 1].into() }.extensions())
+        shown(
+            Reader { roster, deadline: Some(&deadline(1.0, None)), graded: [0, 1].into() }
+                .extensions()
+                .map(latest_of),
+        )
     }
 
     #[test]
@@ -217,6 +253,22 @@ mod tests {
         ];
         let chinese = roster_with(&rows, |options| options.times = Some("时间".into())).unwrap();
         assert_eq!(extensions(&chinese).unwrap(), "0: 2026-12-03 22:00:00");
+    }
+
+    /// Regression test: the empty parts at the end of Moodle's status hid every extension.
+    #[test]
+    fn an_extension_in_a_status_is_read_or_refused() {
+        let of = |status: &str| extensions(&roster(&["Name|Status", &format!("Amy|{status}")]));
+        let until = "Extension granted until: Thursday, 3 December 2026, 10:00 PM";
+        for form in ["Submitted - Graded - X -  - ", "Submitted - X - -", "Submitted\nX\n", "X -  - "] {
+            assert_eq!(of(&form.replace('X', until)).unwrap(), "0: 2026-12-03 22:00:00", "{form}");
+        }
+        for status in ["Submitted - 2 days 3 hours late -  - ", "Enrolled 2026", "Extension student"] {
+            assert_eq!(of(status).unwrap(), "", "{status}");
+        }
+        for status in ["Submitted - Extension granted until: soon -  - ", &format!("{until} - Revoked")] {
+            assert!(of(status).unwrap_err().contains("row 2, column \"Status\""), "{status}");
+        }
     }
 
     #[test]

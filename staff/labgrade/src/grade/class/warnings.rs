@@ -41,16 +41,22 @@ impl Class {
                     "submissions of no student in the roster: {unmatched}; students without a submission: {missing}"
                 ),
             );
-            let (ours, assignment) = (number(students.points_max()), self.assignment());
-            let theirs = assignment.and_then(|it| students.points_possible(it)).map_or(ours.clone(), number);
-            warn(
-                theirs != ours,
-                format!("the policy gives up to {ours} points, but the roster's maximum is {theirs}"),
-            );
+            warnings.extend(self.other_maximum(students.points_max()));
         }
         warnings.extend(self.without_times());
         warnings.extend(self.doubts.iter().cloned());
         warnings
+    }
+
+    /// A warning if full marks do not give the course system's maximum.
+    fn other_maximum(&self, points_max: f64) -> Option<String> {
+        let theirs = number(self.roster.as_ref()?.maximum(self.assignment()?).ok()?);
+        let scale = self.scale().ok()?;
+        let (source, ours) =
+            scale.map_or(("the policy", number(points_max)), |it| ("--scale-to", number(it)));
+        (theirs != ours).then(|| {
+            format!("{source} gives up to {ours} points, but the roster's maximum is {theirs}: use --scale")
+        })
     }
 
     /// A warning if the policy has a deadline, but the time of some submissions is not known.

@@ -6,7 +6,7 @@
 
 use serde_json::{Map, Value, json};
 
-use super::super::results::{Results, State, Status};
+use super::super::results::{Results, State, Status, total};
 
 pub(super) fn render(results: &Results) -> String {
     let counts = results.state != State::Unfinished;
@@ -17,7 +17,7 @@ pub(super) fn render(results: &Results) -> String {
     feedback.insert("stages".into(), json!(labs.iter().map(|lab| lab.name()).collect::<Vec<_>>()));
     for lab in labs {
         let tests = || results.tests.iter().filter(|test| test.lab == lab);
-        let points: f64 = tests().map(|test| test.points).sum();
+        let points = total(tests().map(|test| test.points));
         scores.insert(lab.name().into(), json!(if counts { points } else { 0.0 }));
         let stage = tests().map(|test| {
             let passed = test.status == Status::Passed;

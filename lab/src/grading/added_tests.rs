@@ -1,0 +1,59 @@
+//! The tests that were added to a lab after its release.
+//!
+//! With points for each test, a new test would change the grades of a running course. So a policy grades
+//! these tests only if it names them, or gives points for each lab.
+
+use crate::engine::workspace::short_name;
+
+/// With their modules, because a course may have a hidden test of the same name.
+const ADDED: &[&str] = &[
+    "mixed_faults::mixed_faults_3A",
+    "mixed_faults::mixed_faults_3B",
+    "mixed_faults::mixed_faults_4A",
+    "mixed_faults::mixed_faults_4C",
+    "mixed_faults::mixed_faults_5A",
+    "mixed_faults::mixed_faults_5B",
+    "mixed_faults::mixed_faults_KV2",
+    "mixed_faults::mixed_faults_KV4",
+    "mixed_faults::mixed_faults_RSM4",
+];
+
+/// Whether a test, by its full or its short name, was added after the release of its lab.
+pub fn is_added(test: &str) -> bool {
+    ADDED.iter().any(|added| *added == test || short_name(added) == test)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+    use crate::course::labs::Lab;
+    use crate::course::test_names;
+    use crate::grading::policy::Policy;
+
+    /// The points of each lab at its release. Courses rely on them: add new labs, but change no number.
+    const RELEASED: &str = "L0=5 2A=26 2B=57 2C=25 2D=36 2E=34 3A=42 3B=15 4A=10 4B=48 \
+                            MR1=19 KV2=16 RSM4=13 KV4=19 4C=9 5A=25 5B=3 5C=12";
+
+    fn tests_of(lab: Lab) -> impl Iterator<Item = String> {
+        test_names::tests(Path::new(".."), lab.package()).into_iter().filter(move |test| lab.has(test))
+    }
+
+    #[test]
+    fn a_new_test_does_not_change_the_total_of_an_existing_policy() {
+        let policy = Policy::default();
+        for (lab, released) in RELEASED.split(' ').map(|pair| pair.split_once('=').unwrap()) {
+            let graded = tests_of(lab.parse().unwrap()).filter(|test| policy.grades(test));
+            let points: f64 = graded.map(|test| policy.points_of(&test)).sum();
+            assert_eq!(points.to_string(), released, "lab {lab}: name each new test in `ADDED`");
+        }
+    }
+
+    #[test]
+    fn each_added_test_exists() {
+        for added in ADDED {
+            assert!(tests_of(Lab::of_test(added).unwrap()).any(|test| test == *added), "{added}");
+        }
+    }
+}

@@ -1,0 +1,97 @@
+//! Reads the length of an extension, with the unit in its cell or in the title of its column.
+
+use std::sync::LazyLock;
+
+use chrono::TimeDelta;
+use regex_lite::Regex;
+
+use super::columns::mentions;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub(super) enum Unit {
+    Minutes,
+    Hours,
+    Days,
+    Weeks,
+}
+
+/// The words for each unit. Days are the default, so other languages' words for them only confirm it.
+const UNITS: [(Unit, &str); 4] = [
+    (Unit::Minutes, "min mins minute minutes"),
+    (Unit::Hours, "h hr hrs hour hours"),
+    (Unit::Days, "d day days tage tagen jours dias giorni dagen dagar dni дни днеи 天"),
+    (Unit::Weeks, "wk wks week weeks"),
+];
+/// Words which show that a title may not mean calendar days.
+const OTHER_UNITS: &str = "business working work school weekdays workdays seconds secs month months percent \
+     points std stunde stunden minuten woche wochen werktage arbeitstage heure heures semaine semaines ouvres \
+     hora horas minutos semana semanas habiles ore minuti settimane uur uren weken timmar godziny часы часов \
+     часах недели 小时 分钟 周 工作日 時間 시간";
+
+impl Unit {
+    /// The unit of the bare numbers in a column. `None` if its title seems to name one that we cannot read.
+    pub(super) fn of_title(title: &str) -> Option<Unit> {
+        let named: Vec<_> = UNITS.iter().filter(|(_, words)| mentions(title, words)).collect();
+        // This is where a title has its unit: `Extension (tuntia)`, `Extension in fortnights`.
+        let remark = title.split_once(['(', '[', '（', '/']).or(title.split_once(" in "));
+        let may_be_unit = |text: &str| text.contains(char::is_alphabetic) && !mentions(text, "lab labs");
+        match named[..] {
+            _ if mentions(title, OTHER_UNITS) || title.contains('%') => None,
+            [(unit, _)] => Some(*unit),
+            [] if !remark.is_some_and(|(_, text)| may_be_unit(text)) => Some(Unit::Days),
+            _ => None,
+        }
+    }
+
+    fn minutes(self) -> f64 {
+        match self {
+            Unit::Minutes => 1.0,
+            Unit::Hours => 60.0,
+            Unit::Days => 24.0 * 60.0,
+            Unit::Weeks => 7.0 * 24.0 * 60.0,
+        }
+    }
+}
+
+/// Reads `2`, `+2 days`, `1.5 days`, `36 h` or `1 week`. A bare number other than 0 needs the column's unit.
+pub(super) fn length(cell: &str, of_column: Option<Unit>) -> Option<TimeDelta> {
+    static LENGTH: LazyLock<Regex> =
+        LazyLock::new(|| Regex::new(r"^\+?\s*(\d{1,4}(?:[.,]\d+)?)(\D*)$").expect("a constant pattern"));
+    let parts = LENGTH.captures(cell.trim())?;
+    let number: f64 = parts[1].replace(',', ".").parse().ok()?;
+    let unit = match parts[2].trim().to_lowercase().as_str() {
+        "" if number == 0.0 => Unit::Days,
+        // 28.12 may be a date.
+        "" => of_column.filter(|unit| *unit != Unit::Days || number.fract() == 0.0)?,
+        word => UNITS.iter().find(|(_, words)| words.split(' ').any(|known| known == word))?.0,
+    };
+    // Minutes are whole, so that `1,440` is not read as 1.44. In other units, four digits are a year or an ID.
+    let is_plausible = if unit == Unit::Minutes { number.fract() == 0.0 } else { number < 1000.0 };
+    is_plausible.then(|| TimeDelta::minutes((number * unit.minutes()).round() as i64))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Regression test: 24 in a column `Extension (Stunden)` counted as 24 days.
+    #[test]
+    fn a_title_with_an_unknown_unit_does_not_mean_days() {
+        for (unit, titles) in [
+            (Some(Unit::Days), "Extension|Slip days|Extra|Verlängerung (Tage)|Extension (lab 2)|延期（天）"),
+            (Some(Unit::Hours), "Extension [h]|extra_hours|ExtensionHours|Extension in hrs"),
+            (Some(Unit::Minutes), "Extension (min)"),
+            (None, "Extension (Stunden)|Extrastunden|Extension (tuntia)|Extension in fortnights|延期小时数"),
+            (None, "Extension (working days)|Days or hours|Extension %"),
+        ] {
+            titles.split('|').for_each(|title| assert_eq!(Unit::of_title(title), unit, "{title}"));
+        }
+    }
+
+    #[test]
+    fn a_cell_may_have_its_own_unit() {
+        let hours = |cell| length(cell, None).map(|length| length.num_hours());
+        assert_eq!(["0", "24\u{a0}h", "1440 min", "1 Week"].map(hours), [0, 24, 24, 168].map(Some));
+        assert_eq!(["24", "2 working days", "1,440 min", "3 Dec"].map(hours), [None; 4]);
+    }
+}
