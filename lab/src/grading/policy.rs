@@ -55,7 +55,7 @@ pub struct Policy {
     /// The points of each lab. If they are given, the points of tests are weights within their lab.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     lab_points: BTreeMap<Lab, f64>,
-    /// Each test's share of `lab_points`, by its short name. See [`Policy::share_points`].
+    /// Each test's share of `lab_points`, by its full name. See [`Policy::share_points`].
     #[serde(skip)]
     shares: BTreeMap<String, f64>,
     pub seeds: SeedPolicy,
@@ -391,7 +391,7 @@ impl Policy {
             let mut before = 0.0;
             for test in of_lab() {
                 let after = before + self.weight_of(test);
-                self.shares.insert(short_name(test).to_owned(), points_for(after) - points_for(before));
+                self.shares.insert((*test).to_owned(), points_for(after) - points_for(before));
                 before = after;
             }
         }
@@ -426,7 +426,9 @@ impl Policy {
     /// The points for a test. `test` may be the full name or the short one. If the policy has points for each
     /// lab, call [`share_points`](Policy::share_points) first.
     pub fn points_of(&self, test: &str) -> f64 {
-        self.shares.get(short_name(test)).copied().unwrap_or_else(|| self.weight_of(test))
+        let is_it = |(name, _): &(&String, &f64)| short_name(name) == short_name(test);
+        let share = self.shares.get(test).or_else(|| Some(self.shares.iter().find(is_it)?.1));
+        share.copied().unwrap_or_else(|| self.weight_of(test))
     }
 
     fn weight_of(&self, test: &str) -> f64 {

@@ -54,7 +54,13 @@ impl Class {
     ) -> io::Result<Class> {
         members.iter_mut().for_each(|member| member.deadline = deadline);
         let Some(roster) = roster else {
-            return Ok(Class { members, roster, deadline, doubts: Vec::new(), time_columns: BTreeMap::new() });
+            return Ok(Class {
+                members,
+                roster,
+                deadline,
+                doubts: Vec::new(),
+                time_columns: BTreeMap::new(),
+            });
         };
         let owners = Owners::new(&roster, &members.iter().map(|it| &it.entry).collect::<Vec<_>>());
         let senders: Vec<Vec<usize>> = members.iter().map(|member| owners.of(&member.entry)).collect();

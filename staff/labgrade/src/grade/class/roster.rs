@@ -201,7 +201,8 @@ impl Roster {
 
 /// Whether this is Canvas's row with the maximum of each assignment.
 pub(super) fn is_points_possible(row: &[String]) -> bool {
-    row[0].trim().starts_with("Points Possible")
+    let first = row.iter().find(|cell| cell.contains(char::is_alphabetic) && *cell != "(read only)");
+    first.is_some_and(|cell| plain(cell).starts_with("pointspossible"))
 }
 
 /// Restores a whole number that a program has saved as `1001.0`.
@@ -311,6 +312,7 @@ pub(super) mod tests {
         assert_eq!(roster(&["amy", "bob"]).students.len(), 2);
         assert_eq!(roster(&["amy|Amy Lee", "bob|Bob Lee"]).students.len(), 2);
         assert_eq!((canvas().students.len(), moodle().students.len()), (3, 3));
+        assert_eq!(roster(&["Lab (7)|Student", "10|Points\u{a0}Possible", "|Amy"]).students.len(), 1);
     }
 
     #[test]
