@@ -10,7 +10,7 @@ mod allow_list;
 mod sources;
 
 use std::error::Error;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::{env, fs};
 
 fn main() -> Result<(), Box<dyn Error>> {
@@ -20,14 +20,14 @@ fn main() -> Result<(), Box<dyn Error>> {
     let members = labindex::members(root)?;
     let labs: Vec<&str> =
         members.iter().map(String::as_str).filter(|it| labindex::is_lab(root, it)).collect();
-    let embed = |lab: &&str| format!("    ({lab:?}, include_str!({:?})),\n", root.join(lab).join("lab.toml"));
     let out = PathBuf::from(env::var("OUT_DIR")?);
-    fs::write(out.join("declarations.rs"), format!("&[\n{}]\n", String::from_iter(labs.iter().map(embed))))?;
+    fs::write(out.join("declarations.rs"), declarations(root, &labs)?)?;
     println!("cargo::rerun-if-changed=../Cargo.toml");
     let mut table = String::from("&[\n");
     if env::var("PROFILE")? == "release" {
-        for name in allow_list::embedded_files(sources::names(root)?, &labs) {
-            let path = root.join(&name);
+        let names = allow_list::embedded_files(sources::names(root)?, &labs);
+        let files = names.into_iter().map(|name| (root.join(&name), name));
+        for (path, name) in files.chain(files_of_staff(root)?) {
             table += &format!("    ({name:?}, include_bytes!({path:?})),\n");
             println!("cargo::rerun-if-changed={}", path.display());
         }
@@ -40,4 +40,46 @@ fn main() -> Result<(), Box<dyn Error>> {
     }
     fs::write(out.join("embedded.rs"), table + "]\n")?;
     Ok(())
+}
+
+/// The table of the directory and the declaration of each lab, also of those that the staff withhold.
+fn declarations(root: &Path, labs: &[&str]) -> Result<String, Box<dyn Error>> {
+    let row = |top: &Path, lab: &str| {
+        format!("    ({lab:?}, include_str!({:?})),\n", top.join(lab).join("lab.toml"))
+    };
+    let mut rows = String::from_iter(labs.iter().map(|lab| row(root, lab)));
+    let withheld = root.join(allow_list::DECLARATIONS);
+    if withheld.is_dir() {
+        let names = sources::below(&withheld, "")?;
+        let others = names.iter().filter_map(|name| name.strip_suffix("/lab.toml"));
+        rows.extend(others.filter(|lab| !labs.contains(lab)).map(|lab| row(&withheld, lab)));
+    }
+    Ok(format!("&[\n{rows}]\n"))
+}
+
+/// In the staff's clone, their file and the files of the folder that it names, each with its name in the program.
+fn files_of_staff(root: &Path) -> Result<Vec<(PathBuf, String)>, Box<dyn Error>> {
+    let path = root.join(sources::STAFF_FILE);
+    if root.join(allow_list::HANDOUT).is_dir() {
+        // While the file is missing, this script runs for each installation, and so notices a new one.
+        println!("cargo::rerun-if-changed={}", path.display());
+        println!("cargo::rerun-if-env-changed={}", sources::NO_STAFF_FILE);
+    }
+    if !sources::has_staff_file(root) {
+        return Ok(Vec::new());
+    }
+    let text = fs::read_to_string(&path).map_err(|error| format!("{}: {error}", path.display()))?;
+    let mut files = vec![(path, sources::STAFF_FILE.to_owned())];
+    // A parser for TOML would lengthen every student's installation. The program checks the file.
+    let mut pairs = text.trim_start_matches('\u{feff}').lines().filter_map(|line| line.split_once('='));
+    let value = pairs.find(|(key, _)| key.trim().trim_matches(['"', '\'']) == "files");
+    if let Some(folder) = value.and_then(|(_, value)| value.split(['"', '\'']).nth(1)) {
+        println!("cargo::rerun-if-changed={}", root.join(folder).display());
+        for name in
+            sources::own_files(root, folder).map_err(|error| format!("{}: {error}", sources::STAFF_FILE))?
+        {
+            files.push((root.join(folder).join(&name), format!("{}{name}", sources::EMBEDDED_OWN_FILES)));
+        }
+    }
+    Ok(files)
 }

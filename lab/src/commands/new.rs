@@ -18,15 +18,18 @@ use crate::system::git;
 pub struct Args {
     /// A directory that does not exist yet or is empty
     directory: PathBuf,
-    /// The course whose labs the tree has, by the year in which MIT taught it
-    #[arg(long, value_enum, default_value_t = Syllabus::DEFAULT)]
-    course: Syllabus,
+    /// The course whose labs the tree has, by the year in which MIT taught it [default: your staff's, or 2023]
+    #[arg(long, value_enum)]
+    course: Option<Syllabus>,
 }
 
 /// Runs `cargo lab new`.
 pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let shown = args.directory.display().to_string();
     let out = place(&args.directory)?;
+    let release = embedded::release()?;
+    let course = args.course.or(release.as_ref().map(|it| it.course)).unwrap_or(Syllabus::DEFAULT);
+    let files = embedded::tree(course)?;
     let failed =
         |error: io::Error| io::Error::new(error.kind(), format!("{shown:?} cannot be created: {error}"));
     let parent = out.parent().unwrap_or(&out);
@@ -41,7 +44,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
         .tempdir_in(if out.exists() { &out } else { parent })
         .map_err(failed)?;
     let tree = draft.path().join("tree");
-    embedded::write(&embedded::tree(args.course)?, &tree).map_err(failed)?;
+    embedded::write(&files, &tree).map_err(failed)?;
     let commit = match &others {
         Some(repository) => {
             Err(format!("it is inside the git repository {}, so commit it there", repository.display()))
@@ -57,6 +60,9 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     println!("The labs are in {shown}{}. Next:\n", if commit.is_ok() { ", with a first commit" } else { "" });
     if args.directory != Path::new(".") {
         println!("  cd {}", quoted(&shown));
+    }
+    if release.is_some_and(|it| it.address.is_some()) {
+        println!("  cargo lab update      # now and later: fetches the labs that your staff have released");
     }
     println!("  cargo lab doctor      # checks this machine");
     println!("  cargo lab watch       # leads you step by step, beginning with lab 0: docs/lab-0.md");

@@ -4,10 +4,11 @@ use std::fs;
 use std::io;
 use std::path::Path;
 
+use crate::course::staff_file;
 use crate::course::syllabus::Syllabus;
 use crate::sources;
 use crate::starter::student_files::embedded_files;
-use crate::starter::{self, Files};
+use crate::starter::{self, Files, Release};
 use crate::system::files::write_source;
 
 /// File names and contents. Empty unless this is a release build.
@@ -23,18 +24,26 @@ pub(crate) fn package() -> io::Result<Files> {
     starter::package(&course()?).map_err(io::Error::other)
 }
 
+/// The release of the staff from whose package or clone this program was built, if any.
+pub(crate) fn release() -> io::Result<Option<Release>> {
+    Release::of(&course()?).map_err(io::Error::other)
+}
+
 fn course() -> io::Result<Files> {
     if !EMBEDDED.is_empty() {
-        return Ok(EMBEDDED
-            .iter()
-            .map(|(name, contents)| ((*name).to_owned(), (*contents).into()))
-            .collect());
+        let mut files =
+            EMBEDDED.iter().map(|(name, contents)| ((*name).to_owned(), (*contents).into())).collect();
+        staff_file::load_embedded(&mut files)?;
+        return Ok(files);
     }
     // In a program built by `cargo run` or `cargo test`, read the repository, which may have changed since
     // the build.
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let names = embedded_files(sources::names(&root)?);
-    names.into_iter().map(|name| Ok((name.clone(), fs::read(root.join(&name))?.into()))).collect()
+    let files = names.into_iter().map(|name| Ok((name.clone(), fs::read(root.join(&name))?.into())));
+    let mut files = files.collect::<io::Result<_>>()?;
+    staff_file::load(&root, &mut files)?;
+    Ok(files)
 }
 
 /// Writes files below a directory, which may already exist.

@@ -4,6 +4,8 @@ pub(crate) mod embedded;
 pub(crate) mod examples;
 pub mod labs;
 pub mod names;
+pub mod published;
+pub mod staff_file;
 pub mod steps;
 pub mod syllabus;
 pub mod test_names;

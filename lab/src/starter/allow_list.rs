@@ -7,7 +7,15 @@ pub(crate) const COMMAND: &str = "lab/";
 
 /// The starter files that replace the solution. In the package of the command, they are already in their
 /// final places, and this directory does not exist.
-const HANDOUT: &str = "staff/handout/";
+pub(crate) const HANDOUT: &str = "staff/handout/";
+
+/// The file that says what the staff have released. Earlier versions of `cargo lab` would ignore it and add all labs,
+/// but they update no tree that has a directory `handout`.
+pub(crate) const RELEASE: &str = "handout/release.toml";
+
+/// Where a package keeps the `lab.toml` of each lab that it lacks. With them, a command that was installed in the first
+/// week can run the labs of the last.
+pub(crate) const DECLARATIONS: &str = "lab/declarations";
 
 /// Files for students besides the labs: whole directories and single files. Other files of a course, such as
 /// its policies or notes, stay with the staff.
@@ -30,6 +38,7 @@ const GIVEN: &[&str] = &[
     "LICENSE-MIT",
     "clippy.toml",
     "rustfmt.toml",
+    RELEASE,
 ];
 /// Exceptions: a benchmark that only the solution passes, the staff's documents, and the tests
 /// of the course's own crates.

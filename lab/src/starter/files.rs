@@ -17,4 +17,6 @@ pub enum StarterError {
     Lock(String),
     #[error("{0} cannot be read: {1}")]
     Manifest(String, String),
+    #[error("the staff have chosen course {0}: leave out `--course`")]
+    OtherCourse(&'static str),
 }

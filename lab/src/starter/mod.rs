@@ -1,28 +1,31 @@
 //! The students' tree: the course's files that are for students, with the starter files in place of the
 //! solution.
 //!
-//! Both `labgrade handout` and `cargo lab new` write this tree. `cargo lab` embeds its files.
+//! Both `labgrade handout` and `cargo lab new` write this tree. `cargo lab` embeds its files. If the course's files
+//! contain a [`Release`], then tree, package and image have only its labs.
 //!
 //! No manifest or module in the tree may refer to a file that is left out, or `cargo fmt` and editors fail
 //! there. `make check_handout` checks this.
 
-mod allow_list;
+pub(crate) mod allow_list;
 pub(crate) mod checksums;
 mod files;
 mod lock;
 mod manifests;
 mod pages;
+mod release;
 pub mod student_files;
 pub mod tokio;
 mod unit_tests;
 
 use std::collections::BTreeSet;
 
-use allow_list::COMMAND;
+use allow_list::{COMMAND, DECLARATIONS};
 pub use files::{Files, StarterError};
+pub use release::{Release, listed};
 
 pub use crate::compat::of_starter::{Labs, OF_LAB_3, OF_LAB_4, parts, starter};
-use crate::course::labs::Package;
+use crate::course::labs::{Lab, Package};
 use crate::course::syllabus::Syllabus;
 
 /// Packages that not every tree has, each with its directory and its name.
@@ -40,7 +43,9 @@ pub fn tree(course: &Files, syllabus: Syllabus, last: Option<u32>) -> Result<Fil
 /// Each tree that students may have been given.
 pub fn all_trees(course: &Files) -> Result<Vec<Files>, StarterError> {
     let package = package(course)?;
-    let choices = Syllabus::all().flat_map(|it| last_labs(it).into_iter().map(move |last| (it, last)));
+    let release = Release::of(course)?;
+    let courses = Syllabus::all().filter(|it| release.as_ref().is_none_or(|release| release.course == *it));
+    let choices = courses.flat_map(|it| last_labs(it).into_iter().map(move |last| (it, last)));
     choices.map(|(syllabus, last)| cut(package.clone(), syllabus, Some(last))).collect()
 }
 
@@ -50,29 +55,76 @@ pub fn last_labs(syllabus: Syllabus) -> BTreeSet<u32> {
 }
 
 /// Cuts the [`package`] down to a student's tree.
-fn cut(mut tree: Files, syllabus: Syllabus, last: Option<u32>) -> Result<Files, StarterError> {
-    let is_kept = |it: &Package| syllabus.number(*it).is_some_and(|number| number <= last.unwrap_or(number));
-    let (kept, later): (Vec<_>, Vec<_>) = Package::all().partition(is_kept);
-    let is_needed = |directory: &&str| kept.iter().any(|package| package.needs().any(|it| it == *directory));
-    let needs = later.iter().flat_map(|package| package.needs()).filter(|it| !is_needed(it));
-    let directories: Vec<&str> = later.iter().map(|package| package.directory()).chain(needs).collect();
-    let mut left_out = vec![OF_COMMAND];
-    let names: Vec<String> =
-        directories.iter().map(|it| manifests::name_of(&tree, it)).collect::<Result<_, _>>()?;
-    left_out.extend(directories.into_iter().zip(names.iter().map(String::as_str)));
-    manifests::leave_out(&mut tree, &left_out)?;
-    pages::fit(&mut tree, syllabus);
-    tree.extend(
-        syllabus.file().map(|it| (labindex::COURSE_FILE.to_owned(), it.to_string().into_bytes().into())),
-    );
+pub(crate) fn cut(mut tree: Files, syllabus: Syllabus, last: Option<u32>) -> Result<Files, StarterError> {
+    let is_kept = |it: Package| syllabus.number(it).is_some_and(|number| number <= last.unwrap_or(number));
+    keep_labs(&mut tree, is_kept, &[OF_COMMAND])?;
+    let course_file = match Release::of(&tree)? {
+        Some(mut release) => {
+            release.check_course(syllabus)?;
+            release.labs.retain(|lab| is_kept(lab.package()));
+            release.write(&mut tree);
+            let own = release.own_pages.iter().filter_map(|it| Some((it.clone(), tree.get(it)?.clone())));
+            let own: Files = own.collect();
+            pages::fit(&mut tree, syllabus);
+            tree.extend(own);
+            release.names()?.file()
+        }
+        None => {
+            pages::fit(&mut tree, syllabus);
+            syllabus.file()
+        }
+    };
+    tree.extend(course_file.map(|it| (labindex::COURSE_FILE.to_owned(), it.to_string().into_bytes().into())));
     let courses = tree.iter().filter(|(name, _)| !student_files::is_student_file(name));
     let list = checksums::write(courses.map(|(name, contents)| (name.as_str(), &contents[..])));
     tree.insert(checksums::LIST.to_owned(), list.into_bytes().into());
     Ok(tree)
 }
 
-/// The tree for the labs of all courses with the sources of `cargo lab` but without the solution, so that the command can be
-/// installed from it.
+/// Removes the crates of the other labs, the crates that only they need, and the packages `also`.
+fn keep_labs(
+    tree: &mut Files,
+    is_kept: impl Fn(Package) -> bool,
+    also: &[(&str, &str)],
+) -> Result<(), StarterError> {
+    let (kept, later): (Vec<_>, Vec<_>) = Package::all().partition(|it| is_kept(*it));
+    let is_needed = |directory: &&str| kept.iter().any(|package| package.needs().any(|it| it == *directory));
+    let needs = later.iter().flat_map(|package| package.needs()).filter(|it| !is_needed(it));
+    let directories: Vec<&str> = later.iter().map(|package| package.directory()).chain(needs).collect();
+    let mut left_out = also.to_vec();
+    let names: Vec<String> =
+        directories.iter().map(|it| manifests::name_of(tree, it)).collect::<Result<_, _>>()?;
+    left_out.extend(directories.into_iter().zip(names.iter().map(String::as_str)));
+    manifests::leave_out(tree, &left_out)
+}
+
+/// Removes everything of the labs that are not released, except their declarations.
+fn withhold(tree: &mut Files, release: &Release) -> Result<(), StarterError> {
+    let pages = |lab: Lab| lab.package().pages().map(str::to_owned).chain([lab.guide()]);
+    let needed: Vec<String> = release.labs.iter().copied().flat_map(pages).collect();
+    for lab in Lab::all().filter(|lab| !release.labs.contains(lab)) {
+        let name = format!("{}/lab.toml", lab.package().directory());
+        if let Some(declaration) = tree.remove(&name) {
+            tree.insert(format!("{DECLARATIONS}/{name}"), declaration);
+        }
+        for page in pages(lab).filter(|it| !needed.contains(it)) {
+            tree.retain(|name, _| !name.starts_with("docs/") || name.rsplit('/').next() != Some(&page));
+        }
+    }
+    keep_labs(tree, |it| release.has(it), &[])
+}
+
+/// Completes the command that installs `cargo lab` in all pages.
+fn fill_in(tree: &mut Files, address: &str) {
+    for (_, page) in tree.iter_mut().filter(|(name, _)| name.ends_with(".md")) {
+        if let Ok(text) = std::str::from_utf8(page) {
+            *page = text.replace("--git ADDRESS", &format!("--git {address}")).into_bytes().into();
+        }
+    }
+}
+
+/// The labs with the sources of `cargo lab` but without the solution, so that the command can be installed from it.
+/// Without a [`Release`], these are the labs of all courses.
 pub fn package(course: &Files) -> Result<Files, StarterError> {
     with_sources(course, &[COMMAND], &[OF_GRADER, OF_DOCS, OF_MODEL])
 }
@@ -109,5 +161,9 @@ fn with_sources(course: &Files, sources: &[&str], left_out: &[(&str, &str)]) -> 
     manifests::leave_out_missing_targets(&mut tree)?;
     unit_tests::leave_out(&mut tree)?;
     manifests::leave_out(&mut tree, left_out)?;
+    if let Some(release) = Release::of(&tree)? {
+        withhold(&mut tree, &release)?;
+        release.address.iter().for_each(|address| fill_in(&mut tree, address));
+    }
     Ok(tree)
 }

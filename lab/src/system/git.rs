@@ -13,9 +13,14 @@ pub(crate) fn repository_around(directory: &Path) -> Option<PathBuf> {
 /// Makes a directory a git repository whose first commit contains all its files.
 pub(crate) fn first_commit(directory: &Path, message: &str) -> io::Result<()> {
     git(directory, &["init", "--quiet"])?;
+    commit_all(directory, message)
+}
+
+/// Commits all files of a repository.
+pub(crate) fn commit_all(directory: &Path, message: &str) -> io::Result<()> {
     // Add every file, even if the user's own git settings ignore it or warn about its line ends.
     git(directory, &["-c", "core.safecrlf=false", "add", "--all", "--force"])?;
-    // The first commit is the course's work, and needs neither the student's name nor a signature.
+    // The commit is the course's work, and needs neither the user's name nor a signature.
     let author =
         ["-c", "user.name=Raft labs", "-c", "user.email=raft-labs@localhost", "-c", "commit.gpgsign=false"];
     let commit = ["commit", "--quiet", "--no-verify", "--message", message];
@@ -24,7 +29,7 @@ pub(crate) fn first_commit(directory: &Path, message: &str) -> io::Result<()> {
 }
 
 /// Runs git in a directory. Ignores a repository that a hook or a shell has set in the environment.
-fn git(directory: &Path, arguments: &[&str]) -> io::Result<Output> {
+pub(crate) fn git(directory: &Path, arguments: &[&str]) -> io::Result<Output> {
     let mut command = Command::new("git");
     for variable in ["GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE"] {
         command.env_remove(variable);

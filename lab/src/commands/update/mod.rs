@@ -1,10 +1,11 @@
-//! `cargo lab update`: brings a tree to the release that this program embeds.
+//! `cargo lab update`: brings a tree to its staff's newest release, or else to the one that this program embeds.
 //!
 //! It replaces, adds and removes the course's files. It never touches the students' own files, in `src` of
 //! the labs' crates. The list of checksums in each tree shows which of the course's files a student has
 //! changed. When the tree changes its course, a lab that it loses keeps its `src` if the student has worked there.
 
 mod change;
+mod source;
 
 use std::collections::BTreeSet;
 use std::io::{self, BufRead as _, IsTerminal as _, Write as _};
@@ -12,15 +13,15 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use crate::course::embedded;
-use crate::course::labs::Package;
+use crate::course::labs::{Lab, Package};
 use crate::course::syllabus::Syllabus;
+use crate::course::{embedded, staff_file};
 use crate::engine::workspace::Workspace;
 use crate::grading::preview::{checksums, parse_checksums};
 use crate::sources;
 use crate::starter::checksums::{self, LIST};
 use crate::starter::student_files::is_student_file;
-use crate::starter::tokio;
+use crate::starter::{Files, listed, tokio};
 use change::Changes;
 
 /// The list for trees from before there were lists, as of commit fcb3217.
@@ -28,7 +29,10 @@ const EARLIEST: &str = include_str!("../../../earlier/fcb3217.txt");
 /// The maximum number of names shown for each kind of change.
 const NAMES: usize = 12;
 
-/// Brings the current tree to this release of the labs
+/// Brings the current tree to the newest release of the labs
+///
+/// A tree from your course's staff gets the labs that they have released, from their address. Any other tree gets
+/// those of this command.
 ///
 /// Shows the changes and asks before making them. Your own files, in src of the labs' crates, stay as they
 /// are. All other files that it replaces or removes are kept in .lab-before-update.
@@ -48,6 +52,9 @@ pub struct Args {
     /// Change to the labs of another course [default: the tree's]
     #[arg(long, value_enum, conflicts_with = "undo")]
     course: Option<Syllabus>,
+    /// Take the staff's release from this directory or git address [default: the address that they gave]
+    #[arg(long, value_name = "DIR", conflicts_with = "undo")]
+    from: Option<String>,
 }
 
 /// The effects of an update.
@@ -58,21 +65,27 @@ struct Plan {
     yours: Vec<String>,
     /// The student's directories that stay although the tree loses their labs.
     retired: Vec<&'static str>,
+    /// The labs that the tree gains.
+    new_labs: Vec<Lab>,
 }
 
 pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let workspace = Workspace::find()?;
     let tree = workspace.root();
-    if tree.join("staff").is_dir() || tree.join("handout").is_dir() {
+    if tree.join("staff").is_dir() || tree.join("handout/raft").is_dir() {
         return Err(io::Error::other("this is the course's own repository: `git pull` updates it"));
     }
-    let plan = match args.course {
-        _ if args.undo => Plan { changes: change::undoing(tree)?, ..Plan::default() },
-        Some(syllabus) => plan(tree, syllabus)?,
-        None => plan(tree, Syllabus::of_tree(tree)?)?,
+    let plan = match args.undo {
+        true => Plan { changes: change::undoing(tree)?, ..Plan::default() },
+        false => plan(tree, source::wanted(tree, args.from.as_deref(), args.course)?)?,
     };
     if plan.changes.is_empty() {
-        println!("This tree has release {} of the labs already.", env!("CARGO_PKG_VERSION"));
+        match staff_file::release(tree)? {
+            Some(release) => {
+                println!("This tree has all that is released already: {}.", listed(release.labs))
+            }
+            None => println!("This tree has release {} of the labs already.", env!("CARGO_PKG_VERSION")),
+        }
         return Ok(ExitCode::SUCCESS);
     }
     show(tree, &plan, args.undo);
@@ -88,10 +101,9 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Plans the update to this release of a course.
-fn plan(tree: &Path, syllabus: Syllabus) -> io::Result<Plan> {
+/// Plans the update to the files of a `new` tree.
+fn plan(tree: &Path, mut new: Files) -> io::Result<Plan> {
     let old = checksums(tree)?.unwrap_or_else(|| parse_checksums(EARLIEST));
-    let mut new = embedded::tree(syllabus)?;
     for package in Package::all() {
         let manifest = change::read(&tree.join(package.directory()).join("Cargo.toml"))?;
         if manifest.is_some_and(|it| tokio::is_added(&it)) {
@@ -107,7 +119,9 @@ fn plan(tree: &Path, syllabus: Syllabus) -> io::Result<Plan> {
     let removed = old.keys().filter(|name| !names.contains(*name)).map(|name| (name.clone(), None));
     let given = new.into_iter().filter(|(name, _)| !is_student_file(name) || is_in_new_lab(name));
     let written = given.map(|(name, contents)| (name, Some(contents)));
-    let mut plan = Plan::default();
+    let will_have = |package: Package| names.contains(&format!("{}/Cargo.toml", package.directory()));
+    let new_labs = Lab::all().filter(|lab| will_have(lab.package()) && !lab.package().is_in(tree)).collect();
+    let mut plan = Plan { new_labs, ..Plan::default() };
     for (name, after) in removed.chain(written) {
         let before = change::read(&tree.join(&name))?;
         let sum =
@@ -122,8 +136,7 @@ fn plan(tree: &Path, syllabus: Syllabus) -> io::Result<Plan> {
         plan.changes.insert(name, after);
     }
     // The sources of an optional lab belong to the lab that it extends.
-    let is_lost =
-        |package: &Package| package.is_in(tree) && !syllabus.has(*package) && !package.is_optional();
+    let is_lost = |package: &Package| package.is_in(tree) && !will_have(*package) && !package.is_optional();
     for package in Package::all().filter(is_lost) {
         match untouched_sources(tree, package)? {
             Some(names) => plan.changes.extend(names.into_iter().map(|name| (name, None))),
@@ -149,7 +162,7 @@ fn untouched_sources(tree: &Path, package: Package) -> io::Result<Option<Vec<Str
 }
 
 fn show(tree: &Path, plan: &Plan, undo: bool) {
-    let Plan { changes, yours, retired } = plan;
+    let Plan { changes, yours, retired, new_labs } = plan;
     println!(
         "{} {}:",
         if undo { "Undoing the last change of" } else { "Bringing the labs' files to this release in" },
@@ -168,6 +181,9 @@ fn show(tree: &Path, plan: &Plan, undo: bool) {
         if !names.is_empty() {
             println!("  {what:<9} {:>4}  {}", names.len(), tops(&names));
         }
+    }
+    if !new_labs.is_empty() {
+        println!("New labs: {}.", listed(new_labs.iter().copied()));
     }
     if !undo {
         println!("Your own work, in src of raft and the other labs, stays as it is.");

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::{fs, io};
 
+use lab::course::staff_file;
 use lab::engine::workspace::has_lab;
 use lab::starter::student_files::{self, is_student_file};
 use lab::starter::{all_trees, package};
@@ -49,7 +50,8 @@ impl Course {
             return Err(no_course("it has no Cargo.toml"));
         }
         let files = Tree::of_workspace(root).or_else(|_| without_git(root));
-        let files = files.map_err(|error| no_course(&format!("it cannot be read: {error}")))?;
+        let mut files = files.map_err(|error| no_course(&format!("it cannot be read: {error}")))?;
+        staff_file::load(root, &mut files.files)?;
         let course = Course::of(root, files);
         course.check_lints().map_err(|problem| no_course(&problem))?;
         Ok(course)
@@ -127,7 +129,7 @@ impl Course {
     pub(crate) fn with(&self, handed_in: &Tree) -> Tree {
         let mut tree = self.workspace.clone();
         tree.files.extend(handed_in.files.iter().map(|(name, text)| (name.clone(), text.clone())));
-        for dir in student_files::student_dirs().filter(|dir| has_crate(&self.files, dir)) {
+        for dir in student_files::student_dirs().filter(|dir| has_crate(&self.workspace, dir)) {
             tree.files.entry(format!("{dir}/lib.rs")).or_insert_with(|| b"//! Not handed in.\n"[..].into());
         }
         tree

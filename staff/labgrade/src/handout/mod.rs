@@ -20,7 +20,8 @@ use crate::labs::Lab;
 use crate::tree::Tree;
 use crate::workspace::Workspace;
 use lab::course::syllabus::Syllabus;
-use lab::starter;
+use lab::course::{published, staff_file};
+use lab::starter::{self, Release, listed};
 
 /// Writes the tree that students get, without the solution
 ///
@@ -28,26 +29,33 @@ use lab::starter;
 /// staff's documents and all files that are not known to be for students. All files get the time of the last
 /// commit, or SOURCE_DATE_EPOCH.
 ///
+/// With a course.toml at the top of the clone, tree, package and image have only the labs that it releases, and
+/// your own files. See docs/staff/course-in-an-hour.md.
+///
 /// Exit code: 0 if the tree was written, 2 if not; then no partial tree is left.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   cargo lab handout --out ../my-raft
   cargo lab handout --out ../my-raft --lab 2          without the key/value service
   cargo lab handout --out ../my-labs --course 2026    MIT's present labs
+  cargo lab handout --release 2                       releases lab 2 at the address in course.toml
   make check_handout                                  see that it holds what it promises: some minutes")]
 pub(crate) struct Args {
     /// A directory that does not exist yet or is empty
-    #[arg(long, value_name = "DIR")]
-    out: PathBuf,
-    /// The course whose labs the tree has, by the year in which MIT taught it
-    #[arg(long, value_enum, default_value_t = Syllabus::DEFAULT)]
-    course: Syllabus,
+    #[arg(long, value_name = "DIR", required_unless_present = "release")]
+    out: Option<PathBuf>,
+    /// Add this lab, if any, to `released` in course.toml, and push the package to the `address` there
+    #[arg(long, value_name = "LAB", exclusive = true)]
+    release: Option<Option<String>>,
+    /// The course whose labs the tree has, by the year in which MIT taught it [default: as in course.toml, or 2023]
+    #[arg(long, value_enum)]
+    course: Option<Syllabus>,
     /// The number of the last lab in the tree. In the default course, 2 leaves out the key/value service and
     /// the sharded store, and 3 only the sharded store [default: all labs]
     #[arg(long, value_name = "NUMBER")]
     lab: Option<u32>,
-    /// Add the sources of `cargo lab`, so that students can install it from this tree, and the labs of all
-    /// courses, which it carries
+    /// Add the sources of `cargo lab`, so that students can install it from this tree. Without a course.toml,
+    /// it carries the labs of all courses
     #[arg(long, conflicts_with_all = ["lab", "course"])]
     with_command: bool,
     /// Add the sources of `cargo lab` and of the grader, for the grader's container image
@@ -57,31 +65,73 @@ pub(crate) struct Args {
 
 /// Runs `labgrade handout`.
 pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
-    let numbers = starter::last_labs(args.course);
-    if let Some(last) = args.lab.filter(|last| !numbers.contains(last)) {
-        let numbers = Vec::from_iter(numbers.iter().map(u32::to_string)).join(", ");
-        return Err(io::Error::other(format!("--lab {last}: course {} has the labs {numbers}", args.course)));
-    }
-    let workspace = Workspace::find()?;
-    let root = workspace.root().canonicalize()?;
-    let out = place(&args.out, &root)?;
-    let course = Tree::tracked(&root).or_else(|_| without_git(&root))?;
+    let root = Workspace::find()?.root().canonicalize()?;
+    let Some(shown) = &args.out else { return publish(&root, args.release.clone().flatten().as_deref()) };
+    let course = read(&root)?;
+    let release = Release::of(&course.files).map_err(io::Error::other)?;
+    let syllabus = syllabus(args, release.as_ref()).map_err(io::Error::other)?;
+    let out = place(shown, &root)?;
     let tree = match args.with_command {
         true => starter::package(&course.files),
         false if args.with_grader => starter::for_grader(&course.files),
-        false => starter::tree(&course.files, args.course, args.lab),
+        false => starter::tree(&course.files, syllabus, args.lab),
     };
     let tree = tree.map_err(io::Error::other)?;
     let tree = Tree { files: tree };
     write(&tree, &root, &out, time(&root)?)?;
-    let out = args.out.display();
-    let first = args.course.graded().next().map_or("", Lab::name);
+    let out = shown.display();
+    let labs = release.as_ref().map_or_else(|| syllabus.labs().collect(), |it| it.labs.clone());
+    let first = labs.iter().find(|lab| lab.is_graded()).or(labs.first()).copied().map_or("", Lab::name);
+    if release.is_some() {
+        println!("course.toml releases {} of course {syllabus}.", listed(labs));
+    }
     println!("A tree to work in is in {out}; there, `cargo test {first}` is the first goal.");
     if args.with_command {
         println!(
             "`cargo install --locked --path {out}/lab` installs `cargo lab`, or `cargo install --locked --git ADDRESS raft-labs` from a repository of it."
         );
     }
+    Ok(ExitCode::SUCCESS)
+}
+
+/// The files of the clone, as the staff's file wants them.
+fn read(root: &Path) -> io::Result<Tree> {
+    let mut course = Tree::tracked(root).or_else(|_| without_git(root))?;
+    staff_file::load(root, &mut course.files)?;
+    Ok(course)
+}
+
+/// The course of the tree. Returns an error if the options contradict it or the staff's file.
+fn syllabus(args: &Args, release: Option<&Release>) -> Result<Syllabus, String> {
+    let syllabus = args.course.or(release.map(|it| it.course)).unwrap_or(Syllabus::DEFAULT);
+    if release.is_some_and(|it| it.course != syllabus || args.lab.is_some()) {
+        return Err("course.toml chooses the course and its labs: leave out --course and --lab".into());
+    }
+    let numbers = starter::last_labs(syllabus);
+    if let Some(last) = args.lab.filter(|last| !numbers.contains(last)) {
+        let numbers = Vec::from_iter(numbers.iter().map(u32::to_string)).join(", ");
+        return Err(format!("--lab {last}: course {syllabus} has the labs {numbers}"));
+    }
+    Ok(syllabus)
+}
+
+/// Runs `labgrade handout --release`.
+fn publish(root: &Path, lab: Option<&str>) -> io::Result<ExitCode> {
+    let address = staff_file::release(root)?.and_then(|it| it.address).ok_or_else(|| {
+        io::Error::other(
+            "--release needs a course.toml with an `address`: see docs/staff/course-in-an-hour.md",
+        )
+    })?;
+    lab.map_or(Ok(()), |lab| staff_file::add_to_released(root, lab))?;
+    let package = starter::package(&read(root)?.files).map_err(io::Error::other)?;
+    let release = Release::of(&package).map_err(io::Error::other)?.expect("the clone has a release");
+    let labs = listed(release.labs.clone());
+    let is_new = published::publish(&package, &address, &format!("Release {labs}")).map_err(|error| {
+        io::Error::other(format!("course.toml releases {labs}, but nothing reached {address}: {error}"))
+    })?;
+    println!("{}: {labs}.", if is_new { "Released" } else { "Released already, with the same files" });
+    println!("Students run `cargo lab update`. New students run:\n");
+    println!("  {}\n  cargo lab new my-labs", release.install_command().unwrap_or_default());
     Ok(ExitCode::SUCCESS)
 }
 

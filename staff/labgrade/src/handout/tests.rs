@@ -7,10 +7,10 @@ use std::process::Command;
 
 use crate::grade::course::{Course, without_git};
 use crate::tree::{Scratch, Tree};
-use lab::course::labs::Package;
+use lab::course::labs::{Lab, Package};
 use lab::course::syllabus::Syllabus;
 use lab::starter::student_files::{embedded_files, is_student_file};
-use lab::starter::{self, StarterError};
+use lab::starter::{self, Release, StarterError};
 
 fn starter(course: &Tree, last: Option<u32>) -> Result<Tree, StarterError> {
     starter::tree(&course.files, Syllabus::DEFAULT, last).map(|files| Tree { files })
@@ -128,12 +128,40 @@ fn the_lock_file_fits_each_tree() {
     for files in
         starters.chain([starter::package(&course.files), starter::for_grader(&course.files), Ok(on_tokio)])
     {
-        let place = tempfile::tempdir().unwrap();
-        Scratch::open(place.path()).unwrap().hold(&Tree { files: files.unwrap() }).unwrap();
-        let mut cargo = Command::new(env!("CARGO"));
-        let output =
-            cargo.args(["tree", "--locked", "--depth=0"]).current_dir(place.path()).output().unwrap();
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        assert_lock_fits(files.unwrap());
+    }
+}
+
+fn assert_lock_fits(files: starter::Files) {
+    let place = tempfile::tempdir().unwrap();
+    Scratch::open(place.path()).unwrap().hold(&Tree { files }).unwrap();
+    let mut cargo = Command::new(env!("CARGO"));
+    let output = cargo.args(["tree", "--locked", "--depth=0"]).current_dir(place.path()).output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+}
+
+/// Regression test: package and image had the starter files of 2026, which solve most of lab 4A of 2023.
+#[test]
+fn package_and_image_have_only_the_released_labs() {
+    for (year, labs) in [(2026, "'L0', 'MR1'"), (2023, "'L0', '2A', '2B', '2C', '2D', '2E', '3A', '3B'")] {
+        let mut course = course();
+        let release = format!("course = {year}\nlabs = [{labs}]\naddress = 'file:///labs'");
+        course.files.insert(Release::FILE.into(), release.as_bytes().into());
+        let image = starter::for_grader(&course.files).unwrap();
+        for files in [starter::package(&course.files).unwrap(), image.clone()] {
+            for lab in Lab::all() {
+                let directory = format!("{}/", lab.package().directory());
+                let signs = [
+                    files.keys().any(|name| name.starts_with(&directory)),
+                    files.keys().any(|name| name.ends_with(&lab.guide())),
+                    !files.contains_key(&format!("lab/declarations/{directory}lab.toml")),
+                ];
+                assert_eq!(signs, [labs.contains(lab.name()); 3], "{lab} in course {year}");
+            }
+            assert_lock_fits(files);
+        }
+        let built = |files| Course::of(Path::new(""), Tree { files }).with(&Tree::default());
+        assert!(built(course.files) == built(image), "the image grades with other files than the clone");
     }
 }
 

@@ -8,4 +8,5 @@ mod one;
 #[path = "../packing/mod.rs"]
 mod packing;
 mod points;
+mod releases;
 mod rosters;

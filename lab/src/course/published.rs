@@ -1,0 +1,64 @@
+//! The git repository through which the staff's package reaches their students.
+
+use std::path::Path;
+use std::{fs, io};
+
+use tempfile::TempDir;
+
+use super::embedded;
+use crate::sources;
+use crate::starter::{Files, Release};
+use crate::system::files::naming;
+use crate::system::git::{commit_all, git};
+
+/// The files in a directory, or in the git repository at an address. Blocks while git fetches them.
+pub(crate) fn fetch(source: &str) -> io::Result<Files> {
+    let directory = Path::new(source);
+    if directory.join(Release::FILE).is_file() {
+        return read(directory);
+    }
+    let no_release = || io::Error::other("it is no package or tree that staff have made with a course.toml");
+    if !source.contains(':') && !directory.join("HEAD").is_file() {
+        return Err(fs::metadata(directory).err().unwrap_or_else(no_release));
+    }
+    let files = read(clone(source)?.path())?;
+    if files.contains_key(Release::FILE) { Ok(files) } else { Err(no_release()) }
+}
+
+/// Commits a package to the repository at `address`, and pushes it. Returns false if it was there already. Returns an
+/// error if the repository holds anything but an earlier release.
+pub fn publish(package: &Files, address: &str, message: &str) -> io::Result<bool> {
+    let place = clone(address)?;
+    let root = place.path();
+    let before = read(root)?;
+    if before == *package {
+        return Ok(false);
+    }
+    if !before.contains_key(Release::FILE) && !git(root, &["ls-remote", "origin"])?.stdout.is_empty() {
+        return Err(io::Error::other(
+            "it has commits that are no release, and students could read them: use a new, empty repository",
+        ));
+    }
+    git(root, &["rm", "-r", "--quiet", "--ignore-unmatch", "."])?;
+    embedded::write(package, root)?;
+    commit_all(root, message)?;
+    git(root, &["push", "--quiet", "origin", "HEAD"])?;
+    Ok(true)
+}
+
+fn clone(address: &str) -> io::Result<TempDir> {
+    let place = tempfile::tempdir()?;
+    let into = place.path().to_string_lossy();
+    let options =
+        ["clone", "--quiet", "--depth=1", "--config=core.autocrlf=false", "--config=core.symlinks=false"];
+    git(Path::new("."), &[&options[..], &["--", address, &into]].concat())?;
+    Ok(place)
+}
+
+fn read(root: &Path) -> io::Result<Files> {
+    let file = |name: String| {
+        let path = root.join(&name);
+        Ok((name, fs::read(&path).map_err(naming(&path))?.into()))
+    };
+    sources::below(root, "")?.into_iter().map(file).collect()
+}

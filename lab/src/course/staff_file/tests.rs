@@ -1,0 +1,98 @@
+use super::*;
+use crate::stand_in::put;
+use crate::starter::listed;
+
+fn released(text: &str) -> Result<String, String> {
+    Ok(listed(Choices::parse(text)?.release()?.labs))
+}
+
+#[test]
+fn one_lab_releases_all_up_to_it_and_a_list_only_its_own() {
+    for (text, labs) in [
+        ("course = 2026\nreleased = 0", "L0"),
+        ("\u{feff}course = '2026'\r\nreleased = 2\r\n", "L0, MR1, KV2"),
+        ("course = 2026\nreleased = [3, '4a']", "L0, 2A, 2B, 2C, 2D, 2E, RSM4"),
+        ("course = 2023\nreleased = 'pa1'\n[names]\npa1 = ['2A', '2B']", "L0, 2A, 2B, 2C, 2D, 2E"),
+    ] {
+        assert_eq!(released(text).as_deref(), Ok(labs), "{text}");
+    }
+}
+
+#[test]
+fn mistakes_are_named() {
+    for (text, why) in [
+        ("", "missing field `released`"),
+        ("relased = 1", "unknown field `relased`"),
+        ("released = 9", "`released`: `9`"),
+        ("released = []", "names no lab"),
+        ("released = 1.5", "names no lab"),
+        ("released = ['4A']", "lab RSM4 builds on 2A, "),
+        ("released = 1\naddress = 'git@host:labs'", "ssh://git@HOST/PATH"),
+        ("released = 1\naddress = 'file:///my labs'", "without spaces"),
+        ("released = 1\naddress = 'https://me:word@host/labs'", "contains a password"),
+        ("released = 1\n[names]\npa1 = 'MR2'", "`names.pa1`: `MR2`"),
+        ("released = 1\n[names]\nKV2 = 1", "`names`: "),
+        ("released = 1\n[names]\nfiles = 'ours'", "must stand above [names]"),
+    ] {
+        let error = released(&format!("course = 2026\n{text}")).unwrap_err();
+        assert!(error.contains(why), "{text}: {error}");
+    }
+}
+
+#[test]
+fn releasing_changes_one_value_and_takes_no_lab_back() {
+    let file = |value: &str| format!("# Ours.\ncourse = 2026\nreleased = {value}  # so far\n");
+    for (before, lab, after) in
+        [("1", "2", "2"), ("2", "1", "2"), ("[2]", "3a", "[2, \"3a\"]"), ("[2]", "2", "[2]")]
+    {
+        assert_eq!(choices::with_released(&file(before), lab), Ok(file(after)));
+    }
+    assert!(choices::with_released(&file("1"), "two").is_err());
+}
+
+#[test]
+fn own_files_take_their_places_or_are_refused() {
+    let laid = |folder: &str, name: &str| {
+        let text = format!("course = 2023\nreleased = 2\nfiles = '{folder}'");
+        let own = format!("{}{name}", sources::EMBEDDED_OWN_FILES);
+        let files = [(STAFF_FILE, &*text), (&own, "ours"), ("raft/tests/suite.rs", "mod old;\n")];
+        let mut files: Files = files.map(|(name, text)| (name.to_owned(), text.as_bytes().into())).into();
+        load_embedded(&mut files).map(|()| files).map_err(|error| error.to_string())
+    };
+    for (name, place, text) in [
+        ("raft/tests/new.rs", "raft/tests/suite.rs", "mod old;\n\nmod new;\n"),
+        ("raft/tests/old.rs", "raft/tests/suite.rs", "mod old;\n"),
+        ("raft/src/raft.rs", "staff/handout/raft/src/raft.rs", "ours"),
+    ] {
+        assert_eq!(*laid("./ours/", name).unwrap()[place], *text.as_bytes(), "{name}");
+    }
+    for (folder, name, why) in [
+        ("course", "secret", "course/secret has no place"),
+        ("ours", "mapreduce/tests/a.rs", "has no place"),
+        ("ours", "docs/staff/a.md", "has no place"),
+        ("ours", "raft/tests/our-tests.rs", "the name of a Rust module"),
+        ("docs/ours", "README.md", "students get all of docs/ours"),
+    ] {
+        let error = laid(folder, name).unwrap_err();
+        assert!(error.contains(why), "{error}");
+    }
+}
+
+#[test]
+fn no_path_leaves_the_folder() {
+    let place = tempfile::tempdir().unwrap();
+    for name in ["ours/README.md", "ours/README.md~", "ours/.DS_Store", "solution.rs"] {
+        put(place.path(), name, "");
+    }
+    let names = |folder| sources::own_files(place.path(), folder).map_err(|error| error.to_string());
+    assert_eq!(names("./ours/").unwrap(), ["README.md"]);
+    for folder in ["", ".", "../ours", "ours/..", "/ours"] {
+        assert!(names(folder).unwrap_err().contains("is not a folder inside the clone"), "{folder}");
+    }
+    assert!(names("ourz").unwrap_err().starts_with("`files`: ourz: "));
+    #[cfg(unix)]
+    {
+        std::os::unix::fs::symlink("../solution.rs", place.path().join("ours/a.rs")).unwrap();
+        assert!(names("ours").unwrap_err().contains("ours/a.rs leaves the folder"));
+    }
+}
