@@ -50,6 +50,22 @@ impl Release {
         self.labs.iter().any(|lab| lab.package() == package)
     }
 
+    /// The labs to grade without a policy. Lab 0 counts only while there is no other.
+    pub fn graded(&self) -> Vec<Lab> {
+        let graded: Vec<Lab> = self.labs.iter().copied().filter(|lab| lab.is_graded()).collect();
+        if graded.is_empty() { self.labs.clone() } else { graded }
+    }
+
+    /// Returns an error for the staff if one of the `labs` to grade is not released.
+    pub fn check_labs(&self, labs: &[Lab]) -> Result<(), String> {
+        let Some(lab) = labs.iter().find(|lab| !self.labs.contains(lab)) else { return Ok(()) };
+        Err(format!(
+            "lab {lab} is not released, only {}. Choose among these with `labs` or --labs, or \
+             change `released` in course.toml. An image must then be built again",
+            listed(self.labs.clone())
+        ))
+    }
+
     /// The names of the labs, with those of the staff's syllabus.
     pub fn names(&self) -> Result<Names, StarterError> {
         Names::new(self.course, &Vec::from_iter(self.names.clone())).map_err(unreadable)

@@ -75,6 +75,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use formats::Format;
+use lab::course::staff_file;
 use lab::course::test_names;
 use policy::Policy;
 use policy_check::Checked;
@@ -202,13 +203,20 @@ enum PolicyCommand {
 }
 
 impl Place {
-    fn open(&self, policy: Policy) -> io::Result<Session> {
-        // Without namespaces, processes in a jail do not die with this one.
-        signals::end_at_once(jail::end_all)?;
+    fn course(&self) -> io::Result<PathBuf> {
         let around = || course::around(&env::current_dir()?);
         let course = self.course.as_ref().map_or_else(around, |course| Ok(course.clone()))?;
         see(&course)?;
-        let course = course.canonicalize()?;
+        course.canonicalize()
+    }
+
+    fn open(&self, policy: Policy) -> io::Result<Session> {
+        // Without namespaces, processes in a jail do not die with this one.
+        signals::end_at_once(jail::end_all)?;
+        let course = self.course()?;
+        if let Some(release) = staff_file::release(&course)? {
+            release.check_labs(&policy.labs).map_err(io::Error::other)?;
+        }
         let work = self.work.clone().unwrap_or_else(|| course.join("target/grade"));
         Session::open(policy, &course, &work, self.without_namespaces)
     }
@@ -223,6 +231,8 @@ impl Rules {
         };
         if self.policy.is_none() && !self.labs.is_empty() {
             policy.labs = Lab::all().collect();
+        } else if self.policy.is_none() {
+            policy.labs = staff_file::release(&self.place.course()?)?.map_or(policy.labs, |it| it.graded());
         }
         if let Some(lab) = self.labs.iter().find(|lab| !policy.labs.contains(lab)) {
             return Err(io::Error::other(format!("lab {lab} is not in the policy")));

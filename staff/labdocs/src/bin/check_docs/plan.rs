@@ -31,6 +31,8 @@ const LEFT_OUT: &[(&str, &str)] = &[
     ("cargo clean", "throws away what was built"),
     ("cargo add", "changes a file of the course"),
     ("cargo lab serve --peers", "needs three machines"),
+    ("cargo lab handout --release", "needs a course, which `make check_term` sets up"),
+    ("cargo lab update", "needs a student's tree, which `make check_term` makes"),
     ("cargo lab merge", "needs parts of a class from several machines"),
     ("cargo lab policy check", "builds and grades the solution with all seeds of a course"),
     ("cargo lab batch", "needs a class, which `make check_class` makes"),
