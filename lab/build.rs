@@ -57,7 +57,8 @@ fn declarations(root: &Path, labs: &[&str]) -> Result<String, Box<dyn Error>> {
     Ok(format!("&[\n{rows}]\n"))
 }
 
-/// In the staff's clone, their file and the files of the folder that it names, each with its name in the program.
+/// In the staff's clone, their file and the files of the folder that it names, each with its name in the
+/// program.
 fn files_of_staff(root: &Path) -> Result<Vec<(PathBuf, String)>, Box<dyn Error>> {
     let path = root.join(sources::STAFF_FILE);
     if root.join(allow_list::HANDOUT).is_dir() {

@@ -21,8 +21,8 @@ pub(crate) fn has_staff_file(root: &Path) -> bool {
         && env::var_os(NO_STAFF_FILE).is_none_or(|it| it != "1")
 }
 
-/// The names of the files in the staff's `folder`, without the litter of editors and file managers. Returns an error if
-/// a path leads elsewhere, because students get these files.
+/// The names of the files in the staff's `folder`, without the litter of editors and file managers. Returns
+/// an error if a path leads elsewhere, because students get these files.
 pub(crate) fn own_files(root: &Path, folder: &str) -> io::Result<Vec<String>> {
     let wrong = |why: String| io::Error::other(format!("`files`: {why}"));
     let parts: Vec<_> = Path::new(folder).components().filter(|it| *it != Component::CurDir).collect();

@@ -18,7 +18,8 @@ use crate::system::git;
 pub struct Args {
     /// A directory that does not exist yet or is empty
     directory: PathBuf,
-    /// The course whose labs the tree has, by the year in which MIT taught it [default: your staff's, or 2023]
+    /// The course whose labs the tree has, by the year in which MIT taught it [default: your staff's, or
+    /// 2023]
     #[arg(long, value_enum)]
     course: Option<Syllabus>,
 }

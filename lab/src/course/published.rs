@@ -25,8 +25,8 @@ pub(crate) fn fetch(source: &str) -> io::Result<Files> {
     if files.contains_key(Release::FILE) { Ok(files) } else { Err(no_release()) }
 }
 
-/// Commits a package to the repository at `address`, and pushes it. Returns false if it was there already. Returns an
-/// error if the repository holds anything but an earlier release.
+/// Commits a package to the repository at `address`, and pushes it. Returns false if it was there already.
+/// Returns an error if the repository holds anything but an earlier release.
 pub fn publish(package: &Files, address: &str, message: &str) -> io::Result<bool> {
     let place = clone(address)?;
     let root = place.path();

@@ -9,12 +9,12 @@ pub(crate) const COMMAND: &str = "lab/";
 /// final places, and this directory does not exist.
 pub(crate) const HANDOUT: &str = "staff/handout/";
 
-/// The file that says what the staff have released. Earlier versions of `cargo lab` would ignore it and add all labs,
-/// but they update no tree that has a directory `handout`.
+/// The file that says what the staff have released. Earlier versions of `cargo lab` would ignore it and add
+/// all labs, but they update no tree that has a directory `handout`.
 pub(crate) const RELEASE: &str = "handout/release.toml";
 
-/// Where a package keeps the `lab.toml` of each lab that it lacks. With them, a command that was installed in the first
-/// week can run the labs of the last.
+/// Where a package keeps the `lab.toml` of each lab that it lacks. With them, a command that was installed in
+/// the first week can run the labs of the last.
 pub(crate) const DECLARATIONS: &str = "lab/declarations";
 
 /// Files for students besides the labs: whole directories and single files. Other files of a course, such as

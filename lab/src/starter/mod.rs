@@ -1,8 +1,8 @@
 //! The students' tree: the course's files that are for students, with the starter files in place of the
 //! solution.
 //!
-//! Both `labgrade handout` and `cargo lab new` write this tree. `cargo lab` embeds its files. If the course's files
-//! contain a [`Release`], then tree, package and image have only its labs.
+//! Both `labgrade handout` and `cargo lab new` write this tree. `cargo lab` embeds its files. If the course's
+//! files contain a [`Release`], then tree, package and image have only its labs.
 //!
 //! No manifest or module in the tree may refer to a file that is left out, or `cargo fmt` and editors fail
 //! there. `make check_handout` checks this.
@@ -123,8 +123,8 @@ fn fill_in(tree: &mut Files, address: &str) {
     }
 }
 
-/// The labs with the sources of `cargo lab` but without the solution, so that the command can be installed from it.
-/// Without a [`Release`], these are the labs of all courses.
+/// The labs with the sources of `cargo lab` but without the solution, so that the command can be installed
+/// from it. Without a [`Release`], these are the labs of all courses.
 pub fn package(course: &Files) -> Result<Files, StarterError> {
     with_sources(course, &[COMMAND], &[OF_GRADER, OF_DOCS, OF_MODEL])
 }

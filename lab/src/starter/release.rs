@@ -1,4 +1,5 @@
-//! [`Release`]: what the staff of a course have handed out so far. Their package, image and trees all carry it.
+//! [`Release`]: what the staff of a course have handed out so far. Their package, image and trees all carry
+//! it.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,5 @@
-//! `cargo lab update`: brings a tree to its staff's newest release, or else to the one that this program embeds.
+//! `cargo lab update`: brings a tree to its staff's newest release, or else to the one that this program
+//! embeds.
 //!
 //! It replaces, adds and removes the course's files. It never touches the students' own files, in `src` of
 //! the labs' crates. The list of checksums in each tree shows which of the course's files a student has
@@ -31,8 +32,8 @@ const NAMES: usize = 12;
 
 /// Brings the current tree to the newest release of the labs
 ///
-/// A tree from your course's staff gets the labs that they have released, from their address. Any other tree gets
-/// those of this command.
+/// A tree from your course's staff gets the labs that they have released, from their address. Any other tree
+/// gets those of this command.
 ///
 /// Shows the changes and asks before making them. Your own files, in src of the labs' crates, stay as they
 /// are. All other files that it replaces or removes are kept in .lab-before-update.

@@ -1,7 +1,7 @@
 //! Decides where an update takes its files from.
 //!
-//! A tree that staff own gets only what they have released, whichever `cargo lab` the student has installed. So it is
-//! fetched from their address. Any other tree gets the files that this program embeds.
+//! A tree that staff own gets only what they have released, whichever `cargo lab` the student has installed.
+//! So it is fetched from their address. Any other tree gets the files that this program embeds.
 
 use std::io;
 use std::path::Path;
@@ -40,8 +40,8 @@ pub(super) fn wanted(tree: &Path, from: Option<&str>, course: Option<Syllabus>) 
         return Ok(new);
     }
     Err(io::Error::other(format!(
-        "nothing was changed: this tree has {lost}, which that release lacks. It may be an older one, or of another \
-         course. To follow it all the same, add `--course {}`: your own files stay",
+        "nothing was changed: this tree has {lost}, which that release lacks. It may be an older one, or \
+         of another course. To follow it all the same, add `--course {}`: your own files stay",
         release.course
     )))
 }
@@ -65,7 +65,8 @@ fn follows(new: &Release, old: &Release) -> bool {
     (new.course, &new.address) == (old.course, &old.address) && new.labs.len() > old.labs.len()
 }
 
-/// The tree at the staff's address. If it is not to be had, the embedded one, provided that it `is_ahead` of the tree.
+/// The tree at the staff's address. If it is not to be had, the embedded one, provided that it `is_ahead` of
+/// the tree.
 fn newest(owner: &Release, is_ahead: bool) -> io::Result<Files> {
     let fetched = match &owner.address {
         Some(address) => fetch(address, Some(owner)),

@@ -1,7 +1,8 @@
-//! `course.toml`, in which the staff decide what their students get. `docs/staff/course-in-an-hour.md` has its keys.
+//! `course.toml`, in which the staff decide what their students get. `docs/staff/course-in-an-hour.md` has
+//! its keys.
 //!
-//! Only the staff's clone has this file. [`load`] turns it into a [`Release`] and puts the staff's own files in their
-//! places. Everything that is handed out follows from that.
+//! Only the staff's clone has this file. [`load`] turns it into a [`Release`] and puts the staff's own files
+//! in their places. Everything that is handed out follows from that.
 
 mod choices;
 mod own_files;
@@ -29,8 +30,8 @@ fn choices(root: &Path) -> io::Result<Option<Choices>> {
     text(root)?.map(|text| Choices::parse(&text).map_err(wrong)).transpose()
 }
 
-/// Makes the `files` of the clone at `root` follow its staff's file, if it has one. Git need not know that file or the
-/// folder that it names: a forgotten `git add` must not hand out every lab.
+/// Makes the `files` of the clone at `root` follow its staff's file, if it has one. Git need not know that
+/// file or the folder that it names: a forgotten `git add` must not hand out every lab.
 pub fn load(root: &Path, files: &mut Files) -> io::Result<()> {
     let Some(choices) = choices(root)? else { return Ok(()) };
     let mut own = Files::new();

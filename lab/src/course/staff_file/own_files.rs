@@ -17,8 +17,8 @@ pub(super) fn lay_over(files: &mut Files, folder: &str, own: Files) -> Result<()
     for (name, contents) in &own {
         let place = place(name).ok_or_else(|| {
             format!(
-                "`files`: {folder}/{name} has no place in a student's tree. The folder may have README.md, docs, \
-                 and the tests, steps and src of a lab, as in raft/tests/ours.rs"
+                "`files`: {folder}/{name} has no place in a student's tree. The folder may have \
+                 README.md, docs, and the tests, steps and src of a lab, as in raft/tests/ours.rs"
             )
         })?;
         files.insert(place, contents.clone());
@@ -30,7 +30,8 @@ fn is_handed_out(name: &str) -> bool {
     !embedded_files(vec![name.to_owned()]).is_empty()
 }
 
-/// The path in the clone of a file for students. A policy or a secret in the folder has none, and so stays at home.
+/// The path in the clone of a file for students. A policy or a secret in the folder has none, and so stays at
+/// home.
 fn place(name: &str) -> Option<String> {
     if name == "README.md" || is_student_file(name) {
         return Some(format!("{HANDOUT}{name}"));

@@ -29,8 +29,8 @@ use lab::starter::{self, Release, listed};
 /// staff's documents and all files that are not known to be for students. All files get the time of the last
 /// commit, or SOURCE_DATE_EPOCH.
 ///
-/// With a course.toml at the top of the clone, tree, package and image have only the labs that it releases, and
-/// your own files. See docs/staff/course-in-an-hour.md.
+/// With a course.toml at the top of the clone, tree, package and image have only the labs that it releases,
+/// and your own files. See docs/staff/course-in-an-hour.md.
 ///
 /// Exit code: 0 if the tree was written, 2 if not; then no partial tree is left.
 #[derive(Debug, clap::Args)]
@@ -47,7 +47,8 @@ pub(crate) struct Args {
     /// Add this lab, if any, to `released` in course.toml, and push the package to the `address` there
     #[arg(long, value_name = "LAB", exclusive = true)]
     release: Option<Option<String>>,
-    /// The course whose labs the tree has, by the year in which MIT taught it [default: as in course.toml, or 2023]
+    /// The course whose labs the tree has, by the year in which MIT taught it [default: as in course.toml, or
+    /// 2023]
     #[arg(long, value_enum)]
     course: Option<Syllabus>,
     /// The number of the last lab in the tree. In the default course, 2 leaves out the key/value service and

@@ -1,5 +1,6 @@
-//! Staff with a `course.toml` release labs, and students update their trees. The students' command here is the public
-//! one, which has all labs. `staff/handout/check_term` plays the same with an installed package, and grades.
+//! Staff with a `course.toml` release labs, and students update their trees. The students' command here is
+//! the public one, which has all labs. `staff/handout/check_term` plays the same with an installed package,
+//! and grades.
 
 use std::fs;
 use std::path::Path;
