@@ -4,6 +4,7 @@
 pub mod added_tests;
 mod forbidden_code;
 mod named_tests;
+mod our_names;
 pub mod policy;
 pub(crate) mod preview;
 pub mod submission;

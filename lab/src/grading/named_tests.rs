@@ -6,6 +6,7 @@ use labindex::Sources;
 
 use super::policy::Policy;
 use crate::course::labs::{Lab, Package};
+use crate::course::staff_file;
 
 impl Policy {
     /// Returns an error if the policy names a test that is neither in the tree at `root` nor hidden. Skips
@@ -17,7 +18,8 @@ impl Policy {
         if named.is_empty() || self.hidden.as_ref().is_some_and(|hidden| !hidden.is_dir()) {
             return Ok(());
         }
-        let trees = [root].into_iter().chain(self.hidden.as_deref());
+        let of_staff = staff_file::folder(root);
+        let trees = [root].into_iter().chain(of_staff.as_deref()).chain(self.hidden.as_deref());
         let crates = trees.flat_map(|tree| Package::all().map(|package| tree.join(package.directory())));
         let crates: Vec<Sources> = crates.map(|directory| Sources::read(&directory)).collect();
         let tests = || crates.iter().flat_map(Sources::tests).filter(|test| Lab::of_test(test).is_some());

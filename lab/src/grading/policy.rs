@@ -15,9 +15,11 @@ use toml::value::Datetime;
 
 use super::added_tests::is_added;
 use super::named_tests::with_suggestion;
+use super::our_names;
 use crate::course::labs::Lab;
+use crate::course::names::Names;
 use crate::course::syllabus::Syllabus;
-use crate::course::test_names;
+use crate::course::{staff_file, test_names};
 use crate::engine::batches::Batches;
 use crate::engine::workspace::short_name;
 use crate::system::files::{digest, naming, read_text};
@@ -41,6 +43,9 @@ pub struct Policy {
     pub assignment: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     course: Option<Syllabus>,
+    /// The names of the course's labs, if the policy or the staff's file names a course.
+    #[serde(skip)]
+    names: Option<Names>,
     pub labs: Vec<Lab>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     only: Vec<String>,
@@ -134,6 +139,7 @@ impl Default for Policy {
         Policy {
             assignment: ASSIGNMENT.into(),
             course: None,
+            names: None,
             labs: Lab::graded().collect(),
             only: Vec::new(),
             secret: None,
@@ -229,7 +235,12 @@ impl Policy {
 
     /// Reads and checks a policy and the files that it names. Each error names the file.
     pub fn read(path: &Path) -> io::Result<Policy> {
-        let policy = Policy::read_without_hidden_tests(path)?;
+        Policy::read_with(path, None)
+    }
+
+    /// Like [`read`](Policy::read), with the course and the names that its staff have chosen.
+    pub fn read_with(path: &Path, of_staff: Option<Names>) -> io::Result<Policy> {
+        let policy = Policy::read_without_hidden_tests(path, of_staff)?;
         match policy.hidden.as_ref().filter(|hidden| !hidden.is_dir()) {
             Some(hidden) => {
                 Err(naming(path)(io::Error::other(format!("`hidden`: {} is no directory", hidden.display()))))
@@ -240,7 +251,7 @@ impl Policy {
 
     /// Reads a policy for the tests of the student's tree at `root`. It needs no directory of hidden tests.
     pub(crate) fn read_for_tree(path: &Path, root: &Path) -> io::Result<Policy> {
-        let mut policy = Policy::read_without_hidden_tests(path)?;
+        let mut policy = Policy::read_without_hidden_tests(path, names_of_staff(root)?)?;
         policy.check_names(root).map_err(|why| {
             naming(path)(io::Error::other(format!("{why}. If the test is new, run `cargo lab update`")))
         })?;
@@ -250,10 +261,10 @@ impl Policy {
         Ok(policy)
     }
 
-    fn read_without_hidden_tests(path: &Path) -> io::Result<Policy> {
+    fn read_without_hidden_tests(path: &Path, of_staff: Option<Names>) -> io::Result<Policy> {
         let wrong = |what: String| naming(path)(io::Error::other(what));
         let text = read_text(path).map_err(naming(path))?;
-        let mut policy = Policy::parse(&text).map_err(wrong)?;
+        let mut policy = Policy::parse(&text, of_staff).map_err(wrong)?;
         let beside = |name: &Path| path.parent().unwrap_or(Path::new(".")).join(name);
         policy.secret_paths.extend(policy.secret.is_some().then(|| path.to_owned()));
         if let Some(file) = policy.secret_file.take() {
@@ -270,24 +281,39 @@ impl Policy {
         Ok(policy)
     }
 
-    fn parse(text: &str) -> Result<Policy, String> {
-        /// The keys that depend on each other.
+    fn parse(text: &str, of_staff: Option<Names>) -> Result<Policy, String> {
+        /// The key that gives the others their meaning.
         #[derive(Deserialize)]
         struct Choice {
             course: Option<Syllabus>,
-            labs: Option<Vec<String>>,
         }
-        let choice: Choice = toml::from_str(text).map_err(|error| error.to_string())?;
-        let labs = match (choice.course, choice.labs) {
-            (None, _) => None,
-            (Some(course), None) => Some(course.graded().collect()),
-            (Some(course), Some(labs)) => {
-                let labs: Result<_, _> = labs.iter().map(|lab| course.lab(lab)).collect();
-                Some(labs.map_err(|why| format!("`labs`: {why}"))?)
-            }
-        };
-        let policy: Policy = toml::from_str(text).map_err(|error| error.to_string())?;
-        Ok(Policy { labs: labs.unwrap_or(policy.labs), ..policy })
+        let Choice { course } = toml::from_str(text).map_err(|error| error.to_string())?;
+        let names = of_staff.filter(|names| course.is_none_or(|course| course == names.syllabus()));
+        let names = names.or(course.map(Names::of));
+        let written: toml::Table = toml::from_str(text).map_err(|error| error.to_string())?;
+        let mut table = written.clone();
+        our_names::translate(&mut table, names.as_ref())?;
+        // Only errors from the text have the number of their line.
+        let policy = if table == written { toml::from_str(text) } else { table.try_into() };
+        let mut policy: Policy = policy.map_err(|error| error.to_string())?;
+        policy.course = names.as_ref().map(Names::syllabus);
+        if let Some(course) = policy.course.filter(|_| !written.contains_key("labs")) {
+            policy.labs = course.graded().collect();
+        }
+        Ok(Policy { names, ..policy })
+    }
+
+    /// Keeps only the labs that `words` name, or all if there are none. Returns an error for any other lab.
+    pub fn keep_labs(&mut self, words: &[String], of_staff: Option<&Names>) -> Result<(), String> {
+        let mut kept = Vec::new();
+        for word in words {
+            kept.extend(our_names::labs(self.names.as_ref().or(of_staff), word)?);
+        }
+        if let Some(lab) = kept.iter().find(|lab| !self.labs.contains(lab)) {
+            return Err(format!("lab {lab} is not in the policy"));
+        }
+        self.labs.retain(|lab| words.is_empty() || kept.contains(lab));
+        Ok(())
     }
 
     fn check(&self) -> Result<(), String> {
@@ -487,6 +513,11 @@ impl Policy {
     }
 }
 
+/// The course and the names that the staff have chosen for the clone, image or tree at `root`, if any.
+pub fn names_of_staff(root: &Path) -> io::Result<Option<Names>> {
+    staff_file::release(root)?.map(|release| release.names().map_err(io::Error::other)).transpose()
+}
+
 /// A number of points as it is shown: with at most two decimals.
 pub fn points_text(points: f64) -> String {
     // An empty sum is -0.
@@ -522,6 +553,7 @@ mod tests {
             ("points = -1.0", "points are 0 or more"),
             ("points = nan", "points are 0 or more"),
             ("lab_points.2A = -1", "`points` of 2A is -1"),
+            ("lab_points = { 2 = 1, 2A = 1 }", "2A is given twice"),
             ("lab_points.2Z = 1", "`2Z` is not a lab"),
             ("labs = ['2A', '2B']\nlab_points.2A = 1", "`lab_points` lacks lab 2B"),
             (&format!("{DEADLINE}percent_per_day = 101"), "from 0 to 100"),
@@ -608,6 +640,21 @@ mod tests {
         let text = format!("{SECRET}labs = ['2A', '2B']\nonly = ['a_2A']\n[lab_points]\n2A = 1\n2B = 1");
         let error = read(&text).unwrap().check_tests(["a_2A", "b_2B"].into_iter()).unwrap_err();
         assert!(error.starts_with("nobody can earn the `lab_points` of 2B"), "{error}");
+    }
+
+    #[test]
+    fn labs_and_tests_may_have_mits_or_the_staffs_names() {
+        let labs = |policy: &Policy| Vec::from_iter(policy.labs.iter().map(|lab| lab.name())).join(" ");
+        let text = "course = 2026\nlabs = ['1', '3']\nlab_points = { 1 = 10, 3 = 100 }\n[test.TestWc]";
+        let policy = read(&format!("{SECRET}{text}")).unwrap();
+        let mut policy = read(&toml::to_string(&policy.for_students(|_| false).unwrap()).unwrap()).unwrap();
+        assert_eq!(labs(&policy), "MR1 2A 2B 2C 2D");
+        assert!(policy.named_tests().first().unwrap().ends_with("_MR1"));
+        policy.keep_labs(&["3b".into()], None).unwrap();
+        assert_eq!((labs(&policy).as_str(), policy.lab_points[&policy.labs[0]]), ("2B", 25.0));
+        let of_staff = Names::new(policy.syllabus(), &[("pa2".into(), policy.labs)]).ok();
+        assert_eq!(labs(&Policy::parse("labs = ['3A', 'pa2']", of_staff).unwrap()), "2A 2B");
+        assert_eq!(labs(&Policy::parse("labs = ['3A', 'KV2']", None).unwrap()), "3A KV2");
     }
 
     #[test]

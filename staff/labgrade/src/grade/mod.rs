@@ -77,6 +77,7 @@ use std::time::Duration;
 use formats::Format;
 use lab::course::staff_file;
 use lab::course::test_names;
+use lab::grading::policy::names_of_staff;
 use policy::Policy;
 use policy_check::Checked;
 use results::{Results, State, Status, number};
@@ -128,7 +129,7 @@ pub(crate) struct Args {
 pub(crate) struct Rules {
     /// Grade only these labs of the policy; without a policy, any labs
     #[arg(long, value_name = "LABS", value_delimiter = ',')]
-    labs: Vec<Lab>,
+    labs: Vec<String>,
     /// The grading policy [default: all labs of the default course, with published seeds only]
     #[arg(long, value_name = "FILE")]
     policy: Option<PathBuf>,
@@ -225,8 +226,9 @@ impl Place {
 impl Rules {
     /// Prepares grading. Returns an error if a correct solution fails with this policy.
     fn open(&self) -> io::Result<Session> {
+        let names = names_of_staff(&self.place.course()?)?;
         let mut policy = match &self.policy {
-            Some(path) => Policy::read(path)?,
+            Some(path) => Policy::read_with(path, names.clone())?,
             None => Policy::without_secret(),
         };
         if self.policy.is_none() && !self.labs.is_empty() {
@@ -234,10 +236,7 @@ impl Rules {
         } else if self.policy.is_none() {
             policy.labs = staff_file::release(&self.place.course()?)?.map_or(policy.labs, |it| it.graded());
         }
-        if let Some(lab) = self.labs.iter().find(|lab| !policy.labs.contains(lab)) {
-            return Err(io::Error::other(format!("lab {lab} is not in the policy")));
-        }
-        policy.labs.retain(|lab| self.labs.is_empty() || self.labs.contains(lab));
+        policy.keep_labs(&self.labs, names.as_ref()).map_err(io::Error::other)?;
         let mut session = self.place.open(policy)?;
         self.policy.iter().try_for_each(|file| session.apply_check(file))?;
         session.within = self.within.map(Duration::from_secs);
@@ -307,19 +306,22 @@ pub(crate) fn run_policy(args: &PolicyArgs) -> io::Result<ExitCode> {
 
 /// The students' copy of the policy in `file`.
 fn for_students(file: &Path, course: Option<&Path>) -> io::Result<Policy> {
-    let policy = Policy::read(file)?;
+    let course = course.map_or_else(|| course::around(&env::current_dir()?), |course| Ok(course.to_owned()));
+    let policy = Policy::read_with(file, course.as_deref().map_or(Ok(None), names_of_staff)?)?;
     let tests_in = |root: &Path| -> BTreeSet<String> {
         let names = Package::all().flat_map(|package| test_names::tests(root, package));
         names.map(|name| short_name(&name).to_owned()).collect()
     };
     let mut hidden = policy.hidden.as_deref().map(tests_in).unwrap_or_default();
     let refused = |why| text::naming(file, io::Error::other(why));
-    match course.map_or_else(|| course::around(&env::current_dir()?), |course| Ok(course.to_owned())) {
+    match course {
         _ if policy.named_tests().is_empty() => {}
         Ok(course) => {
             see(&course)?;
             policy.check_names(&course).map_err(refused)?;
-            hidden = &hidden - &tests_in(&course);
+            for tree in staff_file::folder(&course).into_iter().chain([course]) {
+                hidden = &hidden - &tests_in(&tree);
+            }
         }
         // The hidden files may repeat tests of the course. Only the course can tell which.
         Err(error) if policy.named_tests().iter().any(|test| hidden.contains(*test)) => return Err(error),
@@ -331,7 +333,7 @@ fn for_students(file: &Path, course: Option<&Path>) -> io::Result<Policy> {
 /// Runs `labgrade policy check`.
 fn check(file: &Path, solutions: &[PathBuf], variants: bool, place: &Place) -> io::Result<ExitCode> {
     solutions.iter().try_for_each(|solution| see(solution))?;
-    let policy = Policy::read(file)?;
+    let policy = Policy::read_with(file, names_of_staff(&place.course()?)?)?;
     let (graded, mut checked) = (policy.labs.clone(), Checked::read(file)?);
     let mut session = place.open(policy)?;
     let own = tempfile::tempdir()?;

@@ -1,0 +1,68 @@
+//! Translates the labs and tests in a policy's file from MIT's or the staff's names into ours.
+
+use toml::{Table, Value};
+
+use crate::course::labs::Lab;
+use crate::course::names::Names;
+use crate::course::syllabus::Syllabus;
+
+/// The labs that a word means in a course. Without a course, our names for the labs of all courses work.
+pub(super) fn labs(names: Option<&Names>, word: &str) -> Result<Vec<Lab>, String> {
+    match (names, word.parse()) {
+        (Some(names), _) => names.labs(word),
+        (None, Ok(lab)) => Ok(vec![lab]),
+        (None, Err(why)) => Names::of(Syllabus::DEFAULT).labs(word).map_err(|_| why),
+    }
+}
+
+/// Leaves values of a wrong type as they are, for the parser to report.
+pub(super) fn translate(policy: &mut Table, names: Option<&Names>) -> Result<(), String> {
+    let our_labs = |word: &str| Ok(labs(names, word)?.into_iter().map(String::from).collect());
+    let our_tests = |word: &str| {
+        let ours = names.unwrap_or(&Names::of(Syllabus::DEFAULT)).tests(word);
+        // A hidden test may resemble one of MIT's.
+        let is_ours = ours.is_empty() || labindex::lab_of(word).is_some();
+        Ok(if is_ours { vec![word.to_owned()] } else { ours.into_iter().map(String::from).collect() })
+    };
+    for (key, value) in policy {
+        let done = match (key.as_str(), value) {
+            ("labs", Value::Array(list)) => translate_list(list, &our_labs),
+            ("only", Value::Array(list)) => translate_list(list, &our_tests),
+            ("lab_points", Value::Table(table)) => translate_keys(table, &our_labs),
+            ("test", Value::Table(table)) => translate_keys(table, &our_tests),
+            _ => Ok(()),
+        };
+        done.map_err(|why| format!("`{key}`: {why}"))?;
+    }
+    Ok(())
+}
+
+type Lookup<'a> = &'a dyn Fn(&str) -> Result<Vec<String>, String>;
+
+fn translate_list(list: &mut Vec<Value>, ours: Lookup<'_>) -> Result<(), String> {
+    for value in std::mem::take(list) {
+        match value.as_str() {
+            Some(word) => list.extend(ours(word)?.into_iter().map(Value::from)),
+            None => list.push(value),
+        }
+    }
+    Ok(())
+}
+
+/// If a key means several labs or tests, they share its points equally.
+fn translate_keys(table: &mut Table, ours: Lookup<'_>) -> Result<(), String> {
+    for (word, mut value) in std::mem::take(table) {
+        let names = ours(&word)?;
+        let points = if value.is_table() { value.get_mut("points") } else { Some(&mut value) };
+        if let Some(points) = points.filter(|_| names.len() > 1) {
+            let whole: f64 = points.clone().try_into().map_err(|error| format!("{word}: {error}"))?;
+            *points = Value::Float(whole / names.len() as f64);
+        }
+        for name in names {
+            if table.insert(name.clone(), value.clone()).is_some() {
+                return Err(format!("{name} is given twice, once as `{word}`"));
+            }
+        }
+    }
+    Ok(())
+}
