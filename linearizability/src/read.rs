@@ -8,6 +8,7 @@
 //!
 //! The reader accepts a byte order mark, UTF-16, and the line ends of any system.
 
+mod columns;
 mod edn;
 mod edn_syntax;
 mod error;

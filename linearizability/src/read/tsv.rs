@@ -9,6 +9,8 @@
 //! the last tab may then be missing. In keys and values, `\t`, `\n`, `\r` and `\\` represent tab, line feed,
 //! carriage return and backslash. A line `#! at text` is a mark on the time axis.
 //!
+//! A header row with these names may put the columns in any order, and add others, which are ignored.
+//!
 //! A spreadsheet may save such a table with commas or semicolons between the fields, with quotes around them,
 //! and with empty fields at the end of each line. [`Layout`] detects this.
 
@@ -20,10 +22,8 @@ use crate::history::{History, Mark, Operation, Returned};
 use crate::models::KvInput;
 use crate::text::{Pooled, Text, TextPool};
 
+use super::columns::{COLUMNS, Columns, OP, is_header, is_op};
 use super::error::ReadError;
-
-const COLUMNS: [&str; 7] = ["client", "call", "ret", "op", "key", "arg", "out"];
-const OP: usize = 3;
 
 /// How a file separates its fields.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,16 +34,16 @@ struct Layout {
 }
 
 impl Layout {
-    /// Detects the layout from the first line with a valid `op` in its column.
+    /// Detects the layout from the first line that is a header or has a valid `op` in its column.
     fn of(text: &str) -> Layout {
         let rows = || text.lines().filter(|line| !line.starts_with('#'));
         let fits = |line: &str| {
             ['\t', ';', ','].into_iter().find_map(|separator| {
                 let layout = Layout { separator, quotes: true };
-                let op = *layout.fields(line).get(OP)?;
-                let is_op =
-                    ["get", "put", "append"].contains(&layout.value(op).trim().to_lowercase().as_str());
-                is_op.then_some((separator, op.starts_with('"')))
+                let fields = layout.fields(line);
+                let word =
+                    if is_header(&fields) { fields.first() } else { fields.get(OP).filter(|op| is_op(op)) };
+                Some((separator, word?.starts_with('"')))
             })
         };
         let (separator, quotes_all) = rows().find_map(fits).unwrap_or(('\t', false));
@@ -88,13 +88,20 @@ pub(super) fn parse(text: &str) -> Result<History<KvInput, Text>, ReadError> {
     let (mut marks, mut pool) = (Vec::new(), TextPool::default());
     let mut keys: HashMap<String, Text> = HashMap::new();
     let layout = Layout::of(text);
+    let mut columns = Columns::usual();
     for (number, line) in (1..).zip(text.lines()) {
         let mut fields = layout.fields(line);
         // A spreadsheet may add empty fields after the last column.
-        while fields.len() > COLUMNS.len() && fields.last().is_some_and(|field| field.trim().is_empty()) {
+        while fields.len() > columns.names.len() && fields.last().is_some_and(|field| field.trim().is_empty())
+        {
             fields.pop();
         }
         let first = layout.value(fields[0]);
+        if first.starts_with('#') && columns.is_ambiguous(&fields) {
+            let message =
+                "this may be a comment or an operation: remove it, or have a number in the first column";
+            return Err(ReadError::new((number, 1), message));
+        }
         if first.starts_with("#!") {
             let line = if line.starts_with('"') { &*first } else { line.trim_end_matches(layout.separator) };
             let mark = line.trim_start_matches("#!");
@@ -106,32 +113,39 @@ pub(super) fn parse(text: &str) -> Result<History<KvInput, Text>, ReadError> {
         if first.starts_with('#') || fields.iter().all(|field| layout.value(field).trim().is_empty()) {
             continue;
         }
+        if is_header(&fields) {
+            columns = Columns::named(&fields).map_err(|message| ReadError::new((number, 1), message))?;
+            continue;
+        }
+        let (places, width) = (columns.places, columns.names.len());
         // The column at which a field starts, in characters.
         let column = |field: usize| fields[..field].iter().map(|f| f.chars().count() + 1).sum::<usize>() + 1;
-        if !(6..=7).contains(&fields.len()) {
+        if !(columns.min_fields()..=width).contains(&fields.len()) {
             // The position of the first missing or surplus field.
-            let column = if fields.len() < 6 { line.chars().count() + 1 } else { column(7) };
+            let column = if fields.len() < width { line.chars().count() + 1 } else { column(width) };
             let separator = match layout.separator {
                 ',' => "comma",
                 ';' => "semicolon",
                 _ => "tab",
             };
-            let message =
-                format!("{} {separator}-separated fields, expected 7: {}", fields.len(), COLUMNS.join(", "));
+            let names = columns.names.join(", ");
+            let message = format!("{} {separator}-separated fields, expected {width}: {names}", fields.len());
             return Err(ReadError::new((number, column), message));
         }
+        let column = |field: usize| column(places[field]);
         let error = |field: usize, message: String| ReadError::new((number, column(field)), message);
         // Spaces are part of keys and values, unless every field of the line has them.
-        let is_padded = fields[OP].trim() != fields[OP];
-        let values: Vec<_> =
-            fields.iter().map(|field| layout.value(if is_padded { field.trim() } else { field })).collect();
+        let after_separator = fields[if places[OP] == 0 { places[0] } else { places[OP] }];
+        let is_padded = after_separator.trim() != after_separator;
+        let values = places.map(|place| fields.get(place).copied().unwrap_or_default());
+        let values = values.map(|field| layout.value(if is_padded { field.trim() } else { field }));
         let whole = |field: usize| {
             let wrong =
                 |_| error(field, format!("{} is a whole number, not {:?}", COLUMNS[field], values[field]));
             values[field].trim().parse::<u64>().map_err(wrong)
         };
         let unescaped = |field: usize| {
-            unescape(values.get(field).map_or("", |value| value)).map_err(|at| {
+            unescape(&values[field]).map_err(|at| {
                 let message = "a backslash is followed by t, n, r or another backslash";
                 ReadError::new((number, column(field) + at), message)
             })
@@ -284,6 +298,40 @@ mod tests {
         }
         let padded = "#! 3 server 1, 2 crashed\n1, 1, 2, PUT, k, a;,\n2, 3, 4, Get, k, , a;\n";
         assert_eq!(read(padded)[1].2, Some(Returned { at: 4, output: "a;".into() }));
+    }
+
+    /// Regression test: a header was read as an operation, and refused.
+    #[test]
+    fn a_header_gives_the_order_of_the_columns() {
+        let mut rows = [
+            ["Client", "call", "ret", "OP", "key", "arg", "out", "remark"],
+            ["1", "2", "3", "put", "key", "out", "", "get"],
+            ["4", "5", "6", "get", "key", "", "out", ""],
+        ];
+        let expected = write_tsv(&parse("1\t2\t3\tput\tkey\tout\t\n4\t5\t6\tget\tkey\t\tout").unwrap());
+        for _ in 0..rows[0].len() {
+            rows.iter_mut().for_each(|row| row.rotate_left(1));
+            for (separator, quote) in [("\t", ""), ("\t", "\""), (";", ""), (", ", ""), (",", "\"")] {
+                let line = |row: [&str; 8]| row.map(|field| [quote, field, quote].concat()).join(separator);
+                let text = rows.map(line).join("\n");
+                assert_eq!(write_tsv(&parse(&text).expect(&text)), expected, "{text}");
+            }
+        }
+    }
+
+    #[test]
+    fn mistakes_in_and_below_a_header_are_located() {
+        for (text, place, expected) in [
+            ("client,call,ret,op,key,arg,out\n# 1,2,3,put,k,v,\n#N/A,2,3,put,k,v,", (3, 1), "a comment or"),
+            ("client,call,end,op,key,arg,out", (1, 1), "no column ret"),
+            ("client,call,ret,op,key,arg,out,key", (1, 1), "more than one column key"),
+            ("key,arg,out,op,client,call,ret\nk,v,,put,1,x,3", (2, 12), "call is a whole number"),
+            ("key,arg,out,op,client,call,ret\nk,v,,put,1,2", (2, 13), "expected 7: key, arg"),
+            ("key,arg,out,op,client,call,ret\n# fine\n#k,v,,put,1,2,3", (3, 1), "a comment or an operation"),
+        ] {
+            let error = parse(text).unwrap_err();
+            assert!((error.line, error.column) == place && error.message.contains(expected), "{error}");
+        }
     }
 
     /// Quotes are part of a value unless a spreadsheet added them.
