@@ -7,7 +7,7 @@
 
 pub mod batches;
 pub mod builder;
-mod launch;
+pub(crate) mod launch;
 pub mod protocol;
 pub(crate) mod queue;
 pub mod recorded_run;

@@ -53,6 +53,19 @@ fn run_watch_and_doctor_say_what_the_grader_would_refuse_or_ignore() {
     assert_says(&said, &["0 of 1 points for what the policy publishes, because the grader would refuse"]);
 }
 
+/// Regression test: `doctor` was content on a machine that could not start a run.
+#[cfg(target_os = "linux")]
+#[test]
+fn doctor_tries_to_start_a_run() {
+    let place = tempfile::tempdir().unwrap();
+    assert_says(&lab(place.path(), &["doctor"]).0, &["ok      processes"]);
+    // No system has room for such a stack.
+    let (said, code) =
+        crate::lab_with(&[("RUST_MIN_STACK", &(1_u64 << 60).to_string())], place.path(), &["doctor"]);
+    assert_says(&said, &["MISSING processes", "cannot start a thread"]);
+    assert_eq!(code, Some(1));
+}
+
 /// Regression test: after `cargo add -p raft itoa`, all was well at home, and the grader gave a zero.
 #[test]
 fn doctor_names_a_crate_that_was_added_to_a_real_tree() {

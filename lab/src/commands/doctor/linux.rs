@@ -41,9 +41,12 @@ pub(super) fn turns() -> Finding {
     if cfg!(target_arch = "aarch64") {
         return Finding { what: "turns", found: "fast, as on every aarch64".into(), state: Good };
     }
-    let text = fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
-    let flags = text.lines().find(|line| line.starts_with("flags"));
-    let fast = flags.is_some_and(|flags| flags.split(' ').any(|flag| flag == "fsgsbase"));
+    // As `labsim` does, ask the kernel: older ones do not enable the instructions that the processor has.
+    const AT_HWCAP2: u64 = 26;
+    const FSGSBASE: u8 = 1 << 1;
+    let vector = fs::read("/proc/self/auxv").unwrap_or_default();
+    let features = vector.chunks_exact(16).find_map(|entry| entry.strip_prefix(&AT_HWCAP2.to_le_bytes()));
+    let fast = features.is_some_and(|bits| bits[0] & FSGSBASE != 0);
     let found = if fast { "fast: the processor has FSGSBASE" } else { "slow: no FSGSBASE" };
     Finding { what: "turns", found: found.into(), state: if fast { Good } else { Costs(SLOW_TURNS) } }
 }

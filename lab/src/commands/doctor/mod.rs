@@ -2,6 +2,8 @@
 
 #[cfg(target_os = "linux")]
 mod linux;
+#[cfg(target_os = "linux")]
+mod trial_run;
 
 use std::env;
 use std::fs;
@@ -83,6 +85,8 @@ pub fn run(more: &[&dyn Fn() -> Finding]) -> io::Result<ExitCode> {
         &disk,
         #[cfg(not(target_os = "linux"))]
         &engine,
+        #[cfg(target_os = "linux")]
+        &trial_run::processes,
         &virtual_time,
         #[cfg(target_os = "linux")]
         &linux::turns,

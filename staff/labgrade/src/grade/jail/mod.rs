@@ -37,13 +37,12 @@ use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::mpsc;
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use nix::unistd::{Uid, User};
 
-use rustix::event::{PollFd, PollFlags, Timespec, poll};
-use rustix::io::Errno;
-use rustix::process::{Pid, PidfdFlags, Signal, kill_process, pidfd_open};
+use rustix::io::retry_on_intr;
+use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process, waitid};
 use rustix::thread::CapabilitySet;
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
@@ -132,10 +131,6 @@ impl Strength {
     /// Finds the strongest jail that the system supports. If `weak`, does not try namespaces. Also returns
     /// the reason if the jail is not the strongest. Blocks for some milliseconds.
     pub(crate) fn find(weak: bool) -> io::Result<(Strength, Option<String>)> {
-        // The grader waits for processes with `pidfd_open`.
-        if kernel() < (5, 3) {
-            return Err(io::Error::other("Linux 5.3 or later is needed"));
-        }
         if Uid::effective().is_root() {
             check_capabilities(rustix::thread::capabilities(None)?.effective)?;
         }
@@ -284,6 +279,7 @@ impl Jail {
         drop(command);
         let outputs = [child.stdout.take().map(OwnedFd::from), child.stderr.take().map(OwnedFd::from)];
         Ok(Running {
+            end: await_in_background(Pid::from_child(&child)),
             child,
             outputs: outputs.map(|output| output.map(read_in_background)),
             waited: false,
@@ -295,6 +291,7 @@ impl Jail {
 /// A command that runs in its jail. Dropping this kills all its processes.
 pub(crate) struct Running {
     child: std::process::Child,
+    end: mpsc::Receiver<io::Result<()>>,
     outputs: [Option<mpsc::Receiver<Vec<u8>>>; 2],
     waited: bool,
     /// Removed after all processes in it were killed.
@@ -304,8 +301,9 @@ pub(crate) struct Running {
 impl Running {
     /// Waits for the end of the command. Kills everything in the jail when `limit` has passed.
     pub(crate) fn wait(mut self, limit: Duration) -> io::Result<Ended> {
-        let late = !self.ends_within(limit)?;
+        let end = self.end.recv_timeout(limit).ok();
         orphans::await_end();
+        let late = end.transpose()?.is_none();
         if late {
             kill_process(Pid::from_child(&self.child), Signal::KILL)?;
         }
@@ -326,21 +324,6 @@ impl Running {
             stderr,
         })
     }
-
-    fn ends_within(&self, limit: Duration) -> io::Result<bool> {
-        let process = pidfd_open(Pid::from_child(&self.child), PidfdFlags::empty())?;
-        let deadline = Instant::now() + limit;
-        loop {
-            let left = deadline.saturating_duration_since(Instant::now());
-            let timeout = Timespec::try_from(left).map_err(io::Error::other)?;
-            match poll(&mut [PollFd::new(&process, PollFlags::IN)], Some(&timeout)) {
-                Ok(0) => return Ok(false),
-                Ok(_) => return Ok(true),
-                Err(Errno::INTR) => {}
-                Err(error) => return Err(error.into()),
-            }
-        }
-    }
 }
 
 impl Drop for Running {
@@ -352,6 +335,19 @@ impl Drop for Running {
             let _ = orphans::kill_all();
         }
     }
+}
+
+/// Tells when a child has ended, and leaves it to be collected. Older kernels and some sandboxes lack
+/// `pidfd_open`, which would save the thread.
+fn await_in_background(child: Pid) -> mpsc::Receiver<io::Result<()>> {
+    let (done, end) = mpsc::channel();
+    thread::spawn(move || {
+        let ended =
+            retry_on_intr(|| waitid(WaitId::Pid(child), WaitIdOptions::EXITED | WaitIdOptions::NOWAIT));
+        // The receiver is gone if the jail was dropped.
+        let _ = done.send(ended.map(drop).map_err(io::Error::from));
+    });
+    end
 }
 
 /// Reads everything but keeps only the last part.
