@@ -11,6 +11,7 @@
 //! | `status` | shows the finished steps and the next one | 0, 2 |
 //! | `simplify` | finds the simplest run with the same failure | 0, 1, 2, 3, 130 |
 //! | `serve` | runs the key/value service on real sockets and disks, with a program of the tree | its own |
+//! | `mapreduce` | runs the MapReduce of lab MR1 on real files, likewise | its own |
 //! | `doctor` | checks what this machine lacks for the labs | 0, 1, 2 |
 //! | `completions` | prints completion scripts for shells | 0, 2 |
 //! | `new`, `update` | write a new tree, or bring an older one to this release | 0, 2 |
@@ -36,6 +37,7 @@ mod compat;
 pub mod course;
 pub mod engine;
 pub mod grading;
+mod mapreduce;
 pub mod outcome;
 mod serve;
 mod sources;
@@ -84,6 +86,7 @@ pub enum Command {
     Simplify(commands::simplify::Args),
     Status(commands::status::Args),
     Serve(serve::Args),
+    Mapreduce(mapreduce::Args),
     Doctor(commands::doctor::Args),
     Update(update::Args),
     Completions(completions::Args),
@@ -104,6 +107,7 @@ impl Command {
             Command::Simplify(args) => commands::simplify::run(args),
             Command::Status(args) => commands::status::run(args),
             Command::Serve(args) => serve::run(args),
+            Command::Mapreduce(args) => mapreduce::run(args),
             Command::Doctor(_) => commands::doctor::run(&[]),
             Command::Update(args) => update::run(args),
             Command::Completions(args) => completions::run(args, whole),

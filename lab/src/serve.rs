@@ -27,7 +27,8 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let workspace = Workspace::find()?;
     if !workspace.root().join("labserve").is_dir() {
         return Err(io::Error::other(
-            "this tree has no `labserve`, which runs the store of lab 3A: `cargo lab update --course 2023` brings both",
+            "this tree has no `labserve`, which runs the key/value service of course 2023: \
+             `cargo lab update --course 2023` brings both",
         ));
     }
     let mut program = Command::new(cargo());

@@ -10,11 +10,12 @@ use std::thread::{self, JoinHandle};
 
 use parking_lot::Mutex;
 
+use labchannel::Secret;
+
 use crate::directory;
 use crate::ports::{self, Ports, SERVERS};
 use crate::redis::client::Client;
 use crate::replacement::contract;
-use crate::secret::Secret;
 use crate::server::READY;
 
 /// The most lines of a server that are kept until the next look. A backtrace or a student's debug output has

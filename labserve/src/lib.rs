@@ -12,9 +12,9 @@
 //!
 //! | module | what is in it |
 //! |---|---|
-//! | `secret`, `limits`, `threads` | what all parts of a server use |
+//! | `limits`, `threads` | what all parts of a server use |
 //! | `disk`, `directory` | the file behind a `Persister`, and its place |
-//! | `peers` | authenticated connections between servers, and the calls over them |
+//! | `peers` | the calls between servers, over the connections of `labchannel` |
 //! | `store` | the pool of clerks, and the limit of the store's size |
 //! | `replacement` | a new member in place of a server whose disk is lost, with lab 2E |
 //! | `redis` | the protocol of Redis, and the connections of clients |
@@ -37,7 +37,6 @@ pub mod properties;
 mod redis;
 mod replacement;
 mod screen;
-mod secret;
 mod server;
 mod store;
 mod threads;
@@ -53,10 +52,9 @@ use clap::Parser as _;
 use cluster::Cluster;
 pub use disk::format as journal;
 pub use disk::identity::{Identity, Label};
+pub use labchannel::{Secret, greeting};
 use options::Args;
-pub use peers::greeting;
 pub use redis::request;
-pub use secret::Secret;
 
 /// The highest `--max-log`. The log counts towards the size of the store until the next snapshot.
 const MAX_LOG_BYTES: usize = 16 << 20;

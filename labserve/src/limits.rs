@@ -3,8 +3,8 @@
 
 use std::io;
 
-/// Maximum number of callers on the peers' port that have not proved themselves.
-pub(crate) const MAX_STRANGERS: usize = 64;
+use labchannel::MAX_STRANGERS;
+
 const MAX_CLIENTS: usize = 4096;
 const MAX_CLERKS: usize = 256;
 const MAX_BUFFER_BYTES: usize = 256 << 20;

@@ -10,6 +10,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use kvraft::KvService as _;
+use labchannel::Secret;
 use labnode::Persister;
 use labrpc::{LocalServer, Network, NetworkOptions, Server, Spawn};
 use raft::{RaftClient, RaftService as _};
@@ -24,7 +25,6 @@ use crate::peers::Peers;
 use crate::redis::frontend::Frontend;
 use crate::redis::info::Status;
 use crate::replacement::{self, contract, newcomer};
-use crate::secret::Secret;
 use crate::store::Store;
 use crate::store::capacity::{Capacity, CapacityService as _, snapshot_threshold, stored_bytes};
 use crate::store::job::Connector;

@@ -6,9 +6,6 @@
 //! one for themselves: a follower whose heartbeats waited behind a snapshot would start an election, and then
 //! reject the snapshot for its old term.
 
-mod channel;
-pub mod greeting;
-mod listener;
 mod queue;
 
 use std::borrow::Cow;
@@ -20,6 +17,9 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use labchannel::channel::{self, MAX_MESSAGE_BYTES, Receiver, Sender};
+use labchannel::greeting::{Ends, Keys};
+use labchannel::{Listener, Secret};
 use labcodec::Limits;
 use labrpc::{LocalServer, RawCall, RpcError, Server, Spawn};
 use parking_lot::Mutex;
@@ -29,11 +29,7 @@ use serde_bytes::{ByteBuf, Bytes};
 
 use crate::disk::identity::{Label, ids};
 use crate::disk::{Disk, SAFE_REPAIR};
-use crate::secret::Secret;
 use crate::threads::{fail, spawn};
-use channel::{MAX_MESSAGE_BYTES, Receiver, Sender};
-use greeting::{Ends, Keys};
-use listener::Listener;
 use queue::{Batch, Queue};
 
 const LIMITS: Limits = Limits::new().max_bytes(MAX_MESSAGE_BYTES);

@@ -2,9 +2,8 @@
 
 use std::sync::Arc;
 
+use labchannel::channel::{IDLE, Sender};
 use parking_lot::{Condvar, Mutex};
-
-use super::channel::{IDLE, Sender};
 
 /// Maximum length of the waiting messages, in bytes: two snapshots. Further ones are lost, as in any network.
 const MAX_BYTES: usize = 80 << 20;

@@ -5,12 +5,13 @@ use std::io;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use labchannel::Secret;
+use labchannel::greeting::Ends;
+
 use super::{PAUSE, Refusal, Request};
 use crate::disk::identity::{Label, new_number};
 use crate::options::{Args, REPLACE_TIMEOUT};
-use crate::peers::greeting::Ends;
 use crate::peers::{self, decode, encode};
-use crate::secret::Secret;
 
 /// How long a newcomer waits for servers that are a majority, but have no leader.
 const LEADER_TIME: Duration = Duration::from_secs(60);

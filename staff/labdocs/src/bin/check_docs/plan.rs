@@ -103,7 +103,7 @@ pub(crate) fn ending(command: &str, in_clone: bool) -> Ending {
     match command.split(' ').collect::<Vec<_>>()[..] {
         ["cargo", "lab", "watch"] => Ending::Interrupted(if in_clone { "all steps are done" } else { TODO }),
         ["cargo", "lab", "serve"] => Ending::Interrupted(" leads term "),
-        ["cargo", "test", ..] | ["cargo", "lab", "run", ..] if !in_clone => Ending::Fails(TODO),
+        ["cargo", "test", ..] | ["cargo", "lab", "run" | "mapreduce", ..] if !in_clone => Ending::Fails(TODO),
         _ => Ending::Succeeds,
     }
 }

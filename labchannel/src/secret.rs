@@ -21,7 +21,7 @@ impl Secret {
 
     /// Reads a secret, which is printable ASCII. All other bytes come from the program that saved the file: a
     /// byte order mark, line ends, and the zeros of UTF-16, which PowerShell writes.
-    pub(crate) fn read(file: &Path) -> io::Result<Secret> {
+    pub fn read(file: &Path) -> io::Result<Secret> {
         let mut secret = fs::read(file).map_err(|error| {
             io::Error::new(error.kind(), format!("cannot read {}: {error}", file.display()))
         })?;
@@ -38,7 +38,7 @@ impl Secret {
     }
 
     /// Writes a new secret to a file that only this user can read.
-    pub(crate) fn create(file: &Path) -> io::Result<()> {
+    pub fn create(file: &Path) -> io::Result<()> {
         let mut options = OpenOptions::new();
         #[cfg(unix)]
         std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
@@ -65,7 +65,7 @@ impl Secret {
     }
 
     /// A number that tells secrets apart without revealing them.
-    pub(crate) fn fingerprint(&self) -> u64 {
+    pub fn fingerprint(&self) -> u64 {
         self.prove(&[b"fingerprint"])[..8].iter().fold(0, |number, byte| number << 8 | u64::from(*byte))
     }
 }

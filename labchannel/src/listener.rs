@@ -9,17 +9,19 @@ use std::time::{Duration, Instant};
 use mio::net::{TcpListener, TcpStream};
 use mio::{Events, Interest, Poll, Token};
 
-use super::greeting::{self, Keys, MAX_LINE_BYTES, Refusal, Transcript};
-use crate::limits::MAX_STRANGERS;
+use crate::greeting::{self, Keys, MAX_LINE_BYTES, Refusal, Transcript};
 use crate::secret::Secret;
 
+/// Maximum number of callers on the peers' port that have not proved themselves.
+pub const MAX_STRANGERS: usize = 64;
 /// The time that a caller has for the whole greeting.
 const GREETING_TIME: Duration = Duration::from_secs(2);
 /// How often we look for callers whose time is up. Refusals are reported at most this often, too.
 const TICK: Duration = Duration::from_millis(500);
 const LISTENER: Token = Token(0);
 
-pub(super) struct Listener {
+/// Accepts the connections of peers that know the secret.
+pub struct Listener {
     listener: TcpListener,
     poll: Poll,
     secret: Secret,
@@ -56,12 +58,8 @@ impl Stranger {
 }
 
 impl Listener {
-    pub(super) fn new(
-        listener: net::TcpListener,
-        secret: Secret,
-        me: usize,
-        servers: usize,
-    ) -> io::Result<Self> {
+    /// Listens as server `me` of `servers`.
+    pub fn new(listener: net::TcpListener, secret: Secret, me: usize, servers: usize) -> io::Result<Self> {
         listener.set_nonblocking(true)?;
         let (mut listener, poll) = (TcpListener::from_std(listener), Poll::new()?);
         poll.registry().register(&mut listener, LISTENER, Interest::READABLE)?;
@@ -78,7 +76,7 @@ impl Listener {
     }
 
     /// Passes each peer that has proved itself to `serve`, with its position. Never returns.
-    pub(super) fn run(mut self, mut serve: impl FnMut(usize, net::TcpStream, Keys)) {
+    pub fn run(mut self, mut serve: impl FnMut(usize, net::TcpStream, Keys)) {
         let (mut events, mut is_drained) = (Events::with_capacity(2 * MAX_STRANGERS), true);
         loop {
             // A signal may interrupt the wait.

@@ -1,4 +1,4 @@
-//! A connection between two servers, after their [greeting](super::greeting).
+//! A connection between two servers, after their [greeting](crate::greeting).
 //!
 //! Every message is authenticated with a key from the greeting (HMAC-SHA-256), together with its position in
 //! the order of messages. So a program without the secret cannot send, change or repeat messages. Messages
@@ -9,17 +9,18 @@ use std::io::{self, BufRead as _, BufReader, Read as _, Write as _};
 use std::net::{Shutdown, SocketAddr, TcpStream, ToSocketAddrs};
 use std::time::Duration;
 
-use super::greeting::{self, Ends, Keys, MAX_LINE_BYTES};
+use crate::greeting::{self, Ends, Keys, MAX_LINE_BYTES};
 use crate::secret::Secret;
 
 /// Maximum length of a message, in bytes: enough for a snapshot and the messages queued behind it.
-pub(super) const MAX_MESSAGE_BYTES: usize = 80 << 20;
+pub const MAX_MESSAGE_BYTES: usize = 80 << 20;
 /// A side without messages sends an empty one after this time.
-pub(super) const IDLE: Duration = Duration::from_millis(500);
+pub const IDLE: Duration = Duration::from_millis(500);
 /// After this time without any message, the connection counts as lost.
 const SILENCE_MAX: Duration = Duration::from_secs(2);
 
-pub(super) struct Sender {
+/// The outgoing direction of a connection.
+pub struct Sender {
     stream: TcpStream,
     key: Secret,
     sent: u64,
@@ -27,13 +28,15 @@ pub(super) struct Sender {
     unsent: Vec<u8>,
 }
 
-pub(super) struct Receiver {
+/// The incoming direction of a connection.
+pub struct Receiver {
     stream: BufReader<TcpStream>,
     key: Secret,
     received: u64,
 }
 
-pub(super) fn refused(why: impl Display) -> io::Error {
+/// The error for a peer that we cannot work with.
+pub fn refused(why: impl Display) -> io::Error {
     io::Error::new(io::ErrorKind::PermissionDenied, why.to_string())
 }
 
@@ -52,17 +55,13 @@ fn pair(stream: BufReader<TcpStream>, keys: Keys) -> io::Result<(Sender, Receive
 }
 
 /// Both directions of a connection whose caller has proved itself.
-pub(super) fn accepted(stream: TcpStream, keys: Keys) -> io::Result<(Sender, Receiver)> {
+pub fn accepted(stream: TcpStream, keys: Keys) -> io::Result<(Sender, Receiver)> {
     pair(prepare(stream)?, keys)
 }
 
 /// Connects to a server, at the first of its addresses that works. A refusal takes precedence over other
 /// errors, and has the server's reason.
-pub(super) fn connect(
-    name: impl ToSocketAddrs,
-    secret: &Secret,
-    ends: Ends,
-) -> io::Result<(Sender, Receiver)> {
+pub fn connect(name: impl ToSocketAddrs, secret: &Secret, ends: Ends) -> io::Result<(Sender, Receiver)> {
     let mut error = io::Error::new(io::ErrorKind::NotFound, "the name has no address");
     for address in name.to_socket_addrs()? {
         match connect_to(address, secret, ends) {
@@ -88,13 +87,14 @@ fn connect_to(address: SocketAddr, secret: &Secret, ends: Ends) -> io::Result<(S
 }
 
 impl Sender {
-    pub(super) fn send(&mut self, message: &[u8]) -> io::Result<()> {
+    /// Blocks until the socket has taken the message. Fails if the other side stops reading.
+    pub fn send(&mut self, message: &[u8]) -> io::Result<()> {
         self.add(message);
         self.stream.write_all(&std::mem::take(&mut self.unsent))
     }
 
     /// Sends without blocking. Returns false if a part, or an error, is left for the next [`send`](Self::send).
-    pub(super) fn try_send(&mut self, message: &[u8]) -> bool {
+    pub fn try_send(&mut self, message: &[u8]) -> bool {
         self.add(message);
         #[cfg(target_os = "linux")]
         {
@@ -115,7 +115,7 @@ impl Sender {
 
 impl Receiver {
     /// Blocks until a message arrives. Fails if the other side is silent for too long.
-    pub(super) fn receive(&mut self) -> io::Result<Vec<u8>> {
+    pub fn receive(&mut self) -> io::Result<Vec<u8>> {
         let (mut length, mut proof) = ([0; 4], [0; 32]);
         self.stream.read_exact(&mut length)?;
         self.stream.read_exact(&mut proof)?;
@@ -151,8 +151,8 @@ mod tests {
     use std::net::TcpListener;
     use std::thread;
 
-    use super::super::listener::Listener;
     use super::*;
+    use crate::listener::Listener;
 
     const ENDS: Ends = Ends { from: 2, to: 0, servers: 3 };
 

@@ -1,0 +1,36 @@
+//! What the user sees of a job: its progress, and why it ended early.
+
+use std::fmt::Arguments;
+use std::io::{self, Write as _};
+use std::path::Path;
+
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum JobError {
+    /// The student's code has failed.
+    #[error("{0}. `cargo lab run MR1` tests your code")]
+    Solution(String),
+    #[error(transparent)]
+    System(#[from] io::Error),
+    #[error("interrupted; no output was written")]
+    Interrupted,
+}
+
+impl JobError {
+    pub(crate) fn exit_code(&self) -> u8 {
+        match self {
+            JobError::Solution(_) => 1,
+            JobError::System(_) => 2,
+            JobError::Interrupted => 130,
+        }
+    }
+}
+
+/// Prints a line of progress. The job goes on if nobody reads it.
+pub(crate) fn progress(line: Arguments<'_>) {
+    let _ = writeln!(io::stdout(), "{line}");
+}
+
+/// Adds to an error what was tried with which file.
+pub(crate) fn cannot(verb: &str, file: impl AsRef<Path>) -> impl Fn(io::Error) -> io::Error {
+    move |error| io::Error::new(error.kind(), format!("cannot {verb} {:?}: {error}", file.as_ref()))
+}
