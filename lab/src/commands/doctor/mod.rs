@@ -12,7 +12,6 @@ use std::path::Path;
 use std::process::{Command, ExitCode, Stdio};
 use std::thread;
 
-use crate::course::syllabus::Syllabus;
 use crate::engine::workspace::Workspace;
 use crate::grading::preview::Preview;
 use crate::system::exit;
@@ -125,12 +124,17 @@ pub fn run(more: &[&dyn Fn() -> Finding]) -> io::Result<ExitCode> {
     Ok(ExitCode::from(if missing || loses_points { exit::FAILED } else { 0 }))
 }
 
-/// The tree's course and its labs, unless it is the default one.
+/// The tree's course and its labs, unless course and names are the default ones.
 fn course(tree: &Workspace) -> Option<Finding> {
-    let (found, state) = match tree.syllabus() {
-        Ok(Syllabus::DEFAULT) => return None,
-        Ok(syllabus) => {
-            let labs: Vec<String> = syllabus.labs().map(|lab| syllabus.label(lab)).collect();
+    let (found, state) = match tree.names() {
+        Ok(names) if names.file().is_none() => return None,
+        Ok(names) => {
+            let syllabus = names.syllabus();
+            let labs: Vec<String> = syllabus
+                .labs()
+                .filter(|lab| lab.package().is_in(tree.root()))
+                .map(|lab| names.label(lab))
+                .collect();
             (folded(&format!("{syllabus}: {}", labs.join(", ")), 22), Good)
         }
         Err(error) => (error.to_string(), Missing("`cargo lab` cannot run the tests of this tree")),
