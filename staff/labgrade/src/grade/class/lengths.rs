@@ -24,9 +24,9 @@ const UNITS: [(Unit, &str); 4] = [
 ];
 /// Words which show that a title may not mean calendar days.
 const OTHER_UNITS: &str = "business working work school weekdays workdays seconds secs month months percent \
-     points std stunde stunden minuten woche wochen werktage arbeitstage heure heures semaine semaines ouvres \
+     points std stunde stunden minuten woche wochen werktage arbeitstage heure heures semaine semaines \
      hora horas minutos semana semanas habiles ore minuti settimane uur uren weken timmar godziny часы часов \
-     часах недели 小时 分钟 周 工作日 時間 시간";
+     часах недели ouvres 小时 分钟 周 工作日 時間 시간";
 
 impl Unit {
     /// The unit of the bare numbers in a column. `None` if its title seems to name one that we cannot read.
@@ -65,7 +65,7 @@ pub(super) fn length(cell: &str, of_column: Option<Unit>) -> Option<TimeDelta> {
         "" => of_column.filter(|unit| *unit != Unit::Days || number.fract() == 0.0)?,
         word => UNITS.iter().find(|(_, words)| words.split(' ').any(|known| known == word))?.0,
     };
-    // Minutes are whole, so that `1,440` is not read as 1.44. In other units, four digits are a year or an ID.
+    // Minutes are whole, so that `1,440` is not read as 1.44. Elsewhere, four digits are a year or an ID.
     let is_plausible = if unit == Unit::Minutes { number.fract() == 0.0 } else { number < 1000.0 };
     is_plausible.then(|| TimeDelta::minutes((number * unit.minutes()).round() as i64))
 }
