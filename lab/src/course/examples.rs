@@ -1,4 +1,5 @@
-//! Fits examples of commands to a tree. Help and pages give them with Raft's labs, but a course may begin elsewhere.
+//! Fits examples of commands to a tree. Help and pages give them with Raft's labs, but a course may begin
+//! elsewhere.
 
 use super::labs::Lab;
 use super::syllabus::Syllabus;
@@ -7,8 +8,9 @@ use super::syllabus::Syllabus;
 const COMMANDS: [&str; 8] =
     ["test", "lab run", "lab stress", "lab watch", "lab status", "lab replay", "lab debug", "lab simplify"];
 
-/// Puts the first graded one of a tree's `labs`, or its first test, into the indented lines of `text` that are commands.
-/// Examples for an optional lab stay, and so does everything in a tree that begins like the default course.
+/// Puts the first graded one of a tree's `labs`, or its first test, into the indented lines of `text` that
+/// are commands. Examples for an optional lab stay, and so does everything in a tree that begins like the
+/// default course.
 pub(crate) fn fit(text: &str, syllabus: Syllabus, labs: &[Lab]) -> String {
     let first = labs.iter().find(|lab| lab.is_graded()).filter(|lab| Some(**lab) != Lab::graded().next());
     let test = first.and_then(|lab| labindex::mit_tests(syllabus.name()).find(|it| lab.has(it.twin)));

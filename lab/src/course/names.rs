@@ -1,4 +1,5 @@
-//! [`Names`]: all names of a course's labs and tests. Ours come first, then the staff's, then MIT's and the numbers.
+//! [`Names`]: all names of a course's labs and tests. Ours come first, then the staff's, then MIT's and the
+//! numbers.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -47,8 +48,8 @@ impl Names {
         Names::with(syllabus, Vec::new())
     }
 
-    /// With the staff's names. Those such as `1A` and `1B` imply the number `1`. Returns an error for a name that a
-    /// command line cannot have, or that has a meaning already.
+    /// With the staff's names. Those such as `1A` and `1B` imply the number `1`. Returns an error for a name
+    /// that a command line cannot have, or that has a meaning already.
     pub fn new(syllabus: Syllabus, of_staff: &[Name]) -> Result<Names, String> {
         let mut numbers: BTreeMap<String, Vec<Lab>> = BTreeMap::new();
         for (place, (name, labs)) in of_staff.iter().enumerate() {
@@ -94,14 +95,15 @@ impl Names {
         self.syllabus
     }
 
-    /// The file that tells a tree its course and these names. The default course needs one only for the staff's names.
+    /// The file that tells a tree its course and these names. The default course needs one only for the
+    /// staff's names.
     pub fn file(&self) -> Option<CourseFile> {
         let is_needed = self.syllabus != Syllabus::DEFAULT || !self.of_staff.is_empty();
         is_needed.then(|| CourseFile { name: self.syllabus.to_string(), names: self.resolver.names.clone() })
     }
 
-    /// The labs of the course that a word names, released or not: at least one. A name for several labs leaves out the
-    /// optional ones. The error says which labs there are.
+    /// The labs of the course that a word names, released or not: at least one. A name for several labs
+    /// leaves out the optional ones. The error says which labs there are.
     pub fn labs(&self, word: &str) -> Result<Vec<Lab>, String> {
         let mut labs: Vec<Lab> = match self.resolver.meaning(word) {
             Meaning::Labs(labs) => labs.into_iter().map(str::parse).collect::<Result<_, _>>()?,

@@ -162,7 +162,8 @@ impl Workspace {
             let names: Vec<_> = names.filter(|name| filter.selects(name)).collect();
             let (count, example) = (names.len(), short_name(names.first()?));
             Some(format!(
-                "{word:?} also matches {count} of another crate's tests, which do not run; name one in full, as {example}"
+                "{word:?} also matches {count} of another crate's tests, which do not run; name one in \
+                 full, as {example}"
             ))
         };
         filters.iter().filter(|(_, filter)| matches!(filter, Filter::Part(_))).filter_map(note).collect()

@@ -1,8 +1,8 @@
 //! Fits the guides and the README of a tree to its course and to the labs that it has.
 //!
 //! The guides of other labs are left out, with their rows in tables. So are the lines between
-//! `<!-- only course 2026 -->` and `<!-- end of course -->`, unless the tree is of that course, and those between
-//! `<!-- only lab 2A -->` and `<!-- end of lab -->`, unless it has that lab. Marks do not nest.
+//! `<!-- only course 2026 -->` and `<!-- end of course -->`, unless the tree is of that course, and those
+//! between `<!-- only lab 2A -->` and `<!-- end of lab -->`, unless it has that lab. Marks do not nest.
 
 use super::files::Files;
 use crate::course::examples;

@@ -1,4 +1,5 @@
-//! [`Resolver`]: decides which labs or tests a word on a command line means, for `cargo lab` and `cargo test` alike.
+//! [`Resolver`]: decides which labs or tests a word on a command line means, for `cargo lab` and `cargo test`
+//! alike.
 
 use std::path::Path;
 use std::{fs, io};
@@ -59,7 +60,8 @@ pub struct Resolver {
 }
 
 impl Resolver {
-    /// Reads the names in the tree at `root`: those of its course file, or else the numbers that its labs declare.
+    /// Reads the names in the tree at `root`: those of its course file, or else the numbers that its labs
+    /// declare.
     pub fn read(root: &Path) -> io::Result<Resolver> {
         let mut resolver = Resolver::default();
         // For each crate: whether the default course lacks it, its number, and its labs.
@@ -111,8 +113,8 @@ impl Resolver {
 /// The message for a word that means a `lab`, or a test of it, which the course has and the tree lacks.
 pub fn not_released(word: &str, lab: &str) -> String {
     format!(
-        "`{word}` is not released yet: this tree has no tests of lab {lab}. Once your course releases it, run \
-         `cargo lab update`"
+        "`{word}` is not released yet: this tree has no tests of lab {lab}. Once your course releases it, \
+         run `cargo lab update`"
     )
 }
 

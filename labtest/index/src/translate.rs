@@ -7,8 +7,9 @@ use crate::names::{Meaning, Resolver, not_released, parts};
 use crate::request::WITH_VALUE;
 use crate::{Sources, declared, is_lab, lab_of, members};
 
-/// Replaces each name of a lab or of one of MIT's tests by filters that select those tests in the tree at `root`. A second
-/// translation changes nothing. Returns an error for the user if the tree lacks what a filter names.
+/// Replaces each name of a lab or of one of MIT's tests by filters that select those tests in the tree at
+/// `root`. A second translation changes nothing. Returns an error for the user if the tree lacks what a
+/// filter names.
 pub fn translate(root: &Path, arguments: &[String]) -> Result<Vec<String>, String> {
     let unreadable = |error| format!("the tree's Cargo.toml or .course cannot be read: {error}");
     let crates = members(root).map_err(unreadable)?.into_iter().filter(|member| is_lab(root, member));

@@ -1,4 +1,5 @@
-//! Reads the filters on the command line: whether they name an optional lab, and whether they must be translated.
+//! Reads the filters on the command line: whether they name an optional lab, and whether they must be
+//! translated.
 
 use std::io::{self, Write as _};
 use std::sync::Once;
@@ -37,9 +38,9 @@ fn is_named(lab: &str, mut words: impl Iterator<Item = String>) -> bool {
     false
 }
 
-/// If the command line needs a translation, runs this program again with it, and ends the process with that result.
-/// Otherwise `cargo test 2b` would run only the few tests of `lab_2b.rs`, and `cargo test 3` would run `persist3_2C`.
-/// All tests wait here, so none of the wrong ones begins.
+/// If the command line needs a translation, runs this program again with it, and ends the process with that
+/// result. Otherwise `cargo test 2b` would run only the few tests of `lab_2b.rs`, and `cargo test 3` would
+/// run `persist3_2C`. All tests wait here, so none of the wrong ones begins.
 pub(super) fn restart_if_translated() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| match restart() {

@@ -1,13 +1,14 @@
 //! Runs the tests of the labs other than Raft for `cargo test` at the root.
 //!
-//! Cargo builds every test binary before it runs one, whatever the filter is. So `cargo test 2B` would build the suites
-//! of all labs, which would take most of the time to the first result. Instead, Cargo at the root builds only Raft's
-//! suite and this small program. The program looks for the filter in the sources of the other labs, and starts `cargo
-//! test` for the crates that have such a test.
+//! Cargo builds every test binary before it runs one, whatever the filter is. So `cargo test 2B` would build
+//! the suites of all labs, which would take most of the time to the first result. Instead, Cargo at the root
+//! builds only Raft's suite and this small program. The program looks for the filter in the sources of the
+//! other labs, and starts `cargo test` for the crates that have such a test.
 //!
 //! It leaves out an optional lab until the student has begun it, unless a filter has the lab's name.
 //!
-//! It translates names such as `3` or `TestWc` first, and then runs Raft's tests too if Cargo has missed them.
+//! It translates names such as `3` or `TestWc` first, and then runs Raft's tests too if Cargo has missed
+//! them.
 //!
 //! It runs last, so it also reports an error if a filter has matched no test at all.
 #![forbid(unsafe_code)]
@@ -139,8 +140,8 @@ impl Cargo<'_> {
         ended.success().then_some(()).ok_or(None)
     }
 
-    /// Whether the suite of one of `packages` has run the translated request already. The harness does that as soon
-    /// as the `typed` one starts any of its tests.
+    /// Whether the suite of one of `packages` has run the translated request already. The harness does that
+    /// as soon as the `typed` one starts any of its tests.
     fn has_restarted(&self, packages: &[&Package], typed: &Request<'_>) -> Result<bool, Option<String>> {
         let started = self.list(packages, typed)?;
         let mut tests = packages.iter().flat_map(|package| package.sources.of_suite());
