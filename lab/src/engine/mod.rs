@@ -44,9 +44,6 @@ const SHARES: &str = "LABSIM_SHARES";
 /// The number of seeds that a process of a suite gets at a time. Starting a process takes a moment, which is
 /// in favour of many. Its CPU time is known only at its end, which is in favour of few.
 const UNIT: usize = 8;
-/// The number of seeds until a run of the test has passed. It is smaller, so that we notice early if all runs
-/// fail slowly.
-const FIRST_UNIT: usize = 2;
 
 /// The default number of seeds for each test, the same as for most tests under `cargo test`.
 pub fn usual_seeds(time: Time, package: Package) -> u32 {
@@ -60,13 +57,10 @@ pub fn fresh_seed() -> io::Result<u64> {
     Ok(u32::from_le_bytes(bytes).into())
 }
 
-/// The number of seeds in the next unit of a test.
+/// The number of seeds in the next unit of a test. It is one until a run has passed, so that failures show early,
+/// also slow ones.
 pub(crate) fn unit_size(has_passed: bool, time: Time) -> usize {
-    match time {
-        Time::Real => 1,
-        Time::Sim if has_passed => UNIT,
-        Time::Sim => FIRST_UNIT,
-    }
+    if has_passed && time == Time::Sim { UNIT } else { 1 }
 }
 
 /// Seeds of one test for one process.

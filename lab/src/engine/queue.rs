@@ -1,4 +1,5 @@
-//! [`Queue`]: tries the seeds of one test after another. The result is one [`Tally`] for each test.
+//! [`Queue`]: tries one seed of each test, and then the other seeds test by test, so that most failures show at
+//! once. The result is one [`Tally`] for each test.
 //! `cargo lab run` and `watch` use it, and so does [`Suite::run`], which runs a single test.
 
 use std::collections::{BTreeMap, VecDeque};
@@ -48,6 +49,7 @@ struct QueuedTest {
     symptoms: BTreeMap<String, u32>,
     /// The number of processes that are running this test.
     units: u32,
+    has_begun: bool,
     is_reported: bool,
 }
 
@@ -74,7 +76,17 @@ impl Queue {
             let mut tally = batches.tally();
             let waiting = batches.next(&mut tally).unwrap_or_default().into();
             let (name, doubtful, symptoms) = (test.name.clone(), BTreeMap::new(), BTreeMap::new());
-            QueuedTest { name, tally, waiting, batches, doubtful, symptoms, units: 0, is_reported: false }
+            QueuedTest {
+                name,
+                tally,
+                waiting,
+                batches,
+                doubtful,
+                symptoms,
+                units: 0,
+                has_begun: false,
+                is_reported: false,
+            }
         };
         let tests = selection.tests.iter().zip(seeds).map(test).collect();
         Queue { tests, time, printed: Vec::new(), stop, board }
@@ -115,8 +127,10 @@ impl Queue {
                 .find_map(|(known, test)| Some(format!("{} as {test}", first?.shared_with(known)?)));
             board.print(&line(&test.tally, &name, likeness.as_deref()));
             self.printed.extend(first.filter(|_| likeness.is_none()).map(|first| (first.clone(), name)));
-        } else if !test.is_over() {
+        } else if test.units > 0 {
             board.doing(&name, progress(&test.tally, &name));
+        } else {
+            board.idle(&name);
         }
         let tests = &self.tests;
         board.whole(|| {
@@ -160,9 +174,11 @@ impl Plan for Queue {
             let seeds = self.tests[test].doubtful.keys().take(1).copied().collect();
             return Some(Unit { test, seeds, trim: None });
         }
-        let (test, queued) =
-            self.tests.iter_mut().enumerate().find(|(_, queued)| !queued.waiting.is_empty())?;
+        let open = self.tests.iter_mut().enumerate().filter(|(_, queued)| !queued.waiting.is_empty());
+        // A test that has failed is finished first, because its line is printed only then.
+        let (test, queued) = open.min_by_key(|(_, queued)| (queued.tally.failed == 0, queued.has_begun))?;
         let size = unit_size(queued.tally.passed > 0, self.time);
+        queued.has_begun = true;
         let seeds = queued.waiting.drain(..size.min(queued.waiting.len())).collect();
         queued.units += 1;
         self.show(test);
@@ -323,6 +339,16 @@ mod tests {
         plan.ended(0, Duration::ZERO).unwrap();
         let line = line(&plan.into_tallies()[0], "a_2A", None);
         assert!(line.starts_with("stopped a_2A") && line.ends_with("1 of 3 seeds passed so far"), "{line}");
+    }
+
+    #[test]
+    fn each_test_gets_one_seed_first_and_a_failed_test_is_finished_next() {
+        let order = std::cell::RefCell::new(Vec::new());
+        carried_out(&mut plan(&[&[1, 2, 3], &[4, 5, 6]]), |_, seed| {
+            order.borrow_mut().push(seed);
+            if seed == 4 { RunResult::Failed } else { RunResult::Passed }
+        });
+        assert_eq!(order.into_inner(), [1, 4, 5, 6, 2, 3]);
     }
 
     #[test]
