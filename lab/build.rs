@@ -7,7 +7,7 @@
 #[path = "src/starter/allow_list.rs"]
 mod allow_list;
 #[path = "src/sources.rs"]
-mod sources;
+pub mod sources;
 
 use std::error::Error;
 use std::path::{Path, PathBuf};

@@ -40,7 +40,7 @@ pub mod grading;
 mod mapreduce;
 pub mod outcome;
 mod serve;
-mod sources;
+pub mod sources;
 #[doc(hidden)]
 pub mod stand_in;
 pub mod starter;

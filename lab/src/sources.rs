@@ -44,7 +44,7 @@ pub(crate) fn own_files(root: &Path, folder: &str) -> io::Result<Vec<String>> {
 }
 
 /// The files that git tracks. Without git, all files except build output.
-pub(crate) fn names(root: &Path) -> io::Result<Vec<String>> {
+pub fn names(root: &Path) -> io::Result<Vec<String>> {
     let listed = Command::new("git").args(["ls-files", "-z"]).current_dir(root).output();
     let names: Vec<String> = match listed {
         Ok(listed) if listed.status.success() && !listed.stdout.is_empty() => {

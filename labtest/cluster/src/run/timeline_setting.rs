@@ -138,9 +138,12 @@ mod tests {
         let raft = place.join("raft");
         for program in ["debug/deps/suite-1", "debug/build/raft/1f/out/suite"] {
             let program = target.join(program);
-            fs::create_dir_all(program.parent().unwrap()).unwrap();
             assert_eq!(directory_for(&program, Some(&raft)), target.join("lab-reports"));
-            assert_eq!(directory_for(&program, None), target.join("lab-reports"));
+            // A program that Cargo did not start finds its workspace only from within it.
+            if target.starts_with(&place) {
+                fs::create_dir_all(program.parent().unwrap()).unwrap();
+                assert_eq!(directory_for(&program, None), target.join("lab-reports"));
+            }
         }
         assert_eq!(directory_for(&raft.join("suite"), None), raft.join("lab-reports"));
         fs::remove_dir_all(&place).unwrap();

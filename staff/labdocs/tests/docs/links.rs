@@ -2,7 +2,6 @@
 
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 
 use lab::course::syllabus::Syllabus;
 use labdocs::markdown::Page;
@@ -74,9 +73,8 @@ fn contents_pages_list_each_page_once() {
 /// check that it contains nothing that is for staff only.
 #[test]
 fn the_starter_contains_its_pages() {
-    let listed = Command::new("git").args(["ls-files", "-z"]).current_dir(root()).output().unwrap().stdout;
     let read = |name: &str| Some((name.to_owned(), fs::read(root().join(name)).ok()?.into()));
-    let course = String::from_utf8(listed).unwrap().split_terminator('\0').filter_map(read).collect();
+    let course = lab::sources::names(&root()).unwrap().iter().filter_map(|name| read(name)).collect();
     let dir = tempfile::tempdir().unwrap();
     for syllabus in Syllabus::all() {
         let tree = dir.path().join(syllabus.name());

@@ -35,7 +35,7 @@ fn lab(place: &Path, code: i32, arguments: &str) -> String {
 /// A directory with a copy of this repository in `clone`, without a staff's file.
 fn with_clone() -> tempfile::TempDir {
     let place = tempfile::tempdir().unwrap();
-    for name in git(Path::new(TOP), "ls-files -z").split_terminator('\0') {
+    for name in &lab::sources::names(Path::new(TOP)).unwrap() {
         let (from, to) = (Path::new(TOP).join(name), place.path().join("clone").join(name));
         if from.is_file() && name != "course.toml" {
             fs::create_dir_all(to.parent().unwrap()).unwrap();
