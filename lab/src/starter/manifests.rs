@@ -73,6 +73,10 @@ pub(super) fn turn_off_unit_tests(manifest: &mut DocumentMut) {
     }
 }
 
+pub(super) fn remove_profile(manifest: &mut DocumentMut, profile: &str) {
+    retain(manifest.as_table_mut().get_mut("profile"), |name, _| name != profile);
+}
+
 /// Removes packages from the workspace: their files, and every mention in manifests and the lock file. Each is
 /// given by its directory and its name.
 pub(super) fn leave_out(tree: &mut Files, left_out: &[(&str, &str)]) -> Result<(), StarterError> {

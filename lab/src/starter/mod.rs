@@ -158,6 +158,7 @@ fn with_sources(course: &Files, sources: &[&str], left_out: &[(&str, &str)]) -> 
         return Err(StarterError::Missing(package.library()));
     }
     manifests::edit(&mut tree, ".cargo/config.toml", |settings, _| drop(settings.remove("alias")))?;
+    manifests::edit(&mut tree, "Cargo.toml", |manifest, _| manifests::remove_profile(manifest, "tools"))?;
     manifests::leave_out_missing_targets(&mut tree)?;
     unit_tests::leave_out(&mut tree)?;
     manifests::leave_out(&mut tree, left_out)?;
