@@ -4,9 +4,7 @@ CARGO ?= cargo
 LINUX_ONLY := labgrade labdocs
 # The tests of the other crates here need virtual time or signals.
 TESTED_ON_LINUX := $(LINUX_ONLY) labsim labcluster labkit labswarm labtest raft-labs
-ifneq ($(if $(filter Windows_NT,$(OS)),Windows,$(shell uname -s)),Linux)
-SKIPPED := $(TESTED_ON_LINUX)
-endif
+RUN = $(CARGO) run --quiet --profile tools --package
 CHROMIUM ?= chromium
 PYTHON_FILES = $(shell git ls-files '*.py'; git grep -l '^.!/usr/bin/env python' -- ':!*.py' ':!*.md')
 
@@ -14,23 +12,35 @@ PYTHON_FILES = $(shell git ls-files '*.py'; git grep -l '^.!/usr/bin/env python'
 with = @if command -v $(1) >/dev/null; then $(MAKE) --no-print-directory $(2); \
     else echo 'SKIPPED: `make $(2)` needs $(1)' >&2; [ -z "$(NO_SKIP)" ]; fi
 
-.PHONY: pairs check_solutions lint generate costs check_browser check_debugger check_workflows lint_python type_check_python
-.PHONY: help test test_fresh test_real seeds mutants check_patches check_mutants page check_page screenshots measure_page check_docs sentences steps check_steps recording recording_serve mdbook book site starter check check_layout check_handout check_attacks check_class check_packages check_aarch64 check_targets fix bench bench_growth bench_labs bench_peers bench_stores check_store fuzz_store bench_first_result bench_edit_and_test bench_recording package check_update
+.PHONY: $(shell grep -oE '^[a-z0-9_]+:' Makefile | tr -d :)
 
-help: ## this list
-	@grep -hE '^[a-z_.$$()%]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([^:]+):.*## /  make \1\t/' | expand -t 30
-	@printf '  make test_2a, test_2b ...\tone lab'"'"'s suite\n' | expand -t 30
+# $(call describe,TARGETS) prints each target with the comment that follows it.
+describe = @for target in $(1); do grep -E "^$$target:.*\#\# " Makefile; done | \
+    awk '{ name = $$1; sub(/:/, "", name); sub(/^[^\#]*\#\# /, ""); printf "  make %-20s %s\n", name, $$0 }'
 
-test: ## every test of every crate; on macOS and Windows, it names and skips those that need Linux
-	$(if $(SKIPPED),@echo "SKIPPED: the tests of these crates need Linux: $(SKIPPED)")
-	$(CARGO) test --workspace $(addprefix --exclude ,root-tests $(SKIPPED))
+help:
+	@echo 'For everybody'
+	$(call describe,test test_% book)
+	@echo 'For the staff of a course'
+	$(call describe,starter package site)
+	@echo 'For contributors'
+	$(call describe,check fix generate seeds mutants bench check_release help_all)
+
+help_all: ## lists all targets
+	$(call describe,'[a-z0-9_%]+')
+
+test: ## every test of every crate; on macOS and Windows, it skips those that need Linux
+	@CARGO="$(CARGO)" bash .ci/test
+
+test_elsewhere: ## `make test` from an archive, not as root, in a path with a space and with other settings of Cargo
+	.ci/test_elsewhere
 
 test_fresh: ## tests labcodec with fresh random input; SEED=N repeats an earlier run
 	@seed=$(or $(SEED),$$(od -An -N4 -tu4 /dev/urandom | tr -d ' ')); \
 	echo "SEED=$$seed shows them again"; \
 	LABCODEC_SEED=$$seed LABCODEC_CASES=1000000 $(CARGO) test -p labcodec
 
-test_%:
+test_%: ## the suite of one lab, as in `make test_2b`
 	$(CARGO) test $(shell echo $* | tr a-z A-Z)
 
 test_real: ## every test of the labs in real time: some minutes
@@ -44,14 +54,17 @@ pairs: ## TEST=mixed_faults_3B N=50: how often each pair of faults and operation
 	    awk -F'|' '/labtest::pairs/ { met[$$2] += $$3 } END { for (pair in met) print met[pair], pair }' | sort -n | grep .
 
 mutants: ## the kill matrix: which test objects first to each known bug
-	$(CARGO) run -q -p labgrade -- mutants --markdown docs/kill-matrix.md
-	$(CARGO) run -q -p labdocs --bin generate
+	$(RUN) labgrade -- mutants --markdown docs/kill-matrix.md
+	$(RUN) labdocs --bin generate
 
 check_patches: ## checks that the patch of every mutant and variant applies and compiles: about ten minutes
-	$(CARGO) run -q -p labgrade -- mutants --check
+	$(RUN) labgrade -- mutants --check
 
 check_mutants: ## checks that the tests kill a sample of the mutants
-	$(CARGO) run -q -p labgrade -- mutants --sample 4 --above 0 --control 0
+	$(RUN) labgrade -- mutants --sample 4 --above 0 --control 0
+
+check_all_mutants: ## checks that the tests kill every safety mutant and pass every correct variant
+	$(RUN) labgrade -- mutants --above 0 --turns 0
 
 # The releases whose solutions must keep passing, and the variants that are least like our solution.
 RELEASES := fcb3217 d803b68 927c4da 1f7e7de8
@@ -60,7 +73,7 @@ IN_CLONE = $(shell for commit in $(RELEASES); do git cat-file -e $$commit 2>/dev
 
 check_solutions: ## checks that the solutions of earlier releases and several correct variants pass, with one seed
 	@[ "$(IN_CLONE)" = "$(RELEASES)" ] || echo 'SKIPPED: this clone lacks the releases $(filter-out $(IN_CLONE),$(RELEASES))' >&2
-	$(CARGO) run -q -p labgrade -- mutants --correct --changed-labs --seeds 1 $(UNLIKE) $(addprefix --release ,$(IN_CLONE))
+	$(RUN) labgrade -- mutants --correct --changed-labs --seeds 1 $(UNLIKE) $(addprefix --release ,$(IN_CLONE))
 
 page: ## builds the timeline page from labtest/page/src; nothing else needs Node.js
 	cd labtest/page && npm ci --silent --prefer-offline && npm run --silent check && node build.mjs
@@ -71,22 +84,22 @@ check_page: ## checks that the timeline page is built from its sources, and runs
 	    CHROMIUM="$$(command -v "$(CHROMIUM)")" npm run --silent test
 
 check_browser: ## CHROMIUM=program: opens the page of a large history in a browser
-	CHROMIUM="$(CHROMIUM)" $(CARGO) test --workspace --test browser
+	CHROMIUM="$(CHROMIUM)" $(CARGO) test -p linearizability -p labtest --test browser
 
 check_debugger: ## runs `cargo lab debug` with a real gdb on the example of docs/debugging.md
-	$(CARGO) test --workspace --test gdb
+	$(CARGO) test --profile tools -p raft-labs -p labgrade --test gdb
 
 check_docs: ## PAGES="README.md docs/lab-0.md" KEEP=../docs-check: runs the pages' commands in a clone of the last commit; all take 15 min of CPU
-	$(CARGO) run -q -p labdocs --bin check_docs -- $(if $(KEEP),--keep "$(KEEP)") $(PAGES)
+	$(RUN) labdocs --bin check_docs -- $(if $(KEEP),--keep "$(KEEP)") $(PAGES)
 
 sentences: ## SEED=1: draws 100 sentences at random from comments, failure reports and guides, to see whether they read well
 	@staff/labdocs/sentences $(or $(SEED),1)
 
 generate: costs ## writes the generated parts of the pages: the steps of the guides, counts, the index of the rules
-	$(CARGO) run -q -p labdocs --bin generate
+	$(RUN) labdocs --bin generate
 
 costs: ## writes the reference solution's costs into each lab's costs.toml, for `cargo lab run`
-	$(CARGO) run -q -p raft-labs --bin cargo-lab -- run --save-costs $(shell git grep -hoE '^fn speed_[0-9A-Z]+' -- '*/tests/*' | cut -c4-)
+	$(RUN) labgrade -- run --save-costs $(shell git grep -hoE '^fn speed_[0-9A-Z]+' -- '*/tests/*' | cut -c4-)
 
 steps: generate
 
@@ -97,7 +110,7 @@ recording_serve: ## records `cargo lab serve` for its page: needs tmux, and port
 	staff/steps/recording_serve
 
 check_steps: ## STEPS="2B.3": checks that the tests of each step of lab 2 pass after the step and not before; builds the students' tree
-	$(CARGO) run -q -p labdocs --bin check_steps -- $(STEPS)
+	$(RUN) labdocs --bin check_steps -- $(STEPS)
 
 mdbook:
 	@command -v mdbook >/dev/null || { echo 'no mdbook: cargo install mdbook --locked --version 0.5.2' >&2; exit 1; }
@@ -107,7 +120,7 @@ book: mdbook ## both editions of the guides for a browser, in target/book and ta
 	mdbook build docs/zh
 
 site: mdbook ## the guides as a website, in target/site, with failures to step through; needs mdbook
-	$(CARGO) run -q -p labdocs --bin site
+	$(RUN) labdocs --bin site
 
 screenshots: ## CHROMIUM=program: takes the pictures for the documentation
 	cd labtest/page && npm ci --silent --prefer-offline && node build.mjs --tests && node build/pictures.mjs ../../docs/images
@@ -119,7 +132,7 @@ check_attacks: ## hostile submissions, each of which must get the right verdict:
 	staff/labgrade/check_attacks
 
 check_class: ## N=40 ALL_OF=2A,2B: grades a class of N submissions, packed as people pack them, with one command that is interrupted twice
-	CLASS_SIZE=$(or $(N),40) CLASS_LABS="$(ALL_OF)" $(CARGO) test -p labgrade --test class -- --nocapture
+	CLASS_SIZE=$(or $(N),40) CLASS_LABS="$(ALL_OF)" $(CARGO) test --profile tools -p labgrade --test class -- --nocapture
 
 package: ## DIR=../raft-labs: a tree for students with the sources of `cargo lab` in it, for `cargo install --locked --path DIR/lab`
 	@[ -n "$(DIR)" ] && [ ! -e "$(DIR)" ] || { echo 'usage: make package DIR=../raft-labs, which is not there yet' >&2; exit 2; }
@@ -127,6 +140,9 @@ package: ## DIR=../raft-labs: a tree for students with the sources of `cargo lab
 
 check_update: ## updates a tree of an older release to this one, and checks that its solution still passes: some minutes
 	staff/handout/check_update
+
+check_term: ## plays a term as staff and student: releases a lab, solves and grades it, releases the next, updates
+	staff/handout/check_term
 
 check_packages: ## builds each crate that is useful without the labs on its own
 	$(CARGO) package --quiet --allow-dirty -p labcodec -p labrpc -p labsim-protocol -p labsim -p linearizability
@@ -146,13 +162,22 @@ starter: ## DIR=../my-raft: a tree for a student to work in, without the solutio
 	@echo "Building the command that makes the tree, which takes some minutes the first time:"
 	@$(CARGO) run -p labgrade -- handout --out "$(DIR)"
 
-check: lint test check_handout ## every check that a change must pass; changes no file. NO_SKIP=1: fails if a check lacks a program
+check: lint test check_handout ## lints and tests; changes no file. NO_SKIP=1: fails if a check lacks a program
 	LAB_TIME=real $(CARGO) test --quiet basic_agree
 	$(call with,npm,check_page)
 	$(call with,"$(CHROMIUM)",check_browser)
 	$(call with,gdb,check_debugger)
 
-lint: ## the checks that run no test: formatting, clippy, rustdoc, workflows, Python
+SLOW_CHECKS := audit test_fresh check_packages check_term check_update check_steps check_store fuzz_store check_class \
+    check_targets test_real test_elsewhere check_patches check_docs check_aarch64 check_all_mutants
+
+check_release: ## the slow checks that a release needs besides `.ci/run`, with a table: some hours
+	@.ci/table $(filter-out $(WITHOUT),$(SLOW_CHECKS))
+
+audit: ## looks up the dependencies in RustSec's advisories; needs cargo-audit and the internet
+	$(CARGO) audit
+
+lint: ## the checks that run no test: formatting, clippy, rustdoc, workflows, shell scripts, Python
 	$(CARGO) fmt --all -- --check
 	$(CARGO) fmt --manifest-path staff/peers/Cargo.toml -- --check
 	$(CARGO) fmt --manifest-path staff/stores/Cargo.toml -- --check
@@ -162,11 +187,19 @@ lint: ## the checks that run no test: formatting, clippy, rustdoc, workflows, Py
 	$(CARGO) clippy --manifest-path staff/peers/Cargo.toml --target-dir target/peers --quiet -- -D warnings
 	RUSTDOCFLAGS='-D warnings' $(CARGO) doc --workspace --no-deps --quiet
 	$(call with,actionlint,check_workflows)
+	$(call with,shellcheck,lint_shell)
 	$(call with,ruff,lint_python)
 	$(call with,mypy,type_check_python)
 
 check_workflows:
 	actionlint
+
+# These scripts are older than the check.
+UNLINTED := lab/benches/edit_and_test labsim/benches/labs labsim/check_aarch64 staff/handout/check_handout \
+    staff/handout/check_update staff/mutants/survival staff/steps/recording staff/steps/recording_serve staff/stores/fuzz/run
+
+lint_shell:
+	shellcheck $(filter-out $(UNLINTED),$(shell git grep -lE '^.!/.*[/ ](ba)?sh$$' -- ':!*.md' ':!*.rs'))
 
 lint_python:
 	ruff check --no-cache $(PYTHON_FILES)
@@ -219,6 +252,9 @@ bench_first_result: ## time from `cargo install` to a new student's first result
 
 bench_edit_and_test: ## `cargo test 2B` in a fresh clone and after an edit, compared with an earlier release: some minutes
 	lab/benches/edit_and_test $(COMMIT)
+
+bench_test: ## COMMIT=..: `make test` in a fresh clone, compared with an earlier release
+	.ci/bench_test $(COMMIT)
 
 bench_recording: ## CPU time that recording adds to a run, as JSON lines
 	labtest/benches/recording $(N)

@@ -1,22 +1,22 @@
-# Runs the commands of the README and the guides, as a reader would. This takes too long for every change.
-name: docs
+# Everything that must pass before a change lands.
+name: gate
 on:
-  schedule:
-    - cron: "20 2 * * 6"
-  workflow_dispatch:
+  pull_request:
+  push:
+    branches: [main]
 permissions:
   contents: read
 jobs:
-  commands:
+  gate:
     runs-on: ubuntu-latest
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v7
         with:
-          # The check clones this repository.
+          # The solutions of earlier releases must still pass.
           fetch-depth: 0
       - run: rustup update stable && rustup default stable
+      - uses: mamba-org/setup-micromamba@v2
       # The grader's jail needs user namespaces, which Ubuntu restricts.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
-      - run: sudo apt-get update && sudo apt-get install -y gdb
-      - run: make check_docs
+      - run: .ci/run

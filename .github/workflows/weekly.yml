@@ -1,0 +1,63 @@
+# The checks that take too long for each change, and those whose result can change without a commit.
+name: weekly
+on:
+  schedule:
+    - cron: "20 3 * * 6"
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  release:
+    strategy:
+      fail-fast: false
+      matrix:
+        # The simulation depends on the code that the compiler generates, so try the next compiler too.
+        rust: [stable, beta]
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          # Some checks use earlier releases.
+          fetch-depth: 0
+      - run: rustup toolchain install ${{ matrix.rust }} --component rust-src && rustup default ${{ matrix.rust }}
+      # The grader's jail needs user namespaces, which Ubuntu restricts.
+      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - run: sudo apt-get update
+      - run: sudo apt-get install -y binutils-mingw-w64-x86-64 gdb python3-venv redis-server
+      # The guides' commands need the port of Redis.
+      - run: sudo systemctl stop redis-server
+      - run: cargo install --locked cargo-audit cargo-fuzz
+      # The emulator needs Debian and root. The job `aarch64` has a real processor instead.
+      - run: make check_release WITHOUT=check_aarch64 | tee "$GITHUB_STEP_SUMMARY"
+        # With `pipefail`.
+        shell: bash
+  aarch64:
+    runs-on: ubuntu-24.04-arm
+    steps:
+      - uses: actions/checkout@v7
+      - run: rustup update stable && rustup default stable
+      - run: cargo test -p labsim -p raft
+  variants:
+    runs-on: ubuntu-latest
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@v7
+      - id: list
+        run: |
+          names=$({ echo reference; ls staff/mutants/correct; } | sed 's/\.patch$//' | jq -cnR '[inputs]')
+          echo "names=$names" >> "$GITHUB_OUTPUT"
+  # No test may fail a correct variant, with 1,000 new seeds for Raft and 100 for the services.
+  correct:
+    needs: variants
+    strategy:
+      fail-fast: false
+      matrix:
+        name: ${{ fromJSON(needs.variants.outputs.names) }}
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/checkout@v7
+      - run: rustup update stable && rustup default stable
+      - run: cargo run -q -p labgrade -- mutants "$NAME" --correct --kv-seeds 100 --first-seed "$((GITHUB_RUN_NUMBER * 1000 + 1))"
+        env:
+          NAME: ${{ matrix.name }}
