@@ -20,6 +20,7 @@ fn pages() -> Vec<Page> {
     for path in [
         "README.md",
         "README.zh-CN.md",
+        "ARCHITECTURE.md",
         "CONTRIBUTING.md",
         "staff/handout/README.md",
         "staff/mutants/README.md",
