@@ -55,7 +55,7 @@ impl Counts {
     }
 }
 
-/// The counts of the kill matrix. The pages say that all unsafe bugs are found and all correct solutions pass,
+/// The counts of the kill matrix. The pages say that all safety bugs are found and all correct solutions pass,
 /// so anything else is an error.
 fn of_matrix(matrix: &[Solution]) -> Result<[(&'static str, usize); 3], String> {
     let of_kind = |kind: &'static str| matrix.iter().filter(move |it| it.kind == kind);
@@ -65,8 +65,8 @@ fn of_matrix(matrix: &[Solution]) -> Result<[(&'static str, usize); 3], String> 
     }
     let bugs: BTreeSet<_> = of_kind("safety").map(|it| it.name.split('@').next()).collect();
     Ok([
-        ("unsafe bugs", bugs.len()),
-        ("seeds for unsafe bugs", of_kind("safety").filter_map(|it| it.seeds).max().unwrap_or_default()),
+        ("safety bugs", bugs.len()),
+        ("seeds for safety bugs", of_kind("safety").filter_map(|it| it.seeds).max().unwrap_or_default()),
         ("correct solutions", of_kind("correct").count()),
     ])
 }

@@ -61,7 +61,7 @@ struct Frame {
 
 const ENGLISH: Frame = Frame {
     title: "Step by step",
-    intro: "[`cargo lab watch`](running.md#step-by-step) runs the tests of your current step each time you save, and gives hints.",
+    intro: "[`cargo lab watch`](running.md#step-by-step) leads you through these steps, with hints.",
     write: "Functions: ",
     tests: "Tests: ",
     other_tests: "all others",
@@ -73,7 +73,7 @@ const ENGLISH: Frame = Frame {
 
 const CHINESE: Frame = Frame {
     title: "分步完成",
-    intro: "每次保存，[`cargo lab watch`](running.md#分步完成) 就运行当前这一步的测试，还可以给出提示。",
+    intro: "[`cargo lab watch`](running.md#分步完成) 会带你完成这些步骤，并给出提示。",
     write: "函数：",
     tests: "测试：",
     other_tests: "其余全部",

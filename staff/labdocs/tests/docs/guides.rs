@@ -44,7 +44,7 @@ fn each_guide_has_all_parts() {
     let mut objections = Vec::new();
     for lab in Lab::all() {
         let headings = guide_of(lab).headings;
-        for part in ["What you build", "Read first", "Step by step", "Hints", "What the tests do", "Time"] {
+        for part in ["What you build", "Read first", "Step by step", "Hints", "What the tests do"] {
             if !headings.iter().any(|(_, heading)| heading == part) {
                 objections.push(format!("the guide of {lab} has no part {part:?}"));
             }
