@@ -23,8 +23,8 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let manifest = Workspace::find()?.root().join("labjob/Cargo.toml");
     if !manifest.is_file() {
         return Err(io::Error::other(
-            "this tree has no `labjob`, which runs MapReduce: if your course has that lab, `cargo lab update` \
-             brings it",
+            "this tree has no `labjob`, which runs MapReduce: if your course has that lab, \
+             `cargo lab update` brings it",
         ));
     }
     // The profile of the tests is optimised too, and has the same checks for overflows.

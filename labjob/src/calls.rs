@@ -41,7 +41,7 @@ fn execute(server: &LocalServer, stream: TcpStream, keys: Keys) -> io::Result<()
     server.call(&service, &method, args, move |reply| drop(answer.send(reply)));
     loop {
         match answered.recv_timeout(channel::IDLE) {
-            // A handler may wait for long. Empty messages keep the connection alive; an encoded one is never empty.
+            // Keeps the connection alive while a handler waits. An encoded reply is never empty.
             Err(RecvTimeoutError::Timeout) => sender.send(&[])?,
             Ok(Ok(reply)) => return sender.send(&labcodec::encode(&reply).map_err(io::Error::other)?),
             _ => return Ok(()),

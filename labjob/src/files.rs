@@ -8,7 +8,7 @@ use mapreduce::FileSystem;
 use crate::inputs::{self, Inputs};
 use crate::report::cannot;
 
-/// As in the tests, any text is a name. These characters are escaped, because some system gives them a meaning.
+/// As in the tests, any text is a name. We escape the characters that some system reserves.
 const SPECIAL: &str = "%/\\:*?\"<>|\0";
 /// Begins each name on the disk, so that `..` and the empty name are ordinary files.
 const PREFIX: char = '_';

@@ -68,8 +68,8 @@ pub(crate) fn run(args: &Args, files: &Files, is_interrupted: &AtomicBool) -> Re
     }
 }
 
-/// The channel tells when `done` is true or the coordinator has panicked. The student's code runs only on other
-/// threads, so that Ctrl-C works during a deadlock.
+/// The channel tells when `done` is true or the coordinator has panicked. The student's code runs only on
+/// other threads, so that Ctrl-C works during a deadlock.
 fn start_coordinator(inputs: Vec<String>, n_reduce: usize, port: Listener) -> Receiver<Result<(), JobError>> {
     let (done, end) = mpsc::channel();
     let failed = done.clone();

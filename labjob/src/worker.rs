@@ -63,7 +63,7 @@ pub(crate) fn run_if_asked(args: &Args) -> io::Result<()> {
     process::exit(0)
 }
 
-/// Calls `then` after the message of a panic on any thread. `labrpc` would treat a handler's panic as a lost call.
+/// Calls `then` after a panic on any thread. `labrpc` would treat a handler's panic as a lost call.
 pub(crate) fn after_panic(then: impl Fn() + Send + Sync + 'static) {
     let report = panic::take_hook();
     panic::set_hook(Box::new(move |panic| {

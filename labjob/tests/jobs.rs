@@ -87,8 +87,8 @@ mod signals {
 
     const INPUTS: [&str; 8] = ["a", "b", "c", "d", "e", "f", "g", "h"];
 
-    /// Runs a slow job, and calls `disturb` with its process and its worker's during the first task. Returns the
-    /// exit code and the later progress. It reads to the end of the output, so it waits for every worker too.
+    /// Runs a slow job, and calls `disturb` with its process and its worker's during the first task.
+    /// Returns the exit code and the later progress. The output ends only when all workers have ended.
     fn disturbed(disturb: impl FnOnce(&Place, Pid, Pid)) -> (Place, Option<i32>, String) {
         let place = Place::with(&INPUTS.map(|name| (name, &b"word"[..])));
         let mut command = place.command(&["--workers=1", "--slow=1"]);

@@ -60,7 +60,7 @@ impl Columns {
         })
     }
 
-    /// The fewest fields of a row. If the last one that we read is an empty value, its separator may be missing.
+    /// The fewest fields of a row. An empty value at its end may lack its separator.
     pub(super) fn min_fields(&self) -> usize {
         let [client, call, ret, op, key, arg, out] = self.places;
         [client, call, ret, op, key].iter().fold(arg.max(out), |fields, place| fields.max(place + 1))
