@@ -11,12 +11,13 @@ use std::os::unix::net::UnixStream;
 use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::OnceLock;
+use std::thread;
 use std::time::{Duration, Instant};
 
 use super::build_id::executable;
 use super::child_messages::{Finished, Task};
 use super::debugger::leave_script;
-use super::result_file::{is_judged, standard_input};
+use super::result_file::{hide_memory_if_judged, standard_input};
 use crate::platform::{self, give_up};
 
 /// Passes the task to the child process, and the id of its parent.
@@ -106,7 +107,7 @@ impl Assignment {
             eprintln!("{VARIABLE} is set, but the process that it names has not started this one");
             std::process::exit(1);
         };
-        is_judged();
+        hide_memory_if_judged();
         give_up::allow();
         Some(Assignment { task, result })
     }
@@ -337,18 +338,34 @@ fn cpu_of(child: &Child) -> Duration {
     Duration::new(time.tv_sec as u64, time.tv_nsec as u32)
 }
 
+/// A descriptor that becomes ready when the child has ended. `None` before Linux 5.3, and in some sandboxes.
+fn end_by_pidfd(child: &Child) -> Option<OwnedFd> {
+    // SAFETY: our child, not yet waited for; the descriptor is ours.
+    unsafe {
+        let fd = libc::syscall(libc::SYS_pidfd_open, child.id() as libc::pid_t, 0);
+        (fd >= 0).then(|| OwnedFd::from_raw_fd(fd as RawFd))
+    }
+}
+
+/// Like [`end_by_pidfd`], at the cost of a thread. It does not collect the child, whose id stays valid.
+fn end_by_thread(child: &Child) -> io::Result<OwnedFd> {
+    let ((end, held_open), id) = (pipe()?, child.id());
+    thread::Builder::new().spawn(move || {
+        let mut info = std::mem::MaybeUninit::uninit();
+        // SAFETY: writes only to `info`.
+        while unsafe { libc::waitid(libc::P_PID, id, info.as_mut_ptr(), libc::WEXITED | libc::WNOWAIT) } != 0
+            && io::Error::last_os_error().kind() == io::ErrorKind::Interrupted
+        {}
+        drop(held_open);
+    })?;
+    Ok(end.into())
+}
+
 /// Reads the output and the result until the child has ended or the deadline has passed.
 fn collect(child: &Child, mut output: File, mut result: File, deadline: Instant) -> io::Result<Collected> {
     let (all, ends) = (Stream::new(RESULT_MAX), Stream::new(OUTPUT_KEPT));
     let mut got = Collected { output: ends, result: all, late: None };
-    // SAFETY: our child, not yet waited for; the descriptor is ours.
-    let process = unsafe {
-        let fd = libc::syscall(libc::SYS_pidfd_open, child.id() as libc::pid_t, 0);
-        if fd < 0 {
-            return Err(io::Error::last_os_error());
-        }
-        OwnedFd::from_raw_fd(fd as RawFd)
-    };
+    let process = end_by_pidfd(child).map_or_else(|| end_by_thread(child), Ok)?;
     let mut ended = false;
     loop {
         let left = if ended { Duration::ZERO } else { deadline.saturating_duration_since(Instant::now()) };
@@ -436,6 +453,15 @@ mod tests {
         let mut stream = Stream::new(4);
         stream.take(b"abcdef");
         assert_eq!(stream.into_text(), "abcdef");
+    }
+
+    /// Regression test: without `pidfd_open`, every run failed.
+    #[test]
+    fn a_thread_notices_the_end_of_a_child_and_leaves_its_status() {
+        let mut child = Command::new("sh").args(["-c", "sleep 0.1; exit 7"]).spawn().unwrap();
+        File::from(end_by_thread(&child).unwrap()).read_to_end(&mut Vec::new()).unwrap();
+        child.kill().unwrap();
+        assert_eq!(child.wait().unwrap().code(), Some(7));
     }
 
     #[test]

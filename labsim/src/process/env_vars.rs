@@ -91,7 +91,7 @@ impl EnvVars {
                 return Err(EnvVarError { name, value, takes });
             }
             if !OWN.contains(&name.as_str()) && !known.contains(&name.as_str()) {
-                let nearest = OWN.iter().chain(known).min_by_key(|other| distance(&name, other));
+                let nearest = OWN.iter().chain(known).min_by_key(|other| strsim::levenshtein(&name, other));
                 let hint = nearest.map(|n| format!("; did you mean {n}?")).unwrap_or_default();
                 warnings.push(format!("warning: {name} is set, but nothing reads it{hint}"));
             }
@@ -147,22 +147,6 @@ pub fn trim() -> Option<String> {
 /// Whether `value` is the second of two words; `None` if it is neither.
 fn choice(value: &str, no: &str, yes: &str) -> Option<bool> {
     (value == yes || value == no).then_some(value == yes)
-}
-
-/// Levenshtein's edit distance.
-fn distance(a: &str, b: &str) -> usize {
-    let b: Vec<char> = b.chars().collect();
-    let mut row: Vec<usize> = (0..=b.len()).collect();
-    for (i, x) in a.chars().enumerate() {
-        let mut diagonal = row[0];
-        row[0] = i + 1;
-        for (j, y) in b.iter().enumerate() {
-            let replace = diagonal + usize::from(x != *y);
-            diagonal = row[j + 1];
-            row[j + 1] = replace.min(row[j] + 1).min(diagonal + 1);
-        }
-    }
-    row[b.len()]
 }
 
 #[cfg(test)]

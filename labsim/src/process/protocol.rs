@@ -30,7 +30,7 @@ use labsim_protocol::{MISMATCH, Message, Nonce, Request, SeedResult, Status, VER
 
 use super::child::{Ended, ExitKind};
 use super::child_messages::Finished;
-use super::result_file::{is_judged, result};
+use super::result_file::{hide_memory_if_judged, result};
 use super::seeds::{Seeds, Sink};
 use super::summary::shown;
 
@@ -66,7 +66,8 @@ pub(crate) fn cpu_max() -> Option<Duration> {
 impl Judge {
     /// Reads the request, if a program receives the results. The error says why it cannot be read.
     pub(crate) fn asked() -> Option<io::Result<Judge>> {
-        let theirs = std::env::var(JUDGE).ok().filter(|_| is_judged())?;
+        hide_memory_if_judged();
+        let theirs = std::env::var(JUDGE).ok()?;
         Some(if theirs == VERSION.to_string() {
             Request::read(&mut &*channel()).map(Judge)
         } else {

@@ -11,16 +11,14 @@ use labsim_protocol::{Message, SeedResult, Status};
 
 use super::child_messages::Finished;
 
-/// Whether a program receives the results. If so, other processes of the same user can no longer read this
-/// process and its memory.
+/// If a program receives the results, keeps other processes of the same user from reading this one.
+/// Otherwise the code under test could forge a result through `/proc`.
 #[cfg(target_os = "linux")]
-pub(crate) fn is_judged() -> bool {
-    let judged = std::env::var_os(labsim_protocol::variable::JUDGE).is_some();
-    if judged {
+pub(crate) fn hide_memory_if_judged() {
+    if std::env::var_os(labsim_protocol::variable::JUDGE).is_some() {
         // SAFETY: changes an attribute of this process.
         unsafe { libc::prctl(libc::PR_SET_DUMPABLE, 0) };
     }
-    judged
 }
 
 /// Writes the result if a program requested it.
