@@ -133,9 +133,14 @@ fn begins_with_package(path: &str) -> bool {
 pub(super) fn tidy(frame: &str) -> String {
     let (name, place) = frame.split_once(" at ").unwrap_or((frame, ""));
     // A name that begins with a bracket is a trait method, in which the types are informative.
-    let name = name.split_once('<').map_or(name, |(head, _)| if head.is_empty() { name } else { head });
+    let name = match (name.split_once('<'), name.rsplit_once('>')) {
+        (Some((head, _)), Some((_, tail))) if !head.is_empty() => {
+            [head.trim_end_matches("::"), tail].concat()
+        }
+        _ => name.to_owned(),
+    };
     if place.is_empty() {
-        return name.to_string();
+        return name;
     }
     // Try the folder in which this file was compiled and the present folder of the test's package. They differ if the
     // tree was moved and then partly compiled again.
@@ -157,6 +162,12 @@ mod tests {
     use std::backtrace::Backtrace;
 
     use super::*;
+
+    /// Regression test: the name of a generic type's method was cut off with the type arguments.
+    #[test]
+    fn only_type_arguments_are_removed_from_a_name() {
+        assert_eq!(["Rsm<M>::submit", "send<Vec<u8>>"].map(tidy), ["Rsm::submit", "send"]);
+    }
 
     #[test]
     fn a_backtrace_shows_the_functions_between_the_panic_and_the_start_of_the_thread() {
