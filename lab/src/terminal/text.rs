@@ -4,6 +4,8 @@ use std::fmt::Display;
 use std::io;
 
 use terminal_size::terminal_size_of;
+use textwrap::core::Word;
+use textwrap::{Options, WordSeparator, WordSplitter};
 use unicode_width::{UnicodeWidthChar as _, UnicodeWidthStr as _};
 
 /// The beginning of a line, as much as fits into `width` columns.
@@ -41,19 +43,11 @@ pub(crate) fn wrap(line: &str, width: usize) -> Vec<String> {
 fn break_at_spaces(text: &str, width: usize) -> Vec<String> {
     let width = width.max(2);
     let text: String = text.replace('\t', "    ").chars().filter(|c| !c.is_control()).collect();
-    let (mut lines, mut line) = (Vec::new(), String::new());
-    for mut word in text.split_inclusive(|c: char| c == ' ' || c.width() == Some(2)) {
-        if line.width() + word.trim_end().width() > width && !line.is_empty() {
-            lines.push(std::mem::take(&mut line));
-        }
-        while word.trim_end().width() > width {
-            let head = cut(word, width);
-            word = &word[head.len()..];
-            lines.push(head);
-        }
-        line += word;
-    }
-    lines.push(line);
+    let words = WordSeparator::Custom(|line| {
+        Box::new(line.split_inclusive(|c: char| c == ' ' || c.width() == Some(2)).map(Word::from))
+    });
+    let options = Options::new(width).word_separator(words).word_splitter(WordSplitter::NoHyphenation);
+    let lines = textwrap::wrap(&text, options);
     lines.iter().map(|line| line.trim_end().to_owned()).collect()
 }
 

@@ -209,23 +209,8 @@ pub fn nearest<'a>(filter: &str, tests: &[&'a str]) -> Option<&'a str> {
         return Some(test);
     }
     // Users often leave out the lab at the end of the name.
-    let whole = |test: &str| distance(&plain(test), &word);
+    let whole = |test: &str| strsim::levenshtein(&plain(test), &word);
     let without_lab = |test: &str| test.rsplit_once('_').map_or(usize::MAX, |(name, _)| whole(name));
     let (far, test) = tests.iter().map(|test| (whole(test).min(without_lab(test)), *test)).min()?;
     (far * 4 <= word.len()).then_some(test)
-}
-
-/// The number of letters that must be added, removed or replaced to turn one word into the other.
-fn distance(one: &str, other: &str) -> usize {
-    let mut row: Vec<usize> = (0..=other.chars().count()).collect();
-    for (i, a) in one.chars().enumerate() {
-        let mut diagonal = i;
-        row[0] = i + 1;
-        for (j, b) in other.chars().enumerate() {
-            let replaced = diagonal + usize::from(a != b);
-            diagonal = row[j + 1];
-            row[j + 1] = replaced.min(diagonal + 1).min(row[j] + 1);
-        }
-    }
-    row.last().copied().unwrap_or_default()
 }

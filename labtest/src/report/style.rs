@@ -180,28 +180,13 @@ fn last_column(line: &str, most: usize) -> usize {
     begin
 }
 
+/// Breaks only at spaces, so that paths and seeds stay whole, and only right of the column `indent`.
 fn wrap_line(line: &str, width: usize, indent: usize) -> String {
-    let mut out = String::new();
-    let mut column = 0;
-    let mut rest = line;
-    while !rest.is_empty() {
-        // Take a word together with the spaces before it.
-        let spaces = rest.len() - rest.trim_start_matches(' ').len();
-        let end = rest[spaces..].find(' ').map_or(rest.len(), |end| spaces + end);
-        let (word, after) = rest.split_at(end);
-        let length = word.chars().count();
-        if column + length > width && column > indent {
-            out.push('\n');
-            out.extend(std::iter::repeat_n(' ', indent));
-            out += word.trim_start_matches(' ');
-            column = indent + length - spaces;
-        } else {
-            out += word;
-            column += length;
-        }
-        rest = after;
-    }
-    out
+    let Some((start, _)) = line.char_indices().nth(indent) else { return line.to_owned() };
+    let margin = " ".repeat(indent);
+    let options = textwrap::Options::new(width).initial_indent(&line[..start]).subsequent_indent(&margin);
+    let options = options.break_words(false).word_splitter(textwrap::WordSplitter::NoHyphenation);
+    textwrap::fill(&line[start..], options)
 }
 
 #[cfg(test)]

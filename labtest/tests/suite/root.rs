@@ -20,6 +20,7 @@ license = "MIT"
 publish = false
 [workspace.dependencies]
 labindex = { path = "labtest/index" }
+strsim = "0.11"
 [workspace.lints]
 [profile.fancy]
 inherits = "dev"
@@ -92,6 +93,7 @@ fn tree(name: &str) -> Place {
 fn cargo_test(root: &Path, new_layout: &str, arguments: &[&str]) -> (bool, String) {
     let mut cargo = Command::new(env::var_os("CARGO").unwrap());
     cargo.arg("test").args(arguments).current_dir(root).env_remove("CARGO_TARGET_DIR");
+    cargo.env("CARGO_NET_OFFLINE", "true");
     cargo.env("CARGO_UNSTABLE_BUILD_DIR_NEW_LAYOUT", new_layout).env("RUSTC_BOOTSTRAP", "1");
     let output = cargo.env("CARGO_TERM_COLOR", "never").output().unwrap();
     let text = |bytes| String::from_utf8(bytes).unwrap();
