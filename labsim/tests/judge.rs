@@ -211,7 +211,7 @@ fn wants_a_thread() {
             libc::setrlimit(libc::RLIMIT_NPROC, &none);
             libc::syscall(libc::SYS_setresuid, 64_999, 64_999, 64_999);
         }
-        // The result does not depend on how the code handles the error.
+        // The refused thread must decide the verdict, not the panic that follows it.
         let made = std::thread::Builder::new().spawn(|| ());
         made.map(|_| String::new()).expect("a thread")
     });

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use crate::engine::seed::Seed;
 
-/// A command that makes runs.
+/// A subcommand that runs tests, and so may be affected by `LAB_` variables.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Command {
     Run,

@@ -14,7 +14,7 @@ use crate::engine::workspace::Workspace;
 use crate::outcome::warnings::Warnings;
 use crate::terminal::text::folded;
 use crate::tracking::saved_results::{Progress, Sources, State};
-use crate::tracking::step_order::{At, Course};
+use crate::tracking::step_order::{At, StepOrder};
 
 /// Shows which steps of the labs are done, and what comes next
 ///
@@ -83,7 +83,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let named: Vec<Vec<Lab>> = args.labs.iter().map(|it| workspace.labs(it)).collect::<Result<_, _>>()?;
     let named = named.concat();
     let optional = named.iter().copied().find(|lab| lab.is_optional());
-    let course = Course::read_with(root, optional, &named)?;
+    let course = StepOrder::read_with(root, optional, &named)?;
     let lab = |(lab, steps): &(Lab, LabSteps)| LabStatus {
         lab: *lab,
         mit: course.names.syllabus().mit_name(*lab),
@@ -127,7 +127,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
 }
 
 /// A line for each optional lab of the tree.
-fn optional_labs(course: &Course, language: Language) -> io::Result<String> {
+fn optional_labs(course: &StepOrder, language: Language) -> io::Result<String> {
     let mut text = String::new();
     for lab in course.names.syllabus().labs().filter(|lab| lab.is_optional()) {
         if let Some(steps) = LabSteps::read(&course.root, lab)? {
@@ -189,7 +189,7 @@ fn shown(labs: &[LabStatus], open: impl Fn(Lab) -> bool) -> String {
 }
 
 /// The advice for the next step.
-fn advice(course: &Course, at: At, language: Language) -> String {
+fn advice(course: &StepOrder, at: At, language: Language) -> String {
     let (name, lab, step) = (course.name(at), course.lab(at), course.step(at));
     let words = step.words(language);
     let named = if lab.is_optional() { format!(" {lab}") } else { String::new() };

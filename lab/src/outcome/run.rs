@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use labrecord::{Course, Objection};
+use labrecord::{Objection, TrimmedRun};
 use labsim_protocol::{Measurement, Warning};
 
 /// The result of one run.
@@ -14,7 +14,7 @@ pub struct FinishedRun {
     /// The reason of a failure, as data. The code under test may have written this too.
     pub objection: Box<Objection>,
     /// The events that led to the result, if the run was told to [leave something out](labrecord::Trim).
-    pub course: Option<Course>,
+    pub course: Option<TrimmedRun>,
     /// The output of the run. The code under test may have written all of this.
     pub output: String,
     /// Duration on the run's own clock.

@@ -12,7 +12,7 @@ use crate::tracking::saved_results::{Progress, Sources, State};
 
 /// All labs that have steps, except the optional ones that the user has not named.
 #[derive(Debug)]
-pub(crate) struct Course {
+pub(crate) struct StepOrder {
     pub(crate) root: PathBuf,
     pub(crate) names: Names,
     pub(crate) labs: Vec<(Lab, LabSteps)>,
@@ -27,13 +27,13 @@ pub(crate) struct At {
     pub(crate) step: usize,
 }
 
-impl Course {
-    pub(crate) fn read(root: &Path, from: Option<Lab>) -> io::Result<Course> {
-        Course::read_with(root, from, from.as_slice())
+impl StepOrder {
+    pub(crate) fn read(root: &Path, from: Option<Lab>) -> io::Result<StepOrder> {
+        StepOrder::read_with(root, from, from.as_slice())
     }
 
     /// Also reads the optional labs among `named`.
-    pub(crate) fn read_with(root: &Path, from: Option<Lab>, named: &[Lab]) -> io::Result<Course> {
+    pub(crate) fn read_with(root: &Path, from: Option<Lab>, named: &[Lab]) -> io::Result<StepOrder> {
         let (names, mut labs) = (Names::of_tree(root)?, Vec::new());
         for lab in names.syllabus().labs_then_others().filter(|lab| !lab.is_optional() || named.contains(lab))
         {
@@ -47,7 +47,7 @@ impl Course {
             );
             return Err(io::Error::other(why));
         }
-        Ok(Course { root: root.to_owned(), names, labs, first })
+        Ok(StepOrder { root: root.to_owned(), names, labs, first })
     }
 
     /// All steps, in order.

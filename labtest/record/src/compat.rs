@@ -1,6 +1,10 @@
 //! The names of earlier releases. Our own code does not use them.
 
-use crate::trim::Part;
+use crate::trim::{Part, TrimmedRun};
+
+/// The former name of [`TrimmedRun`].
+#[deprecated(note = "it is called `TrimmedRun` now")]
+pub type Course = TrimmedRun;
 
 impl Part {
     /// The former names of two parts.

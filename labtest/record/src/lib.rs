@@ -18,7 +18,9 @@ use std::fmt::Display;
 use labcodec::DecodeError;
 use serde::{Deserialize, Serialize};
 
-pub use trim::{Course, Name, NoTrim, Part, Trim, name_of};
+#[allow(deprecated)]
+pub use compat::Course;
+pub use trim::{Name, NoTrim, Part, Trim, TrimmedRun, name_of};
 
 /// Why a run failed. `R` is the rule: the full record within the run, and only its name elsewhere.
 ///
@@ -155,7 +157,7 @@ impl<R: Serialize> Objection<R> {
     }
 
     /// Encodes the objection together with the course of a shortened run.
-    pub fn encode_with(&self, course: &Course) -> Vec<u8> {
+    pub fn encode_with(&self, course: &TrimmedRun) -> Vec<u8> {
         labcodec::encode(&(self, course)).unwrap_or_default()
     }
 }
@@ -168,7 +170,7 @@ impl Objection {
 
     /// Decodes the result of [`encode_with`](Objection::encode_with) or [`encode`](Objection::encode). Returns an error
     /// if the bytes are malformed.
-    pub fn decode_with(bytes: &[u8]) -> Result<(Objection, Option<Course>), DecodeError> {
+    pub fn decode_with(bytes: &[u8]) -> Result<(Objection, Option<TrimmedRun>), DecodeError> {
         let alone = |objection| (objection, None);
         labcodec::decode(bytes)
             .map(|(objection, course)| (objection, Some(course)))
@@ -228,7 +230,8 @@ mod tests {
         for cut in 0..bytes.len() {
             assert!(Objection::decode(&bytes[..cut]).is_err(), "cut at {cut}");
         }
-        let course = Course { trim: "p".into(), made: vec![(Part::ServerFaults, 2)], ..Course::default() };
+        let course =
+            TrimmedRun { trim: "p".into(), made: vec![(Part::ServerFaults, 2)], ..TrimmedRun::default() };
         assert_eq!(Objection::decode_with(&bytes), Ok((full(), None)));
         assert_eq!(Objection::decode_with(&full().encode_with(&course)), Ok((full(), Some(course))));
     }

@@ -1,4 +1,4 @@
-//! [`Trim`]: the random events that a shortened run leaves out. [`Course`]: the events that it did not leave out, and
+//! [`Trim`]: the random events that a shortened run leaves out. [`TrimmedRun`]: the events that it did not leave out, and
 //! its length.
 //!
 //! When a random test fails, most of what happened before has nothing to do with the failure. Each kind of random event
@@ -21,7 +21,7 @@
 //! | `x90` | nothing, but a run with more than 90 messages is given up, because the search wants a shorter one |
 //!
 //! The parts are joined by dots: `41~p.d.m7f3k.t`. Everything that is not named happens as the seed draws it. So `41~`
-//! is the same run as seed 41, except that it reports its [`Course`] if it fails.
+//! is the same run as seed 41, except that it reports its [`TrimmedRun`] if it fails.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -201,9 +201,9 @@ fn names(text: &str) -> Option<BTreeSet<Name>> {
     Some(names)
 }
 
-/// The course of a shortened run until it failed.
+/// What happened in a shortened run until it failed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Course {
+pub struct TrimmedRun {
     /// The trim of the run, as text.
     pub trim: String,
     /// How many messages were sent, including replies.
@@ -216,7 +216,7 @@ pub struct Course {
     pub made: Vec<(Part, Name)>,
 }
 
-impl Course {
+impl TrimmedRun {
     /// How many events of this kind happened.
     pub fn count(&self, part: Part) -> usize {
         self.made.iter().filter(|(its, _)| *its == part).count()

@@ -27,7 +27,7 @@ pub(super) struct Events {
     operations: Vec<Operation<Keyed<CasInput>, CasOutput>>,
     /// The keys of all operations; `None` if there is only one register without a key.
     keys: HashMap<Option<String>, Text>,
-    /// By process: the operation in progress, and its function.
+    /// For each client process, the index of its unfinished operation, and the name, such as `read`.
     open: HashMap<u64, (usize, String)>,
     /// The operations that did not take effect.
     failed: HashSet<usize>,

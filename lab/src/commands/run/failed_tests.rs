@@ -5,7 +5,7 @@ use crate::engine::workspace::{Selection, Test};
 use crate::outcome::cause::Cause;
 use crate::outcome::tally::{FirstFailure, Tally};
 use crate::terminal::text::{counted, one_line};
-use crate::tracking::step_order::Course;
+use crate::tracking::step_order::StepOrder;
 
 /// The maximum number of entries in the overview.
 const ENTRIES_MAX: usize = 6;
@@ -21,7 +21,7 @@ pub(super) struct FailedTest<'a> {
 pub(super) fn in_order<'a>(
     selection: &'a Selection,
     tallies: &'a [Tally],
-    course: Option<&Course>,
+    course: Option<&StepOrder>,
 ) -> Vec<FailedTest<'a>> {
     let mut failed = Vec::new();
     for (test, tally) in selection.tests.iter().zip(tallies) {

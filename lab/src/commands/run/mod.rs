@@ -31,7 +31,7 @@ use crate::system::signals::interrupts;
 use crate::terminal::progress_display::Board;
 use crate::terminal::text::folded;
 use crate::tracking::saved_results::{Progress, Sources};
-use crate::tracking::step_order::Course;
+use crate::tracking::step_order::StepOrder;
 use failures::Reports;
 
 /// Runs tests over many seeds, with progress and a summary
@@ -109,7 +109,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let has_failures = tallies.iter().any(|tally| tally.first.is_some());
     if has_failures && over != Over::Interrupted {
         // This command also works in a tree without steps.
-        let course = Course::read_with(workspace.root(), None, &Vec::from_iter(Lab::all())).ok();
+        let course = StepOrder::read_with(workspace.root(), None, &Vec::from_iter(Lab::all())).ok();
         let failed = failed_tests::in_order(&selection, &tallies, course.as_ref());
         let reports = Reports { selection: &selection, time, limits: &limits };
         // Slow failures are not simplified, because that needs many runs.

@@ -15,7 +15,7 @@ use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use crossbeam_channel::Receiver;
-use labrecord::{Course, Part};
+use labrecord::{Part, TrimmedRun};
 
 use crate::commands::env_vars;
 use crate::engine::recorded_run::{Recorded, Recording};
@@ -56,9 +56,10 @@ pub struct Args {
     time_max: Duration,
 }
 
-/// After `run` and `stress`, the number of symptoms whose first failure is simplified automatically, and the
-/// time for each.
-const BY_ITSELF: (usize, Duration) = (3, Duration::from_secs(5));
+/// How many failures `run` and `stress` simplify without being asked. Each has a different symptom.
+const AUTOMATIC_MAX: usize = 3;
+/// The time that they spend on each.
+const AUTOMATIC_TIME: Duration = Duration::from_secs(5);
 
 /// The neighbours of the simplest run get one part in this many of the time.
 const FOR_NEIGHBOURS: u32 = 6;
@@ -153,9 +154,9 @@ pub(crate) fn first_of_each_symptom<'a>(
 ) -> io::Result<()> {
     let mut seen = BTreeSet::new();
     let firsts = failures.into_iter().filter(|(.., symptom)| seen.insert(*symptom));
-    let for_neighbours = BY_ITSELF.1 / FOR_NEIGHBOURS;
-    let time = BY_ITSELF.1 - for_neighbours;
-    for (test, number, _) in firsts.take(BY_ITSELF.0) {
+    let for_neighbours = AUTOMATIC_TIME / FOR_NEIGHBOURS;
+    let time = AUTOMATIC_TIME - for_neighbours;
+    for (test, number, _) in firsts.take(AUTOMATIC_MAX) {
         let seed = Seed::from(number);
         let Ok(simplest) = simplify(selection, test, &seed, [time, Duration::MAX], interrupts)? else {
             continue;
@@ -179,7 +180,7 @@ pub(crate) fn in_one_line(
     seed: u64,
     interrupts: &Receiver<()>,
 ) -> io::Result<()> {
-    let found = simplify(selection, test, &seed.into(), [BY_ITSELF.1, Duration::MAX], interrupts)?;
+    let found = simplify(selection, test, &seed.into(), [AUTOMATIC_TIME, Duration::MAX], interrupts)?;
     let Some(simplest) = found.ok().filter(Simplest::is_simpler) else { return Ok(()) };
     let build = simplest.record(selection, test)?.build;
     let Simplest { first, best, .. } = simplest;
@@ -196,7 +197,7 @@ pub(crate) fn in_one_line(
 impl Simplest {
     /// Whether the run deserves a second report: it has fewer messages, or the same number with fewer faults.
     fn is_simpler(&self) -> bool {
-        let length = |course: &Course| (course.messages, course.disturbances());
+        let length = |course: &TrimmedRun| (course.messages, course.disturbances());
         length(&self.best.course) < length(&self.first.course)
     }
 
@@ -239,7 +240,7 @@ impl Simplest {
     /// Compares the simplest run with the first one, and tells how to replay it.
     fn describe(&self, test: &Test, recorded: &Recorded, neighbours: &Neighbours) -> String {
         let Simplest { first, best, runs, found, took, .. } = self;
-        let row = |what: &str, of: fn(&Course) -> u64| {
+        let row = |what: &str, of: fn(&TrimmedRun) -> u64| {
             format!("  {what:<28}{:>10}{:>10}\n", of(&first.course), of(&best.course))
         };
         let seed = Seed { number: best.seed, trim: Some(best.trim.clone()), build: recorded.build.clone() };

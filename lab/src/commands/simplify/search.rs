@@ -19,7 +19,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 use std::{io, iter};
 
-use labrecord::{Course, Name, Objection, Part, Trim};
+use labrecord::{Name, Objection, Part, Trim, TrimmedRun};
 
 use crate::engine::{Plan, Unit};
 use crate::outcome::run::{FinishedRun, RunResult};
@@ -48,7 +48,7 @@ pub(crate) struct FailingRun {
     pub(crate) seed: u64,
     pub(crate) trim: Trim,
     pub(crate) objection: Objection,
-    pub(crate) course: Course,
+    pub(crate) course: TrimmedRun,
 }
 
 impl FailingRun {
@@ -61,7 +61,7 @@ impl FailingRun {
 
     /// The effort to read the run, in messages.
     fn size(&self) -> u64 {
-        let Course { messages, preemptions, .. } = &self.course;
+        let TrimmedRun { messages, preemptions, .. } = &self.course;
         messages + MESSAGES_EACH * (preemptions + self.course.disturbances() as u64)
     }
 
@@ -409,8 +409,8 @@ impl Plan for Search {
 }
 
 /// `the simplest has 21 messages, 1 of them lost, copied or late, no crash or cut`.
-fn in_short(course: &Course) -> String {
-    let Course { messages, preemptions, .. } = course;
+fn in_short(course: &TrimmedRun) -> String {
+    let TrimmedRun { messages, preemptions, .. } = course;
     let (message_faults, server_faults) =
         (course.count(Part::MessageFaults), course.count(Part::ServerFaults));
     format!(
@@ -435,11 +435,11 @@ mod tests {
                 let messages = becomes(seed, &made);
                 let is_short = |messages: &u64| trim.messages_max.is_none_or(|max| *messages <= max);
                 let messages = messages.filter(is_short);
-                let course = messages.map(|messages| Course {
+                let course = messages.map(|messages| TrimmedRun {
                     trim: trim.to_string(),
                     messages,
                     made: made.into_iter().map(|name| (Part::MessageFaults, name)).collect(),
-                    ..Course::default()
+                    ..TrimmedRun::default()
                 });
                 let became = if course.is_some() { RunResult::Failed } else { RunResult::Passed };
                 let objection =
@@ -481,7 +481,7 @@ mod tests {
     #[test]
     fn a_short_run_is_not_simplified() {
         let found = |messages, made| {
-            let course = Course { messages, made, ..Course::default() };
+            let course = TrimmedRun { messages, made, ..TrimmedRun::default() };
             FailingRun {
                 seed: 1,
                 trim: Trim::default(),
@@ -501,7 +501,7 @@ mod tests {
                 place: place.map(str::to_owned),
                 ..Objection::new("it is wrong")
             };
-            let course = Course { rounds: 20, ..Course::default() };
+            let course = TrimmedRun { rounds: 20, ..TrimmedRun::default() };
             levels(&FailingRun { seed: 1, trim: Trim::default(), objection, course })
         };
         let has_crashes = |trim: &Trim| !trim.kept.contains_key(&Part::ServerFaults);

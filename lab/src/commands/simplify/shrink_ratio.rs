@@ -4,7 +4,7 @@ use std::io;
 use std::time::Duration;
 
 use crossbeam_channel::never;
-use labrecord::{Course, Part, Trim};
+use labrecord::{Part, Trim, TrimmedRun};
 use serde::Serialize;
 
 use super::{Simplest, engine, simplify};
@@ -43,7 +43,7 @@ pub fn gain(suite: &Suite, test: &str, seed: u64, cpu_max: Duration) -> io::Resu
     let test = &selection.tests[0];
     let found = simplify(&selection, test, &seed.into(), [PATIENCE * cpu_max, cpu_max], &never())?;
     Ok(found.ok().map(|Simplest { first, best, runs, cpu, found_cpu, .. }| {
-        let size = |course: &Course| {
+        let size = |course: &TrimmedRun| {
             let count = |part| course.count(part) as u64;
             [course.messages, count(Part::MessageFaults), count(Part::ServerFaults), course.preemptions]
         };

@@ -7,7 +7,7 @@
 
 use std::io;
 
-use labrecord::{Course, Trim};
+use labrecord::{Trim, TrimmedRun};
 
 use super::search::FailingRun;
 use crate::engine::{Plan, Unit};
@@ -120,7 +120,8 @@ impl Plan for Neighbours {
         }
         // A neighbour may restore an event that would only come after the failure. Such a run is the same as
         // the simplest one.
-        let same = |course: Course| Course { trim: self.of.course.trim.clone(), ..course } == self.of.course;
+        let same =
+            |course: TrimmedRun| TrimmedRun { trim: self.of.course.trim.clone(), ..course } == self.of.course;
         if !course.is_some_and(same) {
             self.near.count(fails);
         }
@@ -149,7 +150,7 @@ mod tests {
             seed: 1,
             trim: Trim::default(),
             objection: Objection::new("server 2 voted twice"),
-            course: Course::default(),
+            course: TrimmedRun::default(),
         };
         let mut neighbours = Neighbours::new(0, found);
         assert_eq!(neighbours.describe() + &neighbours.proof("a_2A"), "");

@@ -13,7 +13,7 @@ use crate::outcome::tally::FirstFailure;
 use crate::outcome::verdict::FailedSeed;
 use crate::system::files::read_text;
 use crate::tracking::saved_results::{Progress, Sources, State};
-use crate::tracking::step_order::{At, Course, Done};
+use crate::tracking::step_order::{At, Done, StepOrder};
 use crossbeam_channel::Sender;
 use crossterm::event::{KeyCode, KeyEvent, KeyEventKind, KeyModifiers};
 
@@ -21,7 +21,7 @@ use super::job::{FailedTest, Job, News};
 use super::snapshot::Snapshot;
 
 pub(crate) struct App {
-    pub(crate) course: Arc<Course>,
+    pub(crate) course: Arc<StepOrder>,
     pub(crate) language: Language,
     sources: Sources,
     snapshot: Arc<Snapshot>,
@@ -73,7 +73,7 @@ pub(crate) enum Action {
 }
 
 impl App {
-    pub(crate) fn new(course: Arc<Course>, language: Language) -> io::Result<App> {
+    pub(crate) fn new(course: Arc<StepOrder>, language: Language) -> io::Result<App> {
         Ok(App {
             sources: Sources::read(&course.root),
             snapshot: Arc::new(Snapshot::read(&course.root)),
@@ -473,7 +473,7 @@ mod tests {
                 &format!("title = {{ en = 'x', zh = 'x' }}\n{step}{check}"),
             );
         }
-        let course = Arc::new(Course::read(place.path(), None).unwrap());
+        let course = Arc::new(StepOrder::read(place.path(), None).unwrap());
         (place, App::new(course, Language::English).unwrap())
     }
 

@@ -23,7 +23,7 @@ use crate::outcome::run::{FinishedRun, RunResult};
 use crate::outcome::tally::{FirstFailure, Tally};
 use crate::system::signals::is_closed;
 use crate::tracking::saved_results::{Progress, Sources, State};
-use crate::tracking::step_order::Course;
+use crate::tracking::step_order::StepOrder;
 use crossbeam_channel::{Receiver, Sender, bounded};
 
 use super::compile::{NotBuilt, build};
@@ -75,7 +75,7 @@ impl Job {
     /// Starts a job. With `all`, the earlier steps get as many seeds as the current one. `send` receives all
     /// events. The last one is [`News::Done`], unless the job is stopped.
     pub(crate) fn start(
-        course: Arc<Course>,
+        course: Arc<StepOrder>,
         all: bool,
         send: impl Fn(News) + Send + 'static,
     ) -> io::Result<Job> {
@@ -117,7 +117,7 @@ impl Job {
 }
 
 struct Work {
-    course: Arc<Course>,
+    course: Arc<StepOrder>,
     /// Read just before the build, so they may be slightly older than the built sources.
     sources: Sources,
     /// Makes the grader's checks while the first suite is built.

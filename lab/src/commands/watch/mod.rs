@@ -36,7 +36,7 @@ use crate::engine::workspace::Workspace;
 use crate::system::exit;
 use crate::system::files::write_whole;
 use crate::system::signals::{interrupts, is_closed};
-use crate::tracking::step_order::Course;
+use crate::tracking::step_order::StepOrder;
 use app::{Action, App};
 use changes::Changes;
 use job::News;
@@ -71,7 +71,7 @@ pub struct Args {
 pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     env_vars::look(env_vars::Command::Watch)?;
     let workspace = Workspace::find()?;
-    let course = Arc::new(Course::read(workspace.root(), args.lab)?);
+    let course = Arc::new(StepOrder::read(workspace.root(), args.lab)?);
     let app = App::new(course, Language::of_user())?;
     if args.once || !io::stdout().is_terminal() || !io::stdin().is_terminal() {
         return in_lines(app, args.once);

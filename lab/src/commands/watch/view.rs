@@ -236,12 +236,12 @@ mod tests {
     use crate::outcome::run::FinishedRun;
 
     use super::*;
-    use crate::tracking::step_order::Course;
+    use crate::tracking::step_order::StepOrder;
 
     #[test]
     fn a_failure_is_shown_with_the_task_if_there_is_room() {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-        let mut app = App::new(Arc::new(Course::read(&root, None).unwrap()), Language::English).unwrap();
+        let mut app = App::new(Arc::new(StepOrder::read(&root, None).unwrap()), Language::English).unwrap();
         let step = app.course.step(app.shown());
         let (test, task) = (step.tests[0].clone(), step.words(Language::English).task.clone());
         let first = FirstFailure::of(7, FinishedRun::unknown("it hangs"));

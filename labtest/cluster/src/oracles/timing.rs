@@ -230,8 +230,8 @@ impl Timing {
         for (one, server) in self.servers.iter_mut().enumerate() {
             server.group = group(one);
             for (other, calls) in server.calls.iter_mut().enumerate() {
-                // This also restarts the time for a connection that was open before. Such events are rare, and each
-                // costs at most a second of watching.
+                // A connection that was already open counts as new too. The oracle may then overlook a second
+                // of silence on it, which is acceptable because the network changes rarely.
                 if server.group.is_some() && server.group == group(other) {
                     calls.open_since = at;
                 }

@@ -1,6 +1,6 @@
 //! [`TrimState`]: the state of a shortened run.
 
-use labrecord::{Course, Name, Part, Trim};
+use labrecord::{Name, Part, Trim, TrimmedRun};
 use parking_lot::Mutex;
 
 /// How many decisions are recorded. A longer run is not worth taking apart.
@@ -15,7 +15,7 @@ pub(crate) struct TrimState {
 
 #[derive(Default)]
 pub(super) struct Counters {
-    pub(super) course: Course,
+    pub(super) course: TrimmedRun,
     /// The number of server faults that the test has requested. Each fault is named by its number.
     pub(super) server_faults: Name,
     pub(super) waits: Name,
@@ -24,7 +24,7 @@ pub(super) struct Counters {
 
 impl TrimState {
     pub(super) fn new(trim: Trim) -> TrimState {
-        let course = Course { trim: trim.to_string(), ..Course::default() };
+        let course = TrimmedRun { trim: trim.to_string(), ..TrimmedRun::default() };
         TrimState { trim, progress: Mutex::new(Counters { course, ..Counters::default() }) }
     }
 

@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use labrecord::{Course, Part, Trim, name_of};
+use labrecord::{Part, Trim, TrimmedRun, name_of};
 use labrpc::{MessageFault, Network};
 use labsim::Preemption;
 
@@ -135,12 +135,12 @@ impl Run {
 
     /// The course of the run. `preemptions` is the number of all preemptions, and `named` are those that have names.
     /// Call it when the run is over.
-    pub fn course(&self, preemptions: u64, named: &[Preemption]) -> Option<Course> {
+    pub fn course(&self, preemptions: u64, named: &[Preemption]) -> Option<TrimmedRun> {
         let mut course = self.shared.trimmed.get()?.progress.try_lock()?.course.clone();
         if named.len() <= PREEMPTED_MAX {
             course.made.extend(named.iter().map(|it| (Part::Preemptions, it.name)));
         }
-        Some(Course { preemptions, ..course })
+        Some(TrimmedRun { preemptions, ..course })
     }
 }
 

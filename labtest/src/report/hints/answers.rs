@@ -34,7 +34,7 @@ pub(super) fn wrong_server(case: &Case<'_>) -> Option<String> {
 fn alone(read: &Operation<'_>, history: &History<'_>) -> Option<String> {
     let reply = read.answer().filter(|_| read.is_read())?;
     let server = reply.server;
-    let fresh = Course::of(read, reply, history)?.fresh;
+    let fresh = Handling::of(read, reply, history)?.fresh;
     (!fresh.iter().any(|other| history.are_peers(server, *other))).then(|| {
         format!(
             "server {server} answered {read} before any other server of its group had answered it: a server may answer a read only after \
@@ -44,7 +44,7 @@ fn alone(read: &Operation<'_>, history: &History<'_>) -> Option<String> {
 }
 
 /// The events at a server between the arrival of a request and its answer.
-struct Course {
+struct Handling {
     was: Standing,
     is: Standing,
     /// The state of all servers when this one answered.
@@ -57,14 +57,14 @@ struct Course {
     stale: BTreeSet<usize>,
 }
 
-impl Course {
+impl Handling {
     /// How many other servers make a majority with this one.
     fn needed(&self) -> usize {
         self.picture.servers.len() / 2
     }
 
     /// Returns `None` if the events do not show it.
-    fn of(op: &Operation<'_>, reply: &Request, history: &History<'_>) -> Option<Course> {
+    fn of(op: &Operation<'_>, reply: &Request, history: &History<'_>) -> Option<Handling> {
         let (server, arrivals) = (reply.server, op.arrivals());
         // Start at the first arrival: the server may have begun with an earlier copy of the request, and answered a
         // later one.
@@ -108,7 +108,7 @@ impl Course {
             }
         }
         let is = picture.servers.get(server)?.is;
-        Some(Course { was: was?, is, picture, has_asked: !sent.is_empty(), met_leader, fresh, stale })
+        Some(Handling { was: was?, is, picture, has_asked: !sent.is_empty(), met_leader, fresh, stale })
     }
 }
 
@@ -117,8 +117,8 @@ fn of_answer(op: &Operation<'_>, history: &History<'_>) -> Option<String> {
     let returned = op.returned?.number;
     let last = op.requests.iter().rfind(|request| request.sent.number < returned)?;
     let Some(reply) = op.answer() else { return Some(unanswered(op)) };
-    let course = Course::of(op, reply, history)?;
-    let (server, Course { was, is, .. }) = (reply.server, &course);
+    let handling = Handling::of(op, reply, history)?;
+    let (server, Handling { was, is, .. }) = (reply.server, &handling);
     let leads = is.role == Role::Leader;
     if was.role == Role::Leader && !(leads && was.term == is.term) {
         return Some(format!(
@@ -133,7 +133,7 @@ fn of_answer(op: &Operation<'_>, history: &History<'_>) -> Option<String> {
         return Some(unanswered(op));
     }
     // Any server may know that a write was executed, so it may answer once a leader has received the write.
-    if !leads && (!course.met_leader || op.result == Some("")) {
+    if !leads && (!handling.met_leader || op.result == Some("")) {
         let must = match op.is_read() {
             true => "Only a leader may answer reads, and the clerk must ask until one does.".to_owned(),
             false => {
@@ -148,12 +148,14 @@ fn of_answer(op: &Operation<'_>, history: &History<'_>) -> Option<String> {
         ));
     }
     if op.is_read() {
-        return leads.then(|| unconfirmed(server, &course)).flatten();
+        return leads.then(|| unconfirmed(server, &handling)).flatten();
     }
     // Another leader may have executed an earlier copy long ago.
     let arrivals = op.arrivals();
     let is_new = match leads {
-        true => course.fresh.len() < course.needed() && arrivals.iter().all(|(it, _)| it.server == server),
+        true => {
+            handling.fresh.len() < handling.needed() && arrivals.iter().all(|(it, _)| it.server == server)
+        }
         false => arrivals.len() == 1,
     };
     is_new.then(|| {
@@ -165,9 +167,9 @@ fn of_answer(op: &Operation<'_>, history: &History<'_>) -> Option<String> {
 }
 
 /// Explains why a leader could not know that its answer to a read was current.
-fn unconfirmed(server: usize, course: &Course) -> Option<String> {
-    let Course { is: Standing { term, .. }, picture, fresh, stale, .. } = course;
-    let needed = course.needed();
+fn unconfirmed(server: usize, handling: &Handling) -> Option<String> {
+    let Handling { is: Standing { term, .. }, picture, fresh, stale, .. } = handling;
+    let needed = handling.needed();
     if fresh.len() >= needed {
         return (picture.of_majority(server).1 != *term).then(|| {
             format!(
@@ -178,7 +180,7 @@ fn unconfirmed(server: usize, course: &Course) -> Option<String> {
     }
     let did = if fresh.union(stale).count() >= needed {
         "after replies to messages that it had sent before the request".to_owned()
-    } else if course.has_asked {
+    } else if handling.has_asked {
         format!("with {} of {needed} required replies", fresh.len())
     } else {
         "without asking any other server".to_owned()

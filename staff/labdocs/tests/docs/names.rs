@@ -167,7 +167,7 @@ fn quoted_failures_occur_in_the_harness() {
     let quoted = |row: &Vec<String>| row[0].strip_prefix('`')?.strip_suffix('`').map(str::to_owned);
     let failures: Vec<String> = page.rows.iter().filter_map(quoted).collect();
     assert!(failures.len() > 5, "{failures:?}");
-    // Split at numbers and omissions, which differ from failure to failure.
+    // The sources contain only the fixed parts of a message: those between its numbers and `...`.
     let parts = failures
         .iter()
         .flat_map(|failure| failure.split("..."))
