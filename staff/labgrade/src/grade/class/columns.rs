@@ -59,7 +59,7 @@ fn quoted<'a>(headers: impl Iterator<Item = &'a String>) -> String {
 
 /// The assignment's title in a header, without the ` (78)` of Canvas or the ` [Total Pts: 3 Score] |99` of
 /// Blackboard.
-fn title(header: &str) -> &str {
+pub(super) fn title(header: &str) -> &str {
     let is_number = |text: &str| !text.is_empty() && text.bytes().all(|it| it.is_ascii_digit());
     let header = header.trim();
     let canvas = header.strip_suffix(')').and_then(|rest| rest.rsplit_once(" ("));
@@ -72,7 +72,7 @@ fn title(header: &str) -> &str {
 }
 
 /// The words and numbers of a title, so that `Lab2B` equals `lab 2b`, but `Lab 2.1` is not `Lab 21`.
-fn terms(title: &str) -> Vec<String> {
+pub(super) fn terms(title: &str) -> Vec<String> {
     let letters: Vec<char> = title.chars().collect();
     let kind = |c: &char| (c.is_ascii_digit(), c.is_whitespace() || c.is_ascii_punctuation());
     let terms = letters.chunk_by(|a, b| kind(a) == kind(b)).map(|term| plain(&String::from_iter(term)));

@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use chrono::TimeDelta;
 use regex_lite::Regex;
 
-use super::columns::mentions;
+use super::columns::{EXTENSION_WORDS, terms, title};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub(super) enum Unit {
@@ -15,32 +15,29 @@ pub(super) enum Unit {
     Weeks,
 }
 
-/// The words for each unit. Days are the default, so other languages' words for them only confirm it.
+/// The words for each unit. Days come first, because they are the unit of a title that names none.
 const UNITS: [(Unit, &str); 4] = [
+    (Unit::Days, "d day days tage tagen jours dias giorni dagen dagar dni дни днеи 天"),
     (Unit::Minutes, "min mins minute minutes"),
     (Unit::Hours, "h hr hrs hour hours"),
-    (Unit::Days, "d day days tage tagen jours dias giorni dagen dagar dni дни днеи 天"),
     (Unit::Weeks, "wk wks week weeks"),
 ];
-/// Words which show that a title may not mean calendar days.
-const OTHER_UNITS: &str = "business working work school weekdays workdays seconds secs month months percent \
-     points std stunde stunden minuten woche wochen werktage arbeitstage heure heures semaine semaines \
-     hora horas minutos semana semanas habiles ore minuti settimane uur uren weken timmar godziny часы часов \
-     часах недели ouvres 小时 分钟 周 工作日 時間 시간";
+/// Words in a title that do not change its unit, besides those for an extension.
+const NEUTRAL_WORDS: &str = "ext extra slip grace late deadline due date until time length number calendar \
+     granted approved allowed used in of for by 数";
 
 impl Unit {
-    /// The unit of the bare numbers in a column. `None` if its title seems to name one that we cannot read.
-    pub(super) fn of_title(title: &str) -> Option<Unit> {
-        let named: Vec<_> = UNITS.iter().filter(|(_, words)| mentions(title, words)).collect();
-        // This is where a title has its unit: `Extension (tuntia)`, `Extension in fortnights`.
-        let remark = title.split_once(['(', '[', '（', '/']).or(title.split_once(" in "));
-        let may_be_unit = |text: &str| text.contains(char::is_alphabetic) && !mentions(text, "lab labs");
-        match named[..] {
-            _ if mentions(title, OTHER_UNITS) || title.contains('%') => None,
-            [(unit, _)] => Some(*unit),
-            [] if !remark.is_some_and(|(_, text)| may_be_unit(text)) => Some(Unit::Days),
-            _ => None,
-        }
+    /// The unit of the bare numbers in a column. `None` unless we understand the whole title, because any
+    /// other word or number may change the unit: `Extension tuntia`, `half days`, `12 h blocks`.
+    pub(super) fn of_title(header: &str) -> Option<Unit> {
+        let words = terms(title(header)).join(" ") + " ";
+        let fits = |(_, of_unit): &&(Unit, &str)| {
+            let known = [of_unit, EXTENSION_WORDS, NEUTRAL_WORDS].join(" ").replace(' ', "|");
+            // Words need no space between them, as in `ExtraHours`.
+            let pattern = format!(r"^(?:{known}|lab \d+ (?:[a-e] )?| )*$");
+            Regex::new(&pattern).expect("a pattern of constant words").is_match(&words)
+        };
+        UNITS.iter().find(fits).filter(|_| !header.contains('%')).map(|(unit, _)| *unit)
     }
 
     fn minutes(self) -> f64 {
@@ -66,7 +63,7 @@ pub(super) fn length(cell: &str, of_column: Option<Unit>) -> Option<TimeDelta> {
         word => UNITS.iter().find(|(_, words)| words.split(' ').any(|known| known == word))?.0,
     };
     // Minutes are whole, so that `1,440` is not read as 1.44. Elsewhere, four digits are a year or an ID.
-    let is_plausible = if unit == Unit::Minutes { number.fract() == 0.0 } else { number < 1000.0 };
+    let is_plausible = if unit == Unit::Minutes { !parts[1].contains(['.', ',']) } else { number < 1000.0 };
     is_plausible.then(|| TimeDelta::minutes((number * unit.minutes()).round() as i64))
 }
 
@@ -83,6 +80,9 @@ mod tests {
             (Some(Unit::Minutes), "Extension (min)"),
             (None, "Extension (Stunden)|Extrastunden|Extension (tuntia)|Extension in fortnights|延期小时数"),
             (None, "Extension (working days)|Days or hours|Extension %"),
+            (None, "Extension tuntia|Extension, sec|Extension (s)|Extension (lab 2, godz.)|Lisätunnit"),
+            (None, "Extension (half days)|Extension (12 h)"),
+            (Some(Unit::Days), "Late days used (78)|Lab 2B extension|延期天数|Extended until"),
         ] {
             titles.split('|').for_each(|title| assert_eq!(Unit::of_title(title), unit, "{title}"));
         }
@@ -92,6 +92,6 @@ mod tests {
     fn a_cell_may_have_its_own_unit() {
         let hours = |cell| length(cell, None).map(|length| length.num_hours());
         assert_eq!(["0", "24\u{a0}h", "1440 min", "1 Week"].map(hours), [0, 24, 24, 168].map(Some));
-        assert_eq!(["24", "2 working days", "1,440 min", "3 Dec"].map(hours), [None; 4]);
+        assert_eq!(["24", "2 working days", "1,440 min", "3,000 min", "3 Dec"].map(hours), [None; 5]);
     }
 }

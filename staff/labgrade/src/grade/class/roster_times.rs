@@ -59,7 +59,7 @@ impl Reader<'_> {
         };
         if let Some((student, cell)) = others.iter().find(is_unknown) {
             let why = if unit.is_none() && length(cell, Some(Unit::Hours)).is_some() {
-                "has no unit, and the grader cannot read the one in the title: add --extension-unit with \
+                "has no unit, and the grader cannot tell it from the title: add --extension-unit with \
                  minutes, hours, days or weeks, or write each length as in 36 h"
             } else {
                 "is no extension: write a length such as 2 days or 36 h, or a date such as 2026-12-29"
