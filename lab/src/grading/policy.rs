@@ -229,8 +229,7 @@ impl Policy {
 
     /// The course that the policy names. Without one, the first course that has all its labs, or else the default.
     pub fn syllabus(&self) -> Syllabus {
-        let has_all = |syllabus: &Syllabus| self.labs.iter().all(|lab| syllabus.has(lab.package()));
-        self.course.or_else(|| Syllabus::all().find(has_all)).unwrap_or(Syllabus::DEFAULT)
+        self.course.unwrap_or_else(|| our_names::course_with(&self.labs))
     }
 
     /// Reads and checks a policy and the files that it names. Each error names the file.
@@ -253,7 +252,8 @@ impl Policy {
     pub(crate) fn read_for_tree(path: &Path, root: &Path) -> io::Result<Policy> {
         let mut policy = Policy::read_without_hidden_tests(path, names_of_staff(root)?)?;
         policy.check_names(root).map_err(|why| {
-            naming(path)(io::Error::other(format!("{why}. If the test is new, run `cargo lab update`")))
+            let remedy = "If the test is new, run `cargo lab update`; if it is hidden, ask for a new policy";
+            naming(path)(io::Error::other(format!("{why}. {remedy}")))
         })?;
         let packages: BTreeSet<_> = policy.labs.iter().map(|lab| lab.package()).collect();
         let tests = Vec::from_iter(packages.into_iter().flat_map(|package| test_names::tests(root, package)));
@@ -655,6 +655,18 @@ mod tests {
         let of_staff = Names::new(policy.syllabus(), &[("pa2".into(), policy.labs)]).ok();
         assert_eq!(labs(&Policy::parse("labs = ['3A', 'pa2']", of_staff).unwrap()), "2A 2B");
         assert_eq!(labs(&Policy::parse("labs = ['3A', 'KV2']", None).unwrap()), "3A KV2");
+    }
+
+    /// Regression test: half of these points went to a lab that was not graded, and `TestSnapshot4C` was
+    /// dropped in silence.
+    #[test]
+    fn mits_names_mean_tests_of_the_graded_labs() {
+        let parse = |text: &str| Policy::parse(text, None);
+        let policy = parse("course = 2026\nlabs = [1, '4B']\ntest.TestBasic.points = 10").unwrap();
+        assert_eq!(policy.points_of("basic_KV4"), 10.0);
+        assert_eq!(parse("labs = ['MR1']\nonly = ['TestWc']").unwrap().only, ["word_count_MR1"]);
+        let error = parse("labs = ['4C']\nonly = ['TestSnapshot4C']").unwrap_err();
+        assert!(error.contains("is snapshot_RSM4 here, whose lab is not in `labs`"), "{error}");
     }
 
     #[test]

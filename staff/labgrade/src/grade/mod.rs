@@ -66,7 +66,6 @@ mod table;
 pub(crate) mod text;
 pub(crate) mod unpack;
 
-use std::collections::BTreeSet;
 use std::env;
 use std::fs;
 use std::io;
@@ -76,7 +75,6 @@ use std::time::Duration;
 
 use formats::Format;
 use lab::course::staff_file;
-use lab::course::test_names;
 use lab::grading::policy::names_of_staff;
 use policy::Policy;
 use policy_check::Checked;
@@ -84,11 +82,10 @@ use results::{Results, State, Status, number};
 use session::{Session, Watch};
 use unpack::SubmissionSource;
 
-use crate::labs::{Lab, Package};
+use crate::labs::Lab;
 use crate::progress::ProgressLine;
 use crate::signals;
 use crate::tree::Scratch;
-use crate::workspace::short_name;
 
 /// The exit code if some tests were not judged.
 const INCOMPLETE: u8 = 3;
@@ -308,23 +305,16 @@ pub(crate) fn run_policy(args: &PolicyArgs) -> io::Result<ExitCode> {
 fn for_students(file: &Path, course: Option<&Path>) -> io::Result<Policy> {
     let course = course.map_or_else(|| course::around(&env::current_dir()?), |course| Ok(course.to_owned()));
     let policy = Policy::read_with(file, course.as_deref().map_or(Ok(None), names_of_staff)?)?;
-    let tests_in = |root: &Path| -> BTreeSet<String> {
-        let names = Package::all().flat_map(|package| test_names::tests(root, package));
-        names.map(|name| short_name(&name).to_owned()).collect()
-    };
-    let mut hidden = policy.hidden.as_deref().map(tests_in).unwrap_or_default();
+    let hidden = policy.named_hidden_tests(course.as_deref().ok());
     let refused = |why| text::naming(file, io::Error::other(why));
     match course {
         _ if policy.named_tests().is_empty() => {}
         Ok(course) => {
             see(&course)?;
             policy.check_names(&course).map_err(refused)?;
-            for tree in staff_file::folder(&course).into_iter().chain([course]) {
-                hidden = &hidden - &tests_in(&tree);
-            }
         }
         // The hidden files may repeat tests of the course. Only the course can tell which.
-        Err(error) if policy.named_tests().iter().any(|test| hidden.contains(*test)) => return Err(error),
+        Err(error) if !hidden.is_empty() => return Err(error),
         Err(error) => eprintln!("warning: the names of the tests were not checked: {error}"),
     }
     policy.for_students(|test| hidden.contains(test)).map_err(refused)
