@@ -7,7 +7,7 @@ use tempfile::TempDir;
 
 use super::embedded;
 use crate::sources;
-use crate::starter::{Files, Release};
+use crate::starter::{Files, Release, listed};
 use crate::system::files::naming;
 use crate::system::git::{commit_all, git};
 
@@ -26,7 +26,7 @@ pub(crate) fn fetch(source: &str) -> io::Result<Files> {
 }
 
 /// Commits a package to the repository at `address`, and pushes it. Returns false if it was there already.
-/// Returns an error if the repository holds anything but an earlier release.
+/// Returns an error if the repository holds anything but an earlier release, or a lab that the package lacks.
 pub fn publish(package: &Files, address: &str, message: &str) -> io::Result<bool> {
     let place = clone(address)?;
     let root = place.path();
@@ -38,6 +38,16 @@ pub fn publish(package: &Files, address: &str, message: &str) -> io::Result<bool
         return Err(io::Error::other(
             "it has commits that are no release, and students could read them: use a new, empty repository",
         ));
+    }
+    let labs =
+        |files| Release::of(files).map(|it| it.map_or_else(Vec::new, |it| it.labs)).map_err(io::Error::other);
+    let kept = labs(package)?;
+    let lost = listed(labs(&before)?.into_iter().filter(|lab| !kept.contains(lab)));
+    if !lost.is_empty() {
+        return Err(io::Error::other(format!(
+            "it has {lost} already, perhaps from a colleague's clone: raise `released`. To take a lab back, \
+             replace the repository by an empty one, because students can read its history"
+        )));
     }
     git(root, &["rm", "-r", "--quiet", "--ignore-unmatch", "."])?;
     embedded::write(package, root)?;

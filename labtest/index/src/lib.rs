@@ -172,20 +172,24 @@ impl Sources {
 }
 
 impl File {
-    /// The functions that are marked `#[test]` or end in a lab, and such names alone on a line, as in the list
-    /// of scenarios.
     fn tests(&self) -> impl Iterator<Item = &str> {
-        let mut is_marked = false;
-        let lines = self.text.lines().map(str::trim).filter(|line| !line.starts_with("//"));
-        lines.filter_map(move |line| {
-            is_marked |= line.contains("#[test]");
-            let function = line.split_once("fn ").and_then(|(_, rest)| rest.split_once('('));
-            let is_test = function.is_some() && std::mem::take(&mut is_marked);
-            let name = function.map_or(line, |(name, _)| name);
-            let is_name = name.chars().all(|c| c.is_alphanumeric() || c == '_');
-            (is_name && (is_test || lab_of(name).is_some())).then_some(name)
-        })
+        tests_in(&self.text)
     }
+}
+
+/// The functions that are marked `#[test]` or end in a lab, and such names alone on a line, as in the list
+/// of scenarios.
+pub fn tests_in(text: &str) -> impl Iterator<Item = &str> {
+    let mut is_marked = false;
+    let lines = text.lines().map(str::trim).filter(|line| !line.starts_with("//"));
+    lines.filter_map(move |line| {
+        is_marked |= line.contains("#[test]");
+        let function = line.split_once("fn ").and_then(|(_, rest)| rest.split_once('('));
+        let is_test = function.is_some() && std::mem::take(&mut is_marked);
+        let name = function.map_or(line, |(name, _)| name);
+        let is_name = name.chars().all(|c| c.is_alphanumeric() || c == '_');
+        (is_name && (is_test || lab_of(name).is_some())).then_some(name)
+    })
 }
 
 /// The last part of a filter, without its modules.

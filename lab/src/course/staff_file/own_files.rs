@@ -1,9 +1,9 @@
 //! Lays the staff's own tests and pages over the files of their clone.
 
-use crate::course::labs::Package;
-use crate::starter::Files;
+use crate::course::labs::{Lab, Package};
 use crate::starter::allow_list::{HANDOUT, is_in};
 use crate::starter::student_files::{embedded_files, is_student_file};
+use crate::starter::{Files, listed};
 
 /// Adds the files of `folder`, which has the layout of a student's tree.
 pub(super) fn lay_over(files: &mut Files, folder: &str, own: Files) -> Result<(), String> {
@@ -21,9 +21,28 @@ pub(super) fn lay_over(files: &mut Files, folder: &str, own: Files) -> Result<()
                  README.md, docs, and the tests, steps and src of a lab, as in raft/tests/ours.rs"
             )
         })?;
-        files.insert(place, contents.clone());
+        let replaced = files.insert(place, contents.clone()).unwrap_or_default();
+        check_new_tests(name, contents, &replaced)
+            .map_err(|why| format!("`files`: {folder}/{name}: {why}"))?;
     }
     Package::all().try_for_each(|package| declare_modules(files, package, &own))
+}
+
+/// Returns an error if a file adds a test that belongs to no lab of its crate.
+fn check_new_tests(name: &str, contents: &[u8], replaced: &[u8]) -> Result<(), String> {
+    let is_of = |lab: &Lab| is_in(name, &format!("{}/tests", lab.package().directory()));
+    let labs = Vec::from_iter(Lab::all().filter(is_of));
+    if labs.is_empty() || !name.ends_with(".rs") {
+        return Ok(());
+    }
+    let [new, old] = [contents, replaced].map(String::from_utf8_lossy);
+    let mut added = labindex::tests_in(&new).filter(|test| labindex::tests_in(&old).all(|it| it != *test));
+    match added.find(|test| !labs.iter().any(|lab| lab.has(test))) {
+        Some(test) => {
+            Err(format!("{test} would not be graded: end its name in _ and one of {}", listed(labs)))
+        }
+        None => Ok(()),
+    }
 }
 
 fn is_handed_out(name: &str) -> bool {

@@ -78,6 +78,19 @@ fn own_files_take_their_places_or_are_refused() {
     }
 }
 
+/// Regression test: with MIT's name for its lab, a test was handed out but never graded.
+#[test]
+fn an_own_test_must_end_in_a_lab_of_its_crate() {
+    let with = |test: &str| -> Files {
+        [("raft/tests/a.rs".into(), format!("#[test]\nfn {test}() {{}}").as_bytes().into())].into()
+    };
+    let laid = |test| own_files::lay_over(&mut with("of_the_course"), "ours", with(test));
+    assert_eq!(["ours_2B", "of_the_course"].map(laid), [Ok(()), Ok(())]);
+    for test in ["ours_3B", "ours_pa3", "ours"] {
+        assert!(laid(test).unwrap_err().contains("one of 2A, 2B"), "{test}");
+    }
+}
+
 #[test]
 fn no_path_leaves_the_folder() {
     let place = tempfile::tempdir().unwrap();

@@ -74,6 +74,9 @@ fn an_update_brings_what_the_staff_have_released_and_no_more() {
     assert_says(&lab(&tree, 0, "update --yes"), &["New labs: KV2."]);
     assert_says(&file(&tree, "labs-2026/kvsingle/tests/suite.rs"), &["mod ours;"]);
     assert_says(&file(&tree, "labs-2026/kvsingle/src/clerk.rs"), &["todo!"]);
+    // A colleague's clone still has the first week's file.
+    put(&clone, "course.toml", &choices);
+    assert_says(&lab(&clone, 2, "handout --release"), &["it has KV2 already"]);
 
     assert_says(&lab(&tree, 2, "update --yes --from ../first"), &["has KV2, which that release lacks"]);
     put(place.path(), "first/handout/release.toml", "course = 2026\nlabs = ['9Z']");
