@@ -222,7 +222,9 @@ check_aarch64: ## labsim and lab 2A on aarch64, emulated: as root on Debian, 2 G
 
 fix: ## formats the code, and applies clippy's suggestions
 	$(CARGO) fmt --all
-	rustfmt --edition 2024 $(shell git ls-files 'staff/handout/*/src/lib.rs')
+	@# Through standard input, because rustfmt would look here for the modules that the solution shares.
+	for file in $$(find staff/handout -path '*/src/*.rs'); do \
+	    text=$$(rustfmt --edition 2024 <$$file) && printf '%s\n' "$$text" >$$file || exit; done
 	$(CARGO) clippy --workspace --all-targets --fix --allow-dirty --allow-staged
 
 bench: ## figures as JSON lines: RPCs, commits and operations per second, encoding

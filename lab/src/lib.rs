@@ -28,7 +28,7 @@
 //! | [`grading`] | the policy, the checks of a submission and the score: the same code at home and in the grader |
 //! | [`engine`] | finds and builds suites, and runs their seeds in several processes at a time |
 //! | [`outcome`] | the result of a run, and what the runs of a test add up to |
-//! | [`course`], [`starter`] | the labs, their steps and their tests; the students' tree |
+//! | [`course`], [`starter`], [`version`] | labs, steps and tests; the students' tree; its release |
 //! | `terminal`, [`system`] | progress display and line breaks; files, processes, signals and exit codes |
 #![forbid(unsafe_code)]
 
@@ -47,6 +47,7 @@ pub mod starter;
 pub mod system;
 mod terminal;
 pub mod tracking;
+pub mod version;
 
 use std::env;
 use std::ffi::OsString;
@@ -66,7 +67,7 @@ use engine::workspace::tree_around;
 #[command(
     name = "cargo-lab",
     bin_name = "cargo lab",
-    version,
+    version = version::OF_PROGRAM,
     after_help = "Begin with `cargo lab new my-raft`, and in that directory `cargo lab watch`."
 )]
 struct Cli {

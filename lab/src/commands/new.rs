@@ -9,6 +9,7 @@ use crate::course::embedded;
 use crate::course::syllabus::Syllabus;
 use crate::engine::workspace::tree_around;
 use crate::system::git;
+use crate::version;
 
 /// Makes a new tree to work in, as a git repository
 #[derive(Debug, clap::Args)]
@@ -46,16 +47,14 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
         .map_err(failed)?;
     let tree = draft.path().join("tree");
     embedded::write(&files, &tree).map_err(failed)?;
+    let version = version::phrase(files.get(version::FILE));
     let commit = match &others {
         Some(repository) => {
             Err(format!("it is inside the git repository {}, so commit it there", repository.display()))
         }
-        None => {
-            git::first_commit(&tree, &format!("Begin the Raft labs, release {}", env!("CARGO_PKG_VERSION")))
-                .map_err(|error| {
-                    format!("it is not a git repository yet ({error}): `git init` there makes it one")
-                })
-        }
+        None => git::first_commit(&tree, &format!("Begin the Raft labs, {version}")).map_err(|error| {
+            format!("it is not a git repository yet ({error}): `git init` there makes it one")
+        }),
     };
     put(&tree, &out).map_err(failed)?;
     println!("The labs are in {shown}{}. Next:\n", if commit.is_ok() { ", with a first commit" } else { "" });

@@ -257,7 +257,7 @@ fn is_inert(name: &str) -> bool {
     (name.starts_with('.') && !name.starts_with(".cargo/"))
         || name.starts_with("docs/")
         || name.ends_with(".md")
-        || matches!(name, "Makefile" | "rustfmt.toml")
+        || matches!(name, "Makefile" | "rustfmt.toml" | crate::version::FILE)
 }
 
 /// Whether a student may think that this new file affects the build of the labs.

@@ -1,13 +1,25 @@
 //! Decides which of the course's files are for students. `build.rs` includes this module too, so it uses only
 //! the standard library, and is told the directories of the labs.
 
-/// The directory with the sources of `cargo lab`. The package of the command contains them, a student's tree
-/// does not.
+/// The sources of `cargo lab`. Students install it from a package that has them, but their trees do not.
 pub(crate) const COMMAND: &str = "lab/";
 
 /// The starter files that replace the solution. In the package of the command, they are already in their
 /// final places, and this directory does not exist.
 pub(crate) const HANDOUT: &str = "staff/handout/";
+
+/// The files of the solution that are starter files too, unless [`HANDOUT`] has one of the same name.
+/// Students get every line of them, and no other file of the solution.
+pub(crate) const SHARED_WITH_SOLUTION: &[&str] = &[
+    "labs-2026/kvsharded/src/config.rs",
+    "labs-2026/kvsingle/src/store.rs",
+    "labs-2026/mapreduce/src/job.rs",
+    "labs-2026/rsm/src/machine.rs",
+    "ping/src/messages.rs",
+];
+
+/// The file that names the release of this project.
+pub(crate) const VERSION: &str = "VERSION";
 
 /// The file that says what the staff have released. Earlier versions of `cargo lab` would ignore it and add
 /// all labs, but they update no tree that has a directory `handout`.
@@ -17,6 +29,8 @@ pub(crate) const RELEASE: &str = "handout/release.toml";
 /// the first week can run the labs of the last.
 pub(crate) const DECLARATIONS: &str = "lab/declarations";
 
+/// The files that [`HANDOUT`] replaces, besides the `src` of each lab.
+const REPLACED: &[&str] = &["Makefile", "README.md"];
 /// Files for students besides the labs: whole directories and single files. Other files of a course, such as
 /// its policies or notes, stay with the staff.
 const GIVEN: &[&str] = &[
@@ -41,6 +55,7 @@ const GIVEN: &[&str] = &[
     "clippy.toml",
     "rustfmt.toml",
     RELEASE,
+    VERSION,
 ];
 /// Exceptions: a benchmark that only the solution passes, the staff's documents, and the tests
 /// of the course's own crates.
@@ -83,14 +98,23 @@ pub(crate) fn embedded_files(mut names: Vec<String>, labs: &[&str]) -> Vec<Strin
 /// The path of a file in a student's tree, or `None` if the file is not for students. Not meant for the
 /// command's own sources.
 pub(crate) fn place<'a>(name: &'a str, has_solution: bool, labs: &[&str]) -> Option<&'a str> {
-    let of = |rule: &&str| name == *rule || rule.ends_with('/') && name.starts_with(*rule);
-    let is_theirs = |name: &str| {
-        labs.iter().any(|lab| is_in(name, &format!("{lab}/src"))) || matches!(name, "README.md" | "Makefile")
-    };
-    let is_given = GIVEN.iter().any(of) || labs.iter().any(|lab| is_in(name, lab));
-    match name.strip_prefix(HANDOUT) {
-        Some(theirs) => is_theirs(theirs).then_some(theirs),
-        None if is_theirs(name) => (!has_solution).then_some(name),
-        None => (is_given && !KEPT_BACK.iter().any(of)).then_some(name),
+    if let Some(starter) = name.strip_prefix(HANDOUT) {
+        return is_replaced_by_starter(starter, labs).then_some(starter);
     }
+    if has_solution && is_replaced_by_starter(name, labs) {
+        return SHARED_WITH_SOLUTION.contains(&name).then_some(name);
+    }
+    let is_in_lab = labs.iter().any(|lab| is_in(name, lab));
+    let is_given = is_in_lab || is_listed(name, GIVEN) || is_listed(name, REPLACED);
+    (is_given && !is_listed(name, KEPT_BACK)).then_some(name)
+}
+
+/// Whether the starter files decide what students have at this path.
+fn is_replaced_by_starter(name: &str, labs: &[&str]) -> bool {
+    is_listed(name, REPLACED) || labs.iter().any(|lab| is_in(name, &format!("{lab}/src")))
+}
+
+/// Whether a list has this file, or a directory above it.
+fn is_listed(name: &str, list: &[&str]) -> bool {
+    list.iter().any(|entry| if entry.ends_with('/') { name.starts_with(entry) } else { name == *entry })
 }

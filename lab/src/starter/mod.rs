@@ -20,7 +20,7 @@ mod unit_tests;
 
 use std::collections::BTreeSet;
 
-use allow_list::{COMMAND, DECLARATIONS};
+use allow_list::{COMMAND, DECLARATIONS, HANDOUT};
 pub use files::{Files, StarterError};
 pub use release::{Release, listed};
 
@@ -143,7 +143,10 @@ pub fn for_grader(course: &Files) -> Result<Files, StarterError> {
 fn with_sources(course: &Files, sources: &[&str], left_out: &[(&str, &str)]) -> Result<Files, StarterError> {
     let labs = student_files::labs();
     let has_solution = allow_list::has_solution(course.keys().map(String::as_str));
-    let placed = course.iter().filter_map(|(name, contents)| {
+    let has_own_starter = |name: &str| {
+        student_files::is_shared_with_solution(name) && course.contains_key(&format!("{HANDOUT}{name}"))
+    };
+    let placed = course.iter().filter(|(name, _)| !has_own_starter(name)).filter_map(|(name, contents)| {
         let source = sources.iter().any(|it| name.starts_with(it)).then_some(name.as_str());
         Some((allow_list::place(name, has_solution, &labs).or(source)?.to_owned(), contents.clone()))
     });

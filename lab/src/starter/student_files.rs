@@ -13,6 +13,11 @@ pub fn is_student_file(name: &str) -> bool {
     student_dirs().any(|dir| is_in(name, dir))
 }
 
+/// Whether a file of the solution is declared to be a starter file too.
+pub fn is_shared_with_solution(name: &str) -> bool {
+    allow_list::SHARED_WITH_SOLUTION.contains(&name)
+}
+
 /// The directories of the labs' crates.
 pub(super) fn labs() -> Vec<&'static str> {
     Package::all().map(Package::directory).collect()

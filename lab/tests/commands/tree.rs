@@ -137,6 +137,23 @@ fn an_update_replaces_only_the_courses_files_and_can_be_undone() {
 }
 
 #[test]
+fn command_tree_and_update_name_the_release() {
+    let place = tempfile::tempdir().unwrap();
+    assert!(lab(place.path(), &["new", "my-raft"], &[]).1);
+    let tree = place.path().join("my-raft");
+    let file = tree.join("VERSION");
+    let ours = format!("release {}", fs::read_to_string(&file).unwrap().trim());
+    assert_says(&git(&tree, &["log"]), &[&ours]);
+    let says = |arguments: &[&str], text: &str| assert_says(&lab(&tree, arguments, &[]).0, &[text]);
+    says(&["--version"], &ours);
+    fs::write(&file, "\u{feff}2001.1\r\n").unwrap();
+    says(&["update"], &format!("from release 2001.1 to {ours}."));
+    fs::remove_file(&file).unwrap();
+    says(&["update", "--yes"], &format!("from an unnamed release to {ours}."));
+    says(&["update", "--undo"], &format!("from {ours} to an unnamed release."));
+}
+
+#[test]
 fn outside_a_tree_the_error_says_how_to_create_one() {
     let place = tempfile::tempdir().unwrap();
     for arguments in [&["update"][..], &["run", "2A"]] {

@@ -43,7 +43,7 @@ use lab::system::{files, signals};
 #[command(
     name = "labgrade",
     bin_name = "cargo lab",
-    version,
+    version = lab::version::OF_PROGRAM,
     after_help = "Examples:
   cargo lab run 2B                  the tests of a lab
   cargo lab stress 2B               the same with 1000 seeds each, failures by cause

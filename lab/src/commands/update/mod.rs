@@ -23,6 +23,7 @@ use crate::sources;
 use crate::starter::checksums::{self, LIST};
 use crate::starter::student_files::is_student_file;
 use crate::starter::{Files, listed, tokio};
+use crate::version;
 use change::Changes;
 
 /// The list for trees from before there were lists, as of commit fcb3217.
@@ -80,16 +81,18 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
         true => Plan { changes: change::undoing(tree)?, ..Plan::default() },
         false => plan(tree, source::wanted(tree, args.from.as_deref(), args.course)?)?,
     };
+    let present = version::phrase(change::read(&tree.join(version::FILE))?);
     if plan.changes.is_empty() {
         match staff_file::release(tree)? {
             Some(release) => {
-                println!("This tree has all that is released already: {}.", listed(release.labs))
+                println!("This tree has all that is released already: {}.", listed(release.labs));
+                println!("It comes from {present} of the Raft labs.");
             }
-            None => println!("This tree has release {} of the labs already.", env!("CARGO_PKG_VERSION")),
+            None => println!("This tree has {present} of the labs already."),
         }
         return Ok(ExitCode::SUCCESS);
     }
-    show(tree, &plan, args.undo);
+    show(tree, &plan, &present, args.undo);
     if !args.yes && !is_agreed()? {
         println!("Nothing was changed.");
         return Ok(ExitCode::SUCCESS);
@@ -162,11 +165,12 @@ fn untouched_sources(tree: &Path, package: Package) -> io::Result<Option<Vec<Str
     Ok(Some(names))
 }
 
-fn show(tree: &Path, plan: &Plan, undo: bool) {
+/// Prints the plan for a tree of the `present` release.
+fn show(tree: &Path, plan: &Plan, present: &str, undo: bool) {
     let Plan { changes, yours, retired, new_labs } = plan;
     println!(
         "{} {}:",
-        if undo { "Undoing the last change of" } else { "Bringing the labs' files to this release in" },
+        if undo { "Undoing the last change of" } else { "Updating the labs' files in" },
         tree.display()
     );
     let there = |name: &str| tree.join(name).exists();
@@ -182,6 +186,10 @@ fn show(tree: &Path, plan: &Plan, undo: bool) {
         if !names.is_empty() {
             println!("  {what:<9} {:>4}  {}", names.len(), tops(&names));
         }
+    }
+    match changes.get(version::FILE) {
+        Some(next) => println!("The tree goes from {present} to {}.", version::phrase(next.as_ref())),
+        None => println!("The tree stays at {present}."),
     }
     if !new_labs.is_empty() {
         println!("New labs: {}.", listed(new_labs.iter().copied()));

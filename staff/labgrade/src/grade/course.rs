@@ -6,7 +6,7 @@ use std::{fs, io};
 
 use lab::course::staff_file;
 use lab::engine::workspace::has_lab;
-use lab::starter::student_files::{self, is_student_file};
+use lab::starter::student_files::{self, is_shared_with_solution, is_student_file};
 use lab::starter::{all_trees, package};
 use toml::Value;
 
@@ -122,7 +122,18 @@ impl Course {
         });
         let mut starter = Tree { files: starter.collect() };
         starter.files.retain(|name, _| is_student_file(name));
+        // In an image, the starter files are in the solution's place, and there are none here.
+        if !starter.files.is_empty() {
+            for (name, text) in self.files.files.iter().filter(|(name, _)| is_shared_with_solution(name)) {
+                starter.files.entry(name.clone()).or_insert_with(|| text.clone());
+            }
+        }
         starter
+    }
+
+    /// The release that the course's tests come from. The grader itself may be of another one.
+    pub(crate) fn release_name(&self) -> Option<String> {
+        lab::version::name(self.files.files.get(lab::version::FILE))
     }
 
     /// The workspace to build, with the student's files from `handed_in`. A missing lab becomes an empty crate.

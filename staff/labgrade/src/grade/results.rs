@@ -22,6 +22,9 @@ const QUOTED_MAX: usize = 3;
 pub(crate) struct Results {
     /// The version of this structure.
     pub(crate) version: u32,
+    /// The name of the release whose tests gave these results, if it has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) release: Option<String>,
     pub(crate) assignment: String,
     /// The name of the submission.
     pub(crate) submission: String,
@@ -186,10 +189,16 @@ impl Results {
                  has been told."
             ),
         };
-        for note in self.remarks() {
+        for note in self.remarks_and_release() {
             text = format!("{text}\n{note}");
         }
         text
+    }
+
+    /// The lines below the points.
+    pub(crate) fn remarks_and_release(&self) -> Vec<String> {
+        let release = self.release.iter().map(|name| format!("Tests: release {name} of the Raft labs"));
+        self.remarks().into_iter().chain(release).collect()
     }
 
     /// What the student should know beside the points: the notes, the warnings of visible tests, and what it takes

@@ -382,6 +382,7 @@ impl Session {
         if from.parts.len() > 1 {
             results.entries = from.parts.iter().map(|part| part.called.clone()).collect();
         }
+        results.release = self.course.release_name();
         results.jail = Some(self.strength);
         let compiler = self.builder.compiler.lines().next().unwrap_or_default();
         results.built_with = format!("{compiler} on {} Linux", std::env::consts::ARCH);

@@ -9,7 +9,7 @@ use crate::grade::course::{Course, without_git};
 use crate::tree::{Scratch, Tree};
 use lab::course::labs::{Lab, Package};
 use lab::course::syllabus::Syllabus;
-use lab::starter::student_files::{embedded_files, is_student_file};
+use lab::starter::student_files::{embedded_files, is_shared_with_solution, is_student_file};
 use lab::starter::{self, Release, StarterError};
 
 fn starter(course: &Tree, last: Option<u32>) -> Result<Tree, StarterError> {
@@ -58,7 +58,9 @@ fn leaked(tree: &Tree, course: &Tree) -> Vec<String> {
     let solutions = of_files(&|name| {
         is_student_file(name) || name.ends_with(".rs") && others.iter().any(|it| name.starts_with(it))
     });
-    let given = of_files(&|name| name.strip_prefix("staff/handout/").is_some_and(is_student_file));
+    let given = of_files(&|name| {
+        is_shared_with_solution(name) || name.strip_prefix("staff/handout/").is_some_and(is_student_file)
+    });
     let mut found = Vec::new();
     for (name, text) in &tree.files {
         let secret = passages(text).into_iter().filter(|it| solutions.contains(it) && !given.contains(it));
@@ -223,6 +225,7 @@ fn trees_for_earlier_labs_do_not_mention_later_ones() {
 #[test]
 fn the_tree_of_a_course_has_its_labs_and_no_others() {
     let course = course();
+    let starter = Course::of(Path::new(""), course.clone()).starter();
     for syllabus in Syllabus::all() {
         let tree = starter::tree(&course.files, syllabus, None).unwrap();
         let manifests =
@@ -237,11 +240,20 @@ fn the_tree_of_a_course_has_its_labs_and_no_others() {
             ];
             assert_eq!(signs, [syllabus.has(package); 4], "{lab} in course {syllabus}");
             let mut sources = tree.iter().filter(|(name, _)| name.starts_with(package.sources()));
-            assert!(
-                sources.all(|(name, text)| *text == course.files[&format!("staff/handout/{name}")]),
-                "{lab}"
-            );
+            assert!(sources.all(|(name, text)| *text == starter.files[name]), "{lab}");
         }
+    }
+}
+
+#[test]
+fn a_file_of_the_solution_is_given_only_if_it_is_declared_and_has_no_starter_file() {
+    let (mut course, shared, secret) = (course(), "ping/src/messages.rs", "ping/src/server.rs");
+    course.files.remove(&format!("staff/handout/{secret}")).unwrap();
+    let tree = starter(&course, None).unwrap();
+    assert!(tree.files[shared] == course.files[shared] && !tree.files.contains_key(secret));
+    course.files.insert(format!("staff/handout/{shared}"), b"// Ours."[..].into());
+    for tree in [starter(&course, None).unwrap(), Course::of(Path::new(""), course).starter()] {
+        assert_eq!(*tree.files[shared], *b"// Ours.");
     }
 }
 

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::records;
 use crate::labs::Lab;
 use crate::tree::Tree;
-use lab::starter::student_files::student_dirs;
+use lab::starter::student_files::{is_shared_with_solution, is_student_file, student_dirs};
 use lab::starter::tokio;
 
 /// The kind of a solution: the kind of its bug, or `Correct`.
@@ -351,7 +351,7 @@ impl Variant {
                 }
             }
         }
-        Ok(Variant::parse(&stem(path), header, tree).and_then(|mut variant| {
+        Ok(Variant::parse(path, header, tree).and_then(|mut variant| {
             if !is_directory {
                 variant.tree.apply(diff).map_err(|error| format!(": {error}"))?;
             } else if variant.tree == *solution {
@@ -362,26 +362,42 @@ impl Variant {
         }))
     }
 
-    fn parse(name: &str, header: &str, tree: Tree) -> Result<Variant, String> {
-        let names = ["Variant", "Why it is right", "Differs in", "Labs", "Mutants"];
+    fn parse(path: &Path, header: &str, mut tree: Tree) -> Result<Variant, String> {
+        let names = ["Variant", "Why it is right", "Differs in", "Labs", "Mutants", "Starter files"];
+        let name = stem(path);
         let mut header = Header::read(header, 1, &names)?;
         let (line, value) = header.fields.get("Variant").cloned().unwrap_or_default();
         if header.take("Variant", text_of)? != name {
             return Err(format!(":{line}: the file's name says that this is {name}, and not {value}"));
         }
         header.take("Why it is right", text_of)?;
+        let unchanged = header.optional("Starter files", text_of)?.unwrap_or_default();
+        for file in unchanged.split_terminator(',').map(str::trim) {
+            let text = starter_file(path, file).ok_or(format!(": there is no starter file {file}"))?;
+            if tree.files.insert(file.to_owned(), text.into()).is_some() {
+                return Err(format!(": `Starter files:` names {file}, which the variant has already"));
+            }
+        }
         let yes = |value: &str| match value {
             "yes" => Ok(true),
             other => Err(format!("`Mutants:` may say yes, and not {other:?}")),
         };
         Ok(Variant {
-            name: name.to_owned(),
+            name,
             differs_in: header.take("Differs in", text_of)?,
             labs: header.optional("Labs", labs_of)?.unwrap_or_else(|| all_graded(&tree)),
             mutants: header.optional("Mutants", yes)?.unwrap_or(false),
             tree,
         })
     }
+}
+
+/// Reads a starter file for the `variant` in `staff/mutants/correct`. It comes from the disk, because the
+/// variant may not compile with the starter files that a `course.toml` lays over ours.
+fn starter_file(variant: &Path, name: &str) -> Option<Vec<u8>> {
+    let root = variant.ancestors().nth(4).filter(|_| is_student_file(name))?;
+    let directory = if is_shared_with_solution(name) { "" } else { "staff/handout" };
+    fs::read(root.join(directory).join(name)).ok()
 }
 
 fn stem(path: &Path) -> String {
@@ -471,6 +487,20 @@ Labs: 2B, 2C
         assert!(complaint("1-a.patch", HEADER.into()).ends_with("there is no diff in it"));
         assert!(complaint("a-1.patch", with("", "")).contains("NN a number"));
         assert!(complaint("1-a@none.patch", with("", "")).contains("no correct variant \"none\""));
+    }
+
+    #[test]
+    fn a_variant_takes_the_starter_files_that_it_names() {
+        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+        let taking = |files: &str| {
+            let header = format!("Variant: a\nWhy it is right: b\nDiffers in: c\nStarter files: {files}\n");
+            Variant::parse(&root.join("staff/mutants/correct/a"), &header, Tree::default())
+        };
+        let files = taking("ping/src/messages.rs, ping/src/server.rs").unwrap().tree.files;
+        let sources = ["ping/src/messages.rs", "staff/handout/ping/src/server.rs"];
+        assert!(files.values().map(|it| it.to_vec()).eq(sources.map(|it| fs::read(root.join(it)).unwrap())));
+        assert!(taking("raft/src/election.rs").unwrap_err().contains("no starter file"));
+        assert!(taking("ping/src/lib.rs, ping/src/lib.rs").unwrap_err().contains("has already"));
     }
 
     #[test]

@@ -60,7 +60,11 @@ fn a_submission_becomes_a_score() {
     put(place, "good/raft/tests/suite.rs", "fn main() {}");
     put(place, "good/raft/build.rs", "fn main() { panic!() }");
     put(place, "good/.cargo/config.toml", "[build]\nrustc-wrapper = \"/bin/false\"\n");
+    put(place, "course/VERSION", "2001.1\n");
+    put(place, "good/VERSION", "2000.1\n");
     let results = grade(place, 0, "good");
+    assert_eq!(results["release"], "2001.1");
+    assert!(!results["notes"].to_string().contains("VERSION"), "{results}");
     assert_eq!(results["state"], "graded", "{results}");
     for (test, points, visibility) in [
         ("lab::a_2A", 1.0, "visible"),

@@ -18,12 +18,13 @@ pub(super) fn render(results: &Results) -> Result<String, SerializeError> {
         suite.add_test_case(case("accepted", "submission", Some((kind, &results.summary(), "")), 0.0));
         report.add_test_suite(suite);
     }
+    let remarks = results.remarks_and_release();
     for lab in results.labs() {
         let mut suite = TestSuite::new(lab.name());
         suite.add_test_cases(results.tests.iter().filter(|test| test.lab == lab).map(case_of));
         // The format has no place for text about the whole report.
-        if report.test_suites.is_empty() && !results.remarks().is_empty() {
-            suite.set_system_out(results.remarks().join("\n"));
+        if report.test_suites.is_empty() && !remarks.is_empty() {
+            suite.set_system_out(remarks.join("\n"));
         }
         report.add_test_suite(suite);
     }

@@ -144,6 +144,20 @@ mod tests {
     }
 
     #[test]
+    fn formats_name_only_the_stored_release() {
+        for release in [Some("2001.1".to_owned()), None] {
+            let stored = serde_json::to_string(&Results { release: release.clone(), ..example() }).unwrap();
+            for (name, text) in texts(&serde_json::from_str(&stored).unwrap()) {
+                assert_eq!(
+                    ["release", "2001.1"].map(|it| text.contains(it)),
+                    [release.is_some(); 2],
+                    "{name}"
+                );
+            }
+        }
+    }
+
+    #[test]
     fn the_names_of_files_control_no_terminal() {
         let name = "a\u{1b}[2J\u{202e}.rs".to_owned();
         let results = Results {
