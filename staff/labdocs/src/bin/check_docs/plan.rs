@@ -49,7 +49,6 @@ const NAMES: &[&str] = &[
     "cargo lab run",
     "cargo lab run --policy",
     "cargo lab simplify",
-    "cargo lab simplify --for 60s",
     "cargo lab stress",
     "cargo test",
 ];
