@@ -20,6 +20,7 @@ use crate::course::{embedded, staff_file};
 use crate::engine::workspace::Workspace;
 use crate::grading::preview::{checksums, parse_checksums};
 use crate::sources;
+use crate::starter::allow_list::is_in;
 use crate::starter::checksums::{self, LIST};
 use crate::starter::student_files::is_student_file;
 use crate::starter::{Files, listed, tokio};
@@ -78,7 +79,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
         return Err(io::Error::other("this is the course's own repository: `git pull` updates it"));
     }
     let plan = match args.undo {
-        true => Plan { changes: change::undoing(tree)?, ..Plan::default() },
+        true => plan_undo(tree)?,
         false => plan(tree, source::wanted(tree, args.from.as_deref(), args.course)?)?,
     };
     let present = version::phrase(change::read(&tree.join(version::FILE))?);
@@ -105,6 +106,19 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
+/// Plans to undo the last update. The student may have begun a lab that it brought, and that work stays.
+fn plan_undo(tree: &Path) -> io::Result<Plan> {
+    let mut plan = Plan { changes: change::undoing(tree)?, ..Plan::default() };
+    for package in Package::all() {
+        let is_source = |name: &String| is_in(name, package.sources());
+        if plan.changes.keys().any(is_source) && untouched_sources(tree, package)?.is_none() {
+            plan.changes.retain(|name, _| !is_source(name));
+            plan.retired.push(package.sources());
+        }
+    }
+    Ok(plan)
+}
+
 /// Plans the update to the files of a `new` tree.
 fn plan(tree: &Path, mut new: Files) -> io::Result<Plan> {
     let old = checksums(tree)?.unwrap_or_else(|| parse_checksums(EARLIEST));
@@ -114,10 +128,13 @@ fn plan(tree: &Path, mut new: Files) -> io::Result<Plan> {
             tokio::add(&mut new, package).map_err(io::Error::other)?;
         }
     }
-    // A new lab comes with its starter files.
+    // A new lab comes with its starter files, even if the student has put notes into its `src` already.
+    let needs_starter = |it: &Package| {
+        let sign = if it.written_in().is_in(tree) { it.sources() } else { it.library() };
+        !tree.join(sign).exists()
+    };
     let is_in_new_lab = |name: &str| {
-        let dir = name.split_once("/src/").map(|(package, _)| tree.join(package).join("src"));
-        dir.is_some_and(|dir| !dir.exists())
+        Package::all().any(|it| is_in(name, it.sources()) && needs_starter(&it)) && !tree.join(name).exists()
     };
     let names: BTreeSet<String> = new.keys().cloned().collect();
     let removed = old.keys().filter(|name| !names.contains(*name)).map(|name| (name.clone(), None));
@@ -197,7 +214,9 @@ fn show(tree: &Path, plan: &Plan, present: &str, undo: bool) {
     if !undo {
         println!("Your own work, in src of raft and the other labs, stays as it is.");
     }
-    if !retired.is_empty() {
+    if undo && !retired.is_empty() {
+        println!("Your files in {} stay as they are.", retired.join(", "));
+    } else if !retired.is_empty() {
         println!("The new course does not use {}. Change back to go on there.", retired.join(", "));
     }
     if !yours.is_empty() {

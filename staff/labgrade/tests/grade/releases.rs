@@ -71,9 +71,16 @@ fn an_update_brings_what_the_staff_have_released_and_no_more() {
     assert_says(&lab(&tree, 2, "update --yes --course 2023"), &["the staff have chosen course 2026"]);
 
     lab(&clone, 0, "handout --release 2");
+    put(&tree, "labs-2026/kvsingle/src/notes.md", "These must not keep the starter files away.");
     assert_says(&lab(&tree, 0, "update --yes"), &["New labs: KV2."]);
     assert_says(&file(&tree, "labs-2026/kvsingle/tests/suite.rs"), &["mod ours;"]);
     assert_says(&file(&tree, "labs-2026/kvsingle/src/clerk.rs"), &["todo!"]);
+    // Regression test: undoing an update removed the work on the lab that it had brought.
+    put(&tree, "labs-2026/kvsingle/src/clerk.rs", "mine");
+    for line in ["update --yes --undo", "update --yes"] {
+        lab(&tree, 0, line);
+        assert_eq!(file(&tree, "labs-2026/kvsingle/src/clerk.rs"), "mine", "{line}");
+    }
     // A colleague's clone still has the first week's file.
     put(&clone, "course.toml", &choices);
     assert_says(&lab(&clone, 2, "handout --release"), &["it has KV2 already"]);
