@@ -14,6 +14,10 @@ with = @if command -v $(1) >/dev/null; then $(MAKE) --no-print-directory $(2); \
 
 .PHONY: $(shell grep -oE '^[a-z0-9_]+:' Makefile | tr -d :)
 
+# Tests and checks cover all labs, whatever the staff have released in their course.toml.
+test check: export NO_COURSE_FILE = 1
+check_%: export NO_COURSE_FILE = 1
+
 # $(call describe,TARGETS) prints each target with the comment that follows it.
 describe = @for target in $(1); do grep -E "^$$target:.*\#\# " Makefile; done | \
     awk '{ name = $$1; sub(/:/, "", name); sub(/^[^\#]*\#\# /, ""); printf "  make %-20s %s\n", name, $$0 }'
@@ -235,6 +239,9 @@ bench_labs: ## CPU time of the labs' tests in virtual time, as JSON lines; SINCE
 
 bench_growth: ## time and memory of commits, restarts, snapshots, checks and pages at 1, 10 and 100 times the usual size
 	$(CARGO) bench --quiet -p kvraft --bench growth
+
+bench_mapreduce: ## word count on 10 and 100 MB, with real processes and sequentially
+	labjob/benches/word_count
 
 bench_peers: ## commits per second of this Raft, openraft and raft-rs, in one run: builds them first, some minutes
 	$(CARGO) run --quiet --release --manifest-path staff/peers/Cargo.toml --target-dir target/peers
