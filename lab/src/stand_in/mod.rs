@@ -5,6 +5,9 @@ use std::path::Path;
 
 const SUITE: &str = include_str!("suite.rs");
 
+/// The part of a manifest that makes a small workspace compile and link faster.
+pub const QUICK_PROFILE: &str = "[profile.dev]\ndebug = false\ncodegen-units = 1\n";
+
 /// Code that passes every seed of every test.
 pub const GOOD: &str = "pub fn behave(_test: &str, _seed: u64) -> (u64, &'static str) { (0, \"\") }\n";
 

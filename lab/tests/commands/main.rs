@@ -13,13 +13,14 @@ mod watch;
 use std::path::Path;
 use std::process::{Command, Output};
 
-use lab::stand_in::{GOOD, put, suite};
+use lab::stand_in::{GOOD, QUICK_PROFILE, put, suite};
 
 /// A tree of two tiny crates. Their suites use the same messages as the labs' suites.
 fn tree(raft: &str) -> tempfile::TempDir {
     let place = tempfile::tempdir().unwrap();
     let root = place.path();
-    put(root, "Cargo.toml", "[workspace]\nresolver = \"3\"\nmembers = [\"raft\", \"kvraft\"]\n");
+    let workspace = "[workspace]\nresolver = \"3\"\nmembers = [\"raft\", \"kvraft\"]\n";
+    put(root, "Cargo.toml", &format!("{QUICK_PROFILE}{workspace}"));
     for (name, tests) in [("raft", &["lab::a_2A", "lab::b_2B"][..]), ("kvraft", &["lab::c_3A"])] {
         let package = format!("[package]\nname = \"{name}\"\nversion = \"0.1.0\"\nedition = \"2024\"\n");
         let target = "[[test]]\nname = \"suite\"\npath = \"tests/suite.rs\"\nharness = false\n";

@@ -22,6 +22,9 @@ publish = false
 labindex = { path = "labtest/index" }
 strsim = "0.11"
 [workspace.lints]
+[profile.dev]
+debug = false
+incremental = false
 [profile.fancy]
 inherits = "dev"
 "#;

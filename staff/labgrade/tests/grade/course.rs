@@ -6,15 +6,16 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use lab::stand_in::suite;
 pub(crate) use lab::stand_in::{GOOD, put};
+use lab::stand_in::{QUICK_PROFILE, suite};
 
 /// Writes a workspace and makes it a repository. Each crate has a name, its code, and the tests of its suite.
 /// The crates are sorted by name.
 pub(crate) fn workspace(root: &Path, crates: &[(&str, &str, &[&str])]) {
     let names: Vec<_> = crates.iter().map(|(name, ..)| name).collect();
     let forbids = "[workspace.lints.rust]\nunsafe_code = \"forbid\"\n";
-    put(root, "Cargo.toml", &format!("[workspace]\nresolver = \"3\"\nmembers = {names:?}\n{forbids}"));
+    let workspace = format!("[workspace]\nresolver = \"3\"\nmembers = {names:?}\n");
+    put(root, "Cargo.toml", &format!("{QUICK_PROFILE}{workspace}{forbids}"));
     let mut lock = "version = 4\n".to_owned();
     for (name, code, tests) in crates {
         let package = format!("name = \"{name}\"\nversion = \"0.1.0\"\n");
