@@ -1,4 +1,4 @@
-//! A connection between two servers, after their [greeting](crate::greeting).
+//! A connection between two servers, after their [greeting].
 //!
 //! Every message is authenticated with a key from the greeting (HMAC-SHA-256), together with its position in
 //! the order of messages. So a program without the secret cannot send, change or repeat messages. Messages
