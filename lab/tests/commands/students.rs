@@ -331,7 +331,7 @@ fn stress_continues_with_the_build_it_started_with() {
     }\n";
     let place = tree(waits);
     let mut command = Command::new("sh");
-    command.args(["-c", "trap '' HUP; exec $0 stress 2A --seeds 200", env!("CARGO_BIN_EXE_cargo-lab")]);
+    command.args(["-c", "trap '' HUP; exec \"$0\" stress 2A --seeds 200", env!("CARGO_BIN_EXE_cargo-lab")]);
     command.current_dir(place.path()).env_remove("CARGO_TARGET_DIR");
     let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     let mut errors = BufReader::new(child.stderr.take().unwrap()).lines().map(Result::unwrap);
