@@ -59,7 +59,11 @@ class Page {
     const print = (yes: boolean) => { document.documentElement.classList.toggle("light", yes); this.look = theme(); this.paint(); };
     addEventListener("beforeprint", () => print(true));
     addEventListener("afterprint", () => print(false));
-    addEventListener("hashchange", () => { if (location.hash !== this.app.address()) { app.goTo(location.hash); this.list.refill(); } });
+    addEventListener("hashchange", event => {
+      // `keepAddress` may have overwritten `location.hash` since the change.
+      const { hash } = new URL(event.newURL);
+      if (hash !== app.address()) { app.goTo(hash); this.list.refill(); }
+    });
     if (location.hash.length > 1) { app.goTo(location.hash); this.list.refill(); }
     this.paint();
     hooks(app, () => ({ drawn: this.drawn, cells: this.cellsView, rows: this.list }));

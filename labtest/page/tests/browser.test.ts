@@ -228,7 +228,12 @@ describe("in a browser", { skip }, () => {
     assert.equal(await two.page.getByLabel("whose log lines").inputValue(), "2");
     assert.equal(await two.page.locator("#rows .row").count(), 0);
     // A second link opens in the same page. It has no filter, so the filter of the first one must disappear.
-    await two.page.evaluate(n => { location.hash = `#n=${n}`; }, there.cursor.n);
+    // The link used to be lost if the page's timer restored the old address before the event arrived.
+    await two.page.evaluate(n => {
+      const old = location.hash;
+      location.hash = `#n=${n}`;
+      history.replaceState(null, "", old);
+    }, there.cursor.n);
     await two.page.waitForFunction(() => window.timeline.shown === window.timeline.messages);
     await two.close();
   });
