@@ -6,7 +6,7 @@
 /// The file with the name, at the top of a tree.
 pub const FILE: &str = crate::starter::allow_list::VERSION;
 
-/// What `--version` prints after the name of the program.
+/// The text that `--version` prints after the name of the program.
 pub const OF_PROGRAM: &str =
     concat!(env!("CARGO_PKG_VERSION"), " release ", include_str!("../../VERSION")).trim_ascii_end();
 

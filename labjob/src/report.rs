@@ -1,4 +1,4 @@
-//! What the user sees of a job: its progress, and why it ended early.
+//! A job's progress lines and errors.
 
 use std::fmt::Arguments;
 use std::io::{self, Write as _};
@@ -25,7 +25,7 @@ impl JobError {
     }
 }
 
-/// Prints a line of progress. The job goes on if nobody reads it.
+/// Prints a line of progress. The job goes on if standard output is closed.
 pub(crate) fn progress(line: Arguments<'_>) {
     let _ = writeln!(io::stdout(), "{line}");
 }

@@ -17,7 +17,7 @@ pub(crate) fn fetch(source: &str) -> io::Result<Files> {
     if directory.join(Release::FILE).is_file() {
         return read(directory);
     }
-    let no_release = || io::Error::other("it is no package or tree that staff have made with a course.toml");
+    let no_release = || io::Error::other("it is not a package or tree that staff made with a course.toml");
     if !source.contains(':') && !directory.join("HEAD").is_file() {
         return Err(fs::metadata(directory).err().unwrap_or_else(no_release));
     }
@@ -36,7 +36,7 @@ pub fn publish(package: &Files, address: &str, message: &str) -> io::Result<bool
     }
     if !before.contains_key(Release::FILE) && !git(root, &["ls-remote", "origin"])?.stdout.is_empty() {
         return Err(io::Error::other(
-            "it has commits that are no release, and students could read them: use a new, empty repository",
+            "it already has other commits, which students could read: use a new, empty repository",
         ));
     }
     let labs =

@@ -303,7 +303,7 @@ impl Policy {
         Ok(Policy { names, ..policy })
     }
 
-    /// Keeps only the labs that `words` name, or all if there are none. Returns an error for any other lab.
+    /// Keeps only the labs that `words` name; an empty list keeps all. Returns an error for any other lab.
     pub fn keep_labs(&mut self, words: &[String], of_staff: Option<&Names>) -> Result<(), String> {
         let mut kept = Vec::new();
         for word in words {

@@ -51,7 +51,7 @@ impl Release {
         self.labs.iter().any(|lab| lab.package() == package)
     }
 
-    /// The labs to grade without a policy. Lab 0 counts only while there is no other.
+    /// The labs to grade without a policy. Lab 0 counts only if it is the only released lab.
     pub fn graded(&self) -> Vec<Lab> {
         let graded: Vec<Lab> = self.labs.iter().copied().filter(|lab| lab.is_graded()).collect();
         if graded.is_empty() { self.labs.clone() } else { graded }

@@ -47,7 +47,7 @@ fn commands_take_mits_names_and_the_staffs() {
     }
 }
 
-/// What only the course of 2023 has, and the numbers that mean another lab there.
+/// The names and lab numbers in `text` that are right only for the course of 2023.
 fn of_2023(text: &str) -> Vec<String> {
     let text = Vec::from_iter(text.split_whitespace()).join(" ").to_lowercase();
     let text = text.replace("mit's lab ", "").replace("mit 的实验 ", "");

@@ -201,7 +201,7 @@ fn names(text: &str) -> Option<BTreeSet<Name>> {
     Some(names)
 }
 
-/// What happened in a shortened run until it failed.
+/// The record of a shortened run, up to its failure.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TrimmedRun {
     /// The trim of the run, as text.

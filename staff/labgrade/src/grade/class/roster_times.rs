@@ -62,7 +62,7 @@ impl Reader<'_> {
                 "has no unit, and the grader cannot tell it from the title: add --extension-unit with \
                  minutes, hours, days or weeks, or write each length as in 36 h"
             } else {
-                "is no extension: write a length such as 2 days or 36 h, or a date such as 2026-12-29"
+                "is not an extension: write a length such as 2 days or 36 h, or a date such as 2026-12-29"
             };
             return Err(self.roster.error_in(*student, column, why));
         }

@@ -11,7 +11,7 @@ impl Roster {
         self.header().iter().position(|title| plain(title) == "maximumgrade")
     }
 
-    /// The maximum in Moodle's column, Canvas's row or Blackboard's title. The error says why there is none.
+    /// The maximum in Moodle's column, Canvas's row or Blackboard's title. Returns an error if it is unclear.
     pub(super) fn maximum(&self, assignment: &str) -> Result<f64, String> {
         let column = self.column_for_grades(assignment).ok().flatten();
         let column = column.ok_or_else(|| format!("the roster has no column for {assignment:?}"))?;
