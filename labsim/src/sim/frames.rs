@@ -1,5 +1,7 @@
 //! Reads the text of the standard library's backtraces, which offer no other way to their frames.
 
+use std::path::Path;
+
 /// One function in a backtrace.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Frame {
@@ -27,4 +29,28 @@ impl Frame {
         }
         frames
     }
+
+    /// If the function belongs to the standard library or to a third-party crate, its place without the folders
+    /// of this machine, as in `std/src/thread/mod.rs:1:2`.
+    pub fn place_in_library(&self) -> Option<String> {
+        // The standard library mixes slashes and backslashes in its own paths on Windows.
+        let place = self.place.replace('\\', "/");
+        let below = |folder| place.rsplit_once(folder).map(|(_, rest)| rest.to_owned());
+        if STANDARD_LIBRARY.iter().any(|folder| place.contains(folder)) {
+            return below("/library/").or_else(|| below("/rustc/"));
+        }
+        CRATES.into_iter().find_map(below).or_else(|| vendored(Path::new(&place)))
+    }
+}
+
+const STANDARD_LIBRARY: [&str; 5] =
+    ["/rustc/", "/rustlib/src/", "/library/std/", "/library/core/", "/library/alloc/"];
+
+/// Folders of third-party crates: Cargo's, the standard library's, and that of the grader's image.
+const CRATES: [&str; 3] = ["/registry/src/", "/rust/deps/", "/cargo/vendor/"];
+
+/// `cargo vendor` writes to a folder of any name, but leaves a file of checksums in each crate.
+fn vendored(place: &Path) -> Option<String> {
+    let package = place.ancestors().skip(1).find(|folder| folder.join(".cargo-checksum.json").exists())?;
+    Some(format!("vendor/{}", place.strip_prefix(package.parent()?).ok()?.display()))
 }

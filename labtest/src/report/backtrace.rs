@@ -11,17 +11,9 @@ use crate::run::threads;
 /// belongs to the harness.
 const HARNESS: [&str; 3] = ["labrpc/src/", "labtest/src/", "labtest/cluster/src/"];
 
-/// Source folders of the standard library and of packages.
-const LIBRARIES: [&str; 4] = ["/rustc/", "/rustlib/src/", "/registry/src/", "/cargo/vendor/"];
-
 fn is_harness(place: &str) -> bool {
-    lies_in(place, &HARNESS)
-}
-
-fn lies_in(place: &str, sources: &[&str]) -> bool {
-    // The standard library mixes slashes and backslashes in its own paths on Windows.
     let place = place.replace('\\', "/");
-    sources.iter().any(|sources| place.contains(sources))
+    HARNESS.iter().any(|sources| place.contains(sources))
 }
 
 /// Whether the frame is from the workspace or another local folder, but not from the harness. Such a frame has an
@@ -48,17 +40,18 @@ pub(super) fn caller_of_libraries(thread: &ThreadDump) -> Option<&String> {
 /// of the panic and the start of the thread, and drops functions of libraries.
 pub(super) fn trimmed(backtrace: &str) -> String {
     let mut shown: Vec<String> = Vec::new();
-    for Frame { name, place } in Frame::parse_all(backtrace) {
+    for frame in Frame::parse_all(backtrace) {
+        let Frame { name, place } = &frame;
         if name.contains("__rust_end_short_backtrace") {
             shown.clear();
         } else if name.contains("__rust_begin_short_backtrace") {
             break;
-        } else if is_harness(&place) {
+        } else if is_harness(place) {
             if !shown.is_empty() {
                 break;
             }
-        } else if !lies_in(&place, &LIBRARIES) {
-            let place = if place.is_empty() { place } else { format!("           at {place}\n") };
+        } else if frame.place_in_library().is_none() {
+            let place = if place.is_empty() { String::new() } else { format!("           at {place}\n") };
             shown.push(format!("{name}\n{place}"));
         }
     }
@@ -117,9 +110,12 @@ pub(super) fn of_failure(failure: &RunFailure) -> RunFailure {
     }
 }
 
-/// Whether a frame from [`of_thread`] belongs to a package, such as `lock at lock_api-0.4.14/src/mutex.rs:213:18`.
-pub(super) fn is_of_package(frame: &str) -> bool {
-    frame.split_once(" at ").is_some_and(|(_, place)| begins_with_package(place))
+/// Whether a frame from [`of_thread`] belongs to a library, such as `lock at lock_api-0.4.14/src/mutex.rs:213:18`.
+pub(super) fn is_of_library(frame: &str) -> bool {
+    frame.split_once(" at ").is_some_and(|(_, place)| {
+        begins_with_package(place)
+            || matches!(place.split('/').next(), Some("std" | "core" | "alloc" | "vendor"))
+    })
 }
 
 /// Whether the first folder of a path ends in a version. A year, as in `labs-2026`, is none.
@@ -263,8 +259,15 @@ mod tests {
 
     #[test]
     fn a_package_has_a_version_and_not_a_year() {
-        assert!(is_of_package("lock at lock_api-0.4.14/src/mutex.rs:213:18"));
-        assert!(!is_of_package("submit at labs-2026/rsm/src/lib.rs:1:2"));
+        assert!(is_of_library("lock at lock_api-0.4.14/src/mutex.rs:213:18"));
+        assert!(!is_of_library("submit at labs-2026/rsm/src/lib.rs:1:2"));
+    }
+
+    /// Regression test: for a deadlock of `std::sync::Mutex`, the headline named a line of the standard library.
+    #[test]
+    fn some_libraries_have_no_version() {
+        assert!(is_of_library("lock at std/src/sync/poison/mutex.rs:489:24"));
+        assert!(is_of_library("lock at vendor/lock_api/src/mutex.rs:213:18"));
     }
 
     /// Regression test: backslashes in Windows paths kept the frames of the harness and of packages from being removed.

@@ -105,7 +105,7 @@ impl Stuck {
     /// named with their places. Without any of these, it names a thread that has blocked others for a while.
     pub(super) fn blocker(&self) -> Option<String> {
         let place =
-            |thread: &ThreadDump| thread.stack.iter().find(|frame| !backtrace::is_of_package(frame)).cloned();
+            |thread: &ThreadDump| thread.stack.iter().find(|frame| !backtrace::is_of_library(frame)).cloned();
         let whose = |thread: &ThreadDump| match &*thread.node {
             "" => String::new(),
             node => format!(" of {node}"),

@@ -89,20 +89,12 @@ impl Frame {
     }
 
     fn is_in_users_source(&self) -> bool {
-        let elsewhere = [
-            "/rustc/",
-            "/registry/src/",
-            "/cargo/vendor/",
-            "/library/std/",
-            "/library/core/",
-            "/library/alloc/",
-        ];
         // Source folders of the C library.
         let libc = ["/nptl/", "/sysdeps/", "/csu/"];
         !self.place.is_empty()
             && !self.is_ours()
             && !libc.iter().any(|part| self.place.contains(part))
-            && !elsewhere.iter().any(|part| self.place.contains(part))
+            && self.place_in_library().is_none()
     }
 
     /// Whether the kernel started a signal handler at this frame.
@@ -115,10 +107,7 @@ impl Frame {
     }
 
     fn show(&self) -> String {
-        let place = ["/registry/src/", "/cargo/vendor/", "/library/"]
-            .iter()
-            .find_map(|part| self.place.split_once(part));
-        match place.map_or(self.place.as_str(), |(_, rest)| rest) {
+        match self.place_in_library().as_deref().unwrap_or(&self.place) {
             "" => self.name.clone(),
             place => format!("{} at {place}", self.name),
         }
@@ -190,6 +179,21 @@ mod tests {
             trim(&parse(text, "/raft")),
             ["send at a-1.0.0/src/a.rs:3:4", "apply at /raft/src/raft.rs:5:6"]
         );
+    }
+
+    /// Regression test: crates were recognised only in `cargo/vendor`, and any folder `library` was taken for
+    /// the standard library.
+    #[test]
+    fn libraries_do_not_depend_on_the_names_of_the_users_folders() {
+        let home = std::env::temp_dir().join(format!("labsim-frames-{}", std::process::id()));
+        std::fs::create_dir_all(home.join("crates/a")).unwrap();
+        std::fs::write(home.join("crates/a/.cargo-checksum.json"), "{}").unwrap();
+        let text = "0: find\n at /rust/deps/hashbrown-0.15.2/src/map.rs:1:2\n\
+                    1: send\n at ./crates/a/src/a.rs:3:4\n\
+                    2: apply\n at /library/vendor/raft/src/raft.rs:5:6\n";
+        let shown = trim(&parse(text, home.to_str().unwrap()));
+        std::fs::remove_dir_all(home).unwrap();
+        assert_eq!(shown, ["send at vendor/a/src/a.rs:3:4", "apply at /library/vendor/raft/src/raft.rs:5:6"]);
     }
 
     #[test]
