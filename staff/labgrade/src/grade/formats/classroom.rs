@@ -44,7 +44,13 @@ fn value(results: &Results, message_max: usize) -> Value {
             json!({ "name": "submission", "status": status, "message": message, "line_no": 0, "score": 0.0, "execution_time": "0s" }),
         );
     }
-    json!({ "version": 1, "status": status, "max_score": results.points_max(), "tests": tests })
+    let mut value =
+        json!({ "version": 1, "status": status, "max_score": results.points_max(), "tests": tests });
+    // A plain pass has no summary, which would name the release. The reporter ignores this field.
+    if let Some(release) = &results.release {
+        value["release"] = json!(release);
+    }
+    value
 }
 
 fn test_of(test: &GradedTest, unfinished: bool, message_max: usize) -> Value {
@@ -80,6 +86,16 @@ mod tests {
         assert!(tests.iter().all(|test| test["name"].is_string() && test["message"].is_string()));
         assert!(tests.iter().all(|test| test["line_no"].is_number()));
         assert!(tests[0]["message"].as_str().unwrap().contains("raft/Cargo.toml was ignored"));
+    }
+
+    #[test]
+    fn a_plain_pass_names_the_release() {
+        let mut results = Results::unfinished("a", "b");
+        results.state = State::Graded;
+        results.release = Some("2001.1".to_owned());
+        results.tests = vec![example().tests.remove(0)];
+        let value = value(&results, usize::MAX);
+        assert_eq!((&value["status"], &value["release"]), (&json!("pass"), &json!("2001.1")));
     }
 
     #[test]
