@@ -173,7 +173,7 @@ check: lint test check_handout ## lints and tests; changes no file. NO_SKIP=1: f
 	$(call with,gdb,check_debugger)
 
 SLOW_CHECKS := audit test_fresh check_packages check_term check_update check_steps check_store fuzz_store check_class \
-    check_targets test_real test_elsewhere check_patches check_docs check_aarch64 check_all_mutants
+    check_layout check_targets test_real test_elsewhere check_patches check_docs check_aarch64 check_all_mutants
 
 check_release: ## the slow checks that a release needs besides `.ci/run`, with a table: some hours
 	@.ci/table $(filter-out $(WITHOUT),$(SLOW_CHECKS))
