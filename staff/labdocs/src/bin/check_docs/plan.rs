@@ -44,6 +44,7 @@ const NAMES: &[&str] = &[
     "cargo lab",
     "cargo lab debug",
     "cargo lab grade",
+    "cargo lab mapreduce",
     "cargo lab new",
     "cargo lab replay",
     "cargo lab run",
