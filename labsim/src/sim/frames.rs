@@ -39,6 +39,10 @@ impl Frame {
         if STANDARD_LIBRARY.iter().any(|folder| place.contains(folder)) {
             return below("/library/").or_else(|| below("/rustc/"));
         }
+        // The standard library's own dependencies. Deeper in a path, these would be the user's folders.
+        if let Some(rest) = place.strip_prefix("/rust/deps/") {
+            return Some(rest.to_owned());
+        }
         CRATES.into_iter().find_map(below).or_else(|| vendored(Path::new(&place)))
     }
 }
@@ -46,8 +50,8 @@ impl Frame {
 const STANDARD_LIBRARY: [&str; 5] =
     ["/rustc/", "/rustlib/src/", "/library/std/", "/library/core/", "/library/alloc/"];
 
-/// Folders of third-party crates: Cargo's, the standard library's, and that of the grader's image.
-const CRATES: [&str; 3] = ["/registry/src/", "/rust/deps/", "/cargo/vendor/"];
+/// Folders of third-party crates: Cargo's, and that of the grader's image.
+const CRATES: [&str; 2] = ["/registry/src/", "/cargo/vendor/"];
 
 /// `cargo vendor` writes to a folder of any name, but leaves a file of checksums in each crate.
 fn vendored(place: &Path) -> Option<String> {

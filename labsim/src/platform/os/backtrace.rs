@@ -190,10 +190,13 @@ mod tests {
         std::fs::write(home.join("crates/a/.cargo-checksum.json"), "{}").unwrap();
         let text = "0: find\n at /rust/deps/hashbrown-0.15.2/src/map.rs:1:2\n\
                     1: send\n at ./crates/a/src/a.rs:3:4\n\
-                    2: apply\n at /library/vendor/raft/src/raft.rs:5:6\n";
+                    2: apply\n at /library/rust/deps/vendor/src/raft.rs:5:6\n";
         let shown = trim(&parse(text, home.to_str().unwrap()));
         std::fs::remove_dir_all(home).unwrap();
-        assert_eq!(shown, ["send at vendor/a/src/a.rs:3:4", "apply at /library/vendor/raft/src/raft.rs:5:6"]);
+        assert_eq!(
+            shown,
+            ["send at vendor/a/src/a.rs:3:4", "apply at /library/rust/deps/vendor/src/raft.rs:5:6"]
+        );
     }
 
     #[test]
