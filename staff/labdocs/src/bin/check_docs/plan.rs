@@ -6,7 +6,7 @@ use labdocs::markdown::{is_assignment, is_command};
 
 /// Commands that are not run: the words with which they begin, and the reason. A `*` stands for any ending.
 const LEFT_OUT: &[(&str, &str)] = &[
-    ("make mutants", "takes an hour"),
+    ("make mutants", "takes hours"),
     ("cargo lab mutants", "builds and tests known bugs, as `make check_mutants` does"),
     ("make check*", "is a check of its own"),
     ("make test", "is a check of its own"),
@@ -21,6 +21,7 @@ const LEFT_OUT: &[(&str, &str)] = &[
     ("cargo doc", "is part of `make check`"),
     ("cargo clippy", "is part of `make check`"),
     ("cargo test -p labtest", "is part of `make test`"),
+    ("cargo test --workspace", "runs the same tests as `make test`"),
     ("cargo test half_is_no_majority", "needs the page's example, which `make check_handout` adds"),
     (
         "cargo lab debug earlier_reign_2B 1 --writes",
@@ -101,7 +102,9 @@ pub(crate) enum Ending {
 pub(crate) fn ending(command: &str, in_clone: bool) -> Ending {
     const TODO: &str = "not yet implemented: ";
     match command.split(' ').collect::<Vec<_>>()[..] {
-        ["cargo", "lab", "watch"] => Ending::Interrupted(if in_clone { "all steps are done" } else { TODO }),
+        ["cargo", "lab", "watch", ..] => {
+            Ending::Interrupted(if in_clone { "all steps are done" } else { TODO })
+        }
         ["cargo", "lab", "serve"] => Ending::Interrupted(" leads term "),
         ["cargo", "test", ..] | ["cargo", "lab", "run" | "mapreduce", ..] if !in_clone => Ending::Fails(TODO),
         _ => Ending::Succeeds,
@@ -123,6 +126,13 @@ mod tests {
             ["make test_2a", "cargo lab doctor", "cargo install --locked --path lab", "LAB_RUNS=9 cargo test"]
         {
             assert_eq!(left_out(command), None, "{command}");
+        }
+    }
+
+    #[test]
+    fn watch_is_interrupted_whatever_its_arguments() {
+        for command in ["cargo lab watch", "cargo lab watch 2E"] {
+            assert!(matches!(ending(command, true), Ending::Interrupted(_)), "{command}");
         }
     }
 
