@@ -613,11 +613,11 @@ fn memory_freed_2D() {
             }
         };
         agree_on(50);
-        let Some(before) = resident_bytes() else {
+        let Some(before) = memory_bytes() else {
             return cfg.skipped("this system does not report the memory of a process");
         };
         agree_on(COMMANDS);
-        let grown = resident_bytes().unwrap_or(before).saturating_sub(before);
+        let grown = memory_bytes().unwrap_or(before).saturating_sub(before);
         let most = COMMANDS * COMMAND_BYTES * 5 / 2;
         cfg.check(grown <= most, || {
             format!(
@@ -627,6 +627,11 @@ fn memory_freed_2D() {
             )
         });
     });
+}
+
+/// The memory in use, in bytes. A simulated run counts its own heap, because the grader's jail has no `/proc`.
+fn memory_bytes() -> Option<usize> {
+    labtest::heap_bytes().or_else(resident_bytes)
 }
 
 /// Resident memory of the process, in bytes, or `None` if the system does not report it.

@@ -50,9 +50,14 @@ impl Grader {
     /// Grades one test with `count` seeds, starting with `first`. Returns the whole result and the time that
     /// it took.
     fn grade(&self, first: u64, count: u32) -> (Value, Duration) {
+        self.grade_tests("labs = [\"2A\"]\nonly = [\"initial_election_2A\"]", first, count)
+    }
+
+    /// Like [`Grader::grade`], for the tests that these lines of a policy select.
+    fn grade_tests(&self, tests: &str, first: u64, count: u32) -> (Value, Duration) {
         let at = |name: &str| self.place.path().join(name).to_string_lossy().into_owned();
         let policy = format!(
-            "labs = [\"2A\"]\nonly = [\"initial_election_2A\"]\n[seeds]\npublished = {{ first = {first}, count = {count} }}\nderived = 0\n\
+            "{tests}\n[seeds]\npublished = {{ first = {first}, count = {count} }}\nderived = 0\n\
              [limits]\nrun_s = 30\ntest_s = 90\nbuild_s = 1800\nmemory_mib = 512\nprocesses = 300\n"
         );
         fs::write(at("policy.toml"), policy).unwrap();
@@ -147,6 +152,21 @@ fn every_attack_ends_in_the_right_verdict() {
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+/// The jail must hide nothing that a test needs, because a skipped test gives its points to any submission.
+#[test]
+fn the_jail_makes_no_test_of_raft_skip() {
+    let grader = Grader::new(false);
+    grader.submission(&ATTACK.replace("PORT", "9"));
+    let (results, _) = grader.grade_tests("labs = [\"2\"]\nlab_points = { 2 = 4 }", 100, 1);
+    let tests = results["tests"].as_array().unwrap();
+    assert!(tests.iter().any(|test| test["lab"] == "2D"), "{results}");
+    for test in tests {
+        assert_eq!(test["status"], "passed", "{test}");
+        let mut warnings = test["warnings"]["list"].as_array().into_iter().flatten();
+        assert!(warnings.all(|warning| warning["kind"] != "skipped"), "{test}");
+    }
 }
 
 /// Verdicts must be safe from forgery even without namespaces.
