@@ -93,7 +93,7 @@ check_browser: ## CHROMIUM=program: opens the page of a large history in a brows
 check_debugger: ## runs `cargo lab debug` with a real gdb on the example of docs/debugging.md
 	$(CARGO) test --profile tools -p raft-labs -p labgrade --test gdb
 
-check_docs: ## PAGES="README.md docs/lab-0.md" KEEP=../docs-check: runs the pages' commands in a clone of the last commit; all take 15 min of CPU
+check_docs: ## PAGES="README.md docs/lab-0.md" KEEP=../docs-check: runs the pages' commands in a clone of the last commit
 	$(RUN) labdocs --bin check_docs -- $(if $(KEEP),--keep "$(KEEP)") $(PAGES)
 
 sentences: ## SEED=1: draws 100 sentences at random from comments, failure reports and guides, to see whether they read well
@@ -264,6 +264,9 @@ bench_edit_and_test: ## `cargo test 2B` in a fresh clone and after an edit, comp
 
 bench_test: ## COMMIT=..: `make test` in a fresh clone, compared with an earlier release
 	.ci/bench_test $(COMMIT)
+
+bench_gradescope: ## POLICY=course CPUS=0.5: grades the solution with Gradescope's limits; needs Docker, or LAB_CONTAINER=podman
+	staff/labgrade/benches/gradescope $(if $(POLICY),"$(POLICY)")
 
 bench_recording: ## CPU time that recording adds to a run, as JSON lines
 	labtest/benches/recording $(N)
