@@ -2,7 +2,7 @@
 //! once. The result is one [`Tally`] for each test.
 //! `cargo lab run` and `watch` use it, and so does [`Suite::run`], which runs a single test.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
 use std::time::Duration;
 
@@ -49,6 +49,8 @@ struct QueuedTest {
     symptoms: BTreeMap<String, u32>,
     /// The number of processes that are running this test.
     units: u32,
+    /// Whether the test failed when it last ran.
+    failed_before: bool,
     has_begun: bool,
     is_reported: bool,
 }
@@ -58,6 +60,8 @@ pub(crate) struct Queue {
     time: Time,
     /// The failures whose headlines were printed, with the names of their tests.
     printed: Vec<(FirstFailure, String)>,
+    /// The rules and places of the failures that were shown.
+    announced: BTreeSet<String>,
     stop: Stop,
     /// `None` if the queue prints nothing.
     board: Option<Board>,
@@ -84,12 +88,22 @@ impl Queue {
                 doubtful,
                 symptoms,
                 units: 0,
+                failed_before: false,
                 has_begun: false,
                 is_reported: false,
             }
         };
         let tests = selection.tests.iter().zip(seeds).map(test).collect();
-        Queue { tests, time, printed: Vec::new(), stop, board }
+        Queue { tests, time, printed: Vec::new(), announced: BTreeSet::new(), stop, board }
+    }
+
+    /// Starts with the tests that failed when they last ran, because they are the most likely to fail now.
+    /// `failed_before` gets the short name of a test.
+    pub(crate) fn failed_first(mut self, failed_before: impl Fn(&str) -> bool) -> Queue {
+        for test in &mut self.tests {
+            test.failed_before = failed_before(short_name(&test.name));
+        }
+        self
     }
 
     /// If the queue has stopped because of slow failures, the number of those with one symptom.
@@ -110,6 +124,17 @@ impl Queue {
             test.tally
         };
         self.tests.into_iter().map(tally).collect()
+    }
+
+    /// Prints the failure of a test without waiting for its other seeds. Prints each rule or place only once,
+    /// because one bug often fails many tests.
+    fn announce(&mut self, test: usize) {
+        let QueuedTest { name, tally, .. } = &self.tests[test];
+        let (Some(board), Some(first)) = (&mut self.board, &tally.first) else { return };
+        if self.announced.insert(first.symptom.clone()) && tally.tried() < tally.wanted {
+            let (name, FailedSeed { seed, headline, .. }) = (short_name(name), &first.failure);
+            board.print(&one_line(&format!("failing {name} with seed {seed}: {headline}")));
+        }
     }
 
     /// Updates the display of a test and of the total.
@@ -175,8 +200,8 @@ impl Plan for Queue {
             return Some(Unit { test, seeds, trim: None });
         }
         let open = self.tests.iter_mut().enumerate().filter(|(_, queued)| !queued.waiting.is_empty());
-        // A test that has failed is finished first, because its line is printed only then.
-        let (test, queued) = open.min_by_key(|(_, queued)| (queued.tally.failed == 0, queued.has_begun))?;
+        let (test, queued) = open
+            .min_by_key(|(_, queued)| (queued.has_begun, queued.tally.failed == 0, !queued.failed_before))?;
         let size = unit_size(queued.tally.passed > 0, self.time);
         queued.has_begun = true;
         let seeds = queued.waiting.drain(..size.min(queued.waiting.len())).collect();
@@ -206,6 +231,7 @@ impl Plan for Queue {
                 queued.count(seed, run);
             }
         }
+        self.announce(test);
         self.show(test);
         Ok(())
     }
@@ -341,14 +367,26 @@ mod tests {
         assert!(line.starts_with("stopped a_2A") && line.ends_with("1 of 3 seeds passed so far"), "{line}");
     }
 
+    /// The order in which a queue tries its seeds, if one of them fails.
+    fn order(mut plan: Queue, failing: u64) -> Vec<u64> {
+        let order = std::cell::RefCell::new(Vec::new());
+        carried_out(&mut plan, |_, seed| {
+            order.borrow_mut().push(seed);
+            if seed == failing { RunResult::Failed } else { RunResult::Passed }
+        });
+        order.into_inner()
+    }
+
     #[test]
     fn each_test_gets_one_seed_first_and_a_failed_test_is_finished_next() {
-        let order = std::cell::RefCell::new(Vec::new());
-        carried_out(&mut plan(&[&[1, 2, 3], &[4, 5, 6]]), |_, seed| {
-            order.borrow_mut().push(seed);
-            if seed == 4 { RunResult::Failed } else { RunResult::Passed }
-        });
-        assert_eq!(order.into_inner(), [1, 4, 5, 6, 2, 3]);
+        assert_eq!(order(plan(&[&[1, 2, 3], &[4, 5, 6]]), 1), [1, 4, 2, 3, 5, 6]);
+        assert_eq!(order(plan(&[&[1, 2, 3], &[4, 5, 6]]), 4), [1, 4, 5, 6, 2, 3]);
+    }
+
+    #[test]
+    fn a_test_that_failed_before_comes_first() {
+        let plan = plan(&[&[1, 2, 3], &[4, 5, 6]]).failed_first(|test| test == "b_2A");
+        assert_eq!(order(plan, 6), [4, 1, 5, 6, 2, 3]);
     }
 
     #[test]

@@ -23,6 +23,14 @@ fn run(root: &Path, options: &[&str], test: &str) -> String {
 }
 
 #[test]
+fn a_failure_is_announced_once_and_before_its_test_ends() {
+    let (said, _) = lab(tree(WAITS).path(), &["run", "2", "--seeds", "2", "--no-simplify"]);
+    let words = said.lines().filter_map(|line| line.split(' ').next());
+    let words = Vec::from_iter(words.filter(|word| ["failing", "FAILED"].contains(word)));
+    assert_eq!(words, ["failing", "FAILED", "FAILED"], "{said}");
+}
+
+#[test]
 fn the_earliest_step_has_the_screen_and_the_rest_is_in_files() {
     let place = tree(WAITS);
     let root = place.path();

@@ -98,7 +98,10 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
         return costs::save(workspace.root(), &engine).map(|()| ExitCode::SUCCESS);
     }
     let stop = if policy.is_some() { Stop::Never } else { Stop::AfterSlowFailures };
-    let mut queue = Queue::new(&selection, seeds, time, stop, Some(Board::new()));
+    // If the file cannot be read, `remember` reports that.
+    let progress = Progress::read(workspace.root()).unwrap_or_default();
+    let mut queue = Queue::new(&selection, seeds, time, stop, Some(Board::new()))
+        .failed_first(|test| progress.failed_seed(test).is_some());
     let over = engine.carry_out(None, &mut queue)?;
     let slow_failures = queue.slow_failures();
     let tallies = queue.into_tallies();
