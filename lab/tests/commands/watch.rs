@@ -4,7 +4,7 @@ use std::io::{BufRead as _, BufReader};
 use std::process::Stdio;
 
 use crate::{assert_says, command, lab, tree};
-use lab::stand_in::{GOOD, LACKS_2E, put, put_optional_lab};
+use lab::stand_in::{GOOD, LACKS_2E, put, put_optional_lab, suite};
 
 /// `b_2B` fails with every seed.
 const BAD: &str = "pub fn behave(test: &str, _: u64) -> (u64, String) {
@@ -64,6 +64,41 @@ fn an_optional_lab_runs_only_if_it_is_named() {
     put(root, "raft/src/lib.rs", GOOD);
     assert!(!said("status 2E", 0).contains("FAILED"), "the failure is of earlier sources");
     assert_says(&said("watch 2E --once", 0), &["ok      e_2E\ndone    2E x\n"]);
+}
+
+/// Regression test: only the crate of an open step was tested, so broken code got "all steps are done".
+#[test]
+fn finished_labs_run_again_after_a_change() {
+    let place = tree(GOOD);
+    assert_eq!(lab(place.path(), &["run", "2"]).1, Some(0));
+    for (raft, text) in [("fn", "1 errors in all"), (BAD, "FAILED  b_2B")] {
+        put(place.path(), "raft/src/lib.rs", raft);
+        let (said, code) = lab(place.path(), &["watch", "--once"]);
+        assert_eq!((code, said.matches(text).count()), (Some(1), 1), "{said}");
+        assert!(!said.contains("all steps are done"), "{said}");
+    }
+}
+
+#[test]
+fn a_regression_does_not_wait_for_all_seeds_of_the_step() {
+    const PROGRESS: &str = "target/lab-reports/progress.json";
+    let place = tree(GOOD);
+    let root = place.path();
+    put(root, "raft/tests/suite.rs", &suite("raft", &["lab::b_2B", "lab::next_2B"]));
+    let steps = std::fs::read_to_string(root.join("docs/steps/2b.toml")).unwrap();
+    let next = steps.split_once('\n').unwrap().1.replace("b_2B", "next_2B");
+    put(root, "docs/steps/2b.toml", &(steps + &next));
+    assert_eq!(lab(root, &["run", "b_2B"]).1, Some(0));
+
+    put(root, "raft/src/lib.rs", &format!("{GOOD}\n"));
+    let progress = std::fs::read_to_string(root.join(PROGRESS)).unwrap();
+    // The first seed does not count as a pass, so each test is reported once, and the step comes first.
+    assert_says(&lab(root, &["watch", "2B", "--once"]).0, &["\nok      next_2B\nok      b_2B\n"]);
+
+    put(root, PROGRESS, &progress);
+    put(root, "raft/src/lib.rs", BAD);
+    let (said, _) = lab(root, &["watch", "2B", "--once"]);
+    assert!(said.contains("FAILED  b_2B") && !said.contains("next_2B"), "{said}");
 }
 
 #[test]

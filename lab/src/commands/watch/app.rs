@@ -221,10 +221,10 @@ impl App {
             News::Done => {
                 self.doing = None;
                 self.has_result();
-                Some(match self.present() {
-                    Some(at) => format!("next    {} {}", self.course.name(at), self.title(at)),
-                    None => "all steps are done".into(),
-                })
+                match self.present() {
+                    Some(at) => Some(format!("next    {} {}", self.course.name(at), self.title(at))),
+                    None => self.errors.is_empty().then(|| "all steps are done".into()),
+                }
             }
         })
     }

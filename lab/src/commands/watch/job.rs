@@ -1,8 +1,8 @@
 //! [`Job`]: the tests that run after a save, in a thread that can be stopped at any time.
 //!
 //! A job runs the tests of the first step that is not done, and then of the next steps, as long as they pass.
-//! After that, it repeats the tests that passed with earlier sources, with fewer seeds. It stores each result
-//! for `cargo lab status`.
+//! After that, it repeats the tests that passed with earlier sources, with fewer seeds. Those of the current
+//! lab also get one seed at the start, as a smoke test. The job stores each result for `cargo lab status`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -23,13 +23,24 @@ use crate::outcome::run::{FinishedRun, RunResult};
 use crate::outcome::tally::{FirstFailure, Tally};
 use crate::system::signals::is_closed;
 use crate::tracking::saved_results::{Progress, Sources, State};
-use crate::tracking::step_order::StepOrder;
+use crate::tracking::step_order::{At, StepOrder};
 use crossbeam_channel::{Receiver, Sender, bounded};
 
 use super::compile::{NotBuilt, build};
 
 /// The number of seeds for a test that has passed before.
 const SEEDS_AGAIN: u32 = 3;
+
+/// How thoroughly tests are tried.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Depth {
+    /// One seed, which is too little to count as a pass.
+    Smoke,
+    /// [`SEEDS_AGAIN`] seeds.
+    Again,
+    /// As many seeds as in `cargo lab run`.
+    Full,
+}
 
 /// Events that a job reports.
 #[derive(Debug)]
@@ -91,6 +102,7 @@ impl Job {
                 all,
                 stopped,
                 suites: BTreeMap::new(),
+                has_build_errors: false,
                 send: Box::new(send),
             };
             if let Err(error) = work.run() {
@@ -125,6 +137,7 @@ struct Work {
     all: bool,
     stopped: Receiver<()>,
     suites: BTreeMap<Package, Suite>,
+    has_build_errors: bool,
     send: Box<dyn Fn(News)>,
 }
 
@@ -143,28 +156,50 @@ impl Work {
             if !all_passed || !tried.insert(at) {
                 break;
             }
-            all_passed = self.try_tests(course.lab(at), &course.step(at).tests, None)?;
+            all_passed = (tried.len() > 1 || self.smoke_test(at)?)
+                && self.try_tests(course.lab(at), &course.step(at).tests, Depth::Full)?;
         }
         self.try_again(self.all).map(drop)
     }
 
+    /// Tries one seed of a step and of the tests of its lab that passed with earlier sources, so that a
+    /// regression need not wait for all seeds of the step. Returns whether no run failed.
+    fn smoke_test(&mut self, at: At) -> io::Result<bool> {
+        let step = &self.course.step(at).tests;
+        let mut others = self.passed_tests(at.lab, &Progress::read(&self.course.root)?, false);
+        others.retain(|test| !step.contains(test));
+        // In real time, the other tests would delay the result of the step by minutes.
+        if others.is_empty() || Time::choose(None) == Time::Real {
+            return Ok(true);
+        }
+        let tests = [step.clone(), others].concat();
+        self.try_tests(self.course.lab(at), &tests, Depth::Smoke)
+    }
+
+    /// The tests of the lab with this index that passed with earlier sources, or with `all`, with any sources.
+    fn passed_tests(&self, lab: usize, progress: &Progress, all: bool) -> Vec<String> {
+        let (lab, steps) = &self.course.labs[lab];
+        let tests = steps.steps.iter().flat_map(|step| &step.tests).filter(|test| {
+            let state = progress.of(test, self.sources.of(lab.package()));
+            state == State::Stale || all && matches!(state, State::Passed { .. })
+        });
+        tests.cloned().collect()
+    }
+
     /// Repeats the tests that passed with earlier sources. With `all`, also repeats those that passed with
-    /// the current ones. Skips packages whose suites have not been built. Returns whether all passed.
+    /// the current ones. Builds no suite for a lab after the current step. Returns whether all passed.
     fn try_again(&mut self, all: bool) -> io::Result<bool> {
         let course = self.course.clone();
-        let progress = Progress::read(&course.root)?;
         let mut all_passed = true;
-        for (lab, steps) in &course.labs {
-            if is_closed(&self.stopped) || !self.suites.contains_key(&lab.package()) {
-                continue;
+        for (index, (lab, _)) in course.labs.iter().enumerate() {
+            if is_closed(&self.stopped) || self.has_build_errors {
+                return Ok(false);
             }
-            let tests = steps.steps.iter().flat_map(|step| &step.tests).filter(|test| {
-                let state = progress.of(test, self.sources.of(lab.package()));
-                state == State::Stale || all && matches!(state, State::Passed { .. })
-            });
-            let tests: Vec<String> = tests.cloned().collect();
-            if !tests.is_empty() {
-                all_passed &= self.try_tests(*lab, &tests, (!all).then_some(SEEDS_AGAIN))?;
+            let progress = Progress::read(&course.root)?;
+            let is_reached = course.present(&progress, &self.sources).is_none_or(|at| index <= at.lab);
+            let tests = self.passed_tests(index, &progress, all);
+            if !tests.is_empty() && (is_reached || self.suites.contains_key(&lab.package())) {
+                all_passed &= self.try_tests(*lab, &tests, if all { Depth::Full } else { Depth::Again })?;
             }
         }
         Ok(all_passed)
@@ -194,6 +229,7 @@ impl Work {
                 Ok(Some(suite))
             }
             Err(NotBuilt::Errors(errors)) => {
+                self.has_build_errors = true;
                 (self.send)(News::NotBuilt(errors));
                 Ok(None)
             }
@@ -202,9 +238,8 @@ impl Work {
         }
     }
 
-    /// Runs tests of a lab up to the first failure. Each gets `seeds` seeds, or by default as many as in
-    /// `cargo lab run`. Returns whether all passed.
-    fn try_tests(&mut self, lab: Lab, names: &[String], seeds: Option<u32>) -> io::Result<bool> {
+    /// Runs tests of a lab up to the first failure. Returns whether all passed.
+    fn try_tests(&mut self, lab: Lab, names: &[String], depth: Depth) -> io::Result<bool> {
         let package = lab.package();
         let Some(suite) = self.suite(package)? else { return Ok(false) };
         let full = |name: &String| suite.of(lab).into_iter().find(|it| short_name(it) == name);
@@ -220,7 +255,12 @@ impl Work {
         let selection = Selection { suites: vec![suite], tests };
         let time = Time::choose(None);
         let progress = Progress::read(&self.course.root)?;
-        let (first, count) = (fresh_seed()?, seeds.unwrap_or_else(|| usual_seeds(time, package)));
+        let first = fresh_seed()?;
+        let count = match depth {
+            Depth::Smoke => 1,
+            Depth::Again => SEEDS_AGAIN,
+            Depth::Full => usual_seeds(time, package),
+        };
         let seeds = |name: &String| {
             // The seed of the last failure is the most likely to fail again.
             let fresh = (0..count).map(|number| first.wrapping_add(number.into()));
@@ -230,20 +270,16 @@ impl Work {
         let seeds: Vec<Vec<u64>> = names.iter().map(seeds).collect();
         let of = seeds.iter().map(Vec::len).sum();
         (self.send)(News::Trying { test: names[0].clone(), over: 0, of });
-        let queue = Queue::new(
-            &selection,
-            seeds.into_iter().map(Batches::one).collect(),
-            time,
-            Stop::AtFirstFailure,
-            None,
-        );
+        let batches = seeds.into_iter().map(Batches::one).collect();
+        let queue = Queue::new(&selection, batches, time, Stop::AtFirstFailure, None)
+            .failed_first(|test| progress.failed_seed(test).is_some());
         let mut reporting = ReportingQueue { queue, names, over: 0, of, send: &self.send };
         let engine = Engine { selection: &selection, time, variables: Vec::new(), interrupts: &self.stopped };
         if engine.carry_out(None, &mut reporting)? == Over::Interrupted {
             return Ok(false);
         }
         let tallies = reporting.queue.into_tallies();
-        self.note(package, names, &tallies)?;
+        self.note(package, names, &tallies, depth)?;
         let failed = tallies.iter().enumerate().find_map(|(at, tally)| Some((at, tally.first.as_ref()?)));
         let Some((place, first)) = failed else {
             return Ok(tallies.iter().all(|tally| tally.outcome().is_pass()));
@@ -256,12 +292,15 @@ impl Work {
         Ok(false)
     }
 
-    /// Stores the results of all tests that were tried to the end.
-    fn note(&self, package: Package, names: &[String], tallies: &[Tally]) -> io::Result<()> {
+    /// Stores the results of all tests that were tried to the end. Of a smoke test, stores only failures.
+    fn note(&self, package: Package, names: &[String], tallies: &[Tally], depth: Depth) -> io::Result<()> {
         let mut progress = Progress::read(&self.course.root)?;
         let mut passed = Vec::new();
         for (name, tally) in names.iter().zip(tallies) {
             if tally.outcome().is_pass() {
+                if depth == Depth::Smoke {
+                    continue;
+                }
                 // The test has also passed with the seed that failed before.
                 progress.take_back(name);
                 passed.push(name.clone());

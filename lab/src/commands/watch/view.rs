@@ -137,7 +137,7 @@ fn detail(app: &App, at: At, width: usize) -> Vec<Line> {
     for (number, hint) in (1..).zip(app.hints(at)) {
         add(Style::Good, &format!("hint {number}: {hint}"));
     }
-    if app.present().is_none() {
+    if app.present().is_none() && app.errors.is_empty() {
         add(Style::Good, "All steps are done.");
     }
     if app.is_lab_done(at) && app.course.is_last(at) {
