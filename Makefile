@@ -259,6 +259,9 @@ fuzz_store: ## N=60: fuzzes each of the three parsers of `cargo lab serve` for N
 bench_first_result: ## time from `cargo install` to a new student's first result, compared with an earlier release: some minutes
 	lab/benches/first_result $(COMMIT)
 
+bench_first_failure: ## OTHER=program: time from the build to the first failure in `run` and `watch`, beside another `cargo-lab`; needs Python 3.11
+	lab/benches/first_failure $(if $(OTHER),"$(OTHER)")
+
 bench_edit_and_test: ## `cargo test 2B` in a fresh clone and after an edit, compared with an earlier release: some minutes
 	lab/benches/edit_and_test $(COMMIT)
 
