@@ -17,7 +17,7 @@ pub(crate) struct StepOrder {
     pub(crate) names: Names,
     pub(crate) labs: Vec<(Lab, LabSteps)>,
     /// The index of the lab to begin with, if the user chose one.
-    first: Option<usize>,
+    pub(crate) first: Option<usize>,
 }
 
 /// A step, given by the index of its lab and its index there.

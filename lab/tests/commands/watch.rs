@@ -79,17 +79,32 @@ fn finished_labs_run_again_after_a_change() {
     }
 }
 
-#[test]
-fn a_regression_does_not_wait_for_all_seeds_of_the_step() {
-    const PROGRESS: &str = "target/lab-reports/progress.json";
+/// A tree in which lab 2B has the steps `b_2B` and `next_2B`, and one of them has passed.
+fn two_steps(passed: &str) -> tempfile::TempDir {
     let place = tree(GOOD);
     let root = place.path();
     put(root, "raft/tests/suite.rs", &suite("raft", &["lab::b_2B", "lab::next_2B"]));
     let steps = std::fs::read_to_string(root.join("docs/steps/2b.toml")).unwrap();
     let next = steps.split_once('\n').unwrap().1.replace("b_2B", "next_2B");
     put(root, "docs/steps/2b.toml", &(steps + &next));
-    assert_eq!(lab(root, &["run", "b_2B"]).1, Some(0));
+    assert_eq!(lab(root, &["run", passed]).1, Some(0));
+    place
+}
 
+/// Regression test: the solved step stayed open, and kept its outdated report.
+#[test]
+fn a_failure_in_a_later_step_does_not_hold_up_the_open_one() {
+    let place = two_steps("next_2B");
+    put(place.path(), "raft/src/lib.rs", &BAD.replace("b_2B", "next_2B"));
+    let (said, _) = lab(place.path(), &["watch", "2B", "--once"]);
+    assert_says(&said, &["ok      b_2B", "FAILED  next_2B", "next    2B.2"]);
+}
+
+#[test]
+fn a_regression_does_not_wait_for_all_seeds_of_the_step() {
+    const PROGRESS: &str = "target/lab-reports/progress.json";
+    let place = two_steps("b_2B");
+    let root = place.path();
     put(root, "raft/src/lib.rs", &format!("{GOOD}\n"));
     let progress = std::fs::read_to_string(root.join(PROGRESS)).unwrap();
     // The first seed does not count as a pass, so each test is reported once, and the step comes first.

@@ -1,8 +1,9 @@
 //! [`Job`]: the tests that run after a save, in a thread that can be stopped at any time.
 //!
 //! A job runs the tests of the first step that is not done, and then of the next steps, as long as they pass.
-//! After that, it repeats the tests that passed with earlier sources, with fewer seeds. Those of the current
-//! lab also get one seed at the start, as a smoke test. The job stores each result for `cargo lab status`.
+//! After that, it repeats the tests that passed with earlier sources, with fewer seeds. The earlier steps of the
+//! current lab also get one seed at the start, as a smoke test. The job stores each result for
+//! `cargo lab status`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -162,12 +163,12 @@ impl Work {
         self.try_again(self.all).map(drop)
     }
 
-    /// Tries one seed of a step and of the tests of its lab that passed with earlier sources, so that a
-    /// regression need not wait for all seeds of the step. Returns whether no run failed.
+    /// Tries one seed of a step and of the earlier steps of its lab, so that a regression need not wait for
+    /// all seeds of the step. Returns whether all passed.
     fn smoke_test(&mut self, at: At) -> io::Result<bool> {
         let step = &self.course.step(at).tests;
         let mut others = self.passed_tests(at.lab, &Progress::read(&self.course.root)?, false);
-        others.retain(|test| !step.contains(test));
+        others.retain(|test| self.course.find(test).is_some_and(|(its_step, _)| its_step < at));
         // In real time, the other tests would delay the result of the step by minutes.
         if others.is_empty() || Time::choose(None) == Time::Real {
             return Ok(true);
@@ -187,7 +188,7 @@ impl Work {
     }
 
     /// Repeats the tests that passed with earlier sources. With `all`, also repeats those that passed with
-    /// the current ones. Builds no suite for a lab after the current step. Returns whether all passed.
+    /// the current ones. Builds suites only for labs whose failure would be shown. Returns whether all passed.
     fn try_again(&mut self, all: bool) -> io::Result<bool> {
         let course = self.course.clone();
         let mut all_passed = true;
@@ -196,9 +197,10 @@ impl Work {
                 return Ok(false);
             }
             let progress = Progress::read(&course.root)?;
-            let is_reached = course.present(&progress, &self.sources).is_none_or(|at| index <= at.lab);
+            let last = course.present(&progress, &self.sources).map_or(index, |at| at.lab);
+            let is_shown = (course.first.unwrap_or_default()..=last).contains(&index);
             let tests = self.passed_tests(index, &progress, all);
-            if !tests.is_empty() && (is_reached || self.suites.contains_key(&lab.package())) {
+            if !tests.is_empty() && (is_shown || self.suites.contains_key(&lab.package())) {
                 all_passed &= self.try_tests(*lab, &tests, if all { Depth::Full } else { Depth::Again })?;
             }
         }
