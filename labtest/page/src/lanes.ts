@@ -64,6 +64,7 @@ export function spaced(run: Run, others: readonly string[], folds: Folds, gap: n
 }
 
 export interface Arrow { message: Message; x1: number; y1: number; x2: number; y2: number; broken: boolean }
+type Segment = Pick<Arrow, "x1" | "y1" | "x2" | "y2">;
 
 /**
  * How far the arrow of a message that is lost at once reaches, as a fraction of the way. It still shows where the
@@ -83,6 +84,14 @@ export function arrowOf(run: Run, message: Message, lanes: Lanes, scale: Scale):
   const t = message.end!.t - message.sent.t;
   const x2 = Math.max(scale.x(message.end!.t), x1 + Math.min(14, Math.abs(y2 - y1) * 0.2));
   return { message, x1, y1, x2, y2: y1 + (y2 - y1) * (t > 0 ? 0.8 : STUB), broken: true };
+}
+
+/** The part of an arrow's line that lies between 0 and `width`. Arrows never point to the left. */
+export function clipped({ x1, y1, x2, y2 }: Segment, width: number): Segment {
+  if (x1 === x2) return { x1, y1, x2, y2 };
+  const y = (x: number) => y1 + (y2 - y1) * (x - x1) / (x2 - x1);
+  const left = Math.min(Math.max(x1, 0), x2), right = Math.max(Math.min(x2, width), x1);
+  return { x1: left, y1: y(left), x2: right, y2: y(right) };
 }
 
 /** Messages that take longer than this, in microseconds, are so rare that we check each of them. */

@@ -5,7 +5,7 @@ import { Axis, usualFlight } from "../src/axis.ts";
 import { cellUnder, cellsOf, CELL, HEAD, LABEL, ROW } from "../src/cells.ts";
 import { Changes } from "../src/changes.ts";
 import { everything, shown, stops } from "../src/filter.ts";
-import { Flights, arrowOf, distance, lanesOf } from "../src/lanes.ts";
+import { Flights, arrowOf, distance, lanesOf, clipped } from "../src/lanes.ts";
 import { parse } from "../src/log.ts";
 import { modelOf } from "../src/model.ts";
 import { Scale, all, fit, pan, reveal, ticks, zoom } from "../src/view.ts";
@@ -140,4 +140,13 @@ test("a link carries the position, and nothing else is taken from it", () => {
   assert.deepEqual(address.read(address.write({ even: false, lines })), { even: false, lines });
   assert.deepEqual(address.read("#level=evil&of=x&find="), { even: false, lines: address.allLines() });
   assert.equal(address.write({ even: false, lines: address.allLines() }), "#");
+});
+
+test("only the visible part of a long arrow is drawn", () => {
+  const clip = (x1: number, x2: number) => Object.values(clipped({ x1, y1: 0, x2, y2: 40 }, 100));
+  assert.deepEqual(clip(-100, 300), [0, 10, 100, 20]);
+  assert.deepEqual(clip(10, 90), [10, 0, 90, 40]);
+  assert.deepEqual(clip(50, 50), [50, 0, 50, 40]);
+  assert.deepEqual(clip(-90, -10), [-10, 40, -10, 40]);
+  assert.deepEqual(clip(110, 190), [110, 0, 110, 0]);
 });

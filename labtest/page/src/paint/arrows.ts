@@ -1,5 +1,5 @@
 // Draws each message as an arrow that shows its fate. If there are too many, draws shading instead.
-import { type Arrow, AXIS, GUTTER, arrowOf } from "../lanes.ts";
+import { type Arrow, AXIS, GUTTER, arrowOf, clipped } from "../lanes.ts";
 import type { Message } from "../model.ts";
 import { type Kind, kindOf, refused } from "../words.ts";
 import { type Frame, Pen } from "./pen.ts";
@@ -41,9 +41,11 @@ export class ArrowPen extends Pen {
     g.lineWidth = strong ? 3 : kind === "heartbeat" ? 1 : 1.5;
     // Replies are dashed, delayed messages are dotted, and copies have long dashes.
     g.setLineDash(message.original ? [9, 3] : message.delay > 0 || message.held ? [2, 4] : message.reply ? [5, 3] : []);
+    // The browser computes every dash, also outside the canvas, and a late message may span many screens.
+    const line = clipped(arrow, this.width);
     g.beginPath();
-    g.moveTo(x1, y1);
-    g.lineTo(x2, y2);
+    g.moveTo(line.x1, line.y1);
+    g.lineTo(line.x2, line.y2);
     g.stroke();
     g.setLineDash([]);
     const angle = Math.atan2(y2 - y1, x2 - x1);
