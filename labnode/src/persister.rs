@@ -50,7 +50,7 @@ struct Contents {
     snapshot: Vec<u8>,
 }
 
-type Tracer = Arc<dyn Fn(&'static Location<'static>, usize) + Send + Sync>;
+type Tracer = Arc<dyn Fn(&'static Location<'static>, &[u8], &[u8]) + Send + Sync>;
 
 type Observer = Box<dyn FnMut(&Persister) + Send>;
 
@@ -107,6 +107,15 @@ impl Persister {
         self,
         tracer: impl Fn(&'static Location<'static>, usize) + Send + Sync + 'static,
     ) -> Persister {
+        self.traced_with_contents(move |place, state, _| tracer(place, state.len()))
+    }
+
+    /// Like [`traced`](Persister::traced), but `tracer` gets the Raft state and the snapshot after the write.
+    #[must_use]
+    pub fn traced_with_contents(
+        self,
+        tracer: impl Fn(&'static Location<'static>, &[u8], &[u8]) + Send + Sync + 'static,
+    ) -> Persister {
         Persister { tracer: Some(Arc::new(tracer)), ..self }
     }
 
@@ -116,7 +125,7 @@ impl Persister {
         self.with(|disk| {
             change(&mut disk.contents);
             if let Some(tracer) = &self.tracer {
-                tracer(place, disk.contents.state.len());
+                tracer(place, &disk.contents.state, &disk.contents.snapshot);
             }
             if let Some(storage) = &mut disk.storage {
                 storage.written(what, &disk.contents.state, &disk.contents.snapshot);

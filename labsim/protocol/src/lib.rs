@@ -62,7 +62,7 @@ pub mod variable {
     /// Runs that pass must leave evidence, which the test's own process checks again.
     pub const REVIEW: &str = "LABSIM_REVIEW";
     /// The program wants [`Message::Waiting`](crate::Message::Waiting). With the value `all`, the output of each
-    /// run also ends with its report, as on a terminal.
+    /// run also ends with its report, as on a terminal. A failed run may be repeated to complete that report.
     pub const SHOWS: &str = "LABSIM_SHOWS";
     /// The limit of CPU time for a run, in seconds. A run that reaches its limit of real time first is
     /// [`Starved`](crate::Status::Starved).

@@ -35,6 +35,7 @@ pub(crate) use {
     interpose::syscalls::end_rather_than_wait,
     os::arena::populate,
     run::{debugged, run, unsupported},
+    runtime::coverage,
     runtime::debugger::mark,
     runtime::scope::*,
     what_if::what_if,

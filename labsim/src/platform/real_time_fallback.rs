@@ -130,3 +130,21 @@ pub(crate) fn alive_on(_node: u32) -> Vec<String> {
 pub(crate) fn busiest_on(_node: u32) -> Option<(String, Duration)> {
     None
 }
+
+pub(crate) mod coverage {
+    use std::ops::Range;
+
+    use crate::sim::coverage::{Coverage, Wanted};
+
+    const REASON: &str = "lines are recorded only in virtual time";
+
+    pub(crate) fn begin(_: Wanted<'_>, _: Vec<Range<u64>>) -> Result<(), &'static str> {
+        Err(REASON)
+    }
+
+    pub(crate) fn checkpoint(_: u64) {}
+
+    pub(crate) fn result() -> Result<Coverage, &'static str> {
+        Err(REASON)
+    }
+}

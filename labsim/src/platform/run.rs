@@ -12,12 +12,12 @@ use super::os::handover::Kind;
 use super::os::lock_layout::{self, Lock};
 use super::os::unlock_points::UnlockPoints;
 use super::os::{backtrace, heap};
-use super::runtime::diagnosis;
 use super::runtime::runtime_ops::Inside;
 use super::runtime::scope::Scope;
 use super::runtime::state::{Ending, HAS_BEGUN, Runtime, Waits};
 use super::runtime::thread::Thread;
 use super::runtime::watchdog::{Watch, watch};
+use super::runtime::{coverage, diagnosis};
 use crate::sim::ids::{FIRST, ThreadId};
 use crate::sim::options::{Handover, Options};
 use crate::sim::per_thread_schedule::PastPreemption;
@@ -77,6 +77,7 @@ where
     }
     let watch = watch(runtime, options);
     UnlockPoints::end();
+    coverage::stop(runtime);
     let unfinished = matches!(*runtime.ending.borrow(), Some(Ending::Unfinished));
     let value = match watch {
         Watch::Over => returned.lock().unwrap_or_else(PoisonError::into_inner).take(),

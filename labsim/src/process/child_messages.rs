@@ -3,6 +3,8 @@
 use labsim_protocol::Notes;
 use serde::{Deserialize, Serialize};
 
+use super::causes::Finding;
+
 /// The task of a child process.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Task {
@@ -41,6 +43,7 @@ pub(crate) struct Finished {
     pub(crate) notes: Notes,
     /// The texts of the run's [`Limitation`](crate::Limitation)s, one per line.
     pub(crate) limitations: String,
+    pub(crate) finding: Option<Finding>,
 }
 
 impl Finished {
@@ -71,7 +74,7 @@ impl Finished {
 
 #[cfg(test)]
 mod tests {
-    use super::{Finished, Notes};
+    use super::{Finding, Finished, Notes};
 
     #[test]
     fn a_complete_message_is_read_and_an_incomplete_one_is_refused() {
@@ -89,6 +92,7 @@ mod tests {
             steps: vec![[1, 2, 3], [4, 5, 6]],
             locks: vec![7],
             limitations: "no breakpoints".into(),
+            finding: Some(Finding { symptom: "late".into(), ..Finding::default() }),
             evidence: b"seen".to_vec(),
             notes: Notes { diagnosis: Some("idle".into()), ..Notes::default() },
         };

@@ -2,9 +2,10 @@
 //!
 //! [`test`](mod@test) is the entry point. It reads the [`env_vars`] and hands the [`seeds`] to [`child`] processes,
 //! which wait for `cpu_slots` or [`real_time_slots`] and answer with [`child_messages`]. The results go to the
-//! [`terminal`] as a [`summary`], or to another program through the `protocol` or a [`result_file`].
+//! [`terminal`] as a [`summary`] and by [`causes`], or to another program through the `protocol` or a [`result_file`].
 
 pub(crate) mod build_id;
+pub(crate) mod causes;
 #[cfg_attr(not(target_os = "linux"), path = "child_portable.rs")]
 mod child;
 mod child_messages;
@@ -20,7 +21,7 @@ pub(crate) mod preflight;
 pub(crate) mod protocol;
 mod real_time_slots;
 mod result_file;
-mod seeds;
+pub(crate) mod seeds;
 pub(crate) mod summary;
 pub(crate) mod terminal;
 pub(crate) mod test;

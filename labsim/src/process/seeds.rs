@@ -26,6 +26,14 @@ const SLOT_TIME: Duration = Duration::from_millis(100);
 /// The number of lines from the start of a report that describe the error.
 const HEAD_LINES: usize = 6;
 
+/// Passes [`Finding::repeat_with`](crate::Finding::repeat_with) to the second run.
+const REPETITION: &str = "LABSIM_REPETITION";
+
+/// If this process repeats a failed run, the [text](crate::Finding::repeat_with) that the first run has left for it.
+pub fn repetition() -> Option<String> {
+    std::env::var(REPETITION).ok()
+}
+
 /// Settings for the runs of a test.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Seeds<'a> {
@@ -112,6 +120,20 @@ impl Seeds<'_> {
             );
         }
         again
+    }
+
+    /// Repeats a failed run if it has asked for that. This can change its report, but never its verdict.
+    pub(crate) fn repeat(&self, seed: u64, first: &mut Finished) {
+        let asked = first.finding.as_ref().and_then(|finding| finding.repeat_with.clone());
+        let Some(asked) = asked.filter(|_| !first.ok && first.simulated) else { return };
+        let task = Task { test: self.test.to_owned(), seed, record: false, locks: first.locks.clone() };
+        let variables = [self.variables, &[(REPETITION, asked)]].concat();
+        let again = child::run(&task, self.wall_max, &variables).finished;
+        if !again.ok && again.trace == first.trace {
+            (first.text, first.finding) = (again.text, again.finding);
+        } else {
+            first.text += "\nnote: a second run of this seed differed, so the report lacks what that run was to find\n";
+        }
     }
 
     fn run_one(&self, seed: u64) -> Ended {

@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 use labsim_protocol::{Notes, RelaxedCheck, Warning, WarningKind};
 
 use super::build_id::build_id;
+use super::causes::{Finding, with_causes};
 use super::child::{Assignment, Ended};
 use super::child_messages::Finished;
 use super::env_vars::EnvVars;
@@ -41,6 +42,7 @@ pub struct Test {
     options: Options,
     after: Option<After>,
     notes: Option<Box<dyn FnOnce() -> Notes>>,
+    finding: Option<Box<dyn FnOnce() -> Option<Finding>>>,
     variables: Vec<(&'static str, String)>,
     trims: bool,
     preflight: Option<(String, Body)>,
@@ -70,6 +72,7 @@ impl Test {
             options: Options::new(0),
             after: None,
             notes: None,
+            finding: None,
             variables: Vec::new(),
             trims: false,
             preflight: None,
@@ -108,6 +111,14 @@ impl Test {
     /// passes, and a program that runs the test receives all notes as data.
     pub fn notes(mut self, notes: impl FnOnce() -> Notes + 'static) -> Test {
         self.notes = Some(Box::new(notes));
+        self
+    }
+
+    /// Calls `finding` after a run has failed, and after [`after`](Self::after). If several tests of a process fail
+    /// with the same cause, [`run`](Self::run) then shows the report of only the first, and the process lists the causes
+    /// when it ends.
+    pub fn finding(mut self, finding: impl FnOnce() -> Option<Finding> + 'static) -> Test {
+        self.finding = Some(Box::new(finding));
         self
     }
 
@@ -150,19 +161,20 @@ impl Test {
     ///
     /// Call this only once, directly in a test function: in the child process it does not return.
     pub fn run(self, body: impl FnOnce(RunInfo) -> String + Send + 'static) {
-        if let Err(text) = self.try_run(body) {
-            println!("{text}");
+        if let Err(text) = self.try_run_boxed(Box::new(body), Reports::ByCause) {
+            // The test harness ends the line of a captured output itself.
+            print!("{text}{}", if is_captured() && !text.ends_with('\n') { "" } else { "\n" });
             fail("");
         }
     }
 
     /// As [`run`](Self::run), but returns the failure text, to test that a test fails.
     pub fn try_run(self, body: impl FnOnce(RunInfo) -> String + Send + 'static) -> Result<(), String> {
-        self.try_run_boxed(Box::new(body))
+        self.try_run_boxed(Box::new(body), Reports::All)
     }
 
     /// This function is not generic, so it is compiled once and not again for each test.
-    fn try_run_boxed(mut self, mut body: Body) -> Result<(), String> {
+    fn try_run_boxed(mut self, mut body: Body, reports: Reports) -> Result<(), String> {
         let (vars, mut notes) = match EnvVars::read(self.known) {
             Ok(read) => read,
             Err(error) => fail(&error.to_string()),
@@ -217,7 +229,7 @@ impl Test {
         ONCE.call_once(|| notes.iter().for_each(|note| show(note)));
         if !vars.in_process && !platform::debugged() {
             self.make_preflight(real);
-            return in_children(&self, &vars, real);
+            return in_children(&self, &vars, real, reports);
         }
         self.options.seed = vars.seed.map_or_else(fresh_seed, |(seed, _)| seed);
         let seed = self.options.seed;
@@ -264,8 +276,23 @@ impl Test {
             after(&mut report);
         }
         let notes = self.notes.map(|notes| notes()).unwrap_or_default();
-        (finished(report, notes), process_ended)
+        let finding = self.finding.filter(|_| report.result.is_err()).and_then(|finding| finding());
+        (Finished { finding, ..finished(report, notes) }, process_ended)
     }
+}
+
+/// Which failures get a whole report.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Reports {
+    All,
+    /// The first of each cause.
+    ByCause,
+}
+
+/// Whether the test harness keeps the output of a test until the end, as it does by default.
+fn is_captured() -> bool {
+    !std::env::args().any(|it| it == "--nocapture" || it == "--no-capture")
+        && std::env::var_os("RUST_TEST_NOCAPTURE").is_none_or(|it| it == "0")
 }
 
 /// Collects results for the terminal until one can be shown.
@@ -288,7 +315,7 @@ impl Sink for Terminal {
 }
 
 /// Runs every seed in its own process. Shows the output of the first one, or of the smallest that failed.
-fn in_children(test: &Test, vars: &EnvVars, real: bool) -> Result<(), String> {
+fn in_children(test: &Test, vars: &EnvVars, real: bool, reports: Reports) -> Result<(), String> {
     only_once(&test.name);
     let (first, runs) = match &vars.seed {
         Some((seed, build)) => {
@@ -304,13 +331,17 @@ fn in_children(test: &Test, vars: &EnvVars, real: bool) -> Result<(), String> {
     };
     let (seeds, terminal) = (test.seeds(real, vars.check), Terminal::default());
     seeds.run((0..runs).map(|number| first.wrapping_add(number.into())), &terminal);
-    let results = terminal.0.into_inner().unwrap_or_else(PoisonError::into_inner);
-    let chosen = results.iter().min_by_key(|(seed, ended)| (ended.finished.ok, seed.wrapping_sub(first)));
+    let mut results = terminal.0.into_inner().unwrap_or_else(PoisonError::into_inner);
+    let chosen = results.iter_mut().min_by_key(|(seed, ended)| (ended.finished.ok, seed.wrapping_sub(first)));
     let Some((seed, Ended { finished, output, .. })) = chosen else { return Ok(()) };
+    let short = if finished.ok { None } else { examine(&seeds, *seed, finished, reports) };
     write_result_file(*seed, finished);
-    // The verdict needs a line of its own.
-    print!("{output}{}", if output.is_empty() || output.ends_with('\n') { "" } else { "\n" });
-    let text = shown(&seeds, *seed, runs, finished);
+    // A user who asks for output gets it from every test.
+    if short.is_none() || !is_captured() || std::env::var_os("LAB_LOG").is_some() {
+        // The verdict needs a line of its own.
+        print!("{output}{}", if output.is_empty() || output.ends_with('\n') { "" } else { "\n" });
+    }
+    let text = short.unwrap_or_else(|| shown(&seeds, *seed, runs, finished));
     if !finished.ok {
         return Err(text);
     }
@@ -318,6 +349,21 @@ fn in_children(test: &Test, vars: &EnvVars, real: bool) -> Result<(), String> {
     let results: Vec<_> = results.iter().map(|(_, ended)| (&ended.finished.notes, &*ended.output)).collect();
     warnings(&test.name, &results).iter().for_each(|line| show(line));
     Ok(())
+}
+
+/// Completes the report of a failure. If it is not to be shown, returns the text that stands for it.
+fn examine(seeds: &Seeds<'_>, seed: u64, finished: &mut Finished, reports: Reports) -> Option<String> {
+    let Some(first) = finished.finding.clone().filter(|_| reports == Reports::ByCause) else {
+        seeds.repeat(seed, finished);
+        return None;
+    };
+    with_causes(|causes| {
+        causes.repeated(seed, &first).or_else(|| {
+            seeds.repeat(seed, finished);
+            let lines = shown(seeds, seed, 1, finished).lines().count();
+            causes.add(seeds.test, seed, finished.finding.as_ref().unwrap_or(&first), lines)
+        })
+    })
 }
 
 /// The warnings of the runs of a test that passed, each only once: those in their notes, and the lines of
@@ -393,6 +439,7 @@ fn finished(report: RunReport<String>, notes: Notes) -> Finished {
         evidence: report.evidence,
         limitations: report.limitations.iter().map(|limitation| format!("{limitation}\n")).collect(),
         notes,
+        finding: None,
     }
 }
 

@@ -2,6 +2,7 @@
 //! its [`report`]. It has no threads and makes no system call, so each rule can be tested on its own.
 #![forbid(unsafe_code)]
 
+pub(crate) mod coverage;
 pub(crate) mod frames;
 pub(crate) mod options;
 pub(crate) mod report;

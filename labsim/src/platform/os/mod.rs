@@ -9,7 +9,10 @@ pub(super) mod backtrace;
 pub(super) mod carrier;
 pub(super) mod handover;
 pub(super) mod heap;
+pub(super) mod line_breakpoints;
+pub(super) mod line_table;
 pub(super) mod lock_layout;
+mod machine_code;
 pub(super) mod raw;
 #[cfg(target_arch = "x86_64")]
 mod read_sites;

@@ -10,14 +10,14 @@
 
 use std::ffi::{c_int, c_void};
 use std::fs::File;
-use std::mem::MaybeUninit;
+use std::iter;
 use std::os::unix::fs::FileExt;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU8, Ordering};
-use std::{iter, ptr, slice};
 
+use super::line_breakpoints;
 use super::lock_layout::Lock;
-use super::raw::{self, PAGE};
+use super::machine_code::{self, text};
 use super::read_sites::ReadSite;
 
 /// An instruction of one byte that raises a signal.
@@ -289,24 +289,6 @@ fn search(code: &[u8], start: usize) -> Found {
     Found { jumps, reads, problem }
 }
 
-/// The executable's own machine code, and its position in the file. Libraries in C, such as libc, are not part
-/// of it.
-fn text() -> Option<(&'static [u8], u64)> {
-    // SAFETY: the kernel gives the address and the number of the program headers, which stay mapped, as do
-    // the segments that they describe.
-    unsafe {
-        let headers = libc::getauxval(libc::AT_PHDR) as *const libc::Elf64_Phdr;
-        let all = slice::from_raw_parts(headers, libc::getauxval(libc::AT_PHNUM) as usize);
-        let own = all.iter().find(|header| header.p_type == libc::PT_PHDR)?;
-        let base = (headers as usize).wrapping_sub(own.p_vaddr as usize);
-        let is_code =
-            |header: &&libc::Elf64_Phdr| header.p_type == libc::PT_LOAD && header.p_flags & libc::PF_X != 0;
-        let code = all.iter().find(is_code)?;
-        let start = base.wrapping_add(code.p_vaddr as usize) as *const u8;
-        Some((slice::from_raw_parts(start, code.p_filesz as usize), code.p_offset))
-    }
-}
-
 /// Reads a part of the executable's file.
 fn from_file(offset: u64, length: usize) -> Option<Vec<u8>> {
     let mut bytes = vec![0; length];
@@ -320,30 +302,31 @@ fn find(trap: Trap, debugged: bool) -> Found {
         return Found::nothing("the program's machine code was not found");
     };
     let start = code.as_ptr() as usize;
-    // A debugger has put its own breakpoints into the code in memory.
-    let original = debugged.then(|| from_file(offset, code.len())).flatten();
+    // In both cases, the code in memory has other breakpoints.
+    let original = (debugged || line_breakpoints::are_installed()).then(|| from_file(offset, code.len())).flatten();
     let found = search(original.as_deref().unwrap_or(code), start);
-    let page = start & !(PAGE - 1);
-    let access = libc::PROT_READ | libc::PROT_WRITE | libc::PROT_EXEC;
-    // SAFETY: the pages contain this program's code, which stays readable and executable. The handler has the
-    // signature that SA_SIGINFO requires. It may switch threads, so it runs on the thread's own stack and
-    // blocks no signal.
-    unsafe {
-        if libc::mprotect(page as *mut c_void, start + code.len() - page, access) != 0 {
-            return Found::nothing("the system does not let a program change its own code");
-        }
-        let mut action: libc::sigaction = MaybeUninit::zeroed().assume_init();
-        action.sa_sigaction = at_trap as extern "C" fn(c_int, *mut libc::siginfo_t, *mut c_void) as usize;
-        action.sa_flags = libc::SA_SIGINFO | libc::SA_NODEFER | libc::SA_RESTART;
-        libc::sigaction(trap.signal, &action, ptr::null_mut());
+    if !machine_code::make_writable(code) {
+        return Found::nothing(machine_code::READ_ONLY);
     }
+    machine_code::on_trap(trap.signal, at_trap);
     found
+}
+
+/// The addresses in `code` that may get a breakpoint of this module.
+pub(super) fn sites_in(code: &[u8]) -> Vec<usize> {
+    let Found { jumps, reads, .. } = search(code, code.as_ptr().addr());
+    jumps.iter().chain(reads.iter().map(|(jump, _)| jump)).map(|jump| jump.at).collect()
 }
 
 /// Executes the jump in place of the breakpoint that has interrupted the thread, and calls the handler.
 extern "C" fn at_trap(signal: c_int, _: *mut libc::siginfo_t, context: *mut c_void) {
     // SAFETY: the kernel passes the context of this thread, which continues from it.
-    let registers = unsafe { &mut (*context.cast::<libc::ucontext_t>()).uc_mcontext.gregs };
+    let context = unsafe { &mut *context.cast::<libc::ucontext_t>() };
+    // A signal has only one handler, and this one is installed later.
+    if signal == libc::SIGTRAP && line_breakpoints::handle(context) {
+        return;
+    }
+    let registers = &mut context.uc_mcontext.gregs;
     let counter = registers[libc::REG_RIP as usize] as usize;
     let read = INSTALLED.get().and_then(|it| Some((it, it.read_at(counter - it.trap.advance)?)));
     if let (Some((installed, (jump, read))), Some(handler)) = (read, READ_HANDLER.get()) {
@@ -358,10 +341,7 @@ extern "C" fn at_trap(signal: c_int, _: *mut libc::siginfo_t, context: *mut c_vo
     }
     let found = INSTALLED.get().and_then(|it| Some((it.jump_at(counter - it.trap.advance)?, it.handler)));
     let Some((jump, handler)) = found else {
-        // The program has such an instruction of its own. It ends the process, as without a handler.
-        // SAFETY: restores the default.
-        unsafe { libc::signal(signal, libc::SIG_DFL) };
-        return raw::signal_thread(raw::thread_id(), signal);
+        return machine_code::pass_on(signal);
     };
     registers[libc::REG_RIP as usize] = jump.leads_to(registers[libc::REG_EFL as usize]) as i64;
     handler(jump.at, jump.shared);

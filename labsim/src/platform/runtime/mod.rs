@@ -4,9 +4,11 @@
 //! waits, switches or ends the run through [`runtime_ops`], and [`scope`] offers this to the crate's public
 //! functions. The other files find out why a run is stuck: [`lock_holders`], [`deadlock`], [`watchdog`] and
 //! [`diagnosis`]. [`blocking_holds`] finds threads that wait while they hold a lock, and [`foreign_wakes`]
-//! threads that several nodes share. [`nested_reads`] finds read locks that a thread takes twice.
+//! threads that several nodes share. [`nested_reads`] finds read locks that a thread takes twice. [`coverage`] records
+//! the lines that threads run.
 
 mod blocking_holds;
+pub(crate) mod coverage;
 mod deadlock;
 pub(super) mod debugger;
 pub(super) mod diagnosis;

@@ -10,7 +10,7 @@ use super::blocking_holds::{Caller, Threads};
 use super::deadlock::Suspicion;
 use super::state::{Ending, Runtime, Waits};
 use super::thread::Thread;
-use super::{diagnosis, watchdog};
+use super::{coverage, diagnosis, watchdog};
 use crate::platform::os::handover::Kind;
 use crate::platform::os::lock_layout::Lock;
 use crate::platform::os::{backtrace, raw};
@@ -251,6 +251,7 @@ impl Inside {
         let runtime = self.runtime();
         runtime.note_progress();
         runtime.nested_reads.end_turn(self.thread.id);
+        coverage::begin_stretch();
         if runtime.watches {
             runtime.lock_holders.update(self.thread.id);
         }

@@ -58,7 +58,7 @@ pub use endpoint::Endpoint;
 pub(crate) use extra::Extra;
 pub use extra::is_pre_vote;
 pub use groups::Groups;
-pub use origins::{Origins, Place, Save};
+pub use origins::{Origins, Place, Save, Saved};
 pub use payloads::Payload;
 pub use recorder::{Consequences, Hook, Watcher};
 pub use recorder::{Events, Promise, Promised};

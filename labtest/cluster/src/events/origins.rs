@@ -30,11 +30,29 @@ pub struct Save {
     pub state_bytes: usize,
 }
 
+/// The contents of a server's disk after a [`Save`].
+#[derive(Clone, Debug)]
+pub struct Saved {
+    /// The write.
+    pub save: Save,
+    /// The Raft state. Of a long one, only its first and its last [`EXCERPT`](Saved::EXCERPT) bytes.
+    pub state: Vec<u8>,
+    /// The size of the snapshot.
+    pub snapshot_bytes: usize,
+}
+
+impl Saved {
+    /// How many bytes are kept from each end of a state.
+    pub const EXCERPT: usize = 24;
+}
+
 /// The origins of a run's latest calls and saves.
 pub struct Origins {
     /// In the order of their ids.
     calls: VecDeque<(CallId, Place)>,
     saves: VecDeque<Save>,
+    /// `None` unless the run repeats a failed one.
+    contents: Option<VecDeque<Saved>>,
     /// `None` unless the run is for a debugger.
     marks: Option<Vec<Mark>>,
 }
@@ -42,7 +60,8 @@ pub struct Origins {
 impl Default for Origins {
     fn default() -> Origins {
         let marks = labsim::observe(debugger::is_wanted).then(Vec::new);
-        Origins { calls: VecDeque::new(), saves: VecDeque::new(), marks }
+        let contents = labsim::observe(|| labsim::repetition().is_some()).then(VecDeque::new);
+        Origins { calls: VecDeque::new(), saves: VecDeque::new(), contents, marks }
     }
 }
 
@@ -57,6 +76,11 @@ impl Origins {
         self.saves.iter()
     }
 
+    /// The saves with their contents, oldest first. Empty unless the run [repeats](labsim::repetition) a failed one.
+    pub fn contents(&self) -> impl DoubleEndedIterator<Item = &Saved> {
+        self.contents.iter().flatten()
+    }
+
     /// The mark of each event, and one more for the end of recording. `None` unless the run is for a debugger.
     pub fn marks(&self) -> Option<&[Mark]> {
         self.marks.as_deref()
@@ -66,8 +90,13 @@ impl Origins {
         keep(&mut self.calls, (call, place));
     }
 
-    pub(super) fn save(&mut self, save: Save) {
+    pub(super) fn save(&mut self, save: Save, state: &[u8], snapshot: &[u8]) {
         keep(&mut self.saves, save);
+        if let Some(contents) = &mut self.contents {
+            let (first, rest) = state.split_at(state.len().min(Saved::EXCERPT));
+            let state = [first, &rest[rest.len().saturating_sub(Saved::EXCERPT)..]].concat();
+            keep(contents, Saved { save, state, snapshot_bytes: snapshot.len() });
+        }
     }
 
     /// Lets a debugger stop at the event with this number, unless it has its mark already.

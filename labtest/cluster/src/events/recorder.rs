@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use labrpc::{AnyMessage, CallId, Kind, Method, Step};
+use labsim::coverage;
 use rustc_hash::FxHashSet;
 
 use super::cluster_state::{Changes, ClusterState};
@@ -34,6 +35,9 @@ const KEPT_ACTIVITIES: usize = 4_000;
 const STRANGERS_MAX: usize = 64;
 
 /// The event stream of a run. It is plain data: the caller locks it, as an observer.
+///
+/// It labels each [stretch of code](coverage::Stretch) with the number of the next event, and with [`Number::MAX`] once
+/// recording has ended. A write to a disk ends a stretch too.
 #[derive(Default)]
 pub struct Events {
     next: Number,
@@ -228,9 +232,11 @@ impl Events {
     }
 
     /// Records that a server writes to its disk.
-    pub(crate) fn saved(&mut self, at: Duration, server: usize, place: Place, state_bytes: usize) {
+    pub(crate) fn saved(&mut self, at: Duration, server: usize, place: Place, state: &[u8], snapshot: &[u8]) {
         if !self.closed {
-            self.origins.save(Save { before: self.next, at, server, place, state_bytes });
+            let save = Save { before: self.next, at, server, place, state_bytes: state.len() };
+            self.origins.save(save, state, snapshot);
+            coverage::checkpoint(self.next);
         }
     }
 
@@ -252,6 +258,7 @@ impl Events {
     pub fn close(&mut self) {
         self.closed = true;
         self.origins.mark(self.next);
+        coverage::checkpoint(Number::MAX);
     }
 
     /// Records an event that is not an action of a server.
@@ -422,6 +429,7 @@ impl Events {
             objection.evidence.push(self.next - 1);
             objection
         });
+        coverage::checkpoint(if self.closed { Number::MAX } else { self.next });
         Consequences { objection, promise }
     }
 }

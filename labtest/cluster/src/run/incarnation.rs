@@ -65,15 +65,15 @@ impl Incarnation {
     /// A handle to `disk` whose writes are recorded as this server's, until this life is over.
     pub(crate) fn recording_saves(self: &Arc<Self>, disk: Persister) -> Persister {
         let life = self.clone();
-        let record = move |place, state_bytes| {
+        let record = move |place, state: &[u8], snapshot: &[u8]| {
             let Incarnation { run, server, .. } = &*life;
             if life.is_alive() {
                 labsim::observe(|| {
-                    run.shared.events.lock().saved(run.elapsed(), *server, place, state_bytes)
+                    run.shared.events.lock().saved(run.elapsed(), *server, place, state, snapshot)
                 });
             }
         };
-        labsim::observe(|| disk.traced(record))
+        labsim::observe(|| disk.traced_with_contents(record))
     }
 
     pub fn die(&self) {

@@ -1,0 +1,32 @@
+//! Records which lines of the sources each thread runs, without changing the run.
+//!
+//! It needs no debugger and no special build, only line tables (`debug = "line-tables-only"`). Each wanted line gets a
+//! breakpoint, which costs microseconds whenever it is reached. So use it when a failed run is
+//! [repeated](crate::Finding::repeat_with), and ask for details only where they matter.
+//!
+//! In optimised code, some lines have no machine code of their own, and the order of lines may differ from the source.
+
+use std::ops::Range;
+
+use crate::platform;
+pub use crate::sim::coverage::{Coverage, Line, Stretch, Wanted};
+
+/// Starts to record. Call it before the only run of a process. While the label of the last [`checkpoint`] is in one of
+/// the `detailed` ranges, every stretch is complete. Elsewhere a line is recorded only for its first few dozen times.
+///
+/// Returns the reason if nothing can be recorded.
+pub fn begin(wanted: Wanted<'_>, detailed: Vec<Range<u64>>) -> Result<(), &'static str> {
+    platform::coverage::begin(wanted, detailed)
+}
+
+/// Begins a new [`Stretch`], and gives this label to the following ones. Does nothing unless [`begin`] was called.
+#[inline]
+pub fn checkpoint(label: u64) {
+    platform::coverage::checkpoint(label);
+}
+
+/// The record, once the run is over. Returns an error if there is none, or if the run has executed more than two million
+/// recorded lines.
+pub fn result() -> Result<Coverage, &'static str> {
+    platform::coverage::result()
+}
