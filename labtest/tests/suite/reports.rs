@@ -348,7 +348,7 @@ fn a_failure_in_real_time_is_reported_too() {
     let failed = Failed::new("bad_vote", &[("LAB_TIME", "real")]).in_full();
     failed.says(&[
         " s, in phase \"restart a voter within a term\":\n\nserver 2 voted twice in term 7: for server 0 and for server 1. \
-         It restarted in between and forgot its first vote.",
+         It restarted in between.",
         "\nrule one-vote-per-term: ",
         "\n0       candidate  ",
         "  server 2 crashes (kill)",
@@ -436,8 +436,7 @@ fn colours_are_used_only_on_request() {
     if time_is_real() {
         return;
     }
-    let voted = "server 2 voted twice in term 7: for server 0 and for server 1. It restarted in between and forgot its first \
-                 vote.";
+    let voted = "server 2 voted twice in term 7: for server 0 and for server 1. It restarted in between.";
     // Regression test: `NO_COLOR=0` left the colours on.
     for (no_color, expected) in [("", format!("\x1b[1;31m{voted}\x1b[0m\n")), ("0", format!("\n{voted}\n"))] {
         let failed = Failed::new("bad_vote", &[("CLICOLOR_FORCE", "1"), ("NO_COLOR", no_color)]);

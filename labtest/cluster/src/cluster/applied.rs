@@ -152,10 +152,7 @@ impl Applied {
         let why = if index == 0 {
             ", but the first index is 1".to_string()
         } else if index <= covered {
-            format!(
-                " after a snapshot that already covers it, up to index {covered}. Does a snapshot move last_applied, and can it \
-                 overtake entries on their way to the service?"
-            )
+            format!(" after a snapshot that already covers it, up to index {covered}")
         } else if index <= last {
             let known = show(&self.agreed[index as usize - 1].command);
             format!(" again: it had already applied everything up to index {last} ({known} at index {index})")
@@ -186,18 +183,11 @@ impl Applied {
         })?;
         let index = snapshot.index();
         let last = self.last[server].unwrap_or(0);
-        if let Some(announced) = announced.filter(|announced| *announced != index) {
-            let why = if index > announced {
-                "index and data are from different moments. Read both under one lock"
-            } else if index <= last {
-                "it had already applied this. Is it an older snapshot of its own? Save the new one before you \
-                 answer the leader, and before you pass it on"
-            } else {
-                "the message's `index` must be that of the last entry which the data includes"
-            };
+        if announced.is_some_and(|announced| announced != index) {
             return SNAPSHOT_BOUNDARY
                 .broken(format!(
-                    "its data covers the log up to index {index}: {why} (figure 13, lastIncludedIndex)"
+                    "its data covers the log up to index {index}: the message's `index` must be that of the last \
+                     entry in the data (figure 13, lastIncludedIndex)"
                 ))
                 .server(server)
                 .index(index)
@@ -231,9 +221,7 @@ impl Applied {
         if self.repeated[server] < REPEATED_MAX {
             return Ok(());
         }
-        let why = format!(
-            "it had already delivered it {REPEATED_MAX} times: set last_applied to this index when you hand it over"
-        );
+        let why = format!("it had already delivered it {REPEATED_MAX} times");
         APPLIED_IN_ORDER.broken(why).server(server).index(index).err()
     }
 

@@ -165,9 +165,7 @@ impl<N: Node> Cluster<N> {
             None | Some(Ok(Verdict::Kept)) => return,
             Some(Ok(Verdict::Undecided)) => return self.run().check_relaxed(&RULE, UNDECIDED),
             Some(Ok(Verdict::Silent)) => return self.run().check_relaxed(&RULE, SILENT),
-            Some(Ok(Verdict::Forgotten(forgotten))) => {
-                format!("{forgotten} Save everything before the answer leaves, and restore it in `new`.")
-            }
+            Some(Ok(Verdict::Forgotten(forgotten))) => forgotten,
             Some(Err(labsim::NoAnswer::Panicked(panic))) => format!("it panics: {panic}"),
             Some(Err(why)) => {
                 log::warn!(target: "labtest::cluster",

@@ -63,27 +63,12 @@ struct Tip {
     under: u64,
     /// The event that first showed it.
     event: Number,
-    /// How the server showed it.
-    by: Shown,
-}
-
-/// How a server has shown that it has an entry.
-#[derive(Clone, Copy)]
-enum Shown {
-    /// The server acknowledged the entry.
-    Entries,
-    /// The server sent the entry as a leader.
-    Led,
 }
 
 impl Tip {
-    /// Explains how a server whose present life began with the event `started` may have lost the entry.
-    fn if_lost(&self, started: Number) -> &'static str {
-        match self.by {
-            _ if self.event < started => "it lost entries when it restarted",
-            Shown::Entries => "it deleted entries that it had acknowledged, or never stored them",
-            Shown::Led => "it deleted entries from its log, perhaps when it stepped down",
-        }
+    /// A sentence that reports a restart since the server showed the entry. Its present life began with `started`.
+    fn restart(&self, started: Number) -> &'static str {
+        if self.event < started { ". It restarted in between." } else { "" }
     }
 
     /// Whether this entry is more up-to-date than a log that ends with the given index and term (section 5.4.1).
@@ -117,9 +102,9 @@ impl AcknowledgedEntries {
         }
         let Some(answer) = seen.answer.filter(|answer| answer.sender_lives) else { return Ok(()) };
         let server = &mut self.servers[answer.from.server];
-        let (by, under, index, term) = match (answer.request, answer.reply) {
+        let (under, index, term) = match (answer.request, answer.reply) {
             (Content::AppendEntries(asked), Content::AppendEntriesReply(reply)) if reply.success => {
-                (Shown::Entries, asked.term, asked.last_index(), asked.last_term())
+                (asked.term, asked.last_index(), asked.last_term())
             }
             (Content::AppendEntries(asked), Content::AppendEntriesReply(reply))
                 if reply.term == asked.term =>
@@ -132,7 +117,7 @@ impl AcknowledgedEntries {
             }
             _ => return Ok(()),
         };
-        let tip = Tip { term, index, under, event: answer.number, by };
+        let tip = Tip { term, index, under, event: answer.number };
         server.reaches(tip, |server| &mut server.acknowledged);
         Ok(())
     }
@@ -151,7 +136,7 @@ impl AcknowledgedEntries {
             _ => return Ok(()),
         };
         if arrival.sender_lives {
-            let tip = Tip { term: tip.0, index: tip.1, under, event: arrival.number, by: Shown::Led };
+            let tip = Tip { term: tip.0, index: tip.1, under, event: arrival.number };
             self.servers[from].reaches(tip, |server| &mut server.led);
         }
         let newest = &mut self.servers[to].newest_leader;
@@ -193,21 +178,15 @@ impl Server {
             None => Ok(()),
             Some(tip) => KEPT
                 .broken(format!(
-                    "server {server} asks for votes in term {term} and says that its log {}, but it had entry {} \
-                     of term {}, and no later leader has sent it anything: {}",
+                    "server {server} asks for votes in term {term} and says that its log {}, but it had \
+                     entry {} of term {}, and no later leader has sent it anything{}",
                     end_of_log(last_log_index, last_log_term),
                     tip.index,
                     tip.term,
                     if last_log_term == 0 && last_log_index > 0 {
-                        "no entry has term 0. If only a snapshot is left, send its last included index and term.".to_owned()
-                    } else if last_log_index > tip.index && last_log_term < tip.term {
-                        "it replaced an entry but kept those after it. Delete a conflicting entry and all that follow it (figure \
-                         2, AppendEntries receiver 3)."
-                            .to_owned()
-                    } else if tip.event < self.started {
-                        tip.if_lost(self.started).to_owned()
+                        ". No entry has term 0."
                     } else {
-                        format!("the request names the wrong entry, or {}", tip.if_lost(self.started))
+                        tip.restart(self.started)
                     }
                 ))
                 .server(server)
@@ -238,13 +217,11 @@ impl Server {
         });
         let why = |tip: &Tip| match self.stood_in > asked.term {
             true => format!(
-                ": it is in term {} after starting an election, but its reply does not say so. A reply must contain the server's \
-                 own term, so that the old leader steps down.",
-                self.stood_in
+                ". It had asked for votes in term {}, but its reply says term {}: a reply must contain the \
+                 server's current term.",
+                self.stood_in, asked.term
             ),
-            false => {
-                format!(".\nEither {}, or it stored the entry with the wrong term", tip.if_lost(self.started))
-            }
+            false => tip.restart(self.started).to_owned(),
         };
         let voted = self.voted.filter(|(term, candidate, since)| {
             let is_since = acknowledged.is_some_and(|tip| tip.event < *since);
@@ -292,14 +269,14 @@ impl Server {
             None => Ok(()),
             Some(tip) => RESTRICTION
                 .broken(format!(
-                    "server {} voted for server {} in term {term}, although its own log is more up-to-date: it has \
-                     entry {} of term {}, and the candidate's log {}. Its comparison of the logs is missing or wrong, or {}.",
+                    "server {} voted for server {} in term {term}, although its own log was more up-to-date: \
+                     it had entry {} of term {}, and the candidate's log {}{}",
                     voter.server,
                     candidate.server,
                     tip.index,
                     tip.term,
                     end_of_log(last_log_index, last_log_term),
-                    tip.if_lost(self.started)
+                    tip.restart(self.started)
                 ))
                 .servers([voter.server, candidate.server])
                 .index(tip.index)

@@ -68,8 +68,8 @@ impl AppendOnly {
 pub(super) fn in_snapshot(mut why: Box<Objection>, install: &InstallSnapshot) -> Box<Objection> {
     if install.last_included_term == install.term {
         why.text.push_str(
-            ". Its snapshot has the wrong term: last_included_term is the term of the last entry that the snapshot covers, \
-             not the leader's own term (figure 13).",
+            ". Its snapshot names the leader's own term: last_included_term must be the term of the last \
+             entry that the snapshot covers (figure 13).",
         );
     }
     why

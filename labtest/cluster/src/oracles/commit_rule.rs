@@ -381,7 +381,7 @@ impl CommitRule {
                     life.server,
                     server.bound,
                     match server.is_new {
-                        true => ". It has just restarted: an entry on its disk is not necessarily committed.",
+                        true => ". It has just restarted.",
                         false => "",
                     }
                 ))
@@ -411,7 +411,7 @@ impl CommitRule {
         let who: Vec<usize> = acks.clone().map(|(server, _)| server).collect();
         let cause = match configurations.can_change() {
             true => text::configuration(members, leader, counted),
-            false => self.miscounted((leader, term), index, members, &who),
+            false => self.miscounted((leader, term), index, &who),
         };
         // A leader that applies an old entry may have committed a later one of its own term, with too few copies.
         let own = acks.clone().filter(|(_, ack)| {
@@ -421,9 +421,8 @@ impl CommitRule {
         let is_old = majority.index >= index && majority.term < term;
         let why = if is_old && !own.is_empty() {
             format!(
-                "the entry is from an earlier term, so it is committed only with an entry of term {term}. Only {} acknowledged \
-                 one, but {} of the {others} other servers must. Does the leader find the highest index that a majority has, and \
-                 check the term of that entry?",
+                "the entry is from an earlier term, so it is committed only with an entry of term {term}. \
+                 Only {} acknowledged one, but {} of the {others} other servers must.",
                 servers(&own),
                 needed
             )
@@ -459,13 +458,7 @@ impl CommitRule {
     }
 
     /// Describes the answers that a leader may have counted for `index`, although only `who` has acknowledged it.
-    fn miscounted(
-        &self,
-        (leader, term): (usize, u64),
-        index: u64,
-        members: ServerSet,
-        who: &[usize],
-    ) -> String {
+    fn miscounted(&self, (leader, term): (usize, u64), index: u64, who: &[usize]) -> String {
         let reign = &self.reigns[&(leader, term)];
         // Servers that acknowledged the index to the same leader in an earlier term.
         let earlier = self.reigns.range((leader, 0)..(leader, term)).rev().find_map(|((_, then), reign)| {
@@ -480,27 +473,9 @@ impl CommitRule {
         let twice = reign.acknowledged.iter().zip(&reign.again).enumerate();
         let twice = twice.filter(|(_, (ack, again))| ack.index < index && index <= ack.index + **again);
         let twice: Vec<usize> = twice.map(|(server, _)| server).collect();
-        // The indexes of the followers that lack the entry. Those that have it may be the largest group without being a majority.
-        let behind = reign
-            .acknowledged
-            .iter()
-            .enumerate()
-            .filter(|(server, ack)| members.contains(*server) && *server != leader && ack.index < index);
-        let behind: Vec<u64> = behind.map(|(_, ack)| ack.index).collect();
-        let is_rarer = |one: &u64| behind.iter().filter(|other| *other == one).count() <= who.len();
-        let is_most_common = behind.len() > who.len() + 1 && behind.iter().all(is_rarer);
         earlier.unwrap_or_else(|| match &twice[..] {
-            _ if is_most_common => format!(
-                " The rest are at indexes {}. Does the leader commit the most common match_index, instead of the highest that a majority \
-                 has reached?",
-                crate::text::list(&behind)
-            ),
             [] => String::new(),
-            _ => format!(
-                " Some entries were acknowledged more than once by {}: set match_index to the last entry of the answered \
-                 message, and never add up replies.",
-                servers(&twice)
-            ),
+            _ => format!(" Some entries were acknowledged more than once by {}.", servers(&twice)),
         })
     }
 }

@@ -58,10 +58,7 @@ impl ConsistencyCheck {
         if reply.success && !may_have && !custom.excuse_entry(&RULE, follower, (index, term)) {
             let instead = match log.terms_at(follower, index)[..] {
                 // Only leaders make entries, and no server leads term 0.
-                _ if term == 0 => {
-                    "no entry has term 0. Does `start` append a command although the server does not lead?"
-                        .into()
-                }
+                _ if term == 0 => "no entry has term 0".into(),
                 [] => format!("it has never received an entry {index}"),
                 [other] => format!("the only entry {index} that it received is from term {other}"),
                 _ => format!("every entry {index} that it received is from another term"),

@@ -83,15 +83,14 @@ impl ElectionMajority {
         custom: &CustomMessages,
     ) -> Judged {
         let server = life.server;
-        // The server read its term first and its role a while later.
+        // `state` may pair a term that the server did not win with its role in a later one.
         let mut later = self.elections.range((server, term + 1)..(server + 1, 0));
         let led = later.find(|((_, term), election)| {
             configurations.of_candidate(server, *term).is_some_and(|members| election.is_won(server, members))
         });
         let torn = led.filter(|_| matches!(shown_by, EventKind::State { .. })).map(|((_, led), _)| {
             RULE.broken(format!(
-                "`state` says that server {server} leads term {term}, but that server was elected in term {led}. Read the term \
-                 and the role under one lock."
+                "`state` says that server {server} leads term {term}, but that server was elected in term {led}"
             ))
             .server(server)
             .term(term)
@@ -104,16 +103,12 @@ impl ElectionMajority {
                 return torn.err();
             }
             let earlier = self.elections.range((server, 0)..(server, term));
-            // A deposed leader that builds a message puts its new term into it.
             let why = match earlier.rev().find(|(_, election)| election.won) {
                 Some(((_, led), _)) => {
                     let so = match shown_by {
                         EventKind::Accept { .. } => "and `start` still accepts commands.",
                         EventKind::State { .. } => "and `state` still reports it as leader.",
-                        _ => {
-                            "and now sends a leader's message with the new term.\nDid it not step down, or did a late vote make it leader again? \
-                             Or does it read the term for a message after it has released the lock under which it checked its role?"
-                        }
+                        _ => "and now sends a leader's message with the new term.",
                     };
                     format!(". It led term {led} before, {so}")
                 }
@@ -173,28 +168,20 @@ impl ElectionMajority {
             })
         });
         let stale = stale.take(usize::from(!can_change)).collect::<String>();
-        // The candidate may count its votes correctly, but call itself leader too early.
-        let (said, candidate) = match shown_by {
-            EventKind::State { .. } => ("`state` says that ", " Is the server still a candidate?"),
-            _ => ("", ""),
-        };
+        let said = if matches!(shown_by, EventKind::State { .. }) { "`state` says that " } else { "" };
         let refused = match &election.refused[..] {
             refused if !refused.is_empty() && !can_change && votes + refused.len() >= members.majority() => {
                 let mut refused = refused.to_vec();
                 refused.sort_unstable();
-                let or = if candidate.is_empty() { "" } else { "if it does lead, " };
-                format!(
-                    " It was refused by {}: {or}does it count a refusal as a vote?",
-                    text::servers(&refused)
-                )
+                format!(" It was refused by {}.", text::servers(&refused))
             }
             _ => String::new(),
         };
-        let repeated = election.repeated.map_or(String::new(), |voter| {
-            format!(" Server {voter} granted its vote more than once: does each voter count only once?")
-        });
+        let repeated = election
+            .repeated
+            .map_or(String::new(), |voter| format!(" Server {voter} granted its vote more than once."));
         RULE.broken(format!(
-            "{said}server {server} leads term {term}, but it has only {votes} of {} votes, from {others}.{configuration}{repeated}{stale}{candidate}{refused}",
+            "{said}server {server} leads term {term}, but it has only {votes} of {} votes, from {others}.{configuration}{repeated}{stale}{refused}",
             members.count()
         ))
         .server(server)

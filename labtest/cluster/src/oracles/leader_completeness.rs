@@ -182,8 +182,7 @@ impl LeaderCompleteness {
             committed.by,
             end_of_log(last, last_term),
             if self.leaders.get(&committed.term) == Some(&leader) {
-                ". It appended the lost entry itself, as leader: a leader must save its own entries, too (figure 2, persistent \
-                 state)."
+                ". It appended the lost entry itself, as leader."
             } else {
                 ""
             }

@@ -75,9 +75,7 @@ impl LogMatching {
         if let EventKind::Accept { life, index, term, command, .. } = *seen.what {
             let source = Source { server: life.server, event: seen.number, prev_term: None, reaches: 0 };
             return self.enter((index, term), command, source).map_err(|mut why| {
-                why.text.push_str(
-                    " `start` returned this index, but it must return the index at which it appended the command.",
-                );
+                why.text.push_str(" `start` returned this index for the second command.");
                 why
             });
         }
@@ -118,7 +116,7 @@ impl LogMatching {
                 .broken(format!(
                     "entry {index} of term {term} has two different commands: {} before, and now {command} on server {server}.{}",
                     known.command,
-                    after_restart(self.started.get(&server), known, "did it read back entries that had been replaced, or with wrong terms?")
+                    after_restart(self.started.get(&server), known)
                 ))
                 .server(server)
                 .index(index)
@@ -131,8 +129,7 @@ impl LogMatching {
                 .broken(format!(
                     "the entry before entry {index} of term {term} has two different terms: {before} before, and now {now} on \
                      server {server}.{}",
-                    after_restart(self.started.get(&server), known, "is each entry saved and read back with its own term? \
-                     Or did it read back entries that had been replaced?")
+                    after_restart(self.started.get(&server), known)
                 ))
                 .server(server)
                 .index(index)
@@ -148,13 +145,12 @@ impl LogMatching {
     }
 }
 
-/// Asks the question if the server has restarted since the entry was first seen.
-fn after_restart(started: Option<&Number>, known: &Known, question: &str) -> String {
-    match started {
-        Some(started) if *started > known.event => {
-            format!(" The server restarted in between: {question}")
-        }
-        _ => String::new(),
+/// A sentence that says so if the server has restarted since the entry was first seen.
+fn after_restart(started: Option<&Number>, known: &Known) -> &'static str {
+    if started.is_some_and(|started| *started > known.event) {
+        " The server restarted in between."
+    } else {
+        ""
     }
 }
 

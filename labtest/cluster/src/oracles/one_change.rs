@@ -25,7 +25,10 @@ pub(crate) fn see(
     };
     let differences = (0..64).filter(|&server| before.contains(server) != members.contains(server)).count();
     let why = if differences != 1 {
-        format!("the latest configuration in its log is {before}. Does `members` return that one?")
+        format!(
+            "the latest configuration in its log is {before}. A change must add or remove exactly one \
+                 server."
+        )
     } else if commits.can_have_committed((leader, term), at, before, custom) {
         return Ok(());
     } else if at == 0 {

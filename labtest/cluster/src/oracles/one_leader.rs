@@ -21,12 +21,10 @@ impl OneLeader {
         let Some((life, term)) = seen.leads else { return Ok(()) };
         let &mut (leader, shown) = self.leaders.entry(term).or_insert((life.server, seen.number));
         if leader != life.server {
-            // The server says that it leads this term, but is known to have led a later one: it read its role at one
-            // moment and its term at another.
             let later = self.leaders.iter().find(|(later, (by, _))| **later > term && *by == life.server);
             let why = match (seen.what, later) {
                 (EventKind::State { .. }, Some((later, _))) => format!(
-                    ". `state` of server {} says so, but that server leads term {later}: read the term and the role under one lock.",
+                    ". `state` of server {} says so, but that server leads term {later}.",
                     life.server
                 ),
                 _ => String::new(),

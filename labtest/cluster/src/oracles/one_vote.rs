@@ -97,7 +97,7 @@ impl OneVote {
                 ". The first term is 1: a candidate must increment its term before it asks for votes."
                     .to_string()
             } else if self.started.get(&voter).is_some_and(|started| *started > first.event) {
-                ". It restarted in between and forgot its first vote.".to_string()
+                ". It restarted in between.".to_string()
             } else if vote.candidate == voter
                 && self.stood.get(&(voter, term)).is_some_and(|stood| *stood > first.event)
             {
@@ -107,9 +107,9 @@ impl OneVote {
                 // A handler that began before the refusal may have seen that the vote was free, and granted it late.
                 let asked = self.asked.get(&(voter, vote.candidate)).copied().unwrap_or_default();
                 match self.refused.get(&voter) {
-                    Some((number, leader, old)) if (first.event..asked).contains(number) => format!(
-                        ". In between it refused AppendEntries from server {leader} in term {old}: this must not clear its vote."
-                    ),
+                    Some((number, leader, old)) if (first.event..asked).contains(number) => {
+                        format!(". In between it refused AppendEntries from server {leader} in term {old}.")
+                    }
                     _ => String::new(),
                 }
             };

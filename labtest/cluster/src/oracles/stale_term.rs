@@ -39,8 +39,8 @@ pub(crate) fn see(seen: &Seen<'_>, terms: &Terms) -> Judged {
     if said < term {
         return RULE
             .broken(format!(
-                "server {server} {what} server {to} in term {term}, but its reply says term {said}. Adopt a higher term first, \
-                 then fill in the reply's `term`."
+                "server {server} {what} server {to} in term {term}, but its reply says term {said}: a server \
+                 must adopt a higher term before it replies"
             ))
             .servers([server, to])
             .term(term)

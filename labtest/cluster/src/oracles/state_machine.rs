@@ -43,10 +43,7 @@ pub(crate) fn see(seen: &Seen<'_>, log: &LogMatching, completeness: &LeaderCompl
                      from term {committed}{}",
                     life.server,
                     match log.command(index, term) {
-                        Some(_) => {
-                            ". It kept its old log, or the term of the conflicting entry in it: discard the entire log, and take \
-                             the term from the request (figure 13, InstallSnapshot receiver 6 and 7)."
-                        }
+                        Some(_) => ". A conflicting entry of that index had the snapshot's term.",
                         None => "",
                     }
                 ))

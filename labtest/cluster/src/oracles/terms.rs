@@ -115,8 +115,7 @@ impl Terms {
         if leads && term == 0 {
             return RULE
                 .broken(format!(
-                    "server {server} sent a leader's message with term 0, but the first term is 1: set the message's `term` to the \
-                     sender's current term"
+                    "server {server} sent a leader's message with term 0, but the first term is 1"
                 ))
                 .server(server)
                 .err();
@@ -125,7 +124,7 @@ impl Terms {
         if let Some(floor) = known.remembered.filter(|floor| term < floor.term) {
             return RULE
                 .broken(format!(
-                    "server {server} forgot its term when it restarted: it went back from term {} to term {term}",
+                    "server {server} went back from term {} to term {term} after a restart",
                     floor.term
                 ))
                 .server(server)

@@ -38,9 +38,8 @@ pub fn install_hook() {
     });
 }
 
-/// A hint for a panic inside `snapshot()`. The usual reason is a wrong assumption about when the service calls it.
-const IN_SNAPSHOT: &str = "\nin snapshot(): the service may call it as soon as it receives a command, before the code after Raft's send \
-                           has run. Update last_applied before sending.";
+/// Ends the text of a panic inside `snapshot()`.
+const IN_SNAPSHOT: &str = "\nin snapshot(), which the service may call as soon as it receives a command";
 
 /// Handles a panic if the thread belongs to the active run. Returns whether it did.
 fn caught(info: &PanicHookInfo<'_>) -> bool {
