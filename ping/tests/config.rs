@@ -166,11 +166,7 @@ impl Client {
             (answers.pings.insert(number, now), answers.crashes)
         });
         if let Some((whose, when)) = before {
-            let between = if when < crashes {
-                "; the server has crashed in between, and forgotten the first"
-            } else {
-                ""
-            };
+            let between = if when < crashes { "; the server has crashed in between" } else { "" };
             let text =
                 format!("number {number} was given to two pings, of {whose} and of {}{between}", self.name);
             self.cfg.run.fail(text);

@@ -462,11 +462,7 @@ impl Config {
     pub(crate) fn check_killed_threads_ended(&self) {
         let overdue = self.run.overdue_threads();
         self.check_under(&rules::KILL_ENDS, overdue.is_empty(), || {
-            format!(
-                "{}: `kill` must end every thread, whatever it waits for. When its calls fail or the apply channel \
-                 is closed, it must end too.",
-                overdue.join("; ")
-            )
+            format!("{}: `kill` must end every thread, whatever it waits for", overdue.join("; "))
         });
     }
 

@@ -190,8 +190,8 @@ fn entries_stored_2B() {
         cfg.phase("the leader is cut off: the next candidate has the entry at the end of its log");
         cfg.disconnect(names.servers["L"]);
         let objection = || {
-            "both followers acknowledged an entry, but neither asked for votes within 5 s with that entry as its last: store an \
-             entry before acknowledging it, and send the last entry's index and term in RequestVote (figure 2)"
+            "both followers acknowledged an entry, but neither asked for votes within 5 s with that entry as \
+             its last: a candidate must name the last entry of its log in RequestVote (figure 2)"
                 .into()
         };
         must(cfg, &stage, &names, "vote * -> * ends-at x", objection);
@@ -208,8 +208,8 @@ fn majority_commits_2B() {
         give(cfg, &mut names);
         must(cfg, &stage, &names, "append L -> * commits x", || {
             let text = format!(
-                "server {}, the leader, accepted a command but did not report it as committed within 5 s: once a majority has it, \
-                 increase commit_index and send it in each AppendEntries (section 5.3)",
+                "server {}, the leader, accepted a command but did not report it as committed within 5 s: a \
+                 leader must commit an entry that a majority has, and tell its followers (section 5.3)",
                 names.servers["L"]
             );
             Objection::new(text).server(names.servers["L"])
@@ -246,8 +246,9 @@ fn vote_denied_2B() {
         });
         cfg.check_under(&rules::ELECTION_TIMEOUT, led.is_some(), || {
             let text = format!(
-                "server {next} was not elected within {} s, although only its log is complete. Does it restart its election timer when it \
-                 refuses to vote for server {behind} (figure 2, rules for followers)?",
+                "server {next} was not elected within {} s, although only its log is complete: a follower \
+                 must start an election unless it hears from a leader or grants a vote (figure 2, rules for \
+                 followers)",
                 (2 * SOON).as_secs()
             );
             Objection::new(text).servers([next, behind])

@@ -44,8 +44,8 @@ fn rpc_bytes_2B() {
         let limit = needed + 50_000;
         cfg.check_under(&rules::RPC_BUDGET, used <= limit, || {
             format!(
-                "the servers sent {used} bytes for {COMMANDS} commands of {SIZE} bytes, more than {limit}: is each \
-                 entry sent to each follower only once?"
+                "the servers sent {used} bytes for {COMMANDS} commands of {SIZE} bytes, more than {limit}: \
+                 without faults, each follower needs each entry only once"
             )
         });
     });
@@ -368,9 +368,12 @@ impl Config {
                 Err(reason) => last = reason,
             }
         }
-        self.fail_under(&rules::ELECTION_TIMEOUT, format!(
-            "the leader lost its term in each of {ATTEMPTS} attempts, although nothing failed: are heartbeats \
-             late, or election timeouts too short? The last time, {last}"
-        ))
+        self.fail_under(
+            &rules::ELECTION_TIMEOUT,
+            format!(
+                "the leader lost its term in each of {ATTEMPTS} attempts, although nothing failed. The last \
+             time, {last}"
+            ),
+        )
     }
 }

@@ -155,9 +155,10 @@ impl Config {
             let size = self.disk(server).state_size();
             self.check_under(&rules::LOG_TRIMMED, size < limit, || {
                 Objection::new(format!(
-                    "server {server} has {size} bytes of Raft state on disk, but must have less than {limit}: does \
-                     it discard the log that a snapshot covers (section 7)?"
-                )).server(server)
+                    "server {server} has {size} bytes of Raft state on disk, but must have less than \
+                     {limit}: the log that a snapshot covers must be discarded (section 7)"
+                ))
+                .server(server)
             });
         }
     }

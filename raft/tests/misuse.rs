@@ -134,9 +134,9 @@ fn nothing_but_the_disk_2C() {
             // letter.
             cfg.check_under(&rules::PERSIST_BEFORE_ANSWER, 2 * bytes >= LETTERS * COMMANDS, || {
                 format!(
-                    "server {server} has applied {COMMANDS} commands of {LETTERS} random letters each, but has \
-                     only {bytes} bytes on its disk: save the whole log there (figure 2, log[]). Does it keep the log in \
-                     a `static`, and save only a reference to it? No memory survives a real crash"
+                    "server {server} has applied {COMMANDS} commands of {LETTERS} random letters each, but \
+                     has only {bytes} bytes on its disk: the disk must contain the whole log (figure 2, \
+                     log[])"
                 )
             });
         }

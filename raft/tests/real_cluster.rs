@@ -328,8 +328,8 @@ fn long_conflict_2B() {
         let leads = cfg.state(leader).is_some_and(|state| state.is_leader && state.term == term);
         cfg.check_under(&rules::START_AND_STATE, accepts || !leads, || {
             let text = format!(
-                "server {leader} leads term {term}, but `start` returned `NotLeader`. In an earlier term it accepted \
-                 {lost} commands that another leader has replaced: do they still count as waiting to be committed?"
+                "server {leader} leads term {term}, but `start` returned `NotLeader`. In an earlier term it \
+                 accepted {lost} commands that another leader has replaced"
             );
             Objection::new(text).server(leader).term(term)
         });
@@ -439,7 +439,7 @@ fn catch_up_2B() {
             let why = if calls >= ENTRIES {
                 "the leader must go back by more than one entry at a time"
             } else {
-                "the leader sends the same entries several times"
+                "the leader may send each entry only a few times"
             };
             format!(
                 "the servers sent {bytes} bytes in {calls} messages to a server that had missed {ENTRIES} entries \
@@ -467,8 +467,8 @@ fn check_loss_is_no_refusal(cfg: &Config, log: u64) {
     let too_many = || Some(cfg.bytes() - before).filter(|bytes| *bytes > most);
     if let Some(bytes) = cfg.wait_until_asked(Duration::from_secs(SECONDS), too_many) {
         let text = format!(
-            "the servers sent {bytes} bytes while the calls to server {leader} failed, although no server lacked an \
-             entry: a failed call is not a refusal, so the leader must not go back in its log after one"
+            "the servers sent {bytes} bytes while the calls to server {leader} failed, although no server \
+             lacked an entry: a failed call is no reason to send entries that a follower has acknowledged"
         );
         cfg.fail_under(&rules::RPC_BUDGET, Objection::new(text).server(leader));
     }
@@ -622,8 +622,8 @@ fn memory_freed_2D() {
         cfg.check(grown <= most, || {
             format!(
                 "the servers used {grown} bytes of memory for {COMMANDS} commands of {COMMAND_BYTES} bytes, \
-                 although they made a snapshot every {SNAPSHOT_INTERVAL} commands: discard the log that a snapshot \
-                 covers (section 7)"
+                 although they made a snapshot every {SNAPSHOT_INTERVAL} commands: the log that a snapshot \
+                 covers must be discarded (section 7)"
             )
         });
     });

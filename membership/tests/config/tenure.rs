@@ -153,8 +153,8 @@ impl Config {
         let is_member = self.members(server).contains(&server) && self.is_in_term(server, tenure.term);
         if had_majority && is_member && tenure.transfer < Some(change) {
             self.warn(
-                "a leader stepped down within 90 ms of an addition, although the others answered: count the \
-                 silence of its members from that change at the earliest (docs/rules/leader-resigns.md)",
+                "a leader stepped down within 90 ms of an addition, although the others answered: a new \
+                 member must get time to answer (docs/rules/leader-resigns.md)",
             );
         }
     }

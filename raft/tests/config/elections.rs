@@ -66,8 +66,8 @@ impl Elections {
     pub(super) fn needless(&self, term: u64) -> Option<String> {
         let calm = self.calm.filter(|&calm| !self.disturbed && calm < term)?;
         Some(format!(
-            "the term increased from {calm} to {term} although nothing failed: are heartbeats late, or election \
-             timeouts too short?"
+            "the term increased from {calm} to {term} although nothing failed: a leader must keep its term \
+             while it reaches its followers"
         ))
     }
 }

@@ -9,8 +9,7 @@ use raft::{Raft, RaftClient, RaftService};
 use super::{Config, ELECTION};
 
 /// The end of each message about state that does not come from a disk.
-const NOWHERE_ELSE: &str = "keep a server's state on its disk and nowhere else. A `static` survives a simulated \
-                            crash, but not a real one.";
+const NOWHERE_ELSE: &str = "a new server's state must come only from its disk";
 
 /// A server, and the messages that it applies.
 #[derive(Clone)]
