@@ -96,7 +96,7 @@ impl TestController {
         let replies = self.cfg.replies_to(&self.name);
         let config = self.supervise("query", |controller| controller.query());
         self.cfg.check_replied(&self.name, replies, &|| "`query` returned".to_owned());
-        self.record("query returned", &config, before);
+        self.record("query", "query returned", &config, before);
         config
     }
 
@@ -152,7 +152,7 @@ impl TestController {
         self.cfg.note(format!("{} returns {result:?}", self.name));
         if result.is_ok() {
             // A controller may report its success long after others have gone on, so any number is possible.
-            self.record(&format!("{function} returned `Ok` for"), config, 0);
+            self.record(function, &format!("{function} returned `Ok` for"), config, 0);
         }
         result
     }
@@ -171,8 +171,10 @@ impl TestController {
     }
 
     #[track_caller]
-    fn record(&self, event: &str, config: &Configuration, before: u64) {
-        if let Err(objection) = self.cfg.controllers.published(|published| published.add(config, before)) {
+    fn record(&self, function: &'static str, event: &str, config: &Configuration, before: u64) {
+        if let Err(objection) =
+            self.cfg.controllers.published(|published| published.add(function, config, before))
+        {
             let text = format!("{}'s {event} {}, {objection}", self.name, describe(config));
             self.cfg.fail_under(&rules::ONE_CONFIGURATION, text);
         }

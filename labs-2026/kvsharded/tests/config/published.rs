@@ -8,7 +8,8 @@ use kvsharded::Config as Configuration;
 #[derive(Default)]
 pub(super) struct Published {
     proposed: Vec<Configuration>,
-    by_number: BTreeMap<u64, Configuration>,
+    /// Each published configuration, with the function that first showed it.
+    by_number: BTreeMap<u64, (Configuration, &'static str)>,
 }
 
 impl Published {
@@ -18,23 +19,29 @@ impl Published {
 
     /// The published configuration with the highest number.
     pub(super) fn latest(&self) -> Configuration {
-        self.by_number.values().next_back().cloned().unwrap_or_default()
+        self.by_number.values().next_back().map(|(config, _)| config.clone()).unwrap_or_default()
     }
 
-    /// Records that a call has shown `config` to be published. When the call began, the latest number was
+    /// Records that `function` has shown `config` to be published. When the call began, the latest number was
     /// `before`. Returns the end of a sentence if that is impossible.
-    pub(super) fn add(&mut self, config: &Configuration, before: u64) -> Result<(), String> {
+    pub(super) fn add(
+        &mut self,
+        function: &'static str,
+        config: &Configuration,
+        before: u64,
+    ) -> Result<(), String> {
+        let contradicts = |(known, function): &(Configuration, &str)| {
+            let result = if *function == "query" { "" } else { "`Ok` for " };
+            Err(format!("but `{function}` had returned {result}{}", describe(known)))
+        };
         if config.num < before {
-            return Err(format!("but an earlier call has shown that configuration {before} is published"));
+            return contradicts(&self.by_number[&before]);
         }
         if *config != Configuration::default() && !self.proposed.contains(config) {
             return Err("but no controller was given this configuration".to_owned());
         }
-        let known = self.by_number.entry(config.num).or_insert_with(|| config.clone());
-        if known != config {
-            return Err(format!("but another call has shown that {} is published", describe(known)));
-        }
-        Ok(())
+        let known = self.by_number.entry(config.num).or_insert_with(|| (config.clone(), function));
+        if known.0 == *config { Ok(()) } else { contradicts(known) }
     }
 }
 
