@@ -56,9 +56,9 @@ fn nothing_but_the_disk_3B() {
             // letter.
             cfg.check_under(&rules::PERSIST_BEFORE_ANSWER, 2 * bytes >= LETTERS * KEYS, || {
                 format!(
-                    "{KEYS} values of {LETTERS} random letters each were put, but server {server} has only {bytes} \
-                     bytes on its disk: a snapshot must contain everything that the log no longer has (section 7). Does \
-                     it keep the state in a `static`, and save only a reference to it? No memory survives a real crash"
+                    "{KEYS} values of {LETTERS} random letters each were put, but server {server} has only \
+                     {bytes} bytes on its disk: a snapshot must contain everything that the log no longer \
+                     has (section 7)"
                 )
             });
         }

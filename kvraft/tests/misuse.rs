@@ -269,7 +269,7 @@ fn a_report_shows_the_answers_that_a_clerk_does_not_accept() {
         cfg.all().for_each(|server| cfg.start(server));
         cfg.clerk().get("k");
     });
-    objection.says(&["has not returned within 30 s: clerk 0 gets answers, but accepts none: server 0 says "]);
+    objection.says(&["has not returned within 30 s: the last answers to clerk 0: server 0 says "]);
 }
 
 /// Time passes while a clerk is made, as on a real machine.

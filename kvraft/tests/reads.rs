@@ -44,8 +44,8 @@ pub(crate) fn must_read(cfg: &Config, expected: &str, get: Task<String>) {
     let value = get.join();
     cfg.check_under(&rules::LINEARIZABLE, value == expected, || {
         format!(
-            "a get returned {value:?}, although a put of {expected:?} had returned before: a leader must check \
-             that it still leads before it answers a read (section 8)"
+            "a get returned {value:?}, although a put of {expected:?} had returned before: a read must see \
+             every write that has returned (section 8)"
         )
     });
 }
@@ -297,8 +297,7 @@ fn first_read_of_a_leader_3A() {
             cfg.phase(format!("server {leader} has crashed, and a clerk reads from the next leader"));
             let expected: String =
                 (0..=round).map(|round| format!("{}and {round};", appends::text(0, round))).collect();
-            let rule =
-                "A new leader must commit a command of its own term before it answers reads (section 8)";
+            let rule = "A new leader's reads must see the writes of earlier terms (section 8)";
             reader.check_by(rule, "k", &expected);
             revive(cfg, leader);
         }
@@ -347,8 +346,7 @@ fn read_while_catching_up_3A() {
                 let mut clerk = cfg.clerk_at(&[leader]);
                 control.next(Kind::Request, clerk.end(), End::Server(leader), Fate::Hold);
                 cfg.spawn(format!("reader {reader}"), move |_| {
-                    let rule = "A read must wait until the server has executed everything that was committed when \
-                                the read began, and look up the value only then (section 8)";
+                    let rule = "A read must see everything that was committed when it began (section 8)";
                     clerk.check_by(rule, "k", "new");
                 })
             })

@@ -186,8 +186,7 @@ fn late_copies_at_new_leader_3A() {
         cfg.all().for_each(|server| cfg.set_drift(server, 0));
         revive(cfg, first);
         let expected: String = (0..APPENDS).map(|number| appends::text(0, number)).collect();
-        let rule = "Old requests were in the log again, after newer ones. Execute a request only if its number is \
-                    higher than its clerk's latest one (section 8)";
+        let rule = "Old requests arrived again after newer ones, and must not be executed again (section 8)";
         clerk.check_by(rule, "k", &expected);
         if !has_led || !moved {
             cfg.not_exercised("the planned schedule did not happen: another was elected");
@@ -675,7 +674,7 @@ fn the_same_again_3A() {
         clerk.append("k", "x");
         clerk.append("k", "x");
         clerk.append("k", "x");
-        let rule = "Each operation needs its own serial number, even if two are equal (section 8)";
+        let rule = "Each operation must be executed, even if two are equal (section 8)";
         clerk.check_by(rule, "k", "xxx");
     });
 }

@@ -40,8 +40,8 @@ fn basic_4A() {
                 let now = admin.query(Some(old.number));
                 cfg.check_under(&rules::SAME_CONFIGURATION, now == *old, || {
                     format!(
-                        "a clerk asked for configuration {} and got {}, but now gets {}: answer a query like a \
-                         read, as a leader that a majority follows and that has executed all changes (section 8)",
+                        "a clerk asked for configuration {} and got {}, but now gets {}: a query must see \
+                         every change that has returned (section 8)",
                         old.number,
                         shown(old),
                         shown(&now)

@@ -61,7 +61,7 @@ fn repeated_requests_4A() {
         cfg.check_under(&rules::EXECUTED_ONCE, latest == before + 6, || {
             format!(
                 "copies of two executed requests arrived late, and the latest configuration became {latest}, \
-                 expected {}: execute a request only if it is newer than its clerk's latest one",
+                 expected {}: a late request must not be executed again",
                 before + 6
             )
         });
@@ -171,9 +171,8 @@ fn refused_for_good_4A() {
             let (after, latest) = (after.expect("it was asked for"), cfg.admin().query_all());
             cfg.check_under(&rules::EXECUTED_ONCE, after == latest, || {
                 format!(
-                    "{what} was refused, then became valid, and a late copy of the refused request was executed: \
-                     {} became {}. Note the number of each clerk's latest request, also if it was refused, and \
-                     execute no request twice.",
+                    "{what} was refused, then became valid, and a late copy of the refused request was \
+                     executed: {} became {}. A request must not be executed again, even if it was refused.",
                     shown(&after),
                     shown(&latest)
                 )

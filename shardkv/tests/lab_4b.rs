@@ -312,7 +312,7 @@ fn deletion_4B() {
                  {sizes:?}. A group must delete a shard once the new owner has it{}.",
                 KEYS * LENGTH,
                 if sizes.chunks(3).any(is_uneven) {
-                    ". The servers of a group differ: all must delete it, by a command in the log, not only the leader"
+                    ". The sizes within a group differ"
                 } else {
                     ""
                 }

@@ -25,8 +25,8 @@ impl Config {
         let value = value.join();
         self.check_under(&rules::NO_SHARED_STATE, value.is_empty(), || {
             format!(
-                "servers that started with empty disks returned {} for {key:?}, expected \"\": keep a server's \
-                 state on its disk and nowhere else. A `static` survives a simulated crash, but not a real one.",
+                "servers that started with empty disks returned {} for {key:?}, expected \"\": a new \
+                 server's state must come only from its disk",
                 show(value.as_bytes())
             )
         });

@@ -110,11 +110,7 @@ fn silent_leader_KV4() {
         cfg.clerk_at(&majority).write("k", "new", 1);
 
         cfg.phase("the clerks ask the old leader first");
-        getter.check_get(
-            "k",
-            Some(("new", 2)),
-            "a get must go through the log, because a leader may be outdated",
-        );
+        getter.check_get("k", Some(("new", 2)), "a get must see every put that has returned");
         putter.write("k", "newest", 2);
         getter.check("k", "newest", 3);
     });

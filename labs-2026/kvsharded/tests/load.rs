@@ -108,7 +108,7 @@ impl Keys {
         served.into_iter().for_each(|(_, reader)| reader.join());
         for (shard, reader) in &waiting {
             cfg.check_under(&rules::ONE_OWNER, !reader.is_done_within(Duration::ZERO), || {
-                format!("shard {shard} was read while its group {down} was down: which group answered?")
+                format!("shard {shard} was read while its group {down} was down")
             });
         }
         cfg.phase(format!("group {down} is back"));

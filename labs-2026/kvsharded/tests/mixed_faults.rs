@@ -61,10 +61,7 @@ fn mixed_faults_5A() {
             // A clerk that cannot follow the id only earns a warning, so the test takes that obstacle away.
             if !swarm.clients_finish_within(STUCK) && has_group_4() {
                 remove_group_4(cfg);
-                cfg.warn(
-                    "a clerk was stuck for 10 s after a group's id had returned with other servers: take \
-                     the servers from the current configuration",
-                );
+                cfg.warn("a clerk was stuck for 10 s after a group's id had returned with other servers");
             }
             swarm.finish();
         }

@@ -26,8 +26,8 @@ fn too_large_KV2() {
 fn put_concurrent_reliable_KV2() {
     server_test(Net::Reliable, |cfg| {
         if compete(cfg, Duration::from_secs(1)).uncertain() > 0 {
-            let text =
-                "a put returned `Maybe`, although no message was lost: wait at least 100 ms for an answer";
+            let text = "a put returned `Maybe`, although no message was lost: a clerk must wait at least 100 ms for \
+                 an answer";
             cfg.fail_if_virtual(&rules::CLERKS_ANSWERED, text);
         }
     });

@@ -280,12 +280,18 @@ fn ends_with_few_workers(job: &Job, slow_task: Option<Point>) -> bool {
     }
     let attempts = job.history().into_iter().filter(|it| Some(it.point) == slow_task && it.at > since);
     if attempts.count() >= 3 {
-        job.warn("a task that always takes 12 s runs again and again: accept the report of a late attempt");
+        job.warn(
+            "a task that always takes 12 s runs again and again: the job should end even if a task is \
+                  always slow",
+        );
     }
     job.calm();
     let stale_replies = job.watch_stale_replies();
     if !job.is_done_within(35 * SECOND) && stale_replies.count() > 0 {
-        job.warn("the coordinator gives tasks to calls whose workers no longer wait: answer each call within a second");
+        job.warn(
+            "the coordinator gives tasks to calls whose workers no longer wait: it should answer each \
+                  call within a second",
+        );
         return false;
     }
     job.check_is_done(job.elapsed() - since);

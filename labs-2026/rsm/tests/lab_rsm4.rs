@@ -214,7 +214,7 @@ fn snapshot_RSM4() {
             cfg.check_under(&rules::LOG_TRIMMED, size <= 2 * MAX_RAFT_STATE, || {
                 format!(
                     "the Raft state of server {server} has {size} bytes, more than twice `max_raft_state` \
-                     ({MAX_RAFT_STATE}): every server must check `Persister::state_size` after each command"
+                     ({MAX_RAFT_STATE}): every server must replace its log with a snapshot at that limit"
                 )
             });
         }

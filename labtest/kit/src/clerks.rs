@@ -15,7 +15,7 @@ use rand::seq::SliceRandom;
 use crate::history::{Answer, ClerkHistory, ClerkLog, Recordable};
 use crate::hosts::{Host, Hosts};
 use crate::network::SharedNetwork;
-use crate::recent_calls::{RecentCalls, has_raft};
+use crate::recent_calls::RecentCalls;
 use crate::testbed::Testbed;
 use crate::watchdog::{PATIENCE, Pending, Watchdog};
 
@@ -23,11 +23,6 @@ use crate::watchdog::{PATIENCE, Pending, Watchdog};
 const CLERKS_NAMED: usize = 5;
 /// Number of waiting clerks whose calls a report lists.
 const CLERKS_DETAILED: usize = 2;
-
-/// Advice for an operation that does not return, if the clerk's calls show no reason.
-const ADVICE: &str = "a clerk must try one server after the other until the leader answers. A server must answer \
-                      every request, even if it has lost its leadership or another command has replaced the request \
-                      in the log.";
 
 /// The clerks of a service whose answers must fit the model `M`.
 pub struct Clerks<M: Recordable> {
@@ -82,8 +77,8 @@ impl<M: Recordable> Clerks<M> {
         self.calls.switches()
     }
 
-    /// The reason why the clerk that has waited longest gets no answer, as the end of a sentence. Empty if
-    /// its last calls do not show one.
+    /// What became of the last calls of the clerk that has waited longest, as the end of a sentence. Empty if
+    /// they show nothing.
     pub fn why_unanswered(&self) -> String {
         let longest = observe(|| self.waiting().first().map(|(clerk, ..)| *clerk));
         let why = longest.and_then(|clerk| self.calls.why_unanswered(clerk, Endpoint::Clerk(clerk)));
@@ -103,9 +98,7 @@ impl<M: Recordable> Clerks<M> {
 
     fn overdue(&self, clerk: usize, input: &M::Input, pending: Pending) -> String {
         let (operation, name) = (M::default().describe(input, None), Endpoint::Clerk(clerk));
-        let why =
-            self.calls.why_unanswered(clerk, name).or_else(|| has_raft(&self.run).then(|| ADVICE.to_owned()));
-        let why = why.map_or_else(String::new, |why| format!(": {why}"));
+        let why = self.calls.why_unanswered(clerk, name).map_or_else(String::new, |why| format!(": {why}"));
         let (place, limit) = (pending.shown_place(", called at ", ","), PATIENCE.as_secs());
         format!("{operation} of {name}{place} has not returned within {limit} s{why}")
     }

@@ -27,7 +27,7 @@ impl<N: Node> Testbed<N> {
             self.check_under(&rules::LOG_TRIMMED, size <= max, || {
                 format!(
                     "the snapshot of server {server} has {size} bytes, more than {max}: it must contain only \
-                     {state}, not a history"
+                     {state}"
                 )
             });
         }
@@ -74,26 +74,18 @@ fn size_objection(
             )
         }),
         Some(max) => (state > STATE_FACTOR * max).then(|| {
+            let found = match others.first() {
+                _ if snapshot > 0 => format!("Its snapshot has {snapshot} bytes"),
+                None => "No server of its group has a snapshot".to_owned(),
+                Some(other) => match leader() {
+                    Some(leader) => format!("It has no snapshot, but server {leader}, the leader, has one"),
+                    None => format!("It has no snapshot, but server {other} has one"),
+                },
+            };
             format!(
                 "the Raft state of server {server} has {state} bytes on disk, more than {STATE_FACTOR} times \
-                 `max_raft_state` ({max}): {} (section 7)",
-                if others.is_empty() {
-                    "after each command, the service must compare `Persister::state_size` with that limit, and make \
-                     a snapshot. If it does, `Raft::snapshot` does not discard the log that the snapshot covers"
-                        .to_owned()
-                } else if let Some(leader) = leader().filter(|_| snapshot == 0) {
-                    format!(
-                        "it is a follower and has no snapshot, but server {leader}, the leader, has one. Every server \
-                         must make snapshots, not only the leader"
-                    )
-                } else {
-                    format!(
-                        "{} has a snapshot on its disk. On server {server}, either the service makes none (does \
-                         only the leader make snapshots?), or `Raft::snapshot` does not discard the log (does the \
-                         leader wait for its followers?)",
-                        labtest::servers(&others[..1])
-                    )
-                }
+                 `max_raft_state` ({max}). {found}. Every server must replace its log with a snapshot at that \
+                 limit (section 7)"
             )
         }),
     }
@@ -111,13 +103,9 @@ mod tests {
             "{untrimmed}"
         );
         let ignored = size_objection(2, 8001, 0, Some(1000), &[1, 3], || None).unwrap();
-        assert!(
-            ignored
-                .contains("server 1 has a snapshot on its disk. On server 2, either the service makes none"),
-            "{ignored}"
-        );
+        assert!(ignored.contains("It has no snapshot, but server 1 has one"), "{ignored}");
         let of_leader = size_objection(2, 8001, 0, Some(1000), &[1, 3], || Some(3)).unwrap();
-        assert!(of_leader.contains("not only the leader"), "{of_leader}");
+        assert!(of_leader.contains("server 3, the leader, has one"), "{of_leader}");
         let unwanted = size_objection(1, 5, 7, None, &[], || None).unwrap();
         assert!(unwanted.contains("server 1 has saved a snapshot of 7 bytes"), "{unwanted}");
         assert_eq!(size_objection(0, 8000, 99, Some(1000), &[], || None), None);

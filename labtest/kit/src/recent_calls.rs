@@ -23,14 +23,6 @@ const LONG: Duration = Duration::from_millis(2500);
 /// A call that takes this long is reported as slow. Without losses, a call takes less.
 const SLOW: Duration = Duration::from_millis(100);
 
-const REPLICA_ADVICE: &str = " A server must answer every request, even if it no longer leads, and a clerk \
-                              must try another server after a while.";
-
-/// Whether the run has shown messages of Raft. Without them, a report must not speak of leaders.
-pub(crate) fn has_raft(run: &Run) -> bool {
-    run.events(|events| events.picture().reads)
-}
-
 /// Remembers the last calls of each caller. A `C` identifies a caller, such as a clerk or a group.
 pub struct RecentCalls<C> {
     run: Run,
@@ -102,8 +94,7 @@ impl<C: Ord + Send + 'static> RecentCalls<C> {
         })
     }
 
-    /// The reason why a caller has waited for long, according to its last calls. `None` if they do not show
-    /// one.
+    /// What became of the last calls of a caller that has waited for long. `None` if they show nothing.
     pub fn why_unanswered(&self, caller: C, name: Endpoint) -> Option<String> {
         observe(|| {
             let seen = self.seen.lock();
@@ -111,9 +102,8 @@ impl<C: Ord + Send + 'static> RecentCalls<C> {
             let newest = last.back()?;
             if let Progress::Handled { since } = newest.progress {
                 if self.run.elapsed() >= since + LONG {
-                    let advice = if has_raft(&self.run) { REPLICA_ADVICE } else { "" };
                     return Some(format!(
-                        "{} has not answered the request of {name} that arrived at {}.{advice}",
+                        "{} has not answered the request of {name} that arrived at {}",
                         newest.to,
                         seconds(since)
                     ));
@@ -131,8 +121,7 @@ impl<C: Ord + Send + 'static> RecentCalls<C> {
                             if took < SLOW { String::new() } else { format!(" after {}", seconds(took)) };
                         answers.insert(call.to, format!("{answer}{took}"));
                     }
-                    Progress::UnderWay | Progress::Handled { .. } => {}
-                    Progress::Lost { .. } => return None,
+                    Progress::UnderWay | Progress::Handled { .. } | Progress::Lost { .. } => {}
                 }
             }
             let is_held = |call: &&Call| {
@@ -143,8 +132,7 @@ impl<C: Ord + Send + 'static> RecentCalls<C> {
             let held = held.map_or_else(String::new, |call| format!("; {} does not answer", call.to));
             let answers: Vec<String> =
                 answers.into_iter().map(|(server, answer)| format!("{server} says {answer}")).collect();
-            (!answers.is_empty())
-                .then(|| format!("{name} gets answers, but accepts none: {}{held}", answers.join(", ")))
+            (!answers.is_empty()).then(|| format!("the last answers to {name}: {}{held}", answers.join(", ")))
         })
     }
 }

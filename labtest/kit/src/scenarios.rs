@@ -139,8 +139,7 @@ pub fn one_partition<S: ReplicatedStore>(cfg: &S) {
         });
     }
     clerk = clerk_of(cfg);
-    let advice = "The put in the minority returned, but another command was executed instead: answer only when \
-                  this very command is applied, not another one at its index";
+    let advice = "The put in the minority has returned, so it must have taken effect";
     clerk.expect("1", "15", 4, Some(advice));
 }
 

@@ -295,11 +295,7 @@ impl<N: Node> Testbed<N> {
     pub fn check_killed_threads_ended(&self) {
         let overdue = self.run.overdue_threads();
         self.check_under(&rules::KILL_ENDS, overdue.is_empty(), || {
-            format!(
-                "{}: `kill` must end every thread, also the handler of a request that still waits, and a thread \
-                 that reads Raft's closed apply channel",
-                overdue[0]
-            )
+            format!("{}: `kill` must end every thread", overdue[0])
         });
     }
 }

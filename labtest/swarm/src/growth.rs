@@ -52,10 +52,7 @@ pub fn warn_of_growth<N: Node>(run: &Run, cluster: &Cluster<N>, mut operation: i
         before = sizes;
     }
     let what = if grows[0] { "the snapshots grow" } else { "memory grows" };
-    run.warn(format!(
-        "{what} with each operation, although the data does not: keep nothing about an operation that is over \
-         (docs/rules/log-trimmed.md)"
-    ));
+    run.warn(format!("{what} with each operation, although the data does not (docs/rules/log-trimmed.md)"));
 }
 
 /// The bytes of Raft state on the servers without a snapshot. A shard controller makes none, and may log each

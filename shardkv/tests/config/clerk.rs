@@ -31,7 +31,10 @@ impl Config {
     /// The message for an operation of a clerk that has not returned.
     fn overdue(&self, clerk: usize, input: &KvInput, pending: Pending) -> String {
         let shard = shard_of(input.key());
-        let hint = self.waiting.asks_wrong_group(clerk, shard).unwrap_or_else(|| self.whereabouts(shard));
+        let hint = self.waiting.asks_wrong_group(clerk, shard).unwrap_or_else(|| {
+            let calls = self.waiting.last_calls(clerk).map_or(String::new(), |calls| calls + "\n");
+            calls + &self.whereabouts(shard)
+        });
         pending
             .overdue(&format!("{} of clerk {clerk}, in shard {shard}", KvStore.describe(input, None)), &hint)
     }

@@ -68,6 +68,11 @@ impl WaitingReport {
         self.calls.forget(Caller::Clerk(clerk));
     }
 
+    /// What became of the last calls of a clerk.
+    pub(super) fn last_calls(&self, clerk: usize) -> Option<String> {
+        self.calls.why_unanswered(Caller::Clerk(clerk), Endpoint::Clerk(clerk))
+    }
+
     /// Says so if all recent calls of a clerk went to a group that does not own the shard.
     pub(super) fn asks_wrong_group(&self, clerk: usize, shard: usize) -> Option<String> {
         let (_, latest) = self.configurations.all().pop_last()?;

@@ -34,9 +34,9 @@ fn other_taker_is_down_4B() {
             });
             cfg.check_under(&rules::SHARDS_SERVED, gets.is_done_within(Duration::from_secs(5)), || {
                 format!(
-                    "group {other} did not get its shards from group 100 within 5 s, although both are running. \
-                     Group {down}, which gets shards in the same change, is down: send shards to all groups at the \
-                     same time"
+                    "group {other} did not get its shards from group 100 within 5 s, although both are \
+                     running. Group {down}, which gets shards in the same change, is down: it must not delay \
+                     the others"
                 )
             });
             cfg.start(down);
@@ -174,8 +174,9 @@ pub(super) fn check_deleted(cfg: &Config, clerk: &mut TestClerk, bytes: usize, w
         let size = cfg.disk_size(server);
         cfg.check_under(&rules::GIVEN_AWAY_DELETED, size < bytes, || {
             format!(
-                "server {server} has {size} bytes on its disk: group 100 still has a shard of {bytes} bytes that \
-                 group 101 received seconds ago. {why} If deletion_4B fails too, start there."
+                "server {server} has {size} bytes on its disk, but must have less than {bytes}: group 100 \
+                 must delete the shard of that size that group 101 received seconds ago. {why} If \
+                 deletion_4B fails too, start there."
             )
         });
     }

@@ -37,9 +37,8 @@ fn lost_answer_and_move_4B() {
             let done = append.is_done_within(Duration::from_secs(20));
             cfg.check_under(&rules::SHARDS_SERVED, done || asked.load(Ordering::SeqCst), || {
                 format!(
-                    "the clerk has not asked group {new} for 20 s, although the shard moved there and group {old} \
-                     does not answer. A clerk must also ask the controller for a new configuration when a group \
-                     does not answer"
+                    "the clerk has not asked group {new} for 20 s, although the shard moved there and group \
+                     {old} does not answer. A clerk must find the new owner even if the old one is silent"
                 )
             });
             clerk = append.join();

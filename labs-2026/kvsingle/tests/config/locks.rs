@@ -15,10 +15,6 @@ use rand::rngs::StdRng;
 
 use super::Config;
 
-/// Advice for a call that does not return.
-const ADVICE: &str = "does the key hold this handle's own id, after a put that returned `Maybe`? Or has a \
-                      `release` left the lock taken?";
-
 /// Time for a `release` to return once the lock is free. It is longer than any fault and a call's timeout.
 const RELEASE_LIMIT: Duration = Duration::from_secs(10);
 
@@ -124,10 +120,9 @@ impl TestLock {
         let TestLock { name, clerk, store, locks, .. } = self;
         locks.cfg.begin_activity(&format_args!("lock {name:?}"), &format_args!("held by clerk {clerk}"));
         if let Some(other) = no_preempt(|| locks.holders.lock().insert(name.clone(), *clerk)) {
-            locks.cfg.fail(format!(
-                "clerk {clerk} has acquired the lock {name:?} while clerk {other} holds it: each handle needs an id \
-                 of its own, and after `Maybe` only a get can tell who has won"
-            ));
+            locks
+                .cfg
+                .fail(format!("clerk {clerk} has acquired the lock {name:?} while clerk {other} holds it"));
         }
         locks.cfg.check_under(&rules::ANSWERS_HAVE_CAUSES, store.writes.load(Ordering::SeqCst) > writes, || {
             format!("clerk {clerk} has acquired the lock {name:?}, although no put of this `acquire` has taken effect")
@@ -175,7 +170,9 @@ impl TestLock {
         let what =
             format!("clerk {}'s `{what}` of the lock {}", self.clerk, labtest::show(self.name.as_bytes()));
         let late = what.clone();
-        let overdue = move |pending: Pending| pending.overdue(&late, ADVICE);
+        let overdue = move |pending: Pending| {
+            pending.overdue(&late, "it must return once no other clerk holds the lock")
+        };
         let result = self.locks.watchdog.call(&rules::CLERKS_ANSWERED, overdue, || call(&mut self.lock));
         self.locks
             .cfg

@@ -90,9 +90,7 @@ impl Machine {
             });
         }
         if point.is_task() && event.attempt == ATTEMPTS_MAX {
-            self.fail(&format!(
-                "runs {point} for the {ATTEMPTS_MAX}th time: does the coordinator learn of its end?"
-            ));
+            self.fail(&format!("runs {point} for the {ATTEMPTS_MAX}th time"));
         }
         if point.is_task() || event.fate != Fate::Go {
             log::info!(target: "suite::config", "{event}");

@@ -138,12 +138,12 @@ impl StateMachine for Counter {
         });
         if expected != number {
             let text = format!(
-                "counted to {count} with operation {number}, but operation {expected} did so before. Has it skipped \
-                 or repeated a command, ignored a snapshot, or made a snapshot with the wrong index?"
+                "counted to {count} with operation {number}, but operation {expected} did so before: all \
+                 servers must apply the same operations in the same order"
             );
             self.object(&rules::STATE_MACHINE, text);
         } else if first != Some(count - 1) {
-            let text = format!("applied operation {number} twice: `submit` must call `start` only once");
+            let text = format!("applied operation {number} twice, but it was submitted once");
             self.object(&rules::EXECUTED_ONCE, text);
         }
         self.set(count);
@@ -163,7 +163,7 @@ impl StateMachine for Counter {
             }
             _ => {
                 let text = format!(
-                    "called `restore` with {} bytes that `snapshot` has not returned. An empty disk has no snapshot",
+                    "called `restore` with {} bytes that `snapshot` has not returned",
                     snapshot.len()
                 );
                 self.object(&rules::STATE_MACHINE, text);

@@ -89,9 +89,7 @@ impl Submit<'_> {
         let other = result?.number;
         cfg.check_under(&rules::LINEARIZABLE, other == number, || {
             format!(
-                "`submit` of operation {number} on server {server} returned the reply to operation {other}. Another \
-                 leader may put its command at the same index, and a restarted server applies the commands of its \
-                 earlier life"
+                "`submit` of operation {number} on server {server} returned the reply to operation {other}"
             )
         });
         Ok(())
@@ -101,7 +99,7 @@ impl Submit<'_> {
     #[track_caller]
     pub(crate) fn succeeds(&self) -> bool {
         let Submit { cfg, server, number, term, .. } = *self;
-        let why = "the server has reached a majority for 10 s. Was the command applied before the call began to wait?";
+        let why = "the server has reached a majority for 10 s";
         let Err(error) = self.result_by(cfg.elapsed() + PATIENCE, why) else { return true };
         let is_deposed = term.is_none() || cfg.led_term(server) != term;
         cfg.check(error == SubmitError::WrongLeader && is_deposed, || {

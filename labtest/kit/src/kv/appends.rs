@@ -61,10 +61,7 @@ pub fn difference(expected: &str, value: &str) -> String {
         _ if same == 0 => format!("expected {}, got {}", rest(expected), rest(value)),
         (_, 0) => format!("it ends after {same} bytes, but {} should follow", rest(expected)),
         (0, _) if expected.contains(&value[same..]) => {
-            format!(
-                "{} follows after the expected {same} bytes, which already contain it: it was executed twice",
-                rest(value)
-            )
+            format!("{} follows after the expected {same} bytes, which already contain it", rest(value))
         }
         (0, _) => format!("{} follows after the expected {same} bytes", rest(value)),
         _ => format!("after {same} bytes, expected {}, got {}", rest(expected), rest(value)),
@@ -113,7 +110,7 @@ mod tests {
             (
                 "x 0 7 yx 0 8 y",
                 "x 0 7 yx 0 8 yx 0 7 y",
-                "`x 0 7 y` follows after the expected 14 bytes, which already contain it: it was executed twice",
+                "`x 0 7 y` follows after the expected 14 bytes, which already contain it",
             ),
         ] {
             assert_eq!(difference(expected, value), described);

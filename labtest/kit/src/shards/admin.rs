@@ -10,10 +10,6 @@ use labtest::rules;
 use super::configurations::{Configuration, Configurations};
 use crate::watchdog::{Pending, Watchdog};
 
-/// Advice for a call that does not return.
-const ADVICE: &str = "a clerk must try one server after the other until the leader answers, and a server must answer \
-                      every request, even if it does not lead";
-
 /// The names of each group's servers, by the group's id.
 type Members = BTreeMap<u64, Vec<String>>;
 
@@ -144,18 +140,15 @@ impl<K, C, R: Debug> Admin<K, C, R> {
 
     #[track_caller]
     fn call<T>(&mut self, operation: String, call: impl FnOnce(&mut K) -> T) -> T {
-        let message = move |pending: Pending| pending.overdue(&operation, ADVICE);
+        let message =
+            move |pending: Pending| pending.overdue(&operation, "the controller must answer every clerk");
         self.watchdog.call(&rules::CLERKS_ANSWERED, message, || call(&mut self.clerk))
     }
 
     #[track_caller]
     fn check_accepted(&self, what: &str, result: Result<(), R>) {
         if let Err(refused) = result {
-            let text = format!(
-                "a {what} by {} was refused ({refused:?}), although it is valid: was it executed twice, and \
-                 refused the second time?",
-                self.name
-            );
+            let text = format!("a {what} by {} was refused ({refused:?}), although it is valid", self.name);
             self.configurations.run.fail_under(&rules::EXECUTED_ONCE, text);
         }
     }

@@ -95,22 +95,15 @@ fn objection(seen: &BTreeMap<u64, Configuration>, config: &Configuration) -> Opt
             let why = if earlier.groups != config.groups
                 && next.is_some_and(|next| [&earlier.groups, &config.groups].contains(&&next.groups))
             {
-                "one answer has the groups of the next configuration. A change must copy the previous \
-                 configuration and not modify it."
-            } else if earlier.groups == config.groups
-                && next.is_none_or(|next| ![&earlier.shards, &config.shards].contains(&&next.shards))
-            {
-                "the groups are the same, but their shards differ. All replicas must compute the same \
-                 configurations: does yours depend on the order of a `HashMap`, or on something random?"
+                "one answer has the groups of the next configuration"
             } else if earlier.groups == config.groups {
-                "the groups are the same, but their shards differ. Does the assignment depend on something random, or on \
-                 the order of a `HashMap`? Or did the next change modify this configuration?"
+                "the groups are the same, but their shards differ"
             } else {
-                "all replicas must compute the same configurations, and never change one. Did a later change \
-                 modify it, or does it depend on the order of a `HashMap` or on something random?"
+                "the groups differ"
             };
             let text = format!(
-                "two different answers for configuration {}: {earlier} and {config}; {why}",
+                "two different answers for configuration {}: {earlier} and {config}; {why}. All replicas \
+                 must compute the same configurations, and never change one.",
                 config.number
             );
             (&rules::SAME_CONFIGURATION, text)
@@ -157,11 +150,8 @@ fn step_objection(before: &Configuration, after: &Configuration) -> Option<Broke
     let (most, least) = (now.iter().max().copied()?, now.iter().min().copied()?);
     if most > least + 1 {
         let why = match after.groups.len() < before.groups.len() {
-            true => {
-                "A leave must even out all shards, not only those of the groups that leave, among \
-                 all groups that stay, also those without a shard."
-            }
-            false => "A join must even out all shards among all groups, also those without a shard.",
+            true => "A leave must even out all shards among all groups that stay.",
+            false => "A join must even out all shards among all groups.",
         };
         let text =
             format!("{}: one group has {}, but another only {least}. {why}", step(), count(most, "shard"));
@@ -175,7 +165,7 @@ fn step_objection(before: &Configuration, after: &Configuration) -> Option<Broke
         had.iter().enumerate().map(|(place, &had)| had.min(each + usize::from(place < larger))).sum();
     (moved > shards - kept).then(|| {
         let why = match moves().find(|(from, _)| moves().any(|(_, to)| to == *from)) {
-            Some((id, _)) => format!("Group {id} both lost and got a shard: start from the previous owners."),
+            Some((id, _)) => format!("Group {id} both lost and got a shard."),
             None => "The larger shares must go to the groups that have the most shards.".to_owned(),
         };
         let text = format!(

@@ -77,8 +77,8 @@ impl Puts {
     fn objection(self, version: u64) -> Option<String> {
         let Puts { done, maybe } = self;
         let why = match version {
-            _ if version < done => "a put was lost, or returned `Ok` without taking effect",
-            _ if version > done + maybe => "a put took effect twice, or although it returned `Version`",
+            _ if version < done => "each `Ok` must raise the version",
+            _ if version > done + maybe => "only those may raise the version, each by one",
             _ => return None,
         };
         let done = count(done as usize, "put");
@@ -113,6 +113,6 @@ mod tests {
         let [below, least, most, above] =
             [2, 3, 5, 6].map(|version| Puts { done: 3, maybe: 2 }.objection(version));
         assert_eq!((least, most), (None, None));
-        assert!(below.unwrap().contains("was lost") && above.unwrap().contains("took effect twice"));
+        assert!(below.unwrap().contains("must raise") && above.unwrap().contains("only those"));
     }
 }

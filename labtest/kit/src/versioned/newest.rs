@@ -48,8 +48,7 @@ impl Newest {
         });
         (found < known.version).then(|| {
             format!(
-                "although an answer at {}, before this operation began, showed version {}. A server has answered \
-                 from an old state, or has lost puts",
+                "although an answer at {}, before this operation began, showed version {}",
                 seconds(known.since),
                 known.version
             )
