@@ -9,10 +9,10 @@
 use std::ops::Range;
 
 use crate::platform;
-pub use crate::sim::coverage::{Coverage, Line, Stretch, Wanted};
+pub use crate::sim::coverage::{Coverage, Line, RARE, Stretch, Wanted};
 
 /// Starts to record. Call it before the only run of a process. While the label of the last [`checkpoint`] is in one of
-/// the `detailed` ranges, every stretch is complete. Elsewhere a line is recorded only for its first few dozen times.
+/// the `detailed` ranges, every stretch is complete. Elsewhere a line is recorded only for its first [`RARE`] times.
 ///
 /// Returns the reason if nothing can be recorded.
 pub fn begin(wanted: Wanted<'_>, detailed: Vec<Range<u64>>) -> Result<(), &'static str> {

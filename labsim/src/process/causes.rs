@@ -85,7 +85,12 @@ impl Causes {
             return self.repeated(seed, finding);
         }
         let test = test.rsplit("::").next().unwrap_or(test).to_owned();
-        self.all.push(Cause { symptoms: vec![finding.symptom.clone()], finding: finding.clone(), test, tests: 1 });
+        self.all.push(Cause {
+            symptoms: vec![finding.symptom.clone()],
+            finding: finding.clone(),
+            test,
+            tests: 1,
+        });
         if self.lines == 0 || self.lines + lines <= REPORT_LINES {
             self.lines += lines;
             return None;
@@ -154,7 +159,10 @@ mod tests {
         assert_eq!(causes.list(), None);
         assert_eq!(shown(causes, "m::b", finding("vote", "ask")), "the report");
         assert_eq!(shown(causes, "m::c", finding("vote", "")), "FAILED with seed 7, like b: vote is wrong");
-        assert_eq!(shown(causes, "m::d", finding("lead", "ask")), "FAILED with seed 7, like b: lead is wrong");
+        assert_eq!(
+            shown(causes, "m::d", finding("lead", "ask")),
+            "FAILED with seed 7, like b: lead is wrong"
+        );
         let list = "4 tests failed, with 2 causes:
    3 tests  b: vote is wrong
             at src/a.rs:1:2 in `ask`
@@ -167,8 +175,13 @@ next: explain vote
     #[test]
     fn many_causes_do_not_fill_the_terminal() {
         let causes = &mut Causes { all: Vec::new(), lines: 0 };
-        let all = Vec::from_iter("abcdefg".chars().map(String::from).map(|it| shown(causes, &it, finding(&it, &it))));
-        assert_eq!(all[..3], ["the report", "the report", "FAILED with seed 7: c is wrong\n  at src/a.rs:1:2 in `c`"]);
+        let all = Vec::from_iter(
+            "abcdefg".chars().map(String::from).map(|it| shown(causes, &it, finding(&it, &it))),
+        );
+        assert_eq!(
+            all[..3],
+            ["the report", "the report", "FAILED with seed 7: c is wrong\n  at src/a.rs:1:2 in `c`"]
+        );
         assert!(causes.list().unwrap().ends_with("`e`\n  and 2 causes with fewer tests\nnext: explain a\n"));
     }
 }

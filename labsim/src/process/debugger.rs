@@ -47,8 +47,10 @@ pub(super) fn leave_script(child: (&str, String), arguments: &[&str]) -> std::io
         format!("cd {} || exit\nunset TERM\n", quoted(&std::env::current_dir()?.to_string_lossy()));
     let is_ours = |name: &str| {
         let is_word = name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
-        // A judged process cannot be traced.
-        is_word && name != JUDGE && ["LAB_", "LABSIM_", "LABTEST_"].iter().any(|ours| name.starts_with(ours))
+        // A judged process cannot be traced, and the breakpoints of a repeated run would disturb a debugger's.
+        is_word
+            && ![JUDGE, super::seeds::REPETITION].contains(&name)
+            && ["LAB_", "LABSIM_", "LABTEST_"].iter().any(|ours| name.starts_with(ours))
     };
     let set =
         std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));

@@ -27,7 +27,7 @@ const SLOT_TIME: Duration = Duration::from_millis(100);
 const HEAD_LINES: usize = 6;
 
 /// Passes [`Finding::repeat_with`](crate::Finding::repeat_with) to the second run.
-const REPETITION: &str = "LABSIM_REPETITION";
+pub(super) const REPETITION: &str = "LABSIM_REPETITION";
 
 /// If this process repeats a failed run, the [text](crate::Finding::repeat_with) that the first run has left for it.
 pub fn repetition() -> Option<String> {
@@ -132,7 +132,8 @@ impl Seeds<'_> {
         if !again.ok && again.trace == first.trace {
             (first.text, first.finding) = (again.text, again.finding);
         } else {
-            first.text += "\nnote: a second run of this seed differed, so the report lacks what that run was to find\n";
+            first.text +=
+                "\nnote: a second run of this seed differed, so the report lacks what that run was to find\n";
         }
     }
 

@@ -72,8 +72,10 @@ export interface LogLine extends Common {
 }
 export interface FailureLine extends Common {
   kind: "failure"; text: string; place?: string; thread?: string; stuck?: string[]; rule?: string; says?: string; paper?: string; servers?: number[]; index?: Numeral;
-  term?: Numeral; evidence?: number[]; core?: number[]; focus?: FocusFields;
+  term?: Numeral; evidence?: number[]; core?: number[]; focus?: FocusFields; places?: Place[]; clear?: boolean;
 }
+/** A place in the student's code. */
+export interface Place { at: string; function: string; did: string; call?: { occasion?: string } }
 export interface FocusFields {
   event?: number | null; subject?: string | null; calls?: number[]; raft?: boolean;
   repeats?: { call: number; times: number }[];
@@ -147,10 +149,11 @@ const MUST: Record<Line["kind"], Record<string, Check>> = {
   failure: { text },
   end: { ok: truth },
 };
+const place: Check = v => typeof v === "object" && v !== null && ["at", "function", "did"].every(name => text((v as Record<string, unknown>)[name]));
 /** The types of optional fields. */
 const MAY: Record<string, Check> = {
   entries, place: text, thread: text, stuck: v => Array.isArray(v) && v.every(text), evidence: numbers, core: numbers, servers: v => number(v) || list(v), count: number, term: numeral, index: numeral,
-  members, first: numeral, last: numeral, commit: numeral, applied: v => v === null || numeral(v), text,
+  places: v => Array.isArray(v) && v.every(place), members, first: numeral, last: numeral, commit: numeral, applied: v => v === null || numeral(v), text,
 };
 
 function readable(line: unknown): line is Line {

@@ -151,10 +151,11 @@ describe("in a browser", { skip }, () => {
   test("a failure that no event shows tells where it was, who hangs, and what came before", async () => {
     const script = replication();
     script.lines.pop();
-    script.line("failure", { text: "index out of bounds", place: "raft/src/raft.rs:7:9", thread: "rpc-1", stuck: ["thread 'ticker': waits\n  tick"], servers: [1], evidence: [] }).end(false);
+    script.line("failure", { text: "index out of bounds", place: "raft/src/raft.rs:7:9", thread: "rpc-1", stuck: ["thread 'ticker': waits\n  tick"], servers: [1], evidence: [],
+      clear: true, places: [{ at: "raft/src/log.rs:3:5", function: "get", did: "wrote <b>", call: { occasion: "server 1" } }] }).end(false);
     const { page, complaints, close } = await open(script.text);
     const head = await page.locator("#head").innerText(), detail = await page.locator("#detail").innerText();
-    for (const part of ["at raft/src/raft.rs:7:9, in thread rpc-1", "thread 'ticker': waits\n  tick"]) assert.ok(head.includes(part), head);
+    for (const part of ["at raft/src/raft.rs:7:9, in thread rpc-1", "thread 'ticker': waits\n  tick", "raft/src/log.rs:3:5 get wrote <b> (server 1)"]) assert.ok(head.includes(part), head);
     for (const part of ["before it, heartbeats left out", "server 1 applies `300` at index 3", "the last message that reached server 1"]) assert.ok(detail.includes(part), detail);
     const { cursor } = await seen(page);
     await page.locator("#detail button").first().click();

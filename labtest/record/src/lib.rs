@@ -22,6 +22,9 @@ use serde::{Deserialize, Serialize};
 pub use compat::Course;
 pub use trim::{Name, NoTrim, Part, Trim, TrimmedRun, name_of};
 
+/// The file, beside the reports, with the test and the seed of the last failure that was shown.
+pub const LAST_FAILURE: &str = "last-failure";
+
 /// Why a run failed. `R` is the rule: the full record within the run, and only its name elsewhere.
 ///
 /// Any text can be converted to an objection. A check that knows more adds it:

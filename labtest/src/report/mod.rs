@@ -2,7 +2,7 @@
 //!
 //! A report ([`Report`]) says what was expected and what happened, the state of every server at
 //! that moment, and the events that led to the failure. It lists calls that have not returned and threads that wait,
-//! and quotes the advice on the rule that was broken. The first parts are made during the run, while the servers can
+//! and names the places in the student's code. The first parts are made during the run, while the servers can
 //! still answer; the rest is made when the run is over. The short form fits on one screen, and is printed if
 //! the full one goes to a file.
 
@@ -15,9 +15,9 @@ mod hints;
 mod history;
 pub(crate) mod logger;
 mod message_text;
+pub(crate) mod places;
 mod relevant_events;
 mod required_faults;
-mod rule_text;
 mod short_form;
 pub(crate) mod stuck;
 pub(crate) mod style;
@@ -31,7 +31,7 @@ use std::time::Duration;
 use labsim::{Preemption, ThreadDump};
 
 use crate::cluster::table;
-use crate::events::{Endpoint, Events};
+use crate::events::{Endpoint, Events, Number};
 use crate::oracles::rules;
 use crate::rule::{Objection, Rule};
 use crate::run::{Call, Failure, Phase, Run};
@@ -41,6 +41,7 @@ use failure_scope::{About, is_of_raft};
 use guide_step::GuideStep;
 use hints::{Case, cause};
 use history::History;
+use places::Places;
 use short_form::{Room, clip, drop_picture};
 use stuck::{Stuck, threads};
 use style::Style;
@@ -70,6 +71,8 @@ pub(crate) struct Report {
     needed: String,
     /// Objections of the checks that are made after the run.
     found: String,
+    /// The places in the student's code.
+    places: String,
     /// The state of the servers, and of anything else attached to the run.
     about: String,
     /// Threads that make others wait, if that may be the cause.
@@ -81,10 +84,8 @@ pub(crate) struct Report {
     phases: String,
     /// Calls that have not returned, and the backtrace.
     rest: String,
-    /// The step of the lab's guide.
+    /// The step of the lab's guide, and the rule's page.
     step: String,
-    /// The main points of the rule's page.
-    advice: String,
 }
 
 impl fmt::Display for Report {
@@ -107,6 +108,7 @@ impl Report {
             is_of_failure: _,
             needed,
             found,
+            places,
             about,
             keepers,
             trail,
@@ -114,13 +116,13 @@ impl Report {
             phases,
             rest,
             step,
-            advice,
         } = self;
         [
             (Role::Detail, title),
             (Role::Failure, head),
             (Role::Detail, needed),
             (if head.is_empty() { Role::Failure } else { Role::Detail }, found),
+            (Role::Detail, places),
             (Role::Detail, about),
             (Role::Detail, keepers),
             (Role::Detail, trail),
@@ -128,7 +130,6 @@ impl Report {
             (Role::Detail, phases),
             (Role::Detail, rest),
             (Role::Detail, step),
-            (Role::Detail, advice),
         ]
     }
 
@@ -149,6 +150,7 @@ impl Report {
             head,
             needed,
             found,
+            places,
             about,
             keepers,
             trail,
@@ -156,13 +158,13 @@ impl Report {
             phases,
             rest,
             step,
-            advice,
             ..
         } = self;
         if is_of_raft {
             trail.clear();
         } else {
-            [&mut *about, story, advice].into_iter().for_each(String::clear);
+            about.clear();
+            story.clear();
         }
         // A check after the run mostly repeats a failure during it.
         if !head.is_empty() || found.lines().count() > DETAIL_LINES {
@@ -171,7 +173,7 @@ impl Report {
         clip(found, DETAIL_LINES);
         clip(keepers, DETAIL_LINES);
         clip(rest, DETAIL_LINES);
-        let mut room = Room::beside(&[title, head, needed, found, keepers, trail, rest, step]);
+        let mut room = Room::beside(&[title, head, needed, found, places, keepers, trail, rest, step]);
         // The events that prove the failure come last, so they must not be cut.
         if keepers.is_empty() && rest.is_empty() {
             room.force(story)
@@ -180,7 +182,6 @@ impl Report {
         }
         room.beginning(about);
         room.whole(phases);
-        room.whole(advice);
     }
 
     /// A report that consists only of this text.
@@ -409,13 +410,14 @@ pub(crate) struct Forms {
     pub(crate) for_file: String,
 }
 
-/// Completes the report when the run is over. Adds the threads that wait, the calls of a service, and the
-/// advice.
+/// Completes the report when the run is over. Adds the threads that wait, the places, the calls of a service,
+/// and the step of the guide.
 pub(crate) fn afterwards(
     mut report: Report,
     run: &Run,
     preempted: &[Preemption],
     stuck: &Stuck,
+    places: &Places,
     style: Style,
 ) -> Forms {
     if let (Some(trim), Some(events)) = (run.trim(), run.shared.events.try_lock()) {
@@ -450,11 +452,12 @@ pub(crate) fn afterwards(
     let title = "calls that have waited long for something other than a lock";
     *rest += &threads(title, &stuck.in_calls, style);
     *rest += &threads("threads of killed servers, and what they wait for", &stuck.overdue, style);
-    forms(report, run, rule, style)
+    report.places = places.text(style);
+    forms(report, run, rule, places.stray, style)
 }
 
 /// Adds the parts that belong to the lab, which differ between the forms.
-fn forms(mut full: Report, run: &Run, rule: Option<&Rule>, style: Style) -> Forms {
+fn forms(mut full: Report, run: &Run, rule: Option<&Rule>, stray: Option<Number>, style: Style) -> Forms {
     let (progress, events) = (run.shared.progress.try_lock(), run.shared.events.try_lock());
     // A run that was ended from outside has not recorded a failure.
     let ended = Failure::new(Objection::default(), Duration::ZERO);
@@ -466,21 +469,19 @@ fn forms(mut full: Report, run: &Run, rule: Option<&Rule>, style: Style) -> Form
     };
     // The pages of the rules assume a Raft, and those of the oracles' rules blame it.
     let page = rule.filter(|rule| of_raft || has_raft && !labrecord::is_watched(rule.id));
-    full.advice = part(&page.and_then(|rule| rule_text::heart(rule.id)).unwrap_or_default(), 4);
     if !of_raft && !has_raft {
         full.story.clear();
     }
     let mut short = full.clone();
-    if let Some(trail) = events.as_ref().and_then(|events| Trail::of(failure, events)) {
+    if let Some(mut trail) = events.as_ref().and_then(|events| Trail::of(failure, events)) {
+        trail.blame(stray);
         [short.trail, full.trail] = [trail::FEW, trail::MANY].map(|most| part(&trail.text(most), 13));
     }
-    if let Some(GuideStep { citation, task }) = GuideStep::of(run.shared.name.short()) {
-        let page = page
-            .filter(|_| of_raft)
-            .map(|rule| format!("  the rule's usual causes: docs/rules/{}.md", rule.id));
-        short.step = part(&format!("{citation}{}", page.unwrap_or_default()), 4);
-        full.step = part(&(citation + &task), 4);
-    }
+    let page =
+        page.map(|rule| format!("the rule's usual causes: docs/rules/{}.md", rule.id)).unwrap_or_default();
+    let GuideStep { citation, task, .. } =
+        GuideStep::of(run.shared.name.short(), rule.map(|it| it.id)).unwrap_or_default();
+    [short.step, full.step] = ["", &task].map(|task| part(&format!("{citation}{task}{page}"), 4));
     short.shorten(of_raft);
     Forms { short: short.painted(rule, style), full: full.painted(rule, style), for_file: full.to_string() }
 }
@@ -650,8 +651,7 @@ mod tests {
         assert!(report.lines().count() <= LINES || columns < 80, "it does not fit on a screen: {report}");
         let too_long = report.lines().find(|line| line.chars().count() > columns);
         assert_eq!(too_long, None, "in {report}");
-        // The advice is a part of `docs/rules`.
-        report.split("\nwhat to look at ").next().unwrap_or(report).to_owned()
+        report.split("\nthe rule's usual causes: ").next().unwrap_or(report).to_owned()
     }
 
     /// Regression test: lines of pictures, tables and message counts were not broken.

@@ -13,7 +13,7 @@ use super::history::{Call, History, Moment};
 use super::message_text;
 use crate::events::cluster_state::{Changes, ClusterState, Role, Standing};
 use crate::events::seen_log::Cell;
-use crate::events::{Content, Event, EventKind, Events, MessageStep, Number, Party, Place, Request, Save};
+use crate::events::{Content, Event, EventKind, Events, MessageStep, Number, Party, Place, Request};
 use crate::run::Failure;
 use crate::text::{count, seconds, servers};
 
@@ -29,8 +29,6 @@ const MAX_SHOWN_OF_CLIENTS: usize = 9;
 pub(super) const EVIDENCE: usize = 8;
 /// How many answers to clients are shown. If more answers contradict each other, the last ones are shown.
 pub(super) const ANSWERS: usize = 4;
-/// How many saves are shown with a reply.
-const SAVES: usize = 2;
 /// The period in which messages are counted if a run failed because too little happened.
 const RECENT: Duration = Duration::from_secs(2);
 /// How many pairs of servers are listed with their messages.
@@ -90,9 +88,7 @@ pub(super) fn events_of(failure: &Failure, about: &About, events: &Events) -> Ve
     }
     for &number in evidence {
         let (at, text) = match events.get(number) {
-            Some(event) => {
-                (event.at, format!("{}{}", message_text::of_event(event, events), origin(event, events)))
-            }
+            Some(event) => (event.at, message_text::of_event(event, events)),
             None => (Duration::ZERO, format!("(event {number}, whose details are no longer kept)")),
         };
         beats.push(Beat { number, at, text, servers: Vec::new(), kind: Kind::Proof });
@@ -165,24 +161,6 @@ pub(super) fn faults(servers: &[usize], events: &Events) -> Vec<(Moment, String)
 /// File and line, as editors take them.
 pub(super) fn line_of(place: Place) -> String {
     format!("{}:{}", place.file(), place.line())
-}
-
-/// The line that made the call, if the event is a message. For a reply, also the lines at which its server saved while
-/// the handler ran. A reply itself has no line, because the handler returns it.
-fn origin(event: &Event, events: &Events) -> String {
-    let EventKind::Message(message) = &event.what else { return String::new() };
-    let Some(called) = events.origins().of_call(message.call) else { return String::new() };
-    let mut text = format!(" (called at {}", line_of(called));
-    if let Some(answer) = event.seen().answer {
-        let during = |save: &&Save| {
-            save.server == answer.from.server && answer.begun < save.before && save.before <= event.number
-        };
-        let mut lines: Vec<String> =
-            events.origins().saves().filter(during).map(|it| line_of(it.place)).collect();
-        lines.dedup();
-        lines.iter().take(SAVES).for_each(|line| text += &format!(", saved at {line}"));
-    }
-    text + ")"
 }
 
 /// Shortens the list. If several connections change at the same time, only the result is shown. Crashes at the same

@@ -92,6 +92,12 @@ impl Stuck {
         [&self.at_lock[..], &self.holders, &self.in_calls, &self.overdue].concat()
     }
 
+    /// The threads that may be to blame, the likeliest first. Those that only wait for one of these are left out.
+    pub(crate) fn suspects(&self) -> Vec<ThreadDump> {
+        let circle = self.circle().into_iter();
+        circle.chain(&self.holders).chain(&self.in_calls).chain(&self.overdue).cloned().collect()
+    }
+
     /// The objection to a run that ended because threads can never continue. It names their server.
     pub(crate) fn deadlock(&self) -> Objection {
         let server = |thread: &&ThreadDump| Endpoint::of(&thread.node).server();

@@ -5,8 +5,10 @@ mod filter;
 mod post_run;
 mod single_run;
 
+use std::cell::Cell;
 use std::panic;
 use std::path::PathBuf;
+use std::rc::Rc;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -181,6 +183,7 @@ fn prepare(
         _ => None,
     };
     install_hook();
+    crate::report::places::begin();
     let options = labsim::Options {
         wall_max: WALL_MAX,
         // A killed server may have threads that hang. The harness itself notices when a living server hangs.
@@ -200,6 +203,8 @@ fn prepare(
     // The part of a failed run's report that was made during the run.
     let within: Arc<Mutex<Option<Box<Report>>>> = Arc::default();
     let made = within.clone();
+    let finding = Rc::new(Cell::new(None));
+    let found = finding.clone();
     let mut test = labsim::Test::new(name.full()).known(&VARIABLES).runs(seeds).options(options).trims();
     if let Some(directory) = always {
         test = test.env(timeline_setting::VARIABLE, directory);
@@ -209,10 +214,12 @@ fn prepare(
             if let Some(run) = the_run.get() {
                 let made = labsim::observe(|| made.lock().take());
                 blocking_holds::judge(run, report);
-                post_run::complete(run, made, style, length, report);
+                finding.set(post_run::complete(run, made, style, length, report));
             }
         });
-    let test = test.notes(move || ended.get().map(post_run::notes).unwrap_or_default());
+    let test = test
+        .finding(move || found.take())
+        .notes(move || ended.get().map(post_run::notes).unwrap_or_default());
     let body = move |run: labsim::RunInfo| {
         let run = begun.get_or_init(|| Run::new(name, run.seed, LIMITS, files));
         trim.into_iter().for_each(|trim| run.leave_out(trim));

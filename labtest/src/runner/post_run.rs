@@ -1,7 +1,8 @@
 //! The work that follows a run.
 
-use labsim::ThreadDump;
+use labsim::{Finding, ThreadDump};
 
+use crate::report::places::Places;
 use crate::report::style::Style;
 use crate::report::{self, Report, eventlog, stuck};
 use crate::rule::Objection;
@@ -15,14 +16,14 @@ pub(super) enum Length {
     Full,
 }
 
-/// Completes the result of a run, outside of the run.
+/// Completes the result of a run, outside of the run. Returns what tells its failure from others.
 pub(super) fn complete(
     run: &Run,
     made: Option<Box<Report>>,
     style: Style,
     length: Length,
     report: &mut labsim::RunReport<String>,
-) {
+) -> Option<Finding> {
     // Read the cause of a run that was ended from outside now, because the report will replace it.
     let ended = !matches!(report.result, Ok(_) | Err(labsim::RunFailure::Reported(_)));
     let cause = ended.then(|| report::record(run, report)).flatten();
@@ -30,14 +31,35 @@ pub(super) fn complete(
     if !ended {
         stuck::nested_reads::warnings(&report.nested_reads).into_iter().for_each(|warning| run.warn(warning));
     }
-    write_output(run, made, style, length, report);
-    if let Some(objection) = cause.or_else(|| report::record(run, report)) {
-        let named = run.preemptions(report);
-        // Preemptions without a name here came after the failure, so they are not counted.
-        let preemptions = report.preemptions - (report.preempted.len() - named.len()) as u64;
-        let course = run.course(preemptions, &named);
-        report.evidence = course.map_or_else(|| objection.encode(), |course| objection.encode_with(&course));
+    let places = write_output(run, made, style, length, report);
+    let objection = cause.or_else(|| report::record(run, report))?;
+    let named = run.preemptions(report);
+    // Preemptions without a name here came after the failure, so they are not counted.
+    let preemptions = report.preemptions - (report.preempted.len() - named.len()) as u64;
+    let course = run.course(preemptions, &named);
+    report.evidence = course.map_or_else(|| objection.encode(), |course| objection.encode_with(&course));
+    Some(finding(run, &objection, places, report.simulated))
+}
+
+fn finding(run: &Run, objection: &Objection, places: Places, is_simulated: bool) -> Finding {
+    let of_finding = places.of_finding();
+    // A rule is broken in many checks, but each panic has its own place.
+    let symptom = match (objection.rule, &objection.place) {
+        (Some(rule), _) => format!("{} {:?}", rule.id, notes(run).diagnosis),
+        (None, Some(place)) => place.clone(),
+        (None, None) => objection.headline().replace(|it: char| it.is_ascii_digit(), ""),
+    };
+    Finding {
+        symptom,
+        headline: objection.headline().to_owned(),
+        places: of_finding,
+        next: is_simulated.then(|| explain_command(run)),
+        repeat_with: places.repeat_with,
     }
+}
+
+fn explain_command(run: &Run) -> String {
+    format!("cargo lab explain {}", eventlog::arguments(run))
 }
 
 /// The warnings and measurements of a run, and the diagnosis of its failure. A thread that was stopped for good may
@@ -55,7 +77,7 @@ fn write_output(
     style: Style,
     length: Length,
     report: &mut labsim::RunReport<String>,
-) {
+) -> Places {
     let files = judge(run, &mut made, style, report);
     let overdue = run.shared.lives.try_lock().map_or_else(Vec::new, |lives| lives.overdue.clone());
     let deadlock = if let Err(labsim::RunFailure::Stuck(at_lock, others)) = &report.result {
@@ -70,12 +92,12 @@ fn write_output(
     if deadlock {
         made = report::deadlock(run, &stuck.deadlock(), report.elapsed, style);
     }
-    let mut written = match eventlog::write(run, report, &stuck.all()) {
-        Some(Ok(eventlog::Written { page, log, debug })) => format!(
-            "what happened, as a page for a browser: {}\n{files}event by event: {}\n{}",
+    let places = Places::of(run, report, &stuck.suspects());
+    let mut written = match eventlog::write(run, report, &stuck.all(), &places) {
+        Some(Ok(eventlog::Written { page, log })) => format!(
+            "what happened, as a page for a browser: {}\n{files}event by event: {}\n",
             page.display(),
             log.display(),
-            debug.map(|debug| format!("your variables: {debug} --print\n")).unwrap_or_default()
         ),
         Some(Err(error)) => format!("{files}the log of events was not written: {error}\n"),
         None => files,
@@ -87,7 +109,7 @@ fn write_output(
             if labsim::is_reviewed() {
                 report.evidence = run.evidence();
             }
-            return;
+            return places;
         }
         Err(labsim::RunFailure::Reported(text)) => {
             made.map_or_else(|| Report::of_text(std::mem::take(text)), |boxed| *boxed)
@@ -100,11 +122,11 @@ fn write_output(
                     Report::of_text(format!("{}\n", ended.to_string().trim_end()))
                 }
                 // `labsim` reports everything that is known.
-                _ => return,
+                _ => return places,
             }
         }
     };
-    let forms = report::afterwards(failure_report, run, &run.preemptions(report), &stuck, style);
+    let forms = report::afterwards(failure_report, run, &run.preemptions(report), &stuck, &places, style);
     let mut failure_report = forms.full;
     if length == Length::Short {
         if let Some(Ok(path)) = run.write_report(".report.txt", || forms.for_file) {
@@ -113,10 +135,14 @@ fn write_output(
         }
     }
     report.stuck.clear();
+    if report.simulated && !places.is_empty() {
+        written += &format!("the lines that ran, and your values: {}\n", explain_command(run));
+    }
     if !written.is_empty() {
         failure_report += &style.paint(&format!("\n{written}"));
     }
     report.result = Err(labsim::RunFailure::Reported(failure_report));
+    places
 }
 
 /// Calls the checks that follow a run. Returns one line for each file that they have written. A run that was ended from

@@ -270,7 +270,7 @@ fn threads_that_wait_with_a_lock_held_are_shown() {
         "\nthreads that wait while they hold a lock that other threads need:",
         "  thread 'test' of node 'server 0': waits for a lock or a signal since 0.",
         "\ncalls into servers that have not returned:\n  start() of server 0, since 0.",
-        "\nwhat to look at (docs/rules/calls-return.md):",
+        "\nthe rule's usual causes: docs/rules/calls-return.md",
         "\nto see it again:\n  LAB_SEED=7@",
         " cargo test -p labtest -- --exact reports::bad_start\n",
     ]);
@@ -352,7 +352,7 @@ fn a_failure_in_real_time_is_reported_too() {
         "\nrule one-vote-per-term: ",
         "\n0       candidate  ",
         "  server 2 crashes (kill)",
-        "\nusual causes:\n",
+        "\nthe rule's usual causes: docs/rules/one-vote-per-term.md\n",
         "as a page for a browser: ",
         "it may not come back",
         "  LAB_TIME=real LAB_SEED=7@",

@@ -24,7 +24,8 @@ pub(super) fn headers() -> Option<(&'static [libc::Elf64_Phdr], usize)> {
 /// of it.
 pub(super) fn text() -> Option<(&'static [u8], u64)> {
     let (all, base) = headers()?;
-    let code = all.iter().find(|header| header.p_type == libc::PT_LOAD && header.p_flags & libc::PF_X != 0)?;
+    let code =
+        all.iter().find(|header| header.p_type == libc::PT_LOAD && header.p_flags & libc::PF_X != 0)?;
     let start = base.wrapping_add(code.p_vaddr as usize) as *const u8;
     // SAFETY: the segments that the headers describe stay mapped.
     Some((unsafe { slice::from_raw_parts(start, code.p_filesz as usize) }, code.p_offset))

@@ -303,7 +303,8 @@ fn find(trap: Trap, debugged: bool) -> Found {
     };
     let start = code.as_ptr() as usize;
     // In both cases, the code in memory has other breakpoints.
-    let original = (debugged || line_breakpoints::are_installed()).then(|| from_file(offset, code.len())).flatten();
+    let original =
+        (debugged || line_breakpoints::are_installed()).then(|| from_file(offset, code.len())).flatten();
     let found = search(original.as_deref().unwrap_or(code), start);
     if !machine_code::make_writable(code) {
         return Found::nothing(machine_code::READ_ONLY);

@@ -12,12 +12,9 @@ use std::time::Duration;
 use super::state::Runtime;
 use super::thread::Thread;
 use crate::platform::os::line_breakpoints;
-use crate::sim::coverage::{Coverage, Line, Stretch, Wanted};
+use crate::sim::coverage::{Coverage, Line, RARE, Stretch, Wanted};
 use crate::sim::ids::NodeId;
 
-/// How often a site is recorded outside the detailed ranges. This is enough for code that runs at each election or
-/// restart, and keeps code that runs at each message from taking the time.
-const RARE: u32 = 24;
 const HITS_MAX: usize = 1 << 21;
 /// Stands for the nodes of a copy of the run, which the original does not know.
 const IN_COPY: u32 = u32::MAX;

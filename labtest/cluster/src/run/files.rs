@@ -26,6 +26,11 @@ impl Run {
         prune(directory, kind, KEPT)?;
         Ok(path)
     }
+
+    /// Writes a file that all runs share.
+    pub fn keep_as(&self, directory: &Path, name: &str, contents: &str) -> io::Result<()> {
+        write_whole(directory, name, contents).map(drop)
+    }
 }
 
 /// Writes a file, replaces an earlier one of the same name, and returns the path. A reader never sees a partly written

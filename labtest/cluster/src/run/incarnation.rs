@@ -164,15 +164,14 @@ pub struct Call {
 }
 
 impl Call {
-    /// The message for a call that has not returned within `limit`. It says what the call may be waiting for.
+    /// The message for a call that has not returned within `limit`. It says what the call must do.
     pub fn overdue(&self, limit: Duration) -> String {
         let why = if self.what == "new()" {
             "it must return at once. Run loops in threads of their own."
         } else if self.met_death(limit) {
-            "the server was killed, but calls must return even then. Does this one wait for a thread that has ended, or for a lock?"
+            "the server was killed, but calls must return even then."
         } else {
-            "it must not wait for other servers or the apply channel. Does a thread hold the lock while it sends, calls or waits, or \
-             lock it twice?"
+            "it must not wait for other servers or the apply channel."
         };
         format!("{} of server {} has not returned within {limit:?}: {why}", self.what, self.server)
     }
@@ -190,7 +189,9 @@ mod tests {
 
     #[test]
     fn a_call_that_does_not_return_gets_a_hint() {
-        for (what, hint) in [("new()", "Run loops in threads"), ("start()", "lock it twice?")] {
+        for (what, hint) in
+            [("new()", "Run loops in threads"), ("start()", "must not wait for other servers")]
+        {
             let (into, since) = (Weak::new(), Duration::ZERO);
             let by = std::thread::current().id();
             let call = Call { id: 1, into, by, visits: true, server: 2, what, since };

@@ -9,7 +9,7 @@ export function head(element: HTMLElement, app: App): void {
   element.className = failure ? "failed" : passed ? "passed" : "";
   const lines = failure?.line.text.trim().split("\n") ?? [];
   const title = failure ? `Failed: ${lines[0] ?? ""}` : passed ? "Passed" : "How this run ended is not known";
-  const rule = failure?.line.rule, { place, thread, stuck = [] } = failure?.line ?? {};
+  const rule = failure?.line.rule, { place, thread, stuck = [], places = [], clear } = failure?.line ?? {};
   // In a service, a failure without a place was found by a thread of the harness.
   const where = run.focus && !place ? ""
     : [place && `at ${place}`, thread && `in thread ${thread}`].filter(Boolean).join(", ");
@@ -25,6 +25,10 @@ export function head(element: HTMLElement, app: App): void {
     rule !== undefined && h("p", {}, h("b", {}, `Rule ${rule}: `), `${failure?.line.says ?? ""} `,
       h("span", { class: "soft" }, `(${failure?.line.paper ? `${failure.line.paper}; ` : ""}docs/rules/${rule}.md tells the usual causes)`)),
     where !== "" && h("p", { class: "soft" }, where),
+    places.length > 0 && h("details", { id: "places", open: true },
+      h("summary", {}, clear === true ? "in your code" : "in your code (no single place stands out)"),
+      ...places.map(it => h("div", {}, h("code", {}, it.at), " ", h("b", {}, it.function), ` ${it.did}`,
+        h("span", { class: "soft" }, it.call?.occasion === undefined ? "" : ` (${it.call.occasion})`)))),
     failure && failure.evidence.length > 0 && h("div", { id: "evidence" }, "Seen in:", ...failure.evidence.map((step, i) =>
       h("button", { class: "chip", click: () => app.moveTo(step) }, h("b", {}, `${i + 1} `), `event ${run.numbers[step]}, ${seconds(run.times[step]!)}  ${stepSentence(run, step)}`))),
     lines.length > 1 && h("details", { open: rule === undefined }, h("summary", {}, "all that was said about it"), h("pre", {}, lines.slice(1).join("\n"))),

@@ -16,9 +16,11 @@
 //! | [`TimelineSetting`] | `LAB_TIMELINE`: when the log is written, and where |
 //! | [`Lines`] | the last log lines |
 //! | `writer` | turns both into text |
+//! | `places` | writes the places in the code |
 //! | `stops` | describes the events for `cargo lab debug` |
 
 mod json;
+mod places;
 mod stops;
 mod writer;
 
@@ -31,6 +33,7 @@ use labsim::ThreadDump;
 use writer::Header;
 
 use crate::report;
+use crate::report::places::Places;
 use crate::report::timeline_page::timeline_page;
 use crate::run::Run;
 
@@ -40,8 +43,12 @@ pub(crate) struct Written {
     pub(crate) log: PathBuf,
     /// The page that shows it.
     pub(crate) page: PathBuf,
-    /// The command that debugs the run, if it can be repeated.
-    pub(crate) debug: Option<String>,
+}
+
+/// The test and the seed, as `cargo lab` takes them.
+pub(crate) fn arguments(run: &Run) -> String {
+    let trim = labsim::trim().map(|trim| format!("~{trim}")).unwrap_or_default();
+    format!("{} {}{trim}", run.shared.name.short(), run.seed())
 }
 
 /// Writes the event log of a finished run and its page, if they are wanted, and returns their paths. Returns `None` if
@@ -51,6 +58,7 @@ pub(crate) fn write(
     run: &Run,
     report: &labsim::RunReport<String>,
     stuck: &[ThreadDump],
+    places: &Places,
 ) -> Option<io::Result<Written>> {
     // A thread of the run may have been stopped while it held one of these locks. It will never release the lock.
     let progress = run.shared.progress.try_lock()?;
@@ -63,8 +71,7 @@ pub(crate) fn write(
     let ended = report.result.as_ref().err().map(|why| report::of_end(why, report.elapsed));
     let failure = progress.failure.as_ref().or(ended.as_ref());
     let (name, seed, simulated) = (run.shared.name.full(), run.seed(), report.simulated);
-    let trim = labsim::trim().map(|trim| format!("~{trim}")).unwrap_or_default();
-    let command = format!("cargo lab debug {} {seed}{trim}@{}", run.shared.name.short(), labsim::build_id());
+    let command = format!("cargo lab debug {}@{}", arguments(run), labsim::build_id());
     let header = Header {
         test: name.to_string(),
         seed,
@@ -75,13 +82,17 @@ pub(crate) fn write(
         debug: simulated.then_some(command),
         written: SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).map_or(0, |time| time.as_secs()),
     };
-    let text = writer::render(&header, &events, &lines, failure, stuck);
+    let text = writer::render(&header, &events, &lines, failure, stuck, places);
     Some(directory.and_then(|directory| {
         if let Some((directory, stops)) = labsim::debugger::directory().zip(stops::render(&events, failure)) {
             fs::write(directory.join("stops.ndjson"), stops)?;
         }
         let log = run.keep(&directory, ".ndjson", &text)?;
+        if failure.is_some() && places.repeat_with.is_none() && directory.ends_with("lab-reports") {
+            let last = format!("{}@{}\n", arguments(run), labsim::build_id());
+            run.keep_as(&directory, labrecord::LAST_FAILURE, &last)?;
+        }
         let page = timeline_page(&format!("{name}, seed {seed}"), &text);
-        Ok(Written { log, page: run.keep(&directory, ".timeline.html", &page)?, debug: header.debug })
+        Ok(Written { log, page: run.keep(&directory, ".timeline.html", &page)? })
     }))
 }

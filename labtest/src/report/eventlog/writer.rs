@@ -16,6 +16,7 @@ use crate::events::{
 };
 use crate::report::failure_scope::{About, is_of_raft};
 use crate::report::message_text::{shortened, whole};
+use crate::report::places::Places;
 use crate::report::relevant_events::line_of;
 use crate::report::trail::{self, Trail};
 use crate::rule::Objection;
@@ -52,6 +53,7 @@ pub(crate) fn render(
     lines: &LogBuffer,
     failure: Option<&Failure>,
     stuck: &[ThreadDump],
+    places: &Places,
 ) -> String {
     let mut writer = Writer {
         out: String::new(),
@@ -108,7 +110,7 @@ pub(crate) fn render(
     writer.n = events.next();
     if let Some(failure) = failure {
         writer.at = failure.at.max(writer.at);
-        writer.failure(failure, events, stuck);
+        writer.failure(failure, events, stuck, places);
     }
     let left_out = (left_out, lines.made - lines.kept.len() as u64);
     writer.tail(failure.is_none(), events.next(), lines.made, left_out);
@@ -487,7 +489,7 @@ impl Writer<'_> {
             .end();
     }
 
-    fn failure(&mut self, failure: &Failure, events: &Events, stuck: &[ThreadDump]) {
+    fn failure(&mut self, failure: &Failure, events: &Events, stuck: &[ThreadDump], places: &Places) {
         let Failure { objection: Objection { text, rule, evidence, core, .. }, thread, .. } = failure;
         let about = About::of(failure, events);
         let object = self.object("failure").text("text", text);
@@ -515,7 +517,7 @@ impl Writer<'_> {
             Some(trail) => object.object("focus", |object| focus(object, &trail, failure, events)),
             None => object,
         };
-        let object = object.list("evidence", evidence, number);
+        let object = super::places::places(object, places).list("evidence", evidence, number);
         if core.is_empty() { object.end() } else { object.list("core", core, number).end() }
     }
 }
@@ -615,7 +617,7 @@ mod tests {
                 debug: None,
                 written: 0,
             };
-            let log = render(&header, &script.recorder, &LogBuffer::default(), None, &[]);
+            let log = render(&header, &script.recorder, &LogBuffer::default(), None, &[], &Places::default());
             let is_wanted = |line: &&str| {
                 kinds.split(' ').any(|kind| line.starts_with(&format!("{{\"kind\":\"{kind}\",")))
             };

@@ -20,8 +20,6 @@ pub(super) const SETTLED: Duration = Duration::from_secs(1);
 /// A failure whose cause we look for.
 pub(in crate::report) struct Case<'a> {
     pub(in crate::report) objection: &'a Objection,
-    /// The server whose thread failed, or on whose behalf a check was made.
-    pub(in crate::report) server: Option<usize>,
     /// Whether a thread failed, rather than a time limit being exceeded.
     pub(in crate::report) is_of_thread: bool,
     pub(in crate::report) at: Duration,
@@ -37,7 +35,6 @@ impl<'a> Case<'a> {
     pub(in crate::report) fn of(failure: &'a Failure, history: &'a History<'a>) -> Case<'a> {
         Case {
             objection: &failure.objection,
-            server: failure.server,
             is_of_thread: failure.thread.is_some(),
             at: failure.at,
             history,

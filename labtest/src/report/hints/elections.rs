@@ -3,12 +3,11 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use labrpc::Step;
 use litemap::LiteMap;
 
 use super::case::{Case, ELECTIONS, OFTEN};
 use crate::events::cluster_state::Role;
-use crate::events::{AppendEntriesReply, Content, EventKind, MessageStep, Party};
+use crate::events::{Content, EventKind};
 use crate::report::history::Election;
 use crate::text::{count, seconds, servers};
 
@@ -75,27 +74,6 @@ pub(super) fn kept_votes(case: &Case<'_>) -> Option<String> {
              at least as up-to-date. A new term clears the vote. Only the last entries count: first their \
              terms, then their indexes (sections 5.2 and 5.4.1).",
             count(terms.len(), "term")
-        )
-    })
-}
-
-/// A candidate whose election timer runs on although it has heard from the leader of its term.
-pub(super) fn candidate_goes_on(case: &Case<'_>) -> Option<String> {
-    let &[server, leader] = &case.objection.servers[..] else { return None };
-    let answered =
-        case.history.events.iter().find(|event| case.objection.evidence.contains(&event.number))?;
-    let answer = answered.seen().answer?;
-    // A server that refuses the message may have another mistake.
-    let (Content::AppendEntries(sent), Content::AppendEntriesReply(AppendEntriesReply { success: true, .. })) =
-        (answer.request, answer.reply)
-    else {
-        return None;
-    };
-    case.history.elections.iter().any(|it| (it.server, it.term) == (server, sent.term)).then(|| {
-        format!(
-            "server {server} was itself a candidate in term {}, which server {leader} won. A candidate that hears from the leader of its \
-             term must become a follower and restart its election timer (figure 2, rules for candidates).",
-            sent.term
         )
     })
 }
@@ -175,38 +153,4 @@ pub(super) fn stale_candidate(case: &Case<'_>) -> Option<String> {
             count(stood.len(), "time")
         )
     })
-}
-
-/// A server that took over the term of an older message.
-pub(super) fn lower_term_adopted(case: &Case<'_>) -> Option<String> {
-    let (server, evidence) = (*case.objection.servers.first()?, &case.objection.evidence);
-    let since = *evidence.first()?;
-    let last = case.history.events.iter().rfind(|event| evidence.contains(&event.number))?;
-    let now = match &last.what {
-        EventKind::State { term, .. } => *term,
-        EventKind::Message(MessageStep { content, answers: Some(answered), .. })
-            if answered.request.term() == content.term() =>
-        {
-            return Some(
-                "this is the term of the request that it answered: a reply must contain the server's own term, and a request must never \
-                 lower that term (section 5.1)"
-                    .to_owned(),
-            );
-        }
-        EventKind::Message(message) => message.content.term()?,
-        _ => return None,
-    };
-    let late = case.history.events.iter().rev().find_map(|event| match &event.what {
-        EventKind::Message(it) if since < event.number && event.number < last.number => {
-            let is_to = matches!(it.to, Party::Server(to) if to.server == server);
-            (is_to && it.step == Step::Delivered && it.content.term() == Some(now)).then_some(it)
-        }
-        _ => None,
-    })?;
-    let what = if late.is_reply { "an answer" } else { "a request" };
-    Some(format!(
-        "before that, {what} of term {now} from {} had reached it: a server must adopt a term only if it is higher than its current \
-         one (section 5.1)",
-        late.from
-    ))
 }

@@ -1,7 +1,8 @@
 //! Finds the cause of a failure in the history of the run. A check only sees the final symptom.
 //!
 //! A hint is a function that is called only for runs that have failed. It returns what the events prove, and the rule
-//! that then applies. It never guesses: the usual causes are on the rule's page, which the report quotes. A hint must
+//! that then applies. It never guesses: the usual causes are on the rule's page. Which code did what is left to
+//! `places`. A hint must
 //! explain several known bugs, or a classic mistake. Enter it in [`HINTS`], and give it test histories in
 //! `labtest/tests/histories`.
 
@@ -11,13 +12,11 @@ mod clients;
 mod disk;
 mod elections;
 mod log;
-mod panics;
 mod races;
 mod replication;
 mod shards;
 mod slow_code;
 mod snapshots;
-mod votes;
 mod writes;
 
 use crate::oracles::rules;
@@ -66,7 +65,6 @@ macro_rules! hint {
 const HINTS: &[Hint] = &[
     hint!(Of::Waiting, Names::Code, slow_code::slow_call),
     hint!(Of::Waiting, Names::Code, slow_code::busy_loop),
-    hint!(Of::Rule(&rules::ELECTION_TIMEOUT), Names::Step, elections::candidate_goes_on),
     // The leader's reaction to refusals and losses comes before the followers' reaction to the leader.
     hint!(Of::Waiting, Names::Step, replication::refused_again),
     hint!(Of::Waiting, Names::Step, replication::slow_search),
@@ -89,21 +87,13 @@ const HINTS: &[Hint] = &[
     hint!(Of::Rule(&rules::SNAPSHOT_BOUNDARY), Names::Step, snapshots::snapshot_mislabelled),
     hint!(Of::Rule(&rules::ACKNOWLEDGED), Names::Step, snapshots::lost_by_snapshot),
     hint!(Of::Rule(&rules::ACKNOWLEDGED), Names::Step, log::lost_after_answer),
-    hint!(Of::Rule(&rules::PERSIST_BEFORE_ANSWER), Names::Step, races::writes_at_once),
     hint!(Of::Rule(&rules::LOG_MATCHING), Names::Step, races::shifted_entries),
-    hint!(Of::Rule(&rules::ELECTION_MAJORITY), Names::Step, races::answer_counted_later),
     hint!(Of::Rule(&rules::ELECTION_MAJORITY), Names::Step, races::deposed_during_call),
     hint!(Of::Rule(&rules::LEADER_COMPLETENESS), Names::Step, log::own_entry_lost),
-    hint!(Of::Rule(&rules::ONE_VOTE), Names::Step, votes::vote_forgotten),
-    hint!(Of::Rule(&rules::ELECTION_RESTRICTION), Names::Step, votes::wrong_comparison),
     hint!(Of::Rule(&rules::APPEND_ONLY), Names::Step, snapshots::wrong_end_of_snapshot),
-    hint!(Of::Rule(&rules::COMMIT), Names::Step, races::answer_counted_later),
     hint!(Of::Rule(&rules::COMMIT), Names::Step, replication::earlier_answer_counted),
     hint!(Of::Rule(&rules::COMMIT), Names::Step, replication::unsent_entries_counted),
-    hint!(Of::Rule(&rules::TERMS), Names::Step, elections::lower_term_adopted),
-    hint!(Of::Thread, Names::Step, panics::after_snapshot),
     hint!(Of::Thread, Names::Habit, slow_code::slow_call),
-    hint!(Of::Thread, Names::Habit, panics::unfit_entries),
     // During a slow call the test counts more heartbeats, and leaders are deposed.
     hint!(Of::Rule(&rules::RPC_BUDGET), Names::Habit, slow_code::slow_call),
     hint!(Of::Rule(&rules::RPC_BUDGET), Names::Habit, replication::many_heartbeats),
@@ -115,7 +105,6 @@ const HINTS: &[Hint] = &[
     hint!(Of::Writes, Names::Lack, writes::lost_write),
     hint!(Of::Rule(&rules::SHARDS_SERVED), Names::Habit, shards::no_leader),
     hint!(Of::Rule(&rules::SHARDS_SERVED), Names::Lack, shards::not_repeated),
-    hint!(Of::Rule(&rules::SHARDS_SERVED), Names::Lack, shards::out_of_step),
 ];
 
 /// The most specific cause that the history shows: the name of its hint, and a sentence.
@@ -187,7 +176,6 @@ mod tests {
             let skipped = value("last").map_or(0, |last| history.operations.len() - last as usize);
             objection.core = history.operations[skipped..].iter().map(|it| it.asked.number).collect();
         }
-        failure.server = failure.objection.servers.first().copied();
         failure.thread = Some("test".to_owned()).filter(|_| words[0] == "panic");
         let case = Case { stalls: words.contains(&"stalls"), ..Case::of(&failure, &history) };
         cause(&case).unwrap_or_default().1
@@ -205,7 +193,6 @@ mod tests {
         script::check("log.txt", said);
         script::check("disk.txt", said);
         script::check("races.txt", said);
-        script::check("panics.txt", said);
         script::check("answers.txt", said);
     }
 }

@@ -59,40 +59,6 @@ pub(super) fn not_repeated(case: &Case<'_>) -> Option<String> {
     ))
 }
 
-/// Groups that send each other nothing more although a shard is not served, or that refuse each other's shards for ever.
-pub(super) fn out_of_step(case: &Case<'_>) -> Option<String> {
-    let are_peers = |one, other| case.history.are_peers(one, other);
-    // The groups that answer clerks have shards. The others are the shard controller.
-    let answers =
-        case.history.operations.iter().filter(|op| op.returned.is_some()).filter_map(|op| op.answer());
-    let answering = BTreeSet::from_iter(answers.map(|reply| reply.server));
-    let has_shards = |server| answering.iter().any(|other| are_peers(*other, server));
-    let is_between =
-        |call: &&Call<'_>| !are_peers(call.from, call.to) && has_shards(call.from) && has_shards(call.to);
-    // Calls that are still under way do not count. A group may be right to repeat one that was lost.
-    let mut ended = case.history.calls.iter().filter(|call| call.heard.is_some() || call.lost.is_some());
-    let last = ended.rfind(is_between).filter(|call| call.heard.is_some())?;
-    if last.sent.at < case.since() {
-        return Some(format!(
-            "no group has sent another one anything since {}, and the last call was answered",
-            seconds(last.sent.at)
-        ));
-    }
-    let is_again = |call: &&Call<'_>| {
-        call.heard.is_some() && (call.from, call.to, call.method) == (last.from, last.to, last.method)
-    };
-    let times = case.calls().filter(is_between).filter(is_again).count();
-    (times >= 2 * OFTEN).then(|| {
-        format!(
-            "server {} has called `{}` of server {}, another group, {} and got answers, but goes on",
-            last.from,
-            last.method,
-            last.to,
-            count(times, "time")
-        )
-    })
-}
-
 #[cfg(test)]
 mod tests {
     use std::time::Duration;
@@ -146,7 +112,7 @@ mod tests {
         }));
         let failure = Failure::new("it is wrong", Duration::from_secs(30));
         let case = Case::of(&failure, &history);
-        [no_leader, not_repeated, out_of_step].iter().find_map(|hint| hint(&case)).unwrap_or_default()
+        [no_leader, not_repeated].iter().find_map(|hint| hint(&case)).unwrap_or_default()
     }
 
     #[test]
@@ -178,19 +144,5 @@ mod tests {
             "another server repeats it"
         );
         assert_eq!(hint_for(&[(0, 1, "install_snapshot", 2)], false), "", "this is no other group");
-    }
-
-    #[test]
-    fn groups_that_have_finished_and_groups_that_refuse_each_other_are_told_apart() {
-        let text = hint_for(&[(0, 3, "install", 2)], true);
-        assert!(text.starts_with("no group has sent another one anything since 2.000 s"), "{text}");
-        let text = hint_for(&[(0, 3, "install", 25); 10], true);
-        assert!(
-            text.starts_with("server 0 has called `install` of server 3, another group, 10 times"),
-            "{text}"
-        );
-        assert_eq!(hint_for(&[(0, 3, "install", 25); 9], true), "", "the shard may still arrive");
-        assert_eq!(hint_for(&[(0, 3, "install", 25); 10], false), "", "the other group may be down");
-        assert_eq!(hint_for(&[(0, 7, "query", 25); 10], true), "", "the controller has no shards");
     }
 }

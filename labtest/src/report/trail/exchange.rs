@@ -5,9 +5,10 @@ use std::time::Duration;
 use labrpc::{CallId, Reason, Step};
 use litemap::LiteMap;
 
-use crate::events::{Event, EventKind, Events, MessageStep, Number, Party, Payload};
+use crate::events::{Endpoint, Event, EventKind, Events, MessageStep, Number, Party, Payload};
 use crate::report::history::Moment;
 use crate::report::message_text::{cut, shortened, whole};
+use crate::report::places::Handled;
 use crate::text::{count, seconds};
 
 /// A request that takes this long to arrive is late. The usual latency is much lower on every network.
@@ -134,6 +135,13 @@ impl<'a> Exchange<'a> {
     /// Whether the request arrived out of its turn.
     pub(super) fn is_stray(&self) -> bool {
         self.arrived.is_some_and(|it| self.is_copy || self.was_held || it.at >= self.request.moment.at + LATE)
+    }
+
+    /// The handling of a stray request, unless a clerk has sent it.
+    pub(super) fn as_stray(&self) -> Option<Handled> {
+        let (arrived, answered) = (self.arrived?.number, self.reply?.moment.number);
+        let handled = Handled { server: self.server, method: self.request.message.method, arrived, answered };
+        (self.is_stray() && Endpoint::of(&self.caller()).clerk().is_none()).then_some(handled)
     }
 
     /// When the caller received the reply, if that took long.

@@ -13,6 +13,7 @@ use std::time::Duration;
 use labrpc::CallId;
 
 use super::history::{History, Moment};
+use super::places::Handled;
 use super::relevant_events;
 use crate::events::cluster_state::ClusterState;
 use crate::events::{Activity, Endpoint, Events, Number};
@@ -63,6 +64,10 @@ pub(super) struct Trail {
     pub(super) subject: Option<String>,
     /// Whether the operations that the failure is about have not returned.
     hangs: bool,
+    /// The operations that the failure is about.
+    pub(super) operations: Vec<Number>,
+    /// The last request that concerns them, is no clerk's, and came late or twice.
+    pub(super) stray: Option<Handled>,
     /// Oldest first.
     rows: Vec<Row>,
 }
@@ -121,7 +126,22 @@ impl Trail {
         rows.extend(folds.iter().map(|fold| fold.row(&topic, &now)));
         rows.retain(|row| topic.until.is_none_or(|until| row.moment.number <= until));
         rows.sort_by_key(|row| row.moment.number);
-        Some(Trail { subject: topic.name(), hangs: topic.until.is_none(), rows })
+        let strays = folds.iter().filter(|it| it.strand == Strand::Disturbed && topic.key.is_some());
+        let stray = strays.filter_map(|it| it.first.as_stray()).filter(|it| Some(it.answered) < topic.until);
+        let stray = stray.max_by_key(|it| it.arrived);
+        Some(Trail {
+            subject: topic.name(),
+            hangs: topic.until.is_none(),
+            operations: topic.operations,
+            stray,
+            rows,
+        })
+    }
+
+    /// Stars the row of the request that arrived at this event.
+    pub(super) fn blame(&mut self, arrived: Option<Number>) {
+        let is_it = |row: &&mut Row| row.calls.is_some() && Some(row.moment.number) == arrived;
+        self.rows.iter_mut().filter(is_it).for_each(|row| row.strand = Strand::Blamed);
     }
 
     /// The `most` rows that matter most, oldest first.
