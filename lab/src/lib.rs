@@ -6,6 +6,7 @@
 //! | `run` | runs tests over some seeds, with progress, a summary, and recorded failures | 0, 1, 2, 3, 130 |
 //! | `stress` | tries thousands of seeds, groups failures by cause, and continues after an interruption | 0, 1, 2, 3, 130 |
 //! | `replay` | repeats one run and records everything | 0, 1, 2, 3 |
+//! | `explain` | shows the lines that led to a failure, and their values | 0, 2 |
 //! | `debug` | repeats one run under gdb, and shows the variables at its events | 0, 2 |
 //! | `watch` | runs the tests of the current step whenever a file is saved | 0, 2 |
 //! | `status` | shows the finished steps and the next one | 0, 2 |
@@ -85,6 +86,7 @@ pub enum Command {
     Run(run::Args),
     Stress(stress::Args),
     Replay(replay::Args),
+    Explain(commands::explain::Args),
     Debug(commands::debug::Args),
     Simplify(commands::simplify::Args),
     Status(commands::status::Args),
@@ -106,6 +108,7 @@ impl Command {
             Command::Run(args) => run::run(args),
             Command::Stress(args) => stress::run(args),
             Command::Replay(args) => replay::run(args),
+            Command::Explain(args) => commands::explain::run(args),
             Command::Debug(args) => commands::debug::run(args),
             Command::Simplify(args) => commands::simplify::run(args),
             Command::Status(args) => commands::status::run(args),

@@ -1,4 +1,4 @@
-//! Runs `cargo lab run`, `stress`, `replay`, `debug`, `simplify` and `watch` in a Linux container on systems
+//! Runs `cargo lab run`, `stress`, `replay`, `explain`, `debug`, `simplify` and `watch` in a Linux container on systems
 //! without virtual time.
 //!
 //! Docker and Podman take the same options. The tree is mounted at its own path, so that an editor can open
@@ -35,7 +35,7 @@ const SOURCES: &str = "/cargo-lab";
 /// tree's own `target` there. Git and the grader ignore every directory of that name.
 const FOR_DEV_CONTAINER: &str = ".devcontainer/target";
 /// The commands that run tests.
-const COMMANDS: [&str; 6] = ["run", "stress", "replay", "debug", "simplify", "watch"];
+const COMMANDS: [&str; 7] = ["run", "stress", "replay", "explain", "debug", "simplify", "watch"];
 
 /// The first engine that responds and runs Linux containers.
 pub(crate) fn engine() -> Option<&'static str> {
@@ -141,9 +141,9 @@ fn start(engine: &str, arguments: &[OsString]) -> io::Result<ExitCode> {
     become_program(&mut command)
 }
 
-/// The image for a command. `debug` needs gdb, and `watch` can do without it until the user presses `d`.
+/// The image for a command. `debug` needs gdb, and `explain` and `watch` do less without it.
 fn image(engine: &str, command: &OsStr) -> io::Result<&'static str> {
-    if command != "debug" && command != "watch" {
+    if !["debug", "explain", "watch"].iter().any(|it| command == *it) {
         return Ok(IMAGE);
     }
     let mut inspect = Command::new(engine);
@@ -163,7 +163,7 @@ fn image(engine: &str, command: &OsStr) -> io::Result<&'static str> {
         .stdout(io::stderr());
     match build.status()?.success() {
         true => Ok(IMAGE_WITH_GDB),
-        false if command == "watch" => Ok(IMAGE),
+        false if command != "debug" => Ok(IMAGE),
         false => Err(io::Error::other(format!("{engine} could not add gdb to the image; see above"))),
     }
 }

@@ -17,6 +17,7 @@ pub(crate) enum Command {
     Stress,
     Replay,
     Debug,
+    Explain,
     Watch,
     Simplify,
 }
@@ -90,7 +91,7 @@ fn notes(set: impl Iterator<Item = (String, String)>, command: Command) -> io::R
 impl Command {
     /// If the command ignores a variable, returns what to use instead.
     fn ignores(self, variable: &str) -> Option<&'static str> {
-        use Command::{Debug, Replay, Run, RunPolicy, Simplify, Stress, Watch};
+        use Command::{Debug, Explain, Replay, Run, RunPolicy, Simplify, Stress, Watch};
         Some(match (self, variable) {
             (RunPolicy, "LAB_SEED" | "LAB_RUNS" | "LAB_TIMEOUT" | "LAB_MEMORY") => "the policy sets it",
             (_, "LAB_TIME" | "LAB_TIMEOUT" | "LAB_MEMORY" | "LAB_HANDOVER" | "LAB_CONTAINER") => return None,
@@ -99,13 +100,13 @@ impl Command {
             (Watch, "LAB_TIMELINE") => "this command writes pages of failures",
             (Run, "LAB_SEED") => "use --first-seed, and --seeds 1 for this one alone",
             (Stress, "LAB_SEED") => "this command begins with seed 1; `run --first-seed` begins with another",
-            (Replay | Debug | Simplify, "LAB_SEED") => "the seed is the second argument",
+            (Replay | Debug | Explain | Simplify, "LAB_SEED") => "the seed is the second argument",
             (Run | Stress, "LAB_RUNS") => "use --seeds",
             (Simplify, "LAB_RUNS") => "use --for, as in --for 30s",
-            (Replay | Debug, "LAB_RUNS") => "`run --seeds` makes several runs",
-            (Replay, "LAB_LOG") | (Replay | Debug, "LAB_WITHOUT") => return None,
+            (Replay | Debug | Explain, "LAB_RUNS") => "`run --seeds` makes several runs",
+            (Replay, "LAB_LOG") | (Replay | Debug | Explain, "LAB_WITHOUT") => return None,
             (_, "LAB_LOG") => "use `replay TEST SEED --log ...`, or cargo test",
-            (Replay, "LAB_TIMELINE") => "this command always writes the page",
+            (Replay | Explain, "LAB_TIMELINE") => "this command always writes the page",
             (Debug, "LAB_TIMELINE") => "this command writes a page only if it shows another run",
             (Run | RunPolicy, "LAB_TIMELINE") => {
                 "this command writes pages of failures, and `replay` of any run"

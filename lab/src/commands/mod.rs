@@ -6,6 +6,7 @@ pub mod container;
 pub(crate) mod debug;
 pub mod doctor;
 mod env_vars;
+pub(crate) mod explain;
 pub(crate) mod help;
 pub(crate) mod legacy_tree;
 pub(crate) mod new;

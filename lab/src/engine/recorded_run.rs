@@ -11,6 +11,7 @@ use crate::engine::launch::Running;
 
 use crate::engine::seed::Seed;
 use crate::engine::suite::Suite;
+use crate::outcome::places::Located;
 use crate::outcome::run::{FinishedRun, RunResult};
 use crate::outcome::verdict::TestVerdict;
 use crate::system::files::write_whole;
@@ -47,6 +48,7 @@ pub struct Recorded {
     /// The threads that hung when the run failed, and where each one waits. The failure message of a deadlock
     /// only says that something hangs.
     pub(crate) stuck: Vec<String>,
+    pub(crate) located: Located,
 }
 
 /// The fields that we need of a line of the event log, which `docs/event-log.md` describes.
@@ -56,6 +58,8 @@ struct LogLine {
     kind: String,
     build: Option<String>,
     stuck: Vec<String>,
+    #[serde(flatten)]
+    located: Located,
 }
 
 impl Recording<'_> {
@@ -111,7 +115,7 @@ impl Recording<'_> {
         let build = events.lines().next().and_then(parse).and_then(|head| head.build);
         // The failure is at the end of the log. Without one, there is no need to parse all events.
         let mut ending = events.lines().rev().filter(|_| run.became == RunResult::Failed).filter_map(parse);
-        let stuck = ending.find(|line| line.kind == "failure").map(|line| line.stuck).unwrap_or_default();
+        let LogLine { stuck, located, .. } = ending.find(|line| line.kind == "failure").unwrap_or_default();
         let mut shown = run.shown().trim().to_owned();
         if let (Some(theirs), Some(this)) = (&seed.build, &build) {
             if theirs != this {
@@ -123,7 +127,7 @@ impl Recording<'_> {
         let (report, page) = (there(report), there(page));
         let output_lines = shown.rfind(run.text.trim()).map_or(0, |at| shown[..at].matches('\n').count());
         let verdict = TestVerdict::of(seed.number, &run);
-        Ok(Recorded { verdict, shown, output_lines, report, log, page, build, stuck })
+        Ok(Recorded { verdict, shown, output_lines, report, log, page, build, stuck, located })
     }
 }
 

@@ -2,6 +2,7 @@
 //! test. Every command and the grader show these, and none reads a sentence to learn what happened.
 
 pub mod cause;
+pub(crate) mod places;
 pub mod run;
 pub mod tally;
 pub mod verdict;

@@ -37,10 +37,10 @@ const SEEDS: RangeInclusive<u64> = 1..=400;
 const PATIENCE: Duration = Duration::from_secs(20);
 
 /// The search for a run of the only test of `selection`. The chosen run leaves its files in `directory`.
-pub(super) struct Search<'a> {
-    pub(super) root: &'a Path,
-    pub(super) selection: &'a Selection,
-    pub(super) directory: &'a Path,
+pub(crate) struct Search<'a> {
+    pub(crate) root: &'a Path,
+    pub(crate) selection: &'a Selection,
+    pub(crate) directory: &'a Path,
 }
 
 /// The run to debug.
@@ -131,15 +131,28 @@ impl Search<'_> {
             }
         }
         note("only optimised code repeats this run, so some variables are optimised out");
+        of(self.optimised(seed, &ordinary)?, seed, &ordinary)
+    }
+
+    /// The binary with the most variables that repeats the run of the ordinary build.
+    pub(crate) fn same_run(&self, seed: &Seed) -> io::Result<PathBuf> {
+        let aside = tempfile::tempdir()?;
+        let ordinary = self.make(&self.selection.suites[0], seed, aside.path())?;
+        let (binary, suite) = self.build(false)?;
+        let is_same = self.make(&suite, seed, self.directory)?.is_same_run(&ordinary);
+        if is_same { Ok(binary) } else { self.optimised(seed, &ordinary) }
+    }
+
+    fn optimised(&self, seed: &Seed, ordinary: &Made) -> io::Result<PathBuf> {
         let (binary, suite) = self.build(true)?;
-        if !self.make(&suite, seed, self.directory)?.is_same_run(&ordinary) {
+        if !self.make(&suite, seed, self.directory)?.is_same_run(ordinary) {
             return Err(io::Error::other(format!(
                 "no build with variables repeats this run. Does your code depend on something outside the run? \
                  `LAB_CHECK=1 cargo test {}` tells. Otherwise try another seed that fails",
                 self.selection.tests[0].short_name()
             )));
         }
-        of(binary, seed, &ordinary)
+        Ok(binary)
     }
 
     /// Builds the suite with debug information for the student's crates. Cargo keeps builds with different settings

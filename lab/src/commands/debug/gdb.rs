@@ -7,19 +7,21 @@ use std::process::{Command, ExitCode, Stdio};
 
 use serde::Serialize;
 
+use crate::outcome::places::Stop;
 use crate::starter::student_files::student_dirs;
 use crate::system::exit;
 use crate::system::signals::run_in_foreground;
 
 /// The script that loads the others.
 pub(super) const ENTRY: &str = "lab_commands.py";
-const SCRIPTS: [(&str, &str); 9] = [
+const SCRIPTS: [(&str, &str); 10] = [
     (ENTRY, include_str!("scripts/lab_commands.py")),
     ("rust_values.py", include_str!("scripts/rust_values.py")),
     ("services.py", include_str!("scripts/services.py")),
     ("stacks.py", include_str!("scripts/stacks.py")),
     ("symbols.py", include_str!("scripts/symbols.py")),
     ("travel.py", include_str!("scripts/travel.py")),
+    ("used_values.py", include_str!("scripts/used_values.py")),
     ("value_paths.py", include_str!("scripts/value_paths.py")),
     ("watched.py", include_str!("scripts/watched.py")),
     ("writes.py", include_str!("scripts/writes.py")),
@@ -27,9 +29,9 @@ const SCRIPTS: [(&str, &str); 9] = [
 /// The first version that can hide the stops on the way to an event.
 const OLDEST: u32 = 12;
 
-const INSTALL: &str = "`cargo lab debug` needs gdb 12 or later with Python: install it with `apt install gdb`, \
+const INSTALL: &str = "showing your variables needs gdb 12 or later with Python: install it with `apt install gdb`, \
                        `dnf install gdb` or `pacman -S gdb`";
-const PERMIT: &str = "`cargo lab debug` needs permission to trace a program (ptrace): set kernel.yama.ptrace_scope to \
+const PERMIT: &str = "showing your variables needs permission to trace a program (ptrace): set kernel.yama.ptrace_scope to \
                       0 or 1, or start the container with `--cap-add SYS_PTRACE --security-opt seccomp=unconfined`";
 
 /// The reason why gdb cannot debug here.
@@ -83,13 +85,24 @@ pub(super) fn printers(root: &Path) -> io::Result<PathBuf> {
     Ok(directory)
 }
 
+/// The values that `lines` of `file` use, the most important first, and the moment at which they are read.
+#[derive(Serialize)]
+pub(crate) struct Values {
+    pub(crate) file: String,
+    pub(crate) stop: Stop,
+    pub(crate) lines: Vec<u32>,
+}
+
 /// The task of the scripts.
 #[derive(Clone, Copy, Serialize)]
 #[serde(tag = "job", rename_all = "lowercase")]
-pub(super) enum Job<'a> {
+pub(crate) enum Job<'a> {
     Print {
         variables: bool,
         writes: Option<&'a str>,
+    },
+    Values {
+        wanted: &'a Values,
     },
     Interactive,
     /// An editor starts the run.
@@ -98,21 +111,21 @@ pub(super) enum Job<'a> {
 
 /// The settings that the scripts read from `session.json`.
 #[derive(Serialize)]
-pub(super) struct Session<'a> {
-    pub(super) root: &'a Path,
-    pub(super) printers: &'a Path,
+pub(crate) struct Session<'a> {
+    pub(crate) root: &'a Path,
+    pub(crate) printers: &'a Path,
     /// The command that shows this run again.
-    pub(super) command: String,
+    pub(crate) command: String,
     #[serde(flatten)]
-    pub(super) job: Job<'a>,
-    pub(super) at: Option<u64>,
-    pub(super) server: Option<usize>,
+    pub(crate) job: Job<'a>,
+    pub(crate) at: Option<u64>,
+    pub(crate) server: Option<usize>,
 }
 
 impl Session<'_> {
     /// Writes the scripts and their settings to `directory`. It gets the binary too, because every step back starts
     /// it again, and the student may rebuild in the meantime.
-    pub(super) fn write(&self, directory: &Path, binary: &Path) -> io::Result<()> {
+    pub(crate) fn write(&self, directory: &Path, binary: &Path) -> io::Result<()> {
         let own = directory.join("suite");
         fs::hard_link(binary, &own).or_else(|_| fs::copy(binary, &own).map(drop))?;
         let mut settings = serde_json::to_value(self)?;
@@ -122,9 +135,9 @@ impl Session<'_> {
     }
 
     /// Runs gdb on the files in `directory`, until it ends.
-    pub(super) fn run(&self, directory: &Path) -> io::Result<ExitCode> {
+    pub(crate) fn run(&self, directory: &Path) -> io::Result<ExitCode> {
         let mut gdb = Command::new("gdb");
-        if let Job::Print { .. } = self.job {
+        if let Job::Print { .. } | Job::Values { .. } = self.job {
             gdb.args(["-nx", "-batch"]).stdin(Stdio::null());
         }
         gdb.arg("-quiet").arg("-x").arg(directory.join(ENTRY)).current_dir(self.root);

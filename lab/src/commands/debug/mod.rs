@@ -11,7 +11,10 @@ pub(crate) mod gdb;
 
 use std::fs;
 use std::io;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+
+use tempfile::TempDir;
 
 use crate::commands::{container, env_vars};
 use crate::engine::seed::Seed;
@@ -19,13 +22,14 @@ use crate::engine::time::Time;
 use crate::engine::workspace::Workspace;
 use crate::system::files::naming;
 use crate::tracking::saved_results::run_to_repeat;
-use choice::Search;
+pub(crate) use choice::Search;
 use gdb::{Job, Session};
 
 /// The directory of the sessions, in a tree.
 const SESSIONS: &str = "target/lab-debug";
 /// The session that `.vscode/launch.json` names.
 const FOR_EDITOR: &str = "editor";
+pub(crate) const NEEDS_VIRTUAL_TIME: &str = "a run in real time cannot be repeated exactly. It needs virtual time: unset LAB_TIME, or see `cargo lab doctor`";
 
 /// Shows your variables at any event of a run, and who wrote them
 ///
@@ -77,20 +81,12 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     };
     env_vars::look(env_vars::Command::Debug)?;
     if Time::choose(None) == Time::Real {
-        return Err(io::Error::other(
-            "a run in real time cannot be repeated for a debugger. It needs virtual time: unset LAB_TIME, or see \
-             `cargo lab doctor`",
-        ));
+        return Err(io::Error::other(NEEDS_VIRTUAL_TIME));
     }
     let workspace = Workspace::find()?;
     let root = workspace.root();
-    gdb::check().map_err(|lack| io::Error::other(format!("{}: {}", lack.found, lack.remedy)))?;
-    let printers = gdb::printers(root)?;
+    let (printers, place) = prepare(root)?;
     let (selection, seed) = run_to_repeat(test, args.seed.as_ref())?;
-
-    let sessions = root.join(SESSIONS);
-    fs::create_dir_all(&sessions).map_err(naming(&sessions))?;
-    let place = tempfile::tempdir_in(&sessions)?;
     // The numbers of events belong to one run.
     let exact = args.exact || args.at.is_some();
     let run = Search { root, selection: &selection, directory: place.path() }.choose(&seed, exact)?;
@@ -105,11 +101,19 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     if !args.prepare {
         return session.run(place.path());
     }
-    let kept = sessions.join(FOR_EDITOR);
+    let kept = root.join(SESSIONS).join(FOR_EDITOR);
     if kept.exists() {
         fs::remove_dir_all(&kept).map_err(naming(&kept))?;
     }
     fs::rename(place.keep(), &kept).map_err(naming(&kept))?;
     println!("ready: in gdb, `source {}`, then `run`", kept.join(gdb::ENTRY).display());
     Ok(ExitCode::SUCCESS)
+}
+
+/// Checks that gdb works. Returns the directory of its pretty-printers, and a new one for a session.
+pub(crate) fn prepare(root: &Path) -> io::Result<(PathBuf, TempDir)> {
+    gdb::check().map_err(|lack| io::Error::other(format!("{}: {}", lack.found, lack.remedy)))?;
+    let sessions = root.join(SESSIONS);
+    fs::create_dir_all(&sessions).map_err(naming(&sessions))?;
+    Ok((gdb::printers(root)?, tempfile::tempdir_in(&sessions)?))
 }

@@ -142,8 +142,9 @@ mod tests {
         let first = FirstFailure::of(2, FinishedRun::unknown("it fails"));
         let failed = FailedTest { test: &test, first: &first, guide: None };
         let after = |verdict| {
-            let (shown, report, log, page, build, stuck, output_lines) = Default::default();
-            let recorded = Recorded { verdict, shown, report, log, page, build, stuck, output_lines };
+            let (shown, report, log, page, build, stuck, located, output_lines) = Default::default();
+            let recorded =
+                Recorded { verdict, shown, report, log, page, build, stuck, located, output_lines };
             describe(&failed, text_of(&failed, Some(&recorded)).0, Some(&recorded))
         };
         assert!(after(TestVerdict::Passed).contains("it fails\n\nThe second run did not fail"));
@@ -158,8 +159,8 @@ mod tests {
         let failed = FailedTest { test: &test, first: &first, guide: Some("docs/lab-2b.md".into()) };
         let [report, log, page] = ["a.txt", "a.ndjson", "a.html"].map(|path| Some(path.into()));
         let (verdict, shown) = (TestVerdict::Failed(first.failure.clone()), "docs/lab-2b.md a.html".into());
-        let (build, stuck, output_lines) = Default::default();
-        let recorded = Recorded { verdict, shown, report, log, page, build, stuck, output_lines };
+        let (build, stuck, located, output_lines) = Default::default();
+        let recorded = Recorded { verdict, shown, report, log, page, build, stuck, located, output_lines };
         let added = |text| {
             let all = describe(&failed, text, Some(&recorded));
             Vec::from_iter(all.lines().filter_map(|it| it.strip_prefix("  ")?.split(' ').next())).join(" ")

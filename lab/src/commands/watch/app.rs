@@ -70,6 +70,8 @@ pub(crate) enum Action {
     ReadErrors,
     /// Debug the run of this test and seed.
     Debug(String, u64),
+    /// Show the code that led to its failure.
+    Explain(String, u64),
 }
 
 impl App {
@@ -394,16 +396,19 @@ impl App {
             KeyCode::Char('o') => {
                 self.file(at, "page", |report| report.recorded.as_ref()?.page.clone()).map(Action::Browse)
             }
-            KeyCode::Char('d') => {
-                let failed = self.report(at).map(|it| Action::Debug(it.test.clone(), it.first.failure.seed));
-                self.remark =
-                    failed.is_none().then(|| "there is nothing to debug: this step has no failure".into());
-                failed
-            }
+            KeyCode::Char('d') => self.with_failure(at, "debug", Action::Debug),
+            KeyCode::Char('e') => self.with_failure(at, "explain", Action::Explain),
             KeyCode::Char('l') if !self.errors.is_empty() => Some(Action::ReadErrors),
             KeyCode::Char('l') => self.file(at, "log", log).map(Action::Read),
             _ => None,
         }
+    }
+
+    fn with_failure(&mut self, at: At, verb: &str, action: fn(String, u64) -> Action) -> Option<Action> {
+        let failed = self.report(at).map(|it| action(it.test.clone(), it.first.failure.seed));
+        self.remark =
+            failed.is_none().then(|| format!("there is nothing to {verb}: this step has no failure"));
+        failed
     }
 
     /// Shows another step. Back at the current step, the screen follows its progress again.
@@ -525,13 +530,15 @@ mod tests {
     }
 
     #[test]
-    fn the_failure_on_the_screen_is_debugged() {
+    fn the_failure_on_the_screen_is_debugged_and_explained() {
         let (_place, mut app) = app();
         let key = KeyEvent::new(KeyCode::Char('d'), KeyModifiers::NONE);
         assert_eq!(app.key(key), None);
         assert!(screen(&app).contains("there is nothing to debug"));
         tried(&mut app, "a_2A", failure());
         assert!(matches!(app.key(key), Some(Action::Debug(test, _)) if test == "a_2A"));
+        let key = KeyEvent::new(KeyCode::Char('e'), KeyModifiers::NONE);
+        assert!(matches!(app.key(key), Some(Action::Explain(test, _)) if test == "a_2A"));
     }
 
     #[test]

@@ -126,13 +126,14 @@ impl Screen {
         done.map(drop)
     }
 
-    /// Gives the terminal to `cargo lab debug` until it ends.
-    pub(crate) fn debug(&mut self, test: &str, seed: u64) -> io::Result<()> {
+    /// Gives the terminal to another command until it ends. With `waits`, its output stays until the user goes on.
+    pub(crate) fn hand_over(&mut self, command: &str, test: &str, seed: u64, waits: bool) -> io::Result<()> {
         // The path of this program is no longer valid if it was installed again in the meantime.
         let own = if cfg!(target_os = "linux") { "/proc/self/exe".into() } else { env::current_exe()? };
         leave();
-        if !run_in_foreground(Command::new(own).args(["debug", test, &seed.to_string()]))?.success() {
-            // The screen would hide the error.
+        if !run_in_foreground(Command::new(own).args([command, test, &seed.to_string()]))?.success() || waits
+        {
+            // The screen would hide the output.
             println!("Press Enter to go on.");
             io::stdin().read_line(&mut String::new())?;
         }

@@ -27,9 +27,9 @@ pub(crate) struct Line {
     pub(crate) text: String,
 }
 
-const KEYS: &str = "h hint  r run again  a all seeds  o page  l log  d debug  n/p steps  q quit";
+const KEYS: &str = "h hint  e explain  r rerun  a all seeds  o page  l log  d gdb  n/p steps  q quit";
 /// For narrow screens.
-const KEYS_SHORT: &str = "h r a o l d n p q";
+const KEYS_SHORT: &str = "h e r a o l d n p q";
 
 /// The lines of the whole screen: exactly `height` lines, each at most `width` columns wide.
 pub(crate) fn lines(app: &App, width: usize, height: usize) -> Vec<Line> {
@@ -158,6 +158,9 @@ fn detail(app: &App, at: At, width: usize) -> Vec<Line> {
         let known = if app.had_passed(report) { ", and had passed before: press h" } else { "" };
         add(Style::Bad, &format!("{} failed with seed {}{known}", report.test, report.first.failure.seed));
         add(Style::Plain, report.first.text.trim());
+        for place in report.recorded.iter().flat_map(|recorded| &recorded.located.places) {
+            add(Style::Plain, &format!("- {}: {}", place.at, place.sentence()));
+        }
         add(Style::Faint, &about(report));
         if let Some(recorded) = report.recorded.as_ref().filter(|recorded| !recorded.stuck.is_empty()) {
             add(Style::Plain, &format!("\nthreads that hang:\n{}", recorded.stuck.join("\n")));

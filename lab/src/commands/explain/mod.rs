@@ -1,0 +1,113 @@
+//! `cargo lab explain`: shows the code that led to a failure, with the lines that ran and their values.
+//!
+//! The harness finds the places, and writes them to the event log. [`listing`] turns them into one screen. Only the
+//! values need gdb and a second build, so they come last.
+
+mod listing;
+
+use std::fs;
+use std::io;
+use std::path::Path;
+use std::process::ExitCode;
+
+use crate::commands::debug::{self, gdb};
+use crate::commands::env_vars;
+use crate::engine::recorded_run::Recording;
+use crate::engine::seed::Seed;
+use crate::engine::time::Time;
+use crate::engine::workspace::{Selection, Workspace};
+use crate::outcome::verdict::TestVerdict;
+use crate::terminal::text::folded;
+use crate::tracking::saved_results::run_to_repeat;
+use listing::Listing;
+
+/// Shows the lines of your code that led to a failure, and their values
+///
+/// Repeats the run, and shows the call that the report names: which lines ran, and where it differs from other
+/// calls of the same function. With gdb, it also shows the values that these lines use. See docs/debugging.md.
+///
+/// Exit code: 0 if the run could be repeated, 2 if not.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Examples:
+  cargo lab explain                     the last failure that was reported
+  cargo lab explain backup_2B 7
+  cargo lab explain backup_2B 7~p.d     the run that `cargo lab simplify` has found")]
+pub struct Args {
+    /// The name of the test, or a part of it that occurs in no other test [default: that of the last failure]
+    test: Option<String>,
+    /// The seed, optionally with `@` and the build that found it [default: the seed of the last failure]
+    seed: Option<Seed>,
+    /// Leave out the values, which need gdb and a second build
+    #[arg(long)]
+    no_values: bool,
+}
+
+/// Runs `cargo lab explain`.
+pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
+    env_vars::look(env_vars::Command::Explain)?;
+    if Time::choose(None) == Time::Real {
+        return Err(io::Error::other(debug::NEEDS_VIRTUAL_TIME));
+    }
+    let workspace = Workspace::find()?;
+    let root = workspace.root();
+    let (selection, seed) = chosen_run(args, &workspace)?;
+    let test = &selection.tests[0];
+    let recording = Recording {
+        suite: selection.suite(test),
+        test: &test.name,
+        seed: seed.clone(),
+        variables: Vec::new(),
+    };
+    let recorded = recording.make_with_notice()?;
+    let name = format!("{} {}", test.short_name(), Seed { build: None, ..seed.clone() });
+    let failure = match &recorded.verdict {
+        TestVerdict::Failed(failure) => failure,
+        TestVerdict::Unknown(why) => return Err(io::Error::other(why.clone())),
+        TestVerdict::Passed => {
+            let is_other = seed.build.is_some() && seed.build != recorded.build;
+            let why =
+                if is_other { " Your code has changed since it failed, so this is another run." } else { "" };
+            let next = format!("`cargo lab run {}` looks for a seed that fails.", test.short_name());
+            println!("{}", folded(&format!("{name} passes.{why} {next}"), 0));
+            return Ok(ExitCode::SUCCESS);
+        }
+    };
+    println!("{}", folded(&format!("{name}: {}", failure.headline), 2));
+    let listing = Listing::of(&recorded.located, |file| fs::read_to_string(root.join(file)).ok());
+    print!("{}", listing.text);
+    if let Some(wanted) = listing.values.filter(|_| !args.no_values) {
+        if let Err(error) = show_values(root, &selection, &seed, &wanted) {
+            println!("\n{}", folded(&format!("The values are missing: {error}"), 2));
+        }
+    }
+    println!("\nthe report: cargo lab replay {name}\nall variables: cargo lab debug {name} --print");
+    Ok(ExitCode::SUCCESS)
+}
+
+fn chosen_run(args: &Args, workspace: &Workspace) -> io::Result<(Selection, Seed)> {
+    let noted = fs::read_to_string(workspace.root().join("target/lab-reports").join(labrecord::LAST_FAILURE));
+    let last = noted.as_deref().ok().and_then(|text| {
+        let (test, seed) = text.trim().split_once(' ')?;
+        Some((test, seed.parse::<Seed>().ok()?))
+    });
+    match (&args.test, last) {
+        (None, None) => Err(io::Error::other(
+            "no failure is known: run your tests first, or name a test and a seed, as in `cargo lab explain backup_2B 7`",
+        )),
+        (None, Some((test, seed))) => run_to_repeat(test, Some(&seed)),
+        (Some(test), Some((its, seed))) if args.seed.is_none() && workspace.test(test)? == its => {
+            run_to_repeat(test, Some(&seed))
+        }
+        (Some(test), _) => run_to_repeat(test, args.seed.as_ref()),
+    }
+}
+
+fn show_values(root: &Path, selection: &Selection, seed: &Seed, wanted: &gdb::Values) -> io::Result<()> {
+    let (printers, place) = debug::prepare(root)?;
+    let binary = debug::Search { root, selection, directory: place.path() }.same_run(seed)?;
+    let job = gdb::Job::Values { wanted };
+    let session =
+        gdb::Session { root, printers: &printers, command: String::new(), job, at: None, server: None };
+    session.write(place.path(), &binary)?;
+    session.run(place.path()).map(drop)
+}

@@ -1,0 +1,74 @@
+//! The places in the student's code that a failure comes from, as the event log has them (`docs/event-log.md`).
+
+use serde::{Deserialize, Serialize};
+
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct Located {
+    /// The likeliest first.
+    pub(crate) places: Vec<Place>,
+    /// Whether the facts single out the first.
+    pub(crate) clear: bool,
+    pub(crate) saves: Vec<Save>,
+}
+
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct Place {
+    /// File, line and column.
+    pub(crate) at: String,
+    function: String,
+    did: String,
+    pub(crate) call: Option<Call>,
+}
+
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct Call {
+    occasion: String,
+    /// The first and the last line of the function.
+    pub(crate) extent: [u32; 2],
+    /// The number of other calls with which this one is compared.
+    pub(crate) others: usize,
+    lines: Vec<(u32, u8, usize)>,
+    pub(crate) stop: Option<Stop>,
+}
+
+/// A thread reaches this line directly before this event.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct Stop {
+    event: u64,
+    thread: u32,
+    line: u32,
+}
+
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct Save {
+    /// The time in microseconds.
+    pub(crate) t: u64,
+    pub(crate) server: usize,
+    pub(crate) at: String,
+    /// Of a long state, only both ends.
+    pub(crate) state: Vec<u8>,
+    pub(crate) state_bytes: usize,
+    pub(crate) snapshot_bytes: usize,
+}
+
+impl Place {
+    /// The function, what it did, and when.
+    pub(crate) fn sentence(&self) -> String {
+        let occasion = self.call.as_ref().map(|call| format!(" ({})", call.occasion)).unwrap_or_default();
+        format!("`{}` {}{occasion}", self.function, self.did)
+    }
+
+    /// The file and the line.
+    pub(crate) fn line(&self) -> Option<(&str, u32)> {
+        let (file, line) = self.at.rsplit_once(':')?.0.rsplit_once(':')?;
+        Some((file, line.parse().ok()?))
+    }
+}
+
+impl Call {
+    /// Whether a line ran, and in how many of the other calls. `None` if that is not known.
+    pub(crate) fn line(&self, number: u32) -> Option<(bool, usize)> {
+        self.lines.iter().find(|it| it.0 == number).map(|&(_, has_run, in_others)| (has_run != 0, in_others))
+    }
+}
