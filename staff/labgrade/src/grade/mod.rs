@@ -52,6 +52,7 @@ mod code_similarity;
 pub(crate) mod course;
 mod formats;
 pub(crate) mod jail;
+mod places;
 mod policy;
 mod policy_check;
 mod results;

@@ -65,11 +65,11 @@ pub(crate) fn judge(
     Ok(())
 }
 
-fn headline(text: &str) -> String {
+pub(super) fn headline(text: &str) -> String {
     shortened(&harmless(text), HEADLINE_MAX, "...")
 }
 
-fn report(text: &str) -> String {
+pub(super) fn report(text: &str) -> String {
     shortened(&harmless(text.trim()), REPORT_MAX, "\n[... more of this ...]")
 }
 

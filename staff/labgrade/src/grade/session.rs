@@ -24,9 +24,7 @@ use super::jail::{self, Jail, Strength};
 use super::policy::{self, Policy};
 use super::policy_check::Checked;
 use super::results::{GradedTest, Results, State, Status};
-use super::score;
-use super::secrets;
-use super::{code_similarity, statics};
+use super::{code_similarity, places, score, secrets, statics};
 
 use super::submission::{self, Accepted, Given};
 use super::unpack::{self, SubmissionSource};
@@ -438,7 +436,7 @@ impl Session {
         if !tokio::users(&handed_in.files).is_empty() {
             self.builder.fetch(&self.course.root);
         }
-        let mut built = 0;
+        let mut built = Vec::new();
         let mut not_compiled = Vec::new();
         // The reasons why tests of a package did not run. They are kept apart from the notes about ignored
         // changes, because only they can explain a refusal.
@@ -487,8 +485,7 @@ impl Session {
                         }
                     })
                 };
-                built += usize::from(suite.is_ok());
-                for place in mine {
+                for &place in &mine {
                     let test = &mut results.tests[place];
                     match &suite {
                         Err((status, why)) => test.leave(*status, why),
@@ -502,14 +499,20 @@ impl Session {
                         }
                     }
                 }
+                built.extend(suite.map(|suite| (suite, mine)));
             }
         }
         let not_judged = results.tests.iter().any(|test| test.status == Status::NotJudged);
-        if built == 0 && !not_judged {
+        if built.is_empty() && !not_judged {
             results.state = State::Refused(reasons.join("\n"));
         } else {
             results.state = if not_judged { State::Incomplete } else { State::Graded };
             results.notes.extend(reasons);
+        }
+        // The grades are complete, whatever happens next.
+        (watch.write)(results)?;
+        if let Err(error) = places::add(self, handed_in, &built, &mut results.tests) {
+            results.staff_notes.push(format!("some reports lack the places in the code: {error}"));
         }
         Ok(())
     }
@@ -520,7 +523,7 @@ impl Session {
         // A finding of the preflight fails every run. So once a run has passed, later batches need no preflight.
         let mut known = None;
         score::judge(test, self.policy.batches_of(&name), |seeds| {
-            let (answer, cpu) = self.run(suite, &name, seeds, known.as_slice())?;
+            let (answer, cpu) = self.run(suite, &name, seeds, known.as_slice(), None)?;
             if answer.runs.values().any(|run| run.became == RunResult::Passed) {
                 known = Some(protocol::PASSED_PREFLIGHT);
             }
@@ -544,7 +547,7 @@ impl Session {
         Ok(tests)
     }
 
-    fn is_over(&self) -> bool {
+    pub(super) fn is_over(&self) -> bool {
         self.until.is_some_and(|until| Instant::now() >= until)
     }
 
@@ -556,19 +559,24 @@ impl Session {
         )
     }
 
-    /// Runs a test over some seeds, as long as there is time for the submission.
-    fn run(
+    /// Runs a test over some seeds, as long as there is time for the submission. With `sources`, it runs in that tree.
+    pub(super) fn run(
         &self,
         suite: &BuiltSuite,
         test: &str,
         seeds: &[u64],
         variables: &[(&str, &str)],
+        sources: Option<&Path>,
     ) -> io::Result<(Answer, Duration)> {
         if !suite.is_intact() {
             return Err(io::Error::other(format!("{} is not what was built", suite.binary.display())));
         }
         let limits = self.policy.limits;
         let mut jail = self.jail(suite);
+        if let Some(sources) = sources {
+            jail.readable.push(sources.to_owned());
+            jail.directory = sources.join(suite.package.directory());
+        }
         jail.command.extend(test_arguments(test).map(str::to_owned));
         let slots = build::at_once().to_string();
         let own = [("LABSIM_SLOTS", &*slots), ("CARGO_PKG_NAME", suite.package.name())];

@@ -27,10 +27,10 @@ mod chroot;
 mod enter;
 mod orphans;
 
-use std::fs::{self, Permissions};
+use std::fs::{self, DirBuilder, Permissions};
 use std::io;
 use std::os::fd::OwnedFd;
-use std::os::unix::fs::PermissionsExt as _;
+use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _, chown};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -47,6 +47,8 @@ use rustix::thread::CapabilitySet;
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 use wait4::Wait4;
+
+use crate::tree::Tree;
 
 pub(super) use enter::set_limit;
 pub(crate) use enter::{Args, run};
@@ -195,6 +197,27 @@ fn kernel() -> (u32, u32) {
     (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0))
 }
 
+/// Replaces `directory` with a tree that, among the users of jails, only `user` can read.
+pub(crate) fn write_for(user: u32, directory: &Path, tree: &Tree) -> io::Result<()> {
+    if directory.exists() {
+        fs::remove_dir_all(directory)?;
+    }
+    DirBuilder::new().recursive(true).mode(0o700).create(directory)?;
+    for (name, contents) in &tree.files {
+        let file = directory.join(name);
+        fs::create_dir_all(file.parent().unwrap_or(directory))?;
+        fs::write(&file, contents)?;
+        for path in file.ancestors().take_while(|it| *it != directory) {
+            fs::set_permissions(path, Permissions::from_mode(0o755))?;
+        }
+    }
+    if rustix::process::geteuid().is_root() {
+        chown(directory, Some(0), Some(user))?;
+        fs::set_permissions(directory, Permissions::from_mode(0o750))?;
+    }
+    Ok(())
+}
+
 /// Makes this process put its temporary files into the directory `place`, because `/tmp` may be read-only or
 /// forbid running programs. First removes files that a killed grader left there. Only the first call in a
 /// process has an effect.
@@ -259,6 +282,12 @@ impl Jail {
         // Compilers need more files than this root directory has. They do not run the code under test.
         let has_root = self.strength == Strength::Chroot && !self.whole_proc;
         let root = has_root.then(|| chroot::make(Path::new(&self.command[0]), self.user)).transpose()?;
+        if let Some((root, tree)) =
+            root.as_ref().zip(self.readable.iter().find(|it| self.directory.starts_with(it)))
+        {
+            let copy = root.path().join(tree.strip_prefix("/").unwrap_or(tree));
+            write_for(self.user, &copy, &Tree::of_directory(tree)?)?;
+        }
         let mut jail = Jail { root: root.as_ref().map(|root| root.path().to_owned()), ..self.clone() };
         // Compilers write temporary files, and only namespaces give them their own `/tmp`.
         if self.strength != Strength::Namespaces && self.whole_proc {
