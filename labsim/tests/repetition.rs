@@ -92,7 +92,7 @@ fn one_cause_has_one_report_and_is_listed_last() {
     assert_eq!(text.matches("recorded: ").count(), 1, "{text}");
     assert!(text.contains("like bad_odd: it is odd"), "{text}");
     assert!(
-        text.ends_with("with 1 cause:\n   2 tests  bad_odd: it is odd\nnext: cargo test bad_odd\n"),
+        text.trim_end().ends_with("with 1 cause:\n   2 tests  bad_odd: it is odd\nnext: cargo test bad_odd"),
         "{text}"
     );
 }

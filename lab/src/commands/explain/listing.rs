@@ -88,10 +88,10 @@ fn difference((has_run, in_others): (bool, usize), others: usize) -> Option<Stri
     let calls = counted(others, "other call");
     match has_run {
         true if in_others == 0 && others > 0 => Some(format!("differs: ran here, and in none of {calls}")),
-        true if in_others * 2 < others => {
+        true if in_others * 4 <= others && others > 0 => {
             Some(format!("differs: ran here, and in only {in_others} of {calls}"))
         }
-        false if in_others * 2 > others => {
+        false if in_others * 4 >= others * 3 && others > 0 => {
             Some(format!("differs: did not run here, but in {in_others} of {calls}"))
         }
         _ => None,

@@ -9,6 +9,7 @@ use labsim::coverage::Line;
 
 use super::execution::Reaction;
 use super::scene::Scene;
+use super::sources::words;
 use super::variables::{Variable, Variables};
 use super::vocabulary::Terms;
 use crate::events::cluster_state::{Changes, Standing};
@@ -21,7 +22,7 @@ pub(super) struct Departure<'a> {
     pub(super) reaction: &'a Reaction<'a>,
     /// What the function did, as the end of a sentence.
     pub(super) did: String,
-    /// The arrival of a late request that the report should star.
+    /// The arrival of a repeated request that the report should star.
     pub(super) stray: Option<Number>,
 }
 
@@ -108,7 +109,8 @@ pub(super) fn departures<'a>(scene: &'a Scene<'a>) -> Vec<Departure<'a>> {
     };
     let missing = MUST_WRITE.iter().map(|it| find(it, true));
     let forbidden = MUST_NOT_WRITE.iter().map(|it| find(it, false));
-    let others = [search.vote_cleared(), search.unsaved(), search.stray_write(), search.answer_without_log()];
+    let others =
+        [search.vote_cleared(), search.unsaved(), search.repeated_write(), search.answer_without_log()];
     missing.chain(forbidden).chain(others).flatten().collect()
 }
 
@@ -296,17 +298,22 @@ impl<'a> Search<'a> {
         })
     }
 
-    /// A request that came late or twice makes a function of its name write the state.
-    fn stray_write(&self) -> Option<Departure<'a>> {
-        let (sources, stray) = (self.scene.sources, self.scene.leads.stray?);
-        let method = Terms::of(stray.method);
-        self.during(stray.server, stray.arrived + 1, stray.answered).into_iter().rev().find_map(|reaction| {
-            let mut lines = reaction.lines().filter(|&it| sources.package(it) != "raft");
-            let is_named = |line: &Line| Terms::of(&sources.function_of(*line).name).is_within(&method);
-            let (line, field) = lines
-                .find_map(|it| Some((it, sources.line(it).written_field().filter(|_| is_named(&it))?)))?;
-            let did = format!("wrote `{field}` for a `{}` that came late", stray.method);
-            Some(Departure { line, reaction, did, stray: Some(stray.arrived) })
+    /// A request that was answered before makes a function of its name write the state.
+    fn repeated_write(&self) -> Option<Departure<'a>> {
+        let sources = self.scene.sources;
+        self.scene.leads.repeated.iter().find_map(|(request, text)| {
+            let kinds = words(text).map(|(_, word)| word).filter(|word| word.starts_with(char::is_uppercase));
+            let names = Terms::of(&Vec::from_iter(kinds.chain([request.method])).join(" "));
+            let is_named = |line: &Line| {
+                sources.package(*line) != "raft"
+                    && Terms::of(&sources.function_of(*line).name).is_within(&names)
+            };
+            // A replicated service changes its state when it applies the request, just before it answers.
+            let reaction = self.during(request.server, request.arrived + 1, request.answered).pop()?;
+            let mut lines = reaction.lines().rev().filter(is_named);
+            let (line, field) = lines.find_map(|it| Some((it, sources.line(it).written_field()?)))?;
+            let did = format!("wrote `{field}` for a request that had been answered before");
+            Some(Departure { line, reaction, did, stray: Some(request.arrived) })
         })
     }
 

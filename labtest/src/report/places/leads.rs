@@ -30,8 +30,8 @@ pub(super) struct Leads {
     pub(super) decisions: Vec<(String, Number)>,
     /// The requests of those operations whose answers the clerks took.
     pub(super) answers: Vec<Handled>,
-    /// A request that came late or twice, and may have changed what the operations saw.
-    pub(super) stray: Option<Handled>,
+    /// Requests that came again, and may have changed what the operations saw, with their texts.
+    pub(super) repeated: Vec<(Handled, String)>,
     /// Later events did not lead to the failure.
     pub(super) until: Number,
 }
@@ -69,7 +69,7 @@ impl Leads {
             operations.sort_by_key(|it| it.returned.map_or(Number::MAX, |returned| returned.number));
             operations[operations.len().saturating_sub(OPERATIONS)..].iter().for_each(|it| leads.add(it));
             leads.until = operations.last().and_then(|it| it.returned).map_or(leads.until, |it| it.number);
-            leads.stray = trail.stray;
+            leads.repeated = trail.repeated;
             if let Some(last) = leads.answers.last().filter(|_| !failure.objection.core.is_empty()) {
                 leads.accused = Some(Endpoint::Server(last.server).to_string());
             }
@@ -133,7 +133,11 @@ impl Leads {
             |from: Number, to: Number| from.saturating_sub(AROUND)..to.min(from + BEFORE_FAILURE) + AROUND;
         let last = self.until.saturating_sub(BEFORE_FAILURE)..self.until + 1;
         let decisions = self.decisions.iter().map(|&(_, event)| around(event, event));
-        let requests = self.answers.iter().chain(&self.stray).map(|it| around(it.arrived, it.answered));
+        let requests = self
+            .answers
+            .iter()
+            .chain(self.repeated.iter().map(|(it, _)| it))
+            .map(|it| around(it.arrived, it.answered));
         [last].into_iter().chain(decisions).chain(requests).collect()
     }
 }

@@ -71,7 +71,7 @@ pub(crate) struct Places {
     pub(super) all: Vec<Place>,
     /// Whether the facts single out the first.
     pub(super) is_clear: bool,
-    /// The arrival of a late request that the report should star.
+    /// The arrival of a repeated request that the report should star.
     pub(super) stray: Option<Number>,
     /// The last saves of the accused server, if the failure is about its disk.
     pub(super) saves: Vec<Saved>,

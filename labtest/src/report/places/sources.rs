@@ -38,6 +38,15 @@ pub(super) struct Function {
     pub(super) last: u32,
 }
 
+/// The declaration of a field.
+pub(super) struct Field<'a> {
+    pub(super) name: &'a str,
+    /// The struct or enum.
+    pub(super) owner: &'a str,
+    /// The line, which has its type.
+    pub(super) kind: &'a SourceLine,
+}
+
 impl Function {
     pub(super) fn has(&self, line: Line) -> bool {
         line.file == self.first.file && (self.first.number..=self.last).contains(&line.number)
@@ -107,6 +116,21 @@ impl Sources {
         let file = self.open(Path::new(path))?;
         self.files[file].lines.get((number as usize).checked_sub(1)?)?.function?;
         Some(Line { file, number })
+    }
+
+    /// The fields of all types that are declared outside functions, one in a line.
+    pub(super) fn declared_fields(&self) -> Vec<Field<'_>> {
+        let (mut fields, mut owner) = (Vec::new(), "");
+        for line in self.files.iter().flat_map(|file| &file.lines).filter(|line| line.function.is_none()) {
+            if let Some(name) = line.words().skip_while(|word| !["struct", "enum"].contains(word)).nth(1) {
+                owner = name;
+            } else if let Some((_, name)) =
+                line.code.split_once(": ").and_then(|(before, _)| words(before).last())
+            {
+                fields.push(Field { name, owner, kind: line });
+            }
+        }
+        fields
     }
 
     pub(super) fn line(&self, line: Line) -> &SourceLine {

@@ -83,10 +83,22 @@ impl<'a> Variables<'a> {
         self.lines.iter().filter_map(|&line| self.written(variable, line)).collect()
     }
 
-    /// The lines that may give the variable a value. Clearing the vote gives it none.
+    /// The lines that may give the variable a value, also as a part of its struct. Clearing the vote gives it none.
     pub(super) fn writers(&self, variable: Variable) -> Vec<Line> {
         let fields = self.fields(variable);
-        let writes = |line: &Line| fields.iter().any(|field| self.sources.line(*line).may_write(field));
+        let declared = self.sources.declared_fields();
+        let owners = Vec::from_iter(declared.iter().filter(|it| fields.contains(it.name)).map(|it| it.owner));
+        let holders = declared.iter().filter(|it| it.kind.words().any(|word| owners.contains(&word)));
+        let holders = Vec::from_iter(holders.map(|it| it.name));
+        let writes = |line: &Line| {
+            let source = self.sources.line(*line);
+            fields.iter().any(|field| source.may_write(field))
+                || source
+                    .words()
+                    .any(|word| owners.contains(&word) || word == "Self" && source.code.starts_with("*self"))
+                || source.target().is_some() && source.code.contains("Default::default()")
+                || source.written_field().is_some_and(|field| holders.contains(&field))
+        };
         self.lines.iter().copied().filter(writes).filter(|&line| !self.clears_vote(line)).collect()
     }
 
@@ -100,5 +112,32 @@ impl<'a> Variables<'a> {
         let code = &self.sources.line(line).code;
         self.written(Variable::Vote, line).is_some()
             && ["= None;", "= -1;", ".take();"].iter().any(|it| code.ends_with(it))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Regression test: a leader that replaced its whole record of a follower was said to leave `matched` unchanged.
+    #[test]
+    fn a_field_is_also_written_with_its_struct() {
+        let text = "struct Peer {\n matched: u64,\n}\nstruct State {\n pub(crate) peers: Vec<Peer>,\n}
+fn f(s: &mut State) {
+    s.peers[0].matched = 1;
+    *peer = Peer { next, ..Peer::default() };
+    s.peers.clear();
+    s.peers[0].next = s.peers[0].matched + 1;
+    reply.matched = 2;
+}";
+        let mut sources = Sources::at(Default::default());
+        sources.add("raft/src/a.rs".into(), text);
+        let variables = Variables::of(&sources);
+        assert_eq!(
+            Vec::from_iter(variables.writers(Variable::Match).iter().map(|it| it.number)),
+            [8, 9, 10, 12]
+        );
+        assert_eq!(variables.written(Variable::Match, Line { file: 0, number: 12 }), None);
+        assert!(variables.fields(Variable::Vote).is_empty());
     }
 }

@@ -137,11 +137,17 @@ impl<'a> Exchange<'a> {
         self.arrived.is_some_and(|it| self.is_copy || self.was_held || it.at >= self.request.moment.at + LATE)
     }
 
-    /// The handling of a stray request, unless a clerk has sent it.
-    pub(super) fn as_stray(&self) -> Option<Handled> {
+    /// Whether the same request, from any caller, has got the same reply before this one arrived.
+    pub(super) fn repeats(&self, earlier: &Exchange<'_>) -> bool {
+        let Some((reply, its)) = self.reply.zip(earlier.reply) else { return false };
+        its.moment.number < self.moment().number
+            && self.request.bytes().is_some_and(|bytes| earlier.request.bytes() == Some(bytes))
+            && (self.request.message.method, reply.bytes()) == (earlier.request.message.method, its.bytes())
+    }
+
+    pub(super) fn handled(&self) -> Option<Handled> {
         let (arrived, answered) = (self.arrived?.number, self.reply?.moment.number);
-        let handled = Handled { server: self.server, method: self.request.message.method, arrived, answered };
-        (self.is_stray() && Endpoint::of(&self.caller()).clerk().is_none()).then_some(handled)
+        Some(Handled { server: self.server, method: self.request.message.method, arrived, answered })
     }
 
     /// When the caller received the reply, if that took long.

@@ -66,8 +66,8 @@ pub(super) struct Trail {
     hangs: bool,
     /// The operations that the failure is about.
     pub(super) operations: Vec<Number>,
-    /// The last request that concerns them, is no clerk's, and came late or twice.
-    pub(super) stray: Option<Handled>,
+    /// The last repeated requests among them that are no clerk's, such as a shard's late copy, with their texts.
+    pub(super) repeated: Vec<(Handled, String)>,
     /// Oldest first.
     rows: Vec<Row>,
 }
@@ -126,16 +126,8 @@ impl Trail {
         rows.extend(folds.iter().map(|fold| fold.row(&topic, &now)));
         rows.retain(|row| topic.until.is_none_or(|until| row.moment.number <= until));
         rows.sort_by_key(|row| row.moment.number);
-        let strays = folds.iter().filter(|it| it.strand == Strand::Disturbed && topic.key.is_some());
-        let stray = strays.filter_map(|it| it.first.as_stray()).filter(|it| Some(it.answered) < topic.until);
-        let stray = stray.max_by_key(|it| it.arrived);
-        Some(Trail {
-            subject: topic.name(),
-            hangs: topic.until.is_none(),
-            operations: topic.operations,
-            stray,
-            rows,
-        })
+        let (subject, hangs, repeated) = (topic.name(), topic.until.is_none(), repeated(&topic, events));
+        Some(Trail { subject, hangs, operations: topic.operations, repeated, rows })
     }
 
     /// Stars the row of the request that arrived at this event.
@@ -191,6 +183,16 @@ impl Trail {
         }
         out
     }
+}
+
+/// The requests that came again between the first and the last operation of the topic, the latest first.
+fn repeated(topic: &Topic, events: &Events) -> Vec<(Handled, String)> {
+    let Some((&from, until)) = topic.operations.first().zip(topic.until) else { return Vec::new() };
+    let mut all = exchanges(events);
+    all.retain(|it| Endpoint::of(&it.caller()).clerk().is_none() && it.moment().number < until);
+    let between = all.iter().rev().filter(|it| it.moment().number > from).take(NEARBY);
+    let again = between.filter(|it| mentions(it, topic) && all.iter().any(|earlier| it.repeats(earlier)));
+    again.filter_map(|it| Some((it.handled()?, it.request.whole()?))).take(FEW).collect()
 }
 
 /// The exchanges that concern the topic.
