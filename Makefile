@@ -90,7 +90,7 @@ check_page: ## checks that the timeline page is built from its sources, and runs
 check_browser: ## CHROMIUM=program: opens the page of a large history in a browser
 	CHROMIUM="$(CHROMIUM)" $(CARGO) test -p linearizability -p labtest --test browser
 
-check_debugger: ## runs `cargo lab debug` with a real gdb on the example of docs/debugging.md
+check_debugger: ## runs `cargo lab explain` and `debug` with a real gdb on the example of docs/debugging.md
 	$(CARGO) test --profile tools -p raft-labs -p labgrade --test gdb
 
 check_docs: ## PAGES="README.md docs/lab-0.md" KEEP=../docs-check: runs the pages' commands in a clone of the last commit

@@ -20,6 +20,11 @@ pub const LIST_ARGUMENTS: [&str; 3] = ["--list", "--format", "terse"];
 /// change no verdict.
 pub const UNRECORDED: [(&str, &str); 2] = [("LAB_TIMELINE", "never"), ("RUST_BACKTRACE", "0")];
 
+/// The directory to which the tests of the tree at `root` write their reports.
+pub(crate) fn reports_of(root: &Path) -> PathBuf {
+    target_directory(root).unwrap_or_else(|| root.join("target")).join("lab-reports")
+}
+
 /// The full names of the tests in the list that a suite has printed.
 pub fn listed_tests(list: &str) -> Vec<String> {
     list.lines().filter_map(|line| line.strip_suffix(": test")).map(str::to_owned).collect()
@@ -127,8 +132,7 @@ impl Suite {
 
     /// The directory for reports, logs and pages: `lab-reports` in the build directory.
     pub fn reports(&self) -> PathBuf {
-        let root = self.directory.parent().unwrap_or(&self.directory);
-        target_directory(root).unwrap_or_else(|| root.join("target")).join("lab-reports")
+        reports_of(self.directory.parent().unwrap_or(&self.directory))
     }
 
     pub fn bytes(&self) -> io::Result<Vec<u8>> {

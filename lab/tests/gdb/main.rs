@@ -1,10 +1,11 @@
-//! Runs `cargo lab debug` with a real gdb and the real harness, on the example of `docs/debugging.md`.
+//! Runs `cargo lab explain` and `cargo lab debug` with a real gdb and the real harness, on the example of `docs/debugging.md`.
 #![forbid(unsafe_code)]
 #![cfg(target_os = "linux")]
 
 mod values;
 
 use std::io::Write as _;
+use std::ops::Range;
 use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -123,6 +124,43 @@ fn numbers_after(text: &str, words: &str) -> Vec<u64> {
     text.split(words).skip(1).filter_map(number).collect()
 }
 
+/// Checks that the text has the lines of these examples of the guide.
+#[track_caller]
+fn assert_says_as_guide(text: &str, examples: Range<usize>) {
+    let guide = fs::read_to_string(repository().join("docs/debugging.md")).unwrap();
+    let blocks =
+        Vec::from_iter(guide.split("```text\n").skip(1).map(|rest| rest.split_once("```").unwrap().0));
+    let lines = blocks[examples].iter().flat_map(|block| block.lines());
+    assert_says(text, &Vec::from_iter(lines.map(|line| line.trim().trim_end_matches(".."))));
+}
+
+#[test]
+fn the_last_lines_of_cargo_test_lead_to_the_line() {
+    let tree = tree();
+    let mut cargo = Command::new("env");
+    cargo.args([
+        "LAB_SEED=1",
+        env!("CARGO"),
+        "test",
+        "-p",
+        "raft",
+        "--test",
+        "suite",
+        "--",
+        "--test-threads=1",
+    ]);
+    let (output, _) = run(&tree, cargo.args([TEST, "stalled_answers_2B"]), "");
+    assert_says_as_guide(&output, 0..1);
+    assert_eq!(output.matches("what led there").count(), 1, "{output}");
+    // Without arguments, the command takes that failure.
+    let (shown, code) = run(&tree, &mut lab(&["explain"]), "");
+    assert_eq!(code, Some(0), "{shown}");
+    assert_says_as_guide(&shown, 1..2);
+    assert!(shown.contains("self.role = Leader") && shown.lines().count() <= 46, "{shown}");
+    let (passes, code) = run(&tree, &mut lab(&["explain", "second_vote_2A", "1"]), "");
+    assert!(code == Some(0) && passes.contains("second_vote_2A 1 passes"), "{passes}");
+}
+
 #[test]
 fn the_example_of_the_guide_leads_to_its_mistake() {
     let tree = tree();
@@ -139,11 +177,7 @@ fn the_example_of_the_guide_leads_to_its_mistake() {
     assert!(code == Some(0) && !shown.contains("note:"), "{shown}");
     // The runs for the debugger once replaced the files of the student's run.
     assert_eq!(fs::metadata(&log).unwrap().modified().unwrap(), written);
-    let guide = fs::read_to_string(repository().join("docs/debugging.md")).unwrap();
-    let blocks = guide.split("```text\n").skip(1).take(3).map(|rest| rest.split_once("```").unwrap().0);
-    let lines: Vec<&str> =
-        blocks.flat_map(str::lines).map(|line| line.trim().trim_end_matches("..")).collect();
-    assert_says(&shown, &lines);
+    assert_says_as_guide(&shown, 2..4);
     let (_, writes) = shown.split_once("It has changed").unwrap();
     assert_eq!(numbers_after(writes, "success, term "), [1, 1], "{shown}");
 

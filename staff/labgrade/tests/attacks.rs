@@ -169,6 +169,18 @@ fn the_jail_makes_no_test_of_raft_skip() {
     }
 }
 
+/// Both kinds of jail let a suite read the student's sources, which it needs to name a function.
+#[test]
+fn a_report_names_the_function() {
+    for weak in [false, true] {
+        let grader = Grader::new(weak);
+        grader.submission("pub(crate) fn now() {\n    assert!(std::hint::black_box(false));\n}\n");
+        let (results, _) = grader.grade(1, 1);
+        let report = results["tests"][0]["report"].as_str().unwrap();
+        assert!(report.contains("raft/src/attack.rs:2:5: `now` panicked"), "{results}");
+    }
+}
+
 /// Verdicts must be safe from forgery even without namespaces.
 #[test]
 fn verdicts_are_safe_without_namespaces() {

@@ -14,6 +14,7 @@ use crate::commands::debug::{self, gdb};
 use crate::commands::env_vars;
 use crate::engine::recorded_run::Recording;
 use crate::engine::seed::Seed;
+use crate::engine::suite::reports_of;
 use crate::engine::time::Time;
 use crate::engine::workspace::{Selection, Workspace};
 use crate::outcome::verdict::TestVerdict;
@@ -85,7 +86,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
 }
 
 fn chosen_run(args: &Args, workspace: &Workspace) -> io::Result<(Selection, Seed)> {
-    let noted = fs::read_to_string(workspace.root().join("target/lab-reports").join(labrecord::LAST_FAILURE));
+    let noted = fs::read_to_string(reports_of(workspace.root()).join(labrecord::LAST_FAILURE));
     let last = noted.as_deref().ok().and_then(|text| {
         let (test, seed) = text.trim().split_once(' ')?;
         Some((test, seed.parse::<Seed>().ok()?))

@@ -5,7 +5,7 @@ use std::time::Duration;
 use labrpc::{CallId, Reason, Step};
 use litemap::LiteMap;
 
-use crate::events::{Endpoint, Event, EventKind, Events, MessageStep, Number, Party, Payload};
+use crate::events::{Event, EventKind, Events, MessageStep, Number, Party, Payload};
 use crate::report::history::Moment;
 use crate::report::message_text::{cut, shortened, whole};
 use crate::report::places::Handled;

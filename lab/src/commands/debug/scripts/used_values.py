@@ -46,7 +46,7 @@ def describe(wanted: Wanted, traveller: Traveller) -> Iterator[str]:
     paths = dict.fromkeys(path for text in code for path in PATH.findall(text))
     texts = ((path, value_of(path, named, traveller)) for path in paths)
     shown = [f"{path} = {text}" for path, text in texts if text and len(text) <= VALUE_WIDTH][:VALUES]
-    yield f"\nthe values when the call reached line {place.number}:{'' if shown else ' none can be shown in a line'}"
+    yield f"\nthe values just before line {place.number}:{'' if shown else ' none can be shown in a line'}"
     row = ""
     for item in shown:
         if row and len(row) + len(item) > WIDTH:
