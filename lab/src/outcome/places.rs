@@ -16,7 +16,7 @@ pub(crate) struct Located {
 pub(crate) struct Place {
     /// File, line and column.
     pub(crate) at: String,
-    function: String,
+    pub(crate) function: String,
     did: String,
     pub(crate) call: Option<Call>,
 }

@@ -1,6 +1,8 @@
 //! Shows the failures of one test program by their causes: one report for each, and a list of all at the end.
 
 use std::fmt::Write as _;
+use std::fs;
+use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 
 use serde::{Deserialize, Serialize};
@@ -21,11 +23,14 @@ pub struct Finding {
     pub symptom: String,
     /// The failure in one line.
     pub headline: String,
-    /// The functions that were involved, the likeliest culprit first, each with a place in it. Failures are also
+    /// The functions that were involved, the likeliest culprit first, each with words for its place. Failures are also
     /// reported once if they share the first function.
     pub places: Vec<(String, String)>,
     /// The command that the user should try next.
     pub next: Option<String>,
+    /// A file and its contents, by which that command finds this failure without arguments. It is written if the list of
+    /// causes ends with the command.
+    pub bookmark: Option<(PathBuf, String)>,
     /// If this is set and the failure will be shown, the seed is run again, and [`repetition`](crate::repetition)
     /// returns this text there. If that run is the same, its report and its finding are shown.
     pub repeat_with: Option<String>,
@@ -46,6 +51,7 @@ struct Cause {
     finding: Finding,
     test: String,
     tests: usize,
+    has_report: bool,
 }
 
 static CAUSES: Mutex<Causes> = Mutex::new(Causes { all: Vec::new(), lines: 0 });
@@ -54,8 +60,14 @@ static CAUSES: Mutex<Causes> = Mutex::new(Causes { all: Vec::new(), lines: 0 });
 pub(super) fn with_causes<T>(f: impl FnOnce(&mut Causes) -> T) -> T {
     extern "C" fn show_list() {
         // A thread that is ending the process may hold the lock.
-        if let Some(list) = CAUSES.try_lock().ok().and_then(|causes| causes.list()) {
-            show(&list);
+        let Ok(causes) = CAUSES.try_lock() else { return };
+        causes.list().iter().for_each(|list| show(list));
+        if let Some((file, contents)) = causes.sorted().first().and_then(|it| it.finding.bookmark.as_ref()) {
+            let beside = file.with_extension(std::process::id().to_string());
+            // Without the file, the command needs its arguments.
+            if fs::write(&beside, contents).and_then(|()| fs::rename(&beside, file)).is_err() {
+                let _ = fs::remove_file(beside);
+            }
         }
     }
     let mut causes = CAUSES.lock().unwrap_or_else(PoisonError::into_inner);
@@ -85,32 +97,40 @@ impl Causes {
             return self.repeated(seed, finding);
         }
         let test = test.rsplit("::").next().unwrap_or(test).to_owned();
+        let has_report = self.lines == 0 || self.lines + lines <= REPORT_LINES;
         self.all.push(Cause {
             symptoms: vec![finding.symptom.clone()],
             finding: finding.clone(),
             test,
             tests: 1,
+            has_report,
         });
-        if self.lines == 0 || self.lines + lines <= REPORT_LINES {
+        if has_report {
             self.lines += lines;
             return None;
         }
-        Some(format!("FAILED with seed {seed}: {}{}", headline(finding), place(finding, "\n  at ")))
+        Some(format!("FAILED with seed {seed}: {}{}", headline(finding), place(finding, "\n  ")))
+    }
+
+    /// Those with a report come first, and among them the most frequent.
+    fn sorted(&self) -> Vec<&Cause> {
+        let mut causes = Vec::from_iter(&self.all);
+        causes.sort_by_key(|cause| std::cmp::Reverse((cause.has_report, cause.tests)));
+        causes
     }
 
     /// The last lines of the output. A single failure needs none, because its report is just above.
     fn list(&self) -> Option<String> {
         let tests: usize = self.all.iter().map(|cause| cause.tests).sum();
-        let mut causes = Vec::from_iter(&self.all);
-        causes.sort_by_key(|cause| std::cmp::Reverse(cause.tests));
+        let causes = self.sorted();
         let first = causes.first().filter(|_| tests > 1)?;
         let mut text = format!("{tests} tests failed, with {}:\n", counted(causes.len(), "cause"));
         for Cause { finding, test, tests, .. } in causes.iter().take(LISTED) {
-            let (tests, place) = (counted(*tests, "test"), place(finding, "\n            at "));
+            let (tests, place) = (counted(*tests, "test"), place(finding, "\n            "));
             let _ = writeln!(text, "{tests:>10}  {test}: {}{place}", headline(finding));
         }
         if let Some(more @ 1..) = causes.len().checked_sub(LISTED) {
-            let _ = writeln!(text, "  and {} with fewer tests", counted(more, "cause"));
+            let _ = writeln!(text, "  and {more} more");
         }
         let next = first.finding.next.clone().unwrap_or_else(|| format!("cargo test {}", first.test));
         Some(format!("{text}next: {next}\n"))
@@ -141,9 +161,9 @@ mod tests {
         Finding {
             symptom: symptom.into(),
             headline: format!("{symptom} is wrong"),
-            places: places.map(|it| (it.to_owned(), format!("src/a.rs:1:2 in `{it}`"))).collect(),
+            places: places.map(|it| (it.to_owned(), format!("at src/a.rs:1:2 in `{it}`"))).collect(),
             next: Some(format!("explain {symptom}")),
-            repeat_with: None,
+            ..Finding::default()
         }
     }
 
@@ -182,6 +202,6 @@ next: explain vote
             all[..3],
             ["the report", "the report", "FAILED with seed 7: c is wrong\n  at src/a.rs:1:2 in `c`"]
         );
-        assert!(causes.list().unwrap().ends_with("`e`\n  and 2 causes with fewer tests\nnext: explain a\n"));
+        assert!(causes.list().unwrap().ends_with("`e`\n  and 2 more\nnext: explain a\n"));
     }
 }

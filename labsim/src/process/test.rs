@@ -341,6 +341,8 @@ fn in_children(test: &Test, vars: &EnvVars, real: bool, reports: Reports) -> Res
         // The verdict needs a line of its own.
         print!("{output}{}", if output.is_empty() || output.ends_with('\n') { "" } else { "\n" });
     }
+    // Without capture, no heading names the test.
+    let short = short.map(|text| if is_captured() { text } else { format!("{}: {text}", test.name) });
     let text = short.unwrap_or_else(|| shown(&seeds, *seed, runs, finished));
     if !finished.ok {
         return Err(text);

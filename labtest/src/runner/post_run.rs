@@ -54,6 +54,7 @@ fn finding(run: &Run, objection: &Objection, places: Places, is_simulated: bool)
         headline: objection.headline().to_owned(),
         places: of_finding,
         next: is_simulated.then(|| explain_command(run)),
+        bookmark: eventlog::bookmark(run),
         repeat_with: places.repeat_with,
     }
 }

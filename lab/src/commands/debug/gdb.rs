@@ -89,6 +89,7 @@ pub(super) fn printers(root: &Path) -> io::Result<PathBuf> {
 #[derive(Serialize)]
 pub(crate) struct Values {
     pub(crate) file: String,
+    pub(crate) function: String,
     pub(crate) stop: Stop,
     pub(crate) lines: Vec<u32>,
 }

@@ -43,7 +43,8 @@ impl Listing {
                 let mut lines =
                     Vec::from_iter(shown.filter(|&it| call.line(it).is_none_or(|(has_run, _)| has_run)));
                 lines.sort_by_key(|it| it.abs_diff(line));
-                listing.values = Some(Values { file: file.to_owned(), stop, lines });
+                listing.values =
+                    Some(Values { file: file.to_owned(), function: place.function.clone(), stop, lines });
             }
         }
         if located.places.iter().any(|it| it.call.is_some()) {
@@ -85,13 +86,14 @@ fn excerpt(source: &[&str], shown: RangeInclusive<u32>, marked: u32, call: Optio
 
 /// Says how a line differs from most of the other calls, if it does.
 fn difference((has_run, in_others): (bool, usize), others: usize) -> Option<String> {
-    let calls = counted(others, "other call");
+    let calls = format!("the {others} other calls that were recorded");
     match has_run {
-        true if in_others == 0 && others > 0 => Some(format!("differs: ran here, and in none of {calls}")),
-        true if in_others * 4 <= others && others > 0 => {
+        _ if others < 2 => None,
+        true if in_others == 0 => Some(format!("differs: ran here, and in none of {calls}")),
+        true if in_others * 4 <= others => {
             Some(format!("differs: ran here, and in only {in_others} of {calls}"))
         }
-        false if in_others * 4 >= others * 3 && others > 0 => {
+        false if in_others * 4 >= others * 3 => {
             Some(format!("differs: did not run here, but in {in_others} of {calls}"))
         }
         _ => None,
@@ -145,7 +147,7 @@ mod tests {
       2   fn vote(&self) {
       3 +     if 新 {
       4 -         set();
-          ^ differs: did not run here, but in 3 of 4 other calls
+          ^ differs: did not run here, but in 3 of the 4 other calls that were recorded
       5 -         save();
       6       }
 =>    7 +     grant();

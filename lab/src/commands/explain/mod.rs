@@ -61,23 +61,25 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     };
     let recorded = recording.make_with_notice()?;
     let name = format!("{} {}", test.short_name(), Seed { build: None, ..seed.clone() });
+    if seed.build.is_some() && seed.build != recorded.build {
+        eprintln!("note: your code has changed since this seed failed, so the run may differ");
+    }
     let failure = match &recorded.verdict {
         TestVerdict::Failed(failure) => failure,
         TestVerdict::Unknown(why) => return Err(io::Error::other(why.clone())),
         TestVerdict::Passed => {
-            let is_other = seed.build.is_some() && seed.build != recorded.build;
-            let why =
-                if is_other { " Your code has changed since it failed, so this is another run." } else { "" };
             let next = format!("`cargo lab run {}` looks for a seed that fails.", test.short_name());
-            println!("{}", folded(&format!("{name} passes.{why} {next}"), 0));
+            println!("{}", folded(&format!("{name} passes. {next}"), 0));
             return Ok(ExitCode::SUCCESS);
         }
     };
     println!("{}", folded(&format!("{name}: {}", failure.headline), 2));
     let listing = Listing::of(&recorded.located, |file| fs::read_to_string(root.join(file)).ok());
     print!("{}", listing.text);
-    if let Some(wanted) = listing.values.filter(|_| !args.no_values) {
-        if let Err(error) = show_values(root, &selection, &seed, &wanted) {
+    if !args.no_values && !recorded.located.places.is_empty() {
+        let wanted =
+            listing.values.ok_or_else(|| io::Error::other("the record has no call for the first place"));
+        if let Err(error) = wanted.and_then(|wanted| show_values(root, &selection, &seed, &wanted)) {
             println!("\n{}", folded(&format!("The values are missing: {error}"), 2));
         }
     }

@@ -51,6 +51,12 @@ pub(crate) fn arguments(run: &Run) -> String {
     format!("{} {}{trim}", run.shared.name.short(), run.seed())
 }
 
+/// The file by which `cargo lab explain` finds this failure, and its contents. `None` if reports go to another directory.
+pub(crate) fn bookmark(run: &Run) -> Option<(PathBuf, String)> {
+    let directory = run.shared.files.directory(true)?.ok().filter(|it| it.ends_with("lab-reports"))?;
+    Some((directory.join(labrecord::LAST_FAILURE), format!("{}@{}\n", arguments(run), labsim::build_id())))
+}
+
 /// Writes the event log of a finished run and its page, if they are wanted, and returns their paths. Returns `None` if
 /// they are not wanted, or if the run was ended from outside while it recorded an event. `stuck` lists the threads that
 /// hang.
@@ -88,8 +94,7 @@ pub(crate) fn write(
             fs::write(directory.join("stops.ndjson"), stops)?;
         }
         let log = run.keep(&directory, ".ndjson", &text)?;
-        if failure.is_some() && places.repeat_with.is_none() && directory.ends_with("lab-reports") {
-            let last = format!("{}@{}\n", arguments(run), labsim::build_id());
+        if let Some((_, last)) = bookmark(run).filter(|_| failure.is_some() && places.repeat_with.is_none()) {
             run.keep_as(&directory, labrecord::LAST_FAILURE, &last)?;
         }
         let page = timeline_page(&format!("{name}, seed {seed}"), &text);

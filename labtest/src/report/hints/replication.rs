@@ -34,7 +34,8 @@ fn refused<'a>(case: &Case<'a>) -> Vec<(&'a Call<'a>, &'a AppendEntries)> {
 /// A leader that keeps sending entries that do not fit the follower's log, and does not go back.
 pub(super) fn refused_again(case: &Case<'_>) -> Option<String> {
     let mut refusals: LiteMap<(usize, usize, u64, u64), (usize, &AppendEntries)> = LiteMap::new();
-    for (call, asked) in refused(case) {
+    // A leader cannot act on a refusal that was lost.
+    for (call, asked) in refused(case).into_iter().filter(|(call, _)| call.heard.is_some()) {
         let place = (call.from, call.to, asked.term, asked.prev_log_index);
         let (times, last) = refusals.entry(place).or_insert((0, asked));
         (*times, *last) = (*times + 1, asked);

@@ -52,7 +52,8 @@ pub(super) fn deciding<'a>(
 }
 
 impl Call {
-    pub(super) fn of(scene: &Scene<'_>, reaction: &Reaction<'_>, line: Line) -> Call {
+    /// With `is_last`, the thread went no further than `line`.
+    pub(super) fn of(scene: &Scene<'_>, reaction: &Reaction<'_>, line: Line, is_last: bool) -> Call {
         let (function, execution) = (scene.sources.function_of(line), &scene.execution);
         let is_known =
             |reaction: &Reaction<'_>, it: Line| reaction.has_run(it) || execution.has_skipped(reaction, it);
@@ -74,7 +75,8 @@ impl Call {
         let steps =
             reaction.stretches.iter().flat_map(|stretch| stretch.lines.iter().map(move |&it| (stretch, it)));
         let steps = steps.filter(|&(stretch, it)| function.has(it) && stretch.node.is_some());
-        let stop = steps.min_by_key(|(_, it)| (it.number <= line.number, it.number.abs_diff(line.number)));
+        let stop = steps
+            .min_by_key(|(_, it)| (!is_last && it.number <= line.number, it.number.abs_diff(line.number)));
         Call {
             occasion: occasion(reaction),
             extent: [function.first.number, function.last],
@@ -105,8 +107,11 @@ pub(super) fn did(scene: &Scene<'_>, reaction: &Reaction<'_>, line: Line, topic:
     let (sources, function) = (scene.sources, scene.sources.function_of(line));
     let mut ran = Vec::from_iter(function.body().filter(|&it| reaction.has_run(it)));
     ran.sort_by_key(|it| it.number.abs_diff(line.number));
-    let wrote =
-        ran.iter().find_map(|&it| sources.line(it).written_field()).map(|field| format!("wrote `{field}`"));
+    let wrote = ran.iter().find_map(|&it| {
+        let elsewhere = if it == line { String::new() } else { format!(" in line {}", it.number) };
+        Some(format!("wrote `{}`{elsewhere}", sources.line(it).written_field()?))
+    });
+    let wrote = scene.execution.has_skipped(reaction, line).then(|| "skipped this line".to_owned()).or(wrote);
     let is_left_out = |callee: &&Function| {
         let mut compiled = callee.body().filter(|it| scene.execution.compiled.contains(it)).peekable();
         let name = Terms::of(&callee.name);

@@ -3,17 +3,15 @@
 //! Figure 2 says which variables a server writes on which occasion, and which it leaves alone. The record shows the lines
 //! that ran, but no values. Each departure is a fact, and is looked for only if it can break the failure's rule.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use labsim::coverage::Line;
 
+use super::deeds::{Deed, Occasion, occasions};
 use super::execution::Reaction;
 use super::scene::Scene;
 use super::sources::words;
 use super::variables::{Variable, Variables};
 use super::vocabulary::Terms;
-use crate::events::cluster_state::{Changes, Standing};
-use crate::events::{Content, Endpoint, Event, EventKind, Number, Party};
+use crate::events::{Endpoint, Number};
 use crate::oracles::rules::*;
 use crate::rule::Rule;
 
@@ -26,27 +24,9 @@ pub(super) struct Departure<'a> {
     pub(super) stray: Option<Number>,
 }
 
-/// Something that a server did, as its messages show.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Deed {
-    GrantsVote,
-    RefusesVote,
-    Stands,
-    WinsAgain,
-    FollowsLeader,
-    HearsNewerTerm,
-    HearsOlderTerm,
-    HearsLateReply,
-}
-
-/// A deed between the events `begun` and `ended`. The server's term and vote have not changed from `since` to `begun`.
-struct Occasion {
-    deed: Deed,
-    server: usize,
-    since: Number,
-    begun: Number,
-    ended: Number,
-}
+/// How many occasions of a deed are examined.
+const EXAMINED: usize = 100;
+const SEVERAL: usize = 5;
 
 type Demand = (Deed, Variable, &'static [&'static Rule]);
 
@@ -70,31 +50,9 @@ const MUST_NOT_WRITE: [Demand; 5] = [
     (Deed::RefusesVote, Variable::Timer, &[&ELECTION_TIMEOUT, &NO_AGREEMENT]),
 ];
 
-impl Deed {
-    fn text(self) -> &'static str {
-        match self {
-            Deed::GrantsVote => "granted a vote",
-            Deed::RefusesVote => "refused a vote",
-            Deed::Stands => "began an election",
-            Deed::WinsAgain => "won another election",
-            Deed::FollowsLeader => "accepted the leader's AppendEntries",
-            Deed::HearsNewerTerm => "took a message of a newer term",
-            Deed::HearsOlderTerm => "took a request of an older term",
-            Deed::HearsLateReply => "took the reply to a request of an older term",
-        }
-    }
-
-    /// The variable by which a server decides on the deed.
-    fn tested(self) -> Option<Variable> {
-        match self {
-            Deed::GrantsVote => Some(Variable::Vote),
-            Deed::Stands | Deed::WinsAgain => None,
-            _ => Some(Variable::Term),
-        }
-    }
-}
-
-pub(super) fn departures<'a>(scene: &'a Scene<'a>) -> Vec<Departure<'a>> {
+/// Code may run long before or after its message, so only a habit counts: a departure on a third of the occasions. If
+/// threads stall, it must also occur several times.
+pub(super) fn departures<'a>(scene: &'a Scene<'a>, stalls: bool) -> Vec<Departure<'a>> {
     let search = Search { scene, variables: Variables::of(scene.sources) };
     let mut occasions = occasions(scene);
     // Look at the accused server first, and at its latest deeds.
@@ -102,74 +60,26 @@ pub(super) fn departures<'a>(scene: &'a Scene<'a>) -> Vec<Departure<'a>> {
     occasions.sort_by_key(|it| !scene.leads.accuses(it.server));
     occasions.retain(|it| scene.leads.servers.is_empty() || scene.leads.servers.contains(&it.server));
     let find = |&(deed, variable, rules): &Demand, is_needed: bool| {
-        let mut occasions = occasions.iter().filter(|it| it.deed == deed && scene.breaks(rules)).take(200);
-        occasions.find_map(|it| {
-            if is_needed { search.missing(it, variable) } else { search.forbidden(it, variable) }
-        })
+        let writers = scene.breaks(rules).then(|| search.variables.writers(variable))?;
+        let examined = occasions.iter().filter(|it| it.deed == deed).take(EXAMINED);
+        let examined =
+            examined.filter(|it| search.reaction(it).is_some_and(|it| search.is_known(it, &writers)));
+        let departure = |it| {
+            if is_needed { search.missing(it, variable, &writers) } else { search.forbidden(it, variable) }
+        };
+        let found = Vec::from_iter(examined.clone().filter_map(departure));
+        let is_habit = found.len() * 3 >= examined.count() && (!stalls || found.len() >= SEVERAL);
+        found.into_iter().next().filter(|_| is_habit)
     };
     let missing = MUST_WRITE.iter().map(|it| find(it, true));
     let forbidden = MUST_NOT_WRITE.iter().map(|it| find(it, false));
-    let others =
-        [search.vote_cleared(), search.unsaved(), search.repeated_write(), search.answer_without_log()];
+    let others = [
+        search.vote_cleared().filter(|_| !stalls),
+        search.unsaved(),
+        search.repeated_write(),
+        search.answer_without_log(),
+    ];
     missing.chain(forbidden).chain(others).flatten().collect()
-}
-
-fn occasions(scene: &Scene<'_>) -> Vec<Occasion> {
-    let (mut picture, mut occasions) = (scene.events.before().clone(), Vec::new());
-    let (mut changed, mut reigns) = (BTreeMap::new(), BTreeSet::new());
-    for event in scene.events.kept().take_while(|it| it.number <= scene.leads.until) {
-        let before = Vec::from_iter(picture.servers.iter().map(|it| it.is));
-        picture.see(event, &mut Changes::default());
-        let seen = event.seen();
-        let mut deed = deed_in(event, &before);
-        if let Some((life, _, Content::AppendEntries(sent))) = seen.sent {
-            let has_led = reigns.iter().any(|(other, _)| *other == life);
-            deed = (reigns.insert((life, sent.term)) && has_led).then_some((Deed::WinsAgain, life.server));
-        }
-        if let Some((deed, server)) = deed {
-            let since = changed.get(&server).copied().unwrap_or(0);
-            let (begun, ended) = match (seen.answer, seen.sent) {
-                (Some(answer), _) => (answer.begun + 1, event.number),
-                (None, Some(_)) => (event.number, event.number),
-                (None, None) => (event.number + 1, event.number + 1),
-            };
-            occasions.push(Occasion { deed, server, since: since.min(begun), begun, ended });
-        }
-        for (server, (was, peer)) in before.iter().zip(&picture.servers).enumerate() {
-            if (was.term, was.voted_for) != (peer.is.term, peer.is.voted_for) {
-                changed.insert(server, event.number + 1);
-            }
-        }
-    }
-    occasions
-}
-
-/// The deed that an event shows, and its server. `before` has the standing of each server before the event.
-fn deed_in(event: &Event, before: &[Standing]) -> Option<(Deed, usize)> {
-    let (seen, EventKind::Message(message)) = (event.seen(), &event.what) else { return None };
-    let (Party::Server(from), Party::Server(to)) = (message.from, message.to) else { return None };
-    let (sender, receiver, term) =
-        (before.get(from.server)?, before.get(to.server)?, message.content.term()?);
-    if seen.sent.is_some() {
-        let has_voted_for = |server| sender.term >= term && sender.voted_for == Some(server);
-        let deed = match &*message.content {
-            Content::RequestVoteReply(reply) if !reply.granted => Deed::RefusesVote,
-            Content::RequestVoteReply(_) if !has_voted_for(to.server) => Deed::GrantsVote,
-            Content::RequestVote(_) if term > sender.term => Deed::Stands,
-            Content::AppendEntriesReply(reply) if reply.success => Deed::FollowsLeader,
-            _ => return None,
-        };
-        return Some((deed, from.server));
-    }
-    let asked = message.answers.as_ref().and_then(|it| it.request.term());
-    let deed = match asked {
-        _ if message.step != labrpc::Step::Delivered => return None,
-        _ if term > receiver.term => Deed::HearsNewerTerm,
-        Some(asked) if asked < receiver.term => Deed::HearsLateReply,
-        None if term < receiver.term => Deed::HearsOlderTerm,
-        _ => return None,
-    };
-    Some((deed, to.server))
 }
 
 struct Search<'a> {
@@ -192,17 +102,19 @@ impl<'a> Search<'a> {
         }
     }
 
-    fn missing(&self, occasion: &Occasion, variable: Variable) -> Option<Departure<'a>> {
+    /// Whether the record can show that a reaction has run none of these lines.
+    fn is_known(&self, reaction: &Reaction<'_>, writers: &[Line]) -> bool {
+        let is_rare = |&line: &Line| self.scene.execution.is_rare(line, reaction.last().label);
+        reaction.first().is_complete || writers.iter().all(is_rare)
+    }
+
+    fn missing(&self, occasion: &Occasion, variable: Variable, writers: &[Line]) -> Option<Departure<'a>> {
         let (Scene { sources, .. }, reaction) = (self.scene, self.reaction(occasion)?);
         let from = if variable == Variable::Timer { occasion.begun } else { occasion.since };
         let ended = self.scene.next_message_of(occasion.server, occasion.ended).max(reaction.last().label);
         let reactions = self.during(occasion.server, from, ended);
         let field = self.variables.fields(variable).pop_last()?;
-        self.variables
-            .writers(variable)
-            .iter()
-            .all(|&it| self.scene.is_never_run(it, &reactions))
-            .then_some(())?;
+        writers.iter().all(|&it| self.scene.is_never_run(it, &reactions, [from, ended])).then_some(())?;
         let tests = |line| occasion.deed.tested().is_some_and(|it| self.variables.is_tested_near(it, line));
         // Among the functions that test, the outermost has run first. Its most unusual line does the deed.
         let function = reaction.lines().find(|&it| tests(it)).map(|it| sources.function_of(it));
@@ -257,7 +169,9 @@ impl<'a> Search<'a> {
         reactions.map(|(it, _)| it).find_map(|reaction| {
             let line = reaction.lines().find(|&it| self.variables.clears_vote(it))?;
             let field = self.variables.written(Variable::Vote, line)?;
-            let stays = !terms.is_empty() && terms.iter().all(|&it| self.scene.is_never_run(it, &[reaction]));
+            let events = [reaction.first().label, reaction.last().label];
+            let stays =
+                !terms.is_empty() && terms.iter().all(|&it| self.scene.is_never_run(it, &[reaction], events));
             let did = format!("cleared `{field}` although the term stayed the same");
             stays.then_some(Departure { line, reaction, did, stray: None })
         })
@@ -338,5 +252,76 @@ impl<'a> Search<'a> {
             })?;
             Some(Departure { line, reaction, did: "answered without the log".to_owned(), stray: None })
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use labsim::coverage::{Coverage, RARE, Stretch};
+
+    use super::super::execution::Execution;
+    use super::super::leads::Leads;
+    use super::super::sources::Sources;
+    use super::*;
+    use crate::events::script::Script;
+    use crate::run::Failure;
+
+    const SOURCE: &str = "fn on_vote(s: &mut State) {
+    if s.voted_for.is_none() {
+        s.voted_for = Some(1);
+        s.election_due = later();
+    }
+}";
+
+    /// The departures of a handler that ran these lines and gave this answer. Only the `compiled` lines have machine
+    /// code. `earlier` lines ran often before, which leaves the record incomplete.
+    fn found(
+        rule: &'static Rule,
+        answer: &str,
+        ran: &[u32],
+        compiled: &[u32],
+        earlier: &[u32],
+    ) -> Vec<String> {
+        let mut script = Script::default();
+        ["servers 3", &format!("0>1 vote 1 last 0/0 {answer}")].iter().for_each(|line| script.line(line));
+        let (events, mut sources) = (&script.recorder, Sources::at(Default::default()));
+        let file = sources.add("raft/src/a.rs".into(), SOURCE);
+        let lines = |numbers: &[u32]| Vec::from_iter(numbers.iter().map(|&number| Line { file, number }));
+        let arrival = events.kept().find(|it| it.seen().arrival.is_some()).unwrap();
+        let (label, at, node) = (arrival.number + 1, arrival.at, Some("server 1".to_owned()));
+        let mut stretches = vec![Stretch { lines: lines(earlier), ..Stretch::default() }; RARE as usize];
+        stretches.push(Stretch {
+            label,
+            at,
+            node,
+            is_complete: earlier.is_empty(),
+            lines: lines(ran),
+            thread: 0,
+        });
+        let coverage = Coverage { lines: lines(compiled).into_iter().collect(), stretches };
+        let failure = Failure::new(rule.broken("server 1 is wrong".into()).servers([1]), Duration::ZERO);
+        let leads = Leads::of(&failure, events);
+        let scene = Scene::new(&failure, events, &sources, &leads, Execution::of(&coverage, events));
+        departures(&scene, false).iter().map(|it| format!("{}: {}", it.line.number, it.did)).collect()
+    }
+
+    #[test]
+    fn a_missing_write_is_named_only_if_the_record_proves_it() {
+        let granted =
+            |ran: &[u32], compiled: &[u32], earlier: &[u32]| found(&ONE_VOTE, "yes", ran, compiled, earlier);
+        assert_eq!(granted(&[2, 4], &[2, 3, 4], &[]), ["4: granted a vote and left `voted_for` unchanged"]);
+        assert!(granted(&[2, 3, 4], &[2, 3, 4], &[]).is_empty());
+        assert!(granted(&[2, 4], &[2, 4], &[]).is_empty(), "the line has no machine code of its own");
+        assert!(granted(&[2, 4], &[2, 3, 4], &[3]).is_empty(), "the line was no longer recorded");
+    }
+
+    #[test]
+    fn a_forbidden_write_is_named_only_for_its_rule() {
+        let refused = |rule, ran: &[u32]| found(rule, "no", ran, &[2, 3, 4], &[]);
+        assert_eq!(refused(&ELECTION_TIMEOUT, &[2, 4]), ["4: refused a vote and wrote `election_due`"]);
+        assert!(refused(&ELECTION_TIMEOUT, &[2]).is_empty());
+        assert!(refused(&COMMIT, &[2, 4]).is_empty());
     }
 }

@@ -72,9 +72,14 @@ impl<'a> Execution<'a> {
 
     /// Whether the record proves that a line did not run in a reaction.
     pub(super) fn has_skipped(&self, reaction: &Reaction<'_>, line: Line) -> bool {
-        let is_recorded = reaction.stretches.iter().all(|it| it.is_complete)
-            || self.frequent_from.get(&line).is_none_or(|from| reaction.last().label < *from);
+        let is_recorded =
+            reaction.stretches.iter().all(|it| it.is_complete) || self.is_rare(line, reaction.last().label);
         is_recorded && self.compiled.contains(&line) && !reaction.has_run(line)
+    }
+
+    /// Whether a line is recorded wherever it ran up to this event.
+    pub(super) fn is_rare(&self, line: Line, until: Number) -> bool {
+        self.frequent_from.get(&line).is_none_or(|from| until < *from)
     }
 
     /// The reactions of a machine that have code directly before one of these events.

@@ -6,12 +6,13 @@
 //! | source | module |
 //! |---|---|
 //! | a panic, or a thread that hangs; these need no second run | this one |
-//! | a write that departs from figure 2, or is missing | `departures`, `variables` |
+//! | a write that departs from figure 2, or is missing | `departures`, `deeds`, `variables` |
 //! | the functions that best fit the failure's moments and words | `ranking`, `vocabulary` |
 //!
 //! `sources` and `statement` read the code, `leads` reads the events, `execution` reads the record, and `scene` joins them.
 
 mod call;
+mod deeds;
 mod departures;
 mod execution;
 mod leads;
@@ -88,7 +89,7 @@ pub(super) struct Place {
     /// What the function did, as the end of a sentence.
     pub(super) did: String,
     pub(super) call: Option<Call>,
-    first_line: Line,
+    line: Line,
 }
 
 impl Places {
@@ -151,8 +152,13 @@ impl Places {
         coverage: &Coverage,
     ) {
         let scene = &Scene::new(failure, events, sources, leads, Execution::of(coverage, events));
-        for departure in departures::departures(scene) {
-            let call = Call::of(scene, departure.reaction, departure.line);
+        for place in &mut self.all {
+            let reaction = scene.reactions().rfind(|(it, _)| it.has_run(place.line));
+            place.call = reaction.map(|(it, _)| Call::of(scene, it, place.line, true));
+        }
+        let stalls = run.shared.lives.try_lock().is_none_or(|lives| lives.all.iter().any(|it| it.stalls()));
+        for departure in departures::departures(scene, stalls) {
+            let call = Call::of(scene, departure.reaction, departure.line, false);
             self.add(sources, departure.line, departure.did, Some(call));
             (self.is_clear, self.stray) = (true, self.stray.or(departure.stray));
         }
@@ -162,7 +168,7 @@ impl Places {
         for ranked in ranking::ranking(scene, &topics).into_iter().take(PLACES) {
             let Some(reaction) = call::deciding(scene, ranked.function, ranked.line) else { continue };
             let did = call::did(scene, reaction, ranked.line, &topics.failure);
-            self.add(sources, ranked.line, did, Some(Call::of(scene, reaction, ranked.line)));
+            self.add(sources, ranked.line, did, Some(Call::of(scene, reaction, ranked.line, false)));
             self.is_clear |= ranked.share >= STANDS_OUT;
         }
         self.saves = saves(scene);
@@ -171,9 +177,14 @@ impl Places {
     /// Each function gets one place.
     fn add(&mut self, sources: &Sources, line: Line, did: String, call: Option<Call>) {
         let function = sources.function_of(line);
-        if self.all.len() < PLACES && self.all.iter().all(|it| it.first_line != function.first) {
-            let (at, first_line) = (sources.place(line), function.first);
-            self.all.push(Place { at, function: function.name.clone(), did, call, first_line });
+        if self.all.len() < PLACES && self.all.iter().all(|it| sources.function_of(it.line) != function) {
+            self.all.push(Place {
+                at: sources.place(line),
+                function: function.name.clone(),
+                did,
+                call,
+                line,
+            });
         }
     }
 
@@ -203,7 +214,7 @@ impl Places {
         let entry = |Place { at, function, .. }: &Place| {
             (
                 format!("{} {function}", at.split(':').next().unwrap_or_default()),
-                format!("{at} in `{function}`"),
+                format!("{}at {at} in `{function}`", if self.is_clear { "" } else { "perhaps " }),
             )
         };
         self.all.iter().map(entry).collect()

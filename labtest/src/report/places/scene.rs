@@ -119,14 +119,21 @@ impl<'a> Scene<'a> {
         self.failure.objection.rule.is_some_and(|rule| rules.contains(&rule))
     }
 
-    /// Whether a line ran in none of these reactions. A line without machine code may have run if its function has.
-    pub(super) fn is_never_run(&self, line: Line, reactions: &[&Reaction<'_>]) -> bool {
+    /// Whether a line ran in none of these reactions, which are all that were recorded of a machine between two `events`.
+    /// A line without machine code may have run if its function has.
+    pub(super) fn is_never_run(&self, line: Line, reactions: &[&Reaction<'_>], events: [Number; 2]) -> bool {
         let compiled = self.execution.compiled;
         let witnesses = match compiled.contains(&line) {
             true => vec![line],
             false => self.sources.function_of(line).body().filter(|it| compiled.contains(it)).collect(),
         };
-        let is_skipped = |&line: &Line| reactions.iter().all(|it| self.execution.has_skipped(it, line));
+        // Elsewhere, a reaction that has only frequent lines is missing.
+        let is_detailed =
+            self.leads.detailed().iter().any(|range| events.iter().all(|it| range.contains(it)));
+        let is_skipped = |&line: &Line| {
+            (is_detailed || self.execution.is_rare(line, events[1]))
+                && reactions.iter().all(|it| self.execution.has_skipped(it, line))
+        };
         !witnesses.is_empty() && witnesses.iter().all(is_skipped)
     }
 

@@ -2,26 +2,8 @@
 
 use super::sources::{SourceLine, words};
 
-/// The beginnings of the names of methods that change a value of the standard library.
-const CHANGING: [&str; 17] = [
-    "push",
-    "insert",
-    "remove",
-    "truncate",
-    "drain",
-    "clear",
-    "extend",
-    "append",
-    "retain",
-    "pop",
-    "take",
-    "store",
-    "split_off",
-    "entry",
-    "fill",
-    "replace",
-    "get_or_insert",
-];
+/// The methods that change a value of the standard library. Those with a `*` stand for all that begin so.
+const CHANGING: &str = "push* pop* insert* remove* truncate* drain* extend* retain* get_or_insert* append clear entry fill split_off store";
 
 impl SourceLine {
     /// Whether the line makes a choice.
@@ -42,7 +24,10 @@ impl SourceLine {
         };
         let assigned = code.match_indices('=').map(|(at, _)| at).find(is_assignment);
         let changed = self.calls().find(|(at, name)| {
-            code[..*at].ends_with('.') && CHANGING.iter().any(|begin| name.starts_with(begin))
+            let is_it =
+                |known: &str| known.strip_suffix('*').map_or(known == *name, |it| name.starts_with(it));
+            code[..*at].ends_with('.')
+                && (CHANGING.split(' ').any(is_it) || code[*at..].starts_with("take()"))
         });
         let end = assigned.or(changed.map(|(at, _)| at))?;
         let before = code[..end].trim_end_matches(|it| " .+-|&*".contains(it));
@@ -108,6 +93,8 @@ mod tests {
             ("Ok(it) => self.log.truncate(it.index),", Some("log")),
             ("let old = self.waiting.remove(&index);", Some("waiting")),
             ("let Some(x) = s.vote else { return };", None),
+            ("self.entries.iter().take(2)", None),
+            ("self.peers[i].append_entries(&args)", None),
             ("for i in s.low..=s.high {", None),
             ("if s.a == b || s.a <= c || s.a != d {", None),
             ("zähler = 1;", None),

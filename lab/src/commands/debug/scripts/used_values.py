@@ -16,7 +16,7 @@ from value_paths import parse, walk
 
 # A variable with its fields and items, without a method at the end.
 PATH = re.compile(r"(?<![\w.])[a-z_]\w*(?:\.\w+\b(?!\()|\[[\w.]+\])*")
-VALUES, VALUE_WIDTH, WIDTH = 14, 44, 96
+VALUES, VALUE_WIDTH, WIDTH = 14, 44, 76
 
 
 class Stop(TypedDict):
@@ -27,6 +27,7 @@ class Stop(TypedDict):
 
 class Wanted(TypedDict):
     file: str
+    function: str
     stop: Stop
     # The most important first.
     lines: list[int]
@@ -46,7 +47,8 @@ def describe(wanted: Wanted, traveller: Traveller) -> Iterator[str]:
     paths = dict.fromkeys(path for text in code for path in PATH.findall(text))
     texts = ((path, value_of(path, named, traveller)) for path in paths)
     shown = [f"{path} = {text}" for path, text in texts if text and len(text) <= VALUE_WIDTH][:VALUES]
-    yield f"\nthe values just before line {place.number}:{'' if shown else ' none can be shown in a line'}"
+    yield f"\nthe values in `{wanted['function']}`, just before line {place.number}:"
+    shown = shown or ["none fits in a line"]
     row = ""
     for item in shown:
         if row and len(row) + len(item) > WIDTH:
