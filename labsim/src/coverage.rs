@@ -25,7 +25,7 @@ pub fn checkpoint(label: u64) {
     platform::coverage::checkpoint(label);
 }
 
-/// The record, once the run is over. Returns an error if there is none, or if the run has executed more than two million
+/// The record, once the run is over. Returns an error if nothing was recorded, or if the run has executed more than two million
 /// recorded lines.
 pub fn result() -> Result<Coverage, &'static str> {
     platform::coverage::result()

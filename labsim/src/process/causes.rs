@@ -16,7 +16,7 @@ const LISTED: usize = 5;
 /// The maximum length of a headline that is not part of a report, in characters.
 const HEADLINE_MAX: usize = 160;
 
-/// What a harness has found out about a failed run: see [`Test::finding`](crate::Test::finding).
+/// The facts that a harness has found about a failed run: see [`Test::finding`](crate::Test::finding).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Finding {
     /// Failures with the same symptom are reported once.
@@ -40,7 +40,7 @@ pub struct Finding {
 #[derive(Debug)]
 pub(super) struct Causes {
     all: Vec<Cause>,
-    /// The lines of the whole reports so far.
+    /// The number of lines in the reports that were shown.
     lines: usize,
 }
 

@@ -9,7 +9,7 @@ use std::time::Duration;
 pub const RARE: u32 = 24;
 
 /// Chooses the lines to record. It gets the path of a source file, relative to the directory in which the compiler
-/// ran if it lies there. It returns a number for the file and the wanted lines, counted from 1, or `None`.
+/// ran, or absolute for a file elsewhere. It returns a number for the file and the wanted lines, counted from 1, or `None`.
 pub type Wanted<'a> = &'a mut dyn FnMut(&Path) -> Option<(usize, BTreeSet<u32>)>;
 
 /// A line of a source file.
@@ -21,7 +21,7 @@ pub struct Line {
     pub number: u32,
 }
 
-/// What a thread did without a switch or a [checkpoint](crate::coverage::checkpoint) in between.
+/// The code that a thread ran without a switch or a [checkpoint](crate::coverage::checkpoint) in between.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Stretch {
     /// The label of the last checkpoint, or 0.

@@ -77,7 +77,7 @@ impl<M: Recordable> Clerks<M> {
         self.calls.switches()
     }
 
-    /// What became of the last calls of the clerk that has waited longest, as the end of a sentence. Empty if
+    /// The outcome of the last calls of the clerk that has waited longest, as the end of a sentence. Empty if
     /// they show nothing.
     pub fn why_unanswered(&self) -> String {
         let longest = observe(|| self.waiting().first().map(|(clerk, ..)| *clerk));

@@ -94,7 +94,7 @@ impl<C: Ord + Send + 'static> RecentCalls<C> {
         })
     }
 
-    /// What became of the last calls of a caller that has waited for long. `None` if they show nothing.
+    /// The outcome of the last calls of a caller that has waited for long. `None` if they show nothing.
     pub fn why_unanswered(&self, caller: C, name: Endpoint) -> Option<String> {
         observe(|| {
             let seen = self.seen.lock();

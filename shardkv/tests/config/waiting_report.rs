@@ -68,7 +68,7 @@ impl WaitingReport {
         self.calls.forget(Caller::Clerk(clerk));
     }
 
-    /// What became of the last calls of a clerk.
+    /// The outcome of the last calls of a clerk.
     pub(super) fn last_calls(&self, clerk: usize) -> Option<String> {
         self.calls.why_unanswered(Caller::Clerk(clerk), Endpoint::Clerk(clerk))
     }

@@ -22,7 +22,7 @@ use crate::terminal::text::folded;
 use crate::tracking::saved_results::run_to_repeat;
 use listing::Listing;
 
-/// Shows the lines of your code that led to a failure, and their values
+/// Shows the lines of your code that led to a failure
 ///
 /// Repeats the run, and shows the call that the report names: which lines ran, and where it differs from other
 /// calls of the same function. With gdb, it also shows the values that these lines use. See docs/debugging.md.

@@ -102,7 +102,7 @@ fn occasion(reaction: &Reaction<'_>) -> String {
     format!("{} at {at}{trigger}", if machine.is_empty() { "the test" } else { machine })
 }
 
-/// What the function of `line` did in a reaction, as the end of a sentence. `topic` has the words of the failure.
+/// Describes what the function of `line` did in a reaction, as the end of a sentence. `topic` has the words of the failure.
 pub(super) fn did(scene: &Scene<'_>, reaction: &Reaction<'_>, line: Line, topic: &Terms) -> String {
     let (sources, function) = (scene.sources, scene.sources.function_of(line));
     let mut ran = Vec::from_iter(function.body().filter(|&it| reaction.has_run(it)));
@@ -136,7 +136,7 @@ pub(super) fn did(scene: &Scene<'_>, reaction: &Reaction<'_>, line: Line, topic:
     }
 }
 
-/// What a machine does in an event, if anything.
+/// A machine's action in an event, if it has one.
 fn outcome(event: &Event, machine: &str) -> Option<String> {
     let (actor, did) = match &event.what {
         EventKind::Message(message) if message.step == Step::Sent => {

@@ -1,4 +1,4 @@
-//! What servers did, as their messages show it, in the terms of figure 2.
+//! The actions of servers, as their messages show it, in the terms of figure 2.
 
 use std::collections::{BTreeMap, BTreeSet};
 

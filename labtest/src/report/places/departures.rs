@@ -18,7 +18,7 @@ use crate::rule::Rule;
 pub(super) struct Departure<'a> {
     pub(super) line: Line,
     pub(super) reaction: &'a Reaction<'a>,
-    /// What the function did, as the end of a sentence.
+    /// The function's action, as the end of a sentence.
     pub(super) did: String,
     /// The arrival of a repeated request that the report should star.
     pub(super) stray: Option<Number>,

@@ -23,7 +23,7 @@ pub(super) struct Execution<'a> {
     frequent_from: BTreeMap<Line, Number>,
 }
 
-/// What a machine does at one moment, in any number of threads, until it waits or gets the next message.
+/// The code that a machine runs at one moment, in any number of threads, until it waits or gets the next message.
 pub(super) struct Reaction<'a> {
     /// The name of the server or clerk. `None` in a copy of the run, in which the harness tries a restart.
     pub(super) machine: Option<&'a str>,

@@ -86,7 +86,7 @@ pub(super) struct Place {
     /// File, line and column.
     pub(super) at: String,
     pub(super) function: String,
-    /// What the function did, as the end of a sentence.
+    /// The function's action, as the end of a sentence.
     pub(super) did: String,
     pub(super) call: Option<Call>,
     line: Line,

@@ -1,4 +1,4 @@
-//! What a line of code does, as far as its words show.
+//! The effect of a line of code, as far as its words show it.
 
 use super::sources::{SourceLine, words};
 
