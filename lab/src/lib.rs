@@ -70,8 +70,8 @@ use engine::workspace::tree_around;
     bin_name = "cargo lab",
     version = version::OF_PROGRAM,
     // Fewer empty lines than usual, so that the help fits 24 lines.
-    help_template = "{about}\n{usage-heading} {usage}\n\n{all-args}\n\
-                     Begin with `cargo lab new my-raft`, and in that directory `cargo lab watch`."
+    help_template = "{about}\n{usage-heading} {usage}\n{all-args}{after-help}",
+    after_help = "Begin with `cargo lab new my-raft`, and in that directory `cargo lab watch`."
 )]
 struct Cli {
     #[command(subcommand)]

@@ -318,7 +318,7 @@ fn fate(applied: &Applied, index: u64, command: &[u8]) -> String {
 
 /// The objection if any server has applied `index` although no server can have done so yet.
 fn too_early(applied: &Applied, index: u64) -> Option<String> {
-    const NO_OP: &str = "the log must contain only the commands given to `start`";
+    const NO_OP: &str = "the log must contain only the commands given to `start`, without a leader's no-op";
     let command = applied.command(index)?;
     let why = match applied.given_at(index) {
         Some(given) => format!(

@@ -27,7 +27,11 @@ pub(crate) fn read(wanted: Wanted<'_>) -> Result<Addresses, &'static str> {
     search.program(&file).map_err(|_| "the debug information of the test program cannot be read")?;
     let in_memory = search.found.into_iter().map(|(at, lines)| (base.wrapping_add(at as usize), lines));
     let found: Addresses = in_memory.filter(|(at, _)| code.as_ptr_range().contains(&(*at as _))).collect();
-    if found.is_empty() { Err("the test program has no line tables for these sources") } else { Ok(found) }
+    if found.is_empty() {
+        Err("the test program has no line tables for it, as when it is built with --release")
+    } else {
+        Ok(found)
+    }
 }
 
 /// The contents of a section of a 64-bit ELF file.

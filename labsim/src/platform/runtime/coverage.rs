@@ -154,9 +154,7 @@ impl Recorder {
 }
 
 pub(crate) fn result() -> Result<Coverage, &'static str> {
-    let recorder = RECORDER
-        .get()
-        .ok_or("no lines were recorded. That needs line tables, which a build with --release lacks")?;
+    let recorder = RECORDER.get().ok_or("no lines were recorded")?;
     let nodes = recorder.nodes.get().ok_or("the run was stopped inside the simulation")?;
     if recorder.hits.count.load(Relaxed) > HITS_MAX {
         return Err("the run has executed too many lines");

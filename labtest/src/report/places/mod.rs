@@ -23,6 +23,7 @@ mod statement;
 mod variables;
 mod vocabulary;
 
+use std::path::Path;
 use std::sync::Mutex;
 
 use labsim::ThreadDump;
@@ -47,8 +48,8 @@ const STANDS_OUT: f64 = 0.5;
 /// How many saves are shown.
 const SAVES: usize = 3;
 
-/// The sources for which lines are being recorded.
-static RECORDED: Mutex<Option<Sources>> = Mutex::new(None);
+/// The sources for which lines are being recorded, and whether that has begun.
+static RECORDED: Mutex<Option<(Sources, Result<(), &'static str>)>> = Mutex::new(None);
 
 /// Starts the record, if this process repeats a failed run.
 pub(crate) fn begin() {
@@ -56,13 +57,12 @@ pub(crate) fn begin() {
     let range =
         |text: &str| text.split_once("..").and_then(|(from, to)| Some(from.parse().ok()?..to.parse().ok()?));
     let (mut sources, detailed) = (Sources::of_tree(), detailed.split(' ').filter_map(range).collect());
-    // If it fails, the result says why.
-    let _ = coverage::begin(
+    let begun = coverage::begin(
         &mut |path| sources.open(path).map(|file| (file, sources.statements(file))),
         detailed,
     );
     if let Ok(mut recorded) = RECORDED.lock() {
-        *recorded = Some(sources);
+        *recorded = Some((sources, begun));
     }
 }
 
@@ -98,8 +98,8 @@ impl Places {
         let mut places = Places::default();
         let Err(ended) = &report.result else { return places };
         let recorded = RECORDED.lock().ok().and_then(|mut it| it.take());
-        let is_repeated = recorded.is_some();
-        let mut sources = recorded.unwrap_or_else(Sources::of_tree);
+        let (sources, begun) = recorded.unzip();
+        let mut sources = sources.unwrap_or_else(Sources::of_tree);
         let progress = run.shared.progress.try_lock();
         let failure = progress.as_ref().and_then(|it| it.failure.as_ref());
         let panic = failure
@@ -131,9 +131,10 @@ impl Places {
             return places;
         }
         let leads = Leads::of(failure, &events);
-        match is_repeated.then(coverage::result) {
+        match begun.map(|begun| begun.and_then(|()| coverage::result())) {
             Some(Ok(coverage)) => places.add_from_record(run, failure, &events, &sources, &leads, &coverage),
-            Some(Err(lack)) => places.lack = Some(lack),
+            // A suite that belongs to no lab has no code of a student.
+            Some(Err(lack)) => places.lack = Some(lack).filter(|_| Path::new("lab.toml").exists()),
             None => {
                 let ranges = Vec::from_iter(leads.detailed().iter().map(|it| format!("{it:?}")));
                 places.repeat_with = Some(ranges.join(" "));
