@@ -45,7 +45,7 @@ fn finding(run: &Run, objection: &Objection, places: Places, is_simulated: bool)
     let of_finding = places.of_finding();
     // A rule is broken in many checks, but each panic has its own place.
     let symptom = match (objection.rule, &objection.place) {
-        (Some(rule), _) => format!("{} {:?}", rule.id, notes(run).diagnosis),
+        (Some(rule), _) => rule.id.to_owned(),
         (None, Some(place)) => place.clone(),
         (None, None) => objection.headline().replace(|it: char| it.is_ascii_digit(), ""),
     };
