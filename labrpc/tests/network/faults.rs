@@ -48,7 +48,15 @@ fn a_lost_message_is_noticed_at_once_or_by_timeout() {
 
 #[test]
 fn one_of_ten_messages_is_lost_each_way() {
-    let world = world(1, Faults { request_delay_max: Duration::ZERO, ..Faults::unreliable() });
+    // No call may time out, because the test counts every failed call as a loss.
+    let world = World::with(NetworkOptions {
+        seed: 1,
+        call_timeout: Duration::from_secs(3600),
+        ..Default::default()
+    });
+    let faults =
+        Faults { request_delay_max: Duration::ZERO, loss_notice: Notice::AtOnce, ..Faults::unreliable() };
+    world.network.set_faults(faults);
     let recorder = Recorder::on(&world.network);
     let replies: Vec<_> = (0..2000).map(|i| world.calls.next(&Number(i))).collect();
     let ok = replies.into_iter().map(|reply| reply.wait()).filter(Result::is_ok).count();
