@@ -1,7 +1,7 @@
 //! Records the lines that the threads of a run reach: see [`crate::coverage`].
 //!
 //! Invariant: until [`stop`], only the holder of the baton changes the recorder. It may be stopped for good at any
-//! instruction, so there are no locks.
+//! instruction, and would then keep a lock for ever. So the recorder uses atomics.
 
 use std::ops::Range;
 use std::sync::OnceLock;

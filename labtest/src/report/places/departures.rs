@@ -273,6 +273,12 @@ mod tests {
         s.voted_for = Some(1);
         s.election_due = later();
     }
+}
+fn follow(s: &mut State, term: u64) {
+    if term > s.current_term {
+        s.current_term = term;
+    }
+    s.voted_for = None;
 }";
 
     /// The departures of a handler that ran these lines and gave this answer. Only the `compiled` lines have machine
@@ -301,7 +307,8 @@ mod tests {
             thread: 0,
         });
         let coverage = Coverage { lines: lines(compiled).into_iter().collect(), stretches };
-        let failure = Failure::new(rule.broken("server 1 is wrong".into()).servers([1]), Duration::ZERO);
+        let mut failure = Failure::new(rule.broken("server 1 is wrong".into()).servers([1]), Duration::ZERO);
+        failure.objection.evidence.push(0);
         let leads = Leads::of(&failure, events);
         let scene = Scene::new(&failure, events, &sources, &leads, Execution::of(&coverage, events));
         departures(&scene, false).iter().map(|it| format!("{}: {}", it.line.number, it.did)).collect()
@@ -315,6 +322,20 @@ mod tests {
         assert!(granted(&[2, 3, 4], &[2, 3, 4], &[]).is_empty());
         assert!(granted(&[2, 4], &[2, 4], &[]).is_empty(), "the line has no machine code of its own");
         assert!(granted(&[2, 4], &[2, 3, 4], &[3]).is_empty(), "the line was no longer recorded");
+    }
+
+    #[test]
+    fn a_vote_may_be_cleared_only_with_a_new_term() {
+        let refused = |ran: &[u32]| found(&ONE_VOTE, "no", ran, &[2, 3, 4, 8, 9, 11], &[]);
+        assert_eq!(refused(&[8, 11]), ["11: cleared `voted_for` although the term stayed the same"]);
+        assert!(refused(&[8, 9, 11]).is_empty());
+    }
+
+    #[test]
+    fn only_a_write_of_persistent_state_needs_a_save() {
+        let refused = |ran: &[u32]| found(&PERSIST_BEFORE_ANSWER, "no", ran, &[2, 3, 4, 8, 9, 11], &[]);
+        assert_eq!(refused(&[8, 9]), ["9: changed the term and the server never saved"]);
+        assert!(refused(&[2, 4]).is_empty());
     }
 
     #[test]
