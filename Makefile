@@ -84,13 +84,22 @@ check_releases: ## runs the tests with random mixes of faults on the solutions o
 	$(RUN) labgrade -- mutants --correct --seeds 300 --kv-seeds 300 --test mixed_faults:: --test random:: \
 	    release- $(addprefix --release ,$(RELEASES))
 
-page: ## builds the timeline page from labtest/page/src; nothing else needs Node.js
+page: ## builds the timeline page and that of `cargo lab play` from labtest/page/src; nothing else needs Node.js
 	cd labtest/page && npm ci --silent --prefer-offline && npm run --silent check && node build.mjs
 
-check_page: ## checks that the timeline page is built from its sources, and runs its tests; in a browser too, if there is a CHROMIUM
+# The tests and scripts of the pages start `cargo lab play` by this path.
+check_page screenshots bench_play: export CARGO_LAB = $(abspath $(or $(CARGO_TARGET_DIR),target))/tools/cargo-lab
+
+cargo_lab:
+	$(CARGO) build --quiet --profile tools --package raft-labs --bin cargo-lab
+
+check_page: cargo_lab ## checks that the pages are built from their sources, and runs their tests; in a browser too, if there is a CHROMIUM
 	@command -v "$(CHROMIUM)" >/dev/null || { echo 'SKIPPED: the tests in a browser need $(CHROMIUM)' >&2; [ -z "$(NO_SKIP)" ]; }
 	cd labtest/page && npm ci --silent --prefer-offline && npm run --silent check && node build.mjs --check && \
 	    CHROMIUM="$$(command -v "$(CHROMIUM)")" npm run --silent test
+
+check_play: ## checks scenarios that were played, on other solutions, on a wrong one, on the starter files and on one that spins
+	staff/played/check
 
 check_browser: ## CHROMIUM=program: opens the page of a large history in a browser
 	CHROMIUM="$(CHROMIUM)" $(CARGO) test -p linearizability -p labtest --test browser
@@ -131,7 +140,7 @@ book: mdbook ## both editions of the guides for a browser, in target/book and ta
 site: mdbook ## the guides as a website, in target/site, with failures to step through; needs mdbook
 	$(RUN) labdocs --bin site
 
-screenshots: ## CHROMIUM=program: takes the pictures for the documentation
+screenshots: cargo_lab ## CHROMIUM=program: takes the pictures for the documentation
 	cd labtest/page && npm ci --silent --prefer-offline && node build.mjs --tests && node build/pictures.mjs ../../docs/images
 
 measure_page: ## CHROMIUM=program PAGES="/a.html /b.html": measures how long pages take to open and to move
@@ -188,7 +197,7 @@ check: lint test check_handout ## lints and tests; changes no file. NO_SKIP=1: f
 	$(call with,"$(CHROMIUM)",check_browser)
 	$(call with,gdb,check_debugger)
 
-SLOW_CHECKS := audit test_fresh check_packages check_term check_update check_steps check_store fuzz_store check_class \
+SLOW_CHECKS := audit test_fresh check_packages check_term check_update check_steps check_play check_store fuzz_store check_class \
     check_replay check_layout check_targets test_real test_elsewhere check_patches check_docs check_aarch64 check_releases \
     check_all_mutants
 
@@ -293,6 +302,10 @@ bench_grading: ## COMMIT=..: CPU time to grade one submission of labs 2 and 3, c
 
 bench_gradescope: ## POLICY=course CPUS=0.5: grades the solution with Gradescope's limits; needs Docker, or LAB_CONTAINER=podman
 	staff/labgrade/benches/gradescope $(if $(POLICY),"$(POLICY)")
+
+bench_play: cargo_lab ## CHROMIUM=program: time for a move and an undo in `cargo lab play`, in a run of 2,000 events
+	cd labtest/page && npm ci --silent --prefer-offline && node build.mjs --tests && \
+	    CHROMIUM="$$(command -v "$(CHROMIUM)")" node build/measure_play.mjs
 
 bench_recording: ## CPU time that recording adds to a run, as JSON lines
 	labtest/benches/recording $(N)

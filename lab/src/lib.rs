@@ -11,6 +11,7 @@
 //! | `watch` | runs the tests of the current step whenever a file is saved | 0, 2 |
 //! | `status` | shows the finished steps and the next one | 0, 2 |
 //! | `simplify` | finds the simplest run with the same failure | 0, 1, 2, 3, 130 |
+//! | `play` | lets the student drive a cluster move by move, or runs a scenario | 0, 1, 2, 3, 130 |
 //! | `serve` | runs the key/value service on real sockets and disks, with a program of the tree | its own |
 //! | `mapreduce` | runs the MapReduce of lab MR1 on real files, likewise | its own |
 //! | `doctor` | checks what this machine lacks for the labs | 0, 1, 2 |
@@ -89,6 +90,7 @@ pub enum Command {
     Explain(commands::explain::Args),
     Debug(commands::debug::Args),
     Simplify(commands::simplify::Args),
+    Play(commands::play::Args),
     Status(commands::status::Args),
     Serve(serve::Args),
     Mapreduce(mapreduce::Args),
@@ -111,6 +113,7 @@ impl Command {
             Command::Explain(args) => commands::explain::run(args),
             Command::Debug(args) => commands::debug::run(args),
             Command::Simplify(args) => commands::simplify::run(args),
+            Command::Play(args) => commands::play::run(args),
             Command::Status(args) => commands::status::run(args),
             Command::Serve(args) => serve::run(args),
             Command::Mapreduce(args) => mapreduce::run(args),

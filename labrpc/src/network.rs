@@ -175,6 +175,30 @@ impl Network {
         self.core.release(id)
     }
 
+    /// Drops a [held](Fate::Hold) message. Its caller learns of the loss. Returns false if no message with this id
+    /// is held.
+    pub fn discard(&self, id: MessageId) -> bool {
+        self.core.discard(id)
+    }
+
+    /// Makes a copy of a [held](Fate::Hold) message, which is held too, and returns its id. Returns `None` if no
+    /// message with this id is held.
+    pub fn duplicate(&self, id: MessageId) -> Option<MessageId> {
+        self.core.duplicate(id)
+    }
+
+    /// Calls `look` with each [held](Fate::Hold) message, oldest first. It is for an observer that was added late.
+    pub fn for_each_held(&self, mut look: impl FnMut(&Envelope<'_>)) {
+        let held = self.core.state.lock().held.clone();
+        held.into_iter().flatten().for_each(|(_, (packet, _))| look(&packet.envelope()));
+    }
+
+    /// Stops the timeouts of the present clients of `caller`, or lets them continue with the time that they had left.
+    /// It is for a caller whose clock stands still.
+    pub fn set_timeouts_stopped(&self, caller: &str, yes: bool) {
+        self.core.set_timeouts_stopped(caller, yes);
+    }
+
     /// The counts of calls to this server since it was last added.
     pub fn counts(&self, server: &str) -> Counts {
         let mut state = self.core.state.lock();

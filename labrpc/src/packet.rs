@@ -34,6 +34,7 @@ pub(crate) struct Call {
 }
 
 /// One copy of one message on its way.
+#[derive(Clone)]
 pub(crate) struct Packet {
     pub(crate) id: MessageId,
     pub(crate) call: Arc<Call>,

@@ -38,6 +38,10 @@ impl PendingCalls {
         self.calls.iter().filter_map(|(_, pending)| pending.as_ref())
     }
 
+    pub(crate) fn iter_mut(&mut self) -> impl Iterator<Item = &mut Pending> {
+        self.calls.iter_mut().filter_map(|(_, pending)| pending.as_mut())
+    }
+
     /// Adds a call whose number is higher than all before.
     pub(crate) fn push(&mut self, call: CallId, pending: Pending) {
         self.calls.push_back((call, Some(pending)));

@@ -34,7 +34,7 @@ pub struct RuleId(pub u64);
 /// 2. If none does, or the fate is [`Fate::Default`], the network draws random faults: those of the network or the
 ///    link, together with all that [were added](MessageRules::add_faults).
 ///
-/// An owner can remove only its own rules. [Observers](crate::Observer::observe_rule) see each rule begin and end.
+/// An owner removes only its own rules, unless it takes over. [Observers](crate::Observer::observe_rule) see each rule begin and end.
 #[derive(Clone)]
 pub struct MessageRules {
     pub(crate) core: Weak<Core>,
@@ -126,6 +126,15 @@ impl MessageRules {
         self.change(|id| ids.contains(&id), None);
     }
 
+    /// Removes the rules of all other owners. It is for an owner that takes the network over.
+    pub fn remove_others(&self) {
+        let Some(core) = self.core.upgrade() else { return };
+        let rules = core.state.lock().rules.clone();
+        for rule in rules.0.iter().filter(|rule| rule.owner != self.owner) {
+            MessageRules { owner: rule.owner, ..self.clone() }.remove(&[rule.id]);
+        }
+    }
+
     /// Removes all rules of the owner. Held messages stay held.
     pub fn clear(&self) {
         self.change(|_| true, None);
@@ -137,6 +146,11 @@ impl MessageRules {
         let state = core.state.lock();
         let held = state.held.iter().flat_map(|held| held.iter());
         held.filter(|(_, (_, owner))| *owner == self.owner).map(|(id, _)| *id).collect()
+    }
+
+    /// Holds the messages that are on their way now, as if a rule of the owner had held them.
+    pub fn hold_in_transit(&self) {
+        self.core.upgrade().inspect(|core| core.hold_in_transit(self.owner));
     }
 
     /// [Releases](crate::Network::release) the [held](Self::held) messages, and returns their number.

@@ -74,6 +74,8 @@ pub(crate) struct Link {
     /// The time at which the timer next looks for overdue calls.
     // invariant: not later than any pending call's deadline or patience, unless its handler runs
     watch: Option<Instant>,
+    /// The time since which its calls cannot time out.
+    stopped_since: Option<Instant>,
     /// The arrival of the last message without a delay, in each direction.
     last_request: Option<Instant>,
     last_reply: Option<Instant>,
@@ -216,6 +218,23 @@ impl State {
         woken
     }
 
+    /// Stops the timeouts of a caller, or lets them continue. Returns the links that the timer must look at now.
+    pub(crate) fn set_timeouts_stopped(&mut self, caller: &str, yes: bool, now: Instant) -> Vec<Arc<Route>> {
+        let mut due = Vec::new();
+        for link in self.links.iter_mut().filter(|link| link.route.from == caller) {
+            if yes {
+                link.stopped_since.get_or_insert(now);
+            } else if let Some(since) = link.stopped_since.take() {
+                for pending in link.pending.iter_mut() {
+                    pending.deadline += now - since;
+                    pending.patience.iter_mut().for_each(|patience| *patience += now - since);
+                }
+                due.extend((!link.pending.is_empty() && link.watch_by(now)).then(|| Arc::clone(&link.route)));
+            }
+        }
+        due
+    }
+
     /// Ends all calls of a client, including future ones.
     pub(crate) fn close(&mut self, route: &Route) -> Woken {
         let mut woken = Woken::default();
@@ -277,6 +296,7 @@ impl Link {
             calls: 0,
             pending: PendingCalls::default(),
             watch: None,
+            stopped_since: None,
             last_request: None,
             last_reply: None,
         }
@@ -323,6 +343,10 @@ impl Link {
         let mut woken = Woken::default();
         if self.watch.is_some_and(|at| now < at) {
             // This check was scheduled for a call that has ended; a later one is already scheduled.
+            return (woken, None);
+        }
+        if self.stopped_since.is_some() {
+            self.watch = None;
             return (woken, None);
         }
         let overdue = |pending: &Pending| {

@@ -68,6 +68,15 @@ impl<E: Send + 'static> Timer<E> {
         Ok(())
     }
 
+    /// Removes the events that `which` selects, and returns them in order.
+    pub(crate) fn take(&self, which: impl Fn(&E) -> bool) -> Vec<E> {
+        let mut state = self.state.lock();
+        let entries = std::mem::take(&mut state.queue).into_sorted_vec().into_iter().rev();
+        let (taken, kept): (Vec<_>, _) = entries.partition(|entry| which(&entry.event));
+        state.queue = kept.into();
+        taken.into_iter().map(|entry| *entry.event).collect()
+    }
+
     /// Ends the thread, waits for it, and returns the remaining events in order.
     pub(crate) fn end(&self) -> Vec<E> {
         let mut state = self.state.lock();

@@ -316,6 +316,33 @@ impl Core {
         }
     }
 
+    /// Holds the messages that are on their way.
+    pub(crate) fn hold_in_transit(&self, owner: Owner) {
+        for due in self.timer.take(|due| matches!(due, Due::Arrive(_))) {
+            if let Due::Arrive(packet) = due {
+                self.hold(packet, owner);
+            }
+        }
+    }
+
+    /// Drops a held message, and fails its call. Returns false if no message with this id is held.
+    pub(crate) fn discard(&self, id: crate::MessageId) -> bool {
+        let mut state = self.state.lock();
+        let Some((packet, _)) = state.held.as_mut().and_then(|held| held.remove(&id)) else { return false };
+        drop(state);
+        self.lose(&packet, Reason::Intercepted, Notice::AtOnce, Duration::ZERO);
+        true
+    }
+
+    /// Holds a copy of a held message, and returns its id.
+    pub(crate) fn duplicate(&self, id: crate::MessageId) -> Option<crate::MessageId> {
+        let (packet, owner) = self.state.lock().held.as_ref()?.get(&id)?.clone();
+        let copy = self.copy(&packet, packet.copy + 1);
+        let id = copy.id;
+        self.hold(copy, owner);
+        Some(id)
+    }
+
     /// Releases a held message. Returns false if no message with this id is held.
     pub(crate) fn release(self: &Arc<Self>, id: crate::MessageId) -> bool {
         let mut state = self.state.lock();
@@ -489,6 +516,12 @@ impl Core {
         if watch {
             self.schedule(due, Due::Overdue(Arc::clone(route)));
         }
+    }
+
+    pub(crate) fn set_timeouts_stopped(&self, caller: &str, yes: bool) {
+        let now = self.options.clock.now();
+        let routes = self.state.lock().set_timeouts_stopped(caller, yes, now);
+        routes.into_iter().for_each(|route| self.schedule(now, Due::Overdue(route)));
     }
 
     /// Handles an event of the timer.

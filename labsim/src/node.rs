@@ -103,6 +103,12 @@ impl Node {
         self.with(|id| platform::set_node_clock(id, wall_offset_ns, drift_ppm));
     }
 
+    /// Stops the node's clocks, or lets them continue from where they stood. Meanwhile its threads run when they are
+    /// woken, but no sleep and no timeout of theirs ends.
+    pub fn set_clock_stopped(&self, is_stopped: bool) {
+        self.with(|id| platform::set_node_clock_stopped(id, is_stopped));
+    }
+
     /// From now on, the node's threads, and those that [visit](Self::visit) it, stall occasionally: the
     /// thread loses up to `max` of time, even if no other thread can run, and whatever locks it holds. This
     /// happens at one in `one_in` of the following places: preemptions of the schedule, wakes and starts of

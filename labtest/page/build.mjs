@@ -1,7 +1,8 @@
-// Builds the page: puts one script and one style sheet into the template, whose policy permits only these two.
+// Builds the timeline page and the page of `cargo lab play`. Each gets one script and one style sheet in its template,
+// whose policy permits only these two.
 //
-//   node build.mjs            writes dist/page.html, which is checked in: Cargo needs no Node.js
-//   node build.mjs --check    only checks that dist/page.html is up to date
+//   node build.mjs            writes the pages to dist, which is checked in: Cargo needs no Node.js
+//   node build.mjs --check    only checks that they are up to date
 //   node build.mjs --tests    writes the tests to build/tests as plain JavaScript, and the scripts for pictures and measurements to build
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync, writeFileSync, mkdirSync } from "node:fs";
@@ -14,26 +15,28 @@ if (process.argv.includes("--tests")) {
   const forNode = { ...common, outExtension: { ".js": ".mjs" }, platform: "node", packages: "external" };
   const entryPoints = readdirSync(here + "tests").filter(name => name.endsWith(".test.ts")).map(name => `${here}tests/${name}`);
   await build({ ...forNode, entryPoints, outdir: here + "build/tests" });
-  await build({ ...forNode, entryPoints: ["pictures", "measure"].map(name => `${here}tests/${name}.ts`), outdir: here + "build" });
+  await build({ ...forNode, entryPoints: ["pictures", "measure", "measure_play"].map(name => `${here}tests/${name}.ts`), outdir: here + "build" });
 } else {
   const built = async (file, more) => {
     const out = await build({ ...common, ...more, entryPoints: [here + "src/" + file], write: false, minify: true, legalComments: "none" });
     return out.outputFiles[0].text.trim();
   };
-  const script = await built("main.ts", { format: "iife" });
-  const style = await built("page.css", {});
   const permit = text => `'sha256-${createHash("sha256").update(text).digest("base64")}'`;
-  // Functions, because "$&" in a replacement string would mean something.
-  const page = readFileSync(here + "src/page.html", "utf8")
-    .replace("{{permitted}}", () => `style-src ${permit(style)}; script-src ${permit(script)}`)
-    .replace("{{style}}", () => style)
-    .replace("{{script}}", () => script);
-  const file = here + "dist/page.html";
-  if (!process.argv.includes("--check")) {
-    mkdirSync(here + "dist", { recursive: true });
-    writeFileSync(file, page);
-  } else if (readFileSync(file, "utf8") !== page) {
-    console.error("labtest/page/dist/page.html is not what its sources build: run `make page`");
-    process.exit(1);
+  for (const [name, program] of [["page", "main.ts"], ["play", "play/main.ts"]]) {
+    const script = await built(program, { format: "iife" });
+    const style = await built(`${name}.css`, {});
+    // Functions, because "$&" in a replacement string would mean something.
+    const page = readFileSync(`${here}src/${name}.html`, "utf8")
+      .replace("{{permitted}}", () => `style-src ${permit(style)}; script-src ${permit(script)}`)
+      .replace("{{style}}", () => style)
+      .replace("{{script}}", () => script);
+    const file = `${here}dist/${name}.html`;
+    if (!process.argv.includes("--check")) {
+      mkdirSync(here + "dist", { recursive: true });
+      writeFileSync(file, page);
+    } else if (readFileSync(file, "utf8") !== page) {
+      console.error(`dist/${name}.html is not what its sources build: run \`make page\``);
+      process.exit(1);
+    }
   }
 }

@@ -80,6 +80,7 @@ mod runner;
 pub use labcluster::events;
 use labcluster::{cluster, name, oracles, rule, run, text};
 
+pub use cluster::table::table;
 pub use cluster::{
     Applied, Applier, Cluster, FreshCluster, Node, NodeContext, Question, ServiceSnapshot, Shadow,
 };

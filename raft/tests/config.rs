@@ -100,6 +100,15 @@ pub(crate) fn advice_test<F: Fn(&Config) + Send + Sync + 'static>(snapshots: boo
     run_with_seeds(TestName::of::<F>(), 1, (3, Net::Reliable, snapshots), Box::new(body));
 }
 
+/// Runs a student's own scenario. It may be meant for any lab, so nothing else is checked.
+pub(crate) fn own_test<F: Fn(&Config) + Send + 'static>(servers: usize, snapshots: bool, body: F) {
+    labtest::run_seeds(TestName::of::<F>(), TARGETED_SEEDS, move |run| {
+        let cfg = Config::new(run, servers, Net::Reliable, snapshots);
+        cfg.disturb();
+        body(&cfg);
+    });
+}
+
 fn run_with_seeds(name: TestName, seeds: u32, (servers, net, snapshots): (usize, Net, bool), body: Body) {
     labtest::run_probed(name, seeds, None, probes(name, snapshots), move |run| {
         let cfg = Config::new(run, servers, net, snapshots);
@@ -150,6 +159,15 @@ impl Deref for Config {
         &self.run
     }
 }
+
+/// The default for a suite without the module `play`, such as one with hidden tests. That module's method of the same
+/// name takes precedence.
+#[allow(dead_code, reason = "this suite has the module")]
+trait WithoutPlay {
+    fn await_take_over(&self) {}
+}
+
+impl WithoutPlay for Config {}
 
 /// The current behaviour of a server's service.
 #[derive(Default)]
@@ -238,7 +256,7 @@ impl Config {
         (0..servers).for_each(|server| cluster.start(server));
         (0..servers).for_each(|server| cluster.connect(server));
         let random = Arc::new(Mutex::new(run.rng("test")));
-        Config {
+        let cfg = Config {
             run: run.clone(),
             cluster,
             habits,
@@ -246,7 +264,9 @@ impl Config {
             elections: Arc::default(),
             snapshots,
             reconnects: Arc::default(),
-        }
+        };
+        cfg.await_take_over();
+        cfg
     }
 
     // Time, threads and random numbers.
@@ -357,6 +377,18 @@ impl Config {
         self.cluster.crash(server);
     }
 
+    /// Like [`crash`](Config::crash), and never calls `kill`.
+    pub(crate) fn cut_power(&self, server: usize) {
+        self.disturb();
+        self.cluster.cut_power(server);
+    }
+
+    /// Connects the servers of each side with each other. A server on no side is disconnected.
+    pub(crate) fn partition(&self, sides: &[&[usize]]) {
+        self.disturb();
+        self.cluster.partition(sides);
+    }
+
     /// Disconnects a server and calls its `kill`.
     pub(crate) fn kill(&self, server: usize) {
         self.disturb();
@@ -441,6 +473,19 @@ impl Config {
     /// Makes a server's clock run fast or slow, in parts per million, also after restarts.
     pub(crate) fn set_drift(&self, server: usize, ppm: i64) {
         self.cluster.set_drift(server, ppm);
+    }
+
+    /// Stops a server's clock, or lets it continue. The server still handles messages.
+    pub(crate) fn set_clock_stopped(&self, server: usize, is_stopped: bool) {
+        self.cluster.set_clock_stopped(server, is_stopped);
+    }
+
+    /// Gives a server a right clock, threads without stalls, and the usual service.
+    pub(crate) fn make_steady(&self, server: usize) {
+        self.set_drift(server, 0);
+        self.set_hoards(server, false);
+        self.set_busy(server, false);
+        self.set_stalls(server, 0, Duration::ZERO);
     }
 
     /// Sets whether a server's service stops making snapshots. A service is free to decide when it makes one.

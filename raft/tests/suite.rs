@@ -22,6 +22,7 @@ mod lab_2c;
 mod lab_2d;
 mod misuse;
 mod mixed_faults;
+mod play;
 mod real_cluster;
 mod scenarios;
 mod scene;

@@ -1,5 +1,5 @@
-//! Runs `cargo lab run`, `stress`, `replay`, `explain`, `debug`, `simplify` and `watch` in a Linux container on systems
-//! without virtual time.
+//! Runs `cargo lab run`, `stress`, `replay`, `explain`, `debug`, `simplify`, `watch` and `play` in a Linux container on
+//! systems without virtual time.
 //!
 //! Docker and Podman take the same options. The tree is mounted at its own path, so that an editor can open
 //! the paths in reports. Build output goes to a volume, which is faster and keeps it apart from the builds
@@ -15,6 +15,7 @@ use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode, Stdio};
 
+use crate::commands::play::server::{PUBLISHED, free_port};
 use crate::course::embedded;
 use crate::engine::workspace::Workspace;
 use crate::system::become_program;
@@ -33,7 +34,7 @@ const SOURCES: &str = "/cargo-lab";
 /// tree's own `target` there. Git and the grader ignore every directory of that name.
 const FOR_DEV_CONTAINER: &str = ".devcontainer/target";
 /// The commands that run tests.
-const COMMANDS: [&str; 7] = ["run", "stress", "replay", "explain", "debug", "simplify", "watch"];
+const COMMANDS: [&str; 8] = ["run", "stress", "replay", "explain", "debug", "simplify", "watch", "play"];
 
 /// The first engine that responds and runs Linux containers.
 pub(crate) fn engine() -> Option<&'static str> {
@@ -91,15 +92,30 @@ pub(crate) fn prepare_dev_container() -> io::Result<()> {
 }
 
 fn wants_real_time(arguments: &[OsString], variable: Option<OsString>) -> bool {
-    let chosen = arguments.iter().enumerate().find_map(|(at, argument)| {
-        let text = argument.to_str()?;
-        let next = || arguments.get(at + 1)?.to_str().map(str::to_owned);
-        text.strip_prefix("--time=").map(str::to_owned).or_else(|| (text == "--time").then(next)?)
-    });
-    match chosen {
+    match option(arguments, "--time") {
         Some(time) => time == "real",
         None => variable.is_some_and(|time| time == "real"),
     }
+}
+
+/// The value of an option of the command line.
+fn option<'a>(arguments: &'a [OsString], name: &str) -> Option<&'a str> {
+    arguments.iter().enumerate().find_map(|(at, argument)| match argument.to_str()?.strip_prefix(name)? {
+        "" => arguments.get(at + 1)?.to_str(),
+        rest => rest.strip_prefix('='),
+    })
+}
+
+/// The engine's arguments that pass a port of this machine's loopback on to the server of `play`.
+fn publish(port: Option<&str>) -> io::Result<[String; 4]> {
+    let port =
+        port.and_then(|port| port.parse().ok()).filter(|port| *port != 0).map_or_else(free_port, Ok)?;
+    Ok([
+        "--publish".into(),
+        format!("127.0.0.1:{port}:{port}"),
+        "--env".into(),
+        format!("{PUBLISHED}={port}"),
+    ])
 }
 
 fn start(engine: &str, arguments: &[OsString]) -> io::Result<ExitCode> {
@@ -120,6 +136,9 @@ fn start(engine: &str, arguments: &[OsString]) -> io::Result<ExitCode> {
     let mut command = Command::new(engine);
     command.args(options(root, &inside, below, variables));
     command.args(mount("bind", sources.as_os_str(), SOURCES));
+    if arguments[0] == "play" {
+        command.args(publish(option(arguments, "--port"))?);
+    }
     if io::stdin().is_terminal() && io::stdout().is_terminal() {
         command.arg("--tty");
     }
@@ -250,6 +269,12 @@ mod tests {
         assert!(wants(&["run", "2A"], Some("real")));
         assert!(!wants(&["run", "--time", "sim"], Some("real")));
         assert!(!wants(&["run", "2A"], None) && !wants(&["run", "--time"], None));
+    }
+
+    #[test]
+    fn the_port_of_play_is_published_on_loopback_only() {
+        assert_eq!(publish(Some("8123")).unwrap()[..2], ["--publish", "127.0.0.1:8123:8123"]);
+        assert!(!publish(None).unwrap()[1].ends_with(":0"));
     }
 
     #[test]

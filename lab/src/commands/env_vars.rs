@@ -20,6 +20,7 @@ pub(crate) enum Command {
     Explain,
     Watch,
     Simplify,
+    Play,
 }
 
 /// A variable: its name, a check of its value, and a description of valid values.
@@ -92,7 +93,7 @@ fn notes(set: impl Iterator<Item = (String, String)>, command: Command) -> io::R
 impl Command {
     /// If the command ignores a variable, returns what to use instead.
     fn ignores(self, variable: &str) -> Option<&'static str> {
-        use Command::{Debug, Explain, Replay, Run, RunPolicy, Simplify, Stress, Watch};
+        use Command::{Debug, Explain, Play, Replay, Run, RunPolicy, Simplify, Stress, Watch};
         Some(match (self, variable) {
             (RunPolicy, "LAB_SEED" | "LAB_RUNS" | "LAB_TIMEOUT" | "LAB_MEMORY") => "the policy sets it",
             (_, "LAB_TIME" | "LAB_TIMEOUT" | "LAB_MEMORY" | "LAB_HANDOVER" | "LAB_CONTAINER") => return None,
@@ -102,11 +103,11 @@ impl Command {
             (Watch, "LAB_TIMELINE") => "this command writes pages of failures",
             (Run, "LAB_SEED") => "use --first-seed, and --seeds 1 for this one alone",
             (Stress, "LAB_SEED") => "this command begins with seed 1; `run --first-seed` begins with another",
-            (Replay | Debug | Explain | Simplify, "LAB_SEED") => "the seed is the second argument",
+            (Replay | Debug | Explain | Simplify | Play, "LAB_SEED") => "the seed is the second argument",
             (Run | Stress, "LAB_RUNS") => "use --seeds",
             (Simplify, "LAB_RUNS") => "use --for, as in --for 30s",
             (Replay | Debug | Explain, "LAB_RUNS") => "`run --seeds` makes several runs",
-            (Replay, "LAB_LOG") | (Replay | Debug | Explain, "LAB_WITHOUT") => return None,
+            (Replay | Play, "LAB_LOG") | (Replay | Debug | Explain | Play, "LAB_WITHOUT") => return None,
             (_, "LAB_LOG") => "use `replay TEST SEED --log ...`, or cargo test",
             (Replay | Explain, "LAB_TIMELINE") => "this command always writes the page",
             (Debug, "LAB_TIMELINE") => "this command writes a page only if it shows another run",

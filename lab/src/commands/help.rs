@@ -8,7 +8,7 @@ use crate::course::examples;
 use crate::course::names::Names;
 
 /// The commands that only some trees can run, each with the crate that it needs.
-const NEEDS: [(&str, &str); 2] = [("serve", "labserve"), ("mapreduce", "labjob")];
+const NEEDS: [(&str, &str); 3] = [("play", "raft"), ("serve", "labserve"), ("mapreduce", "labjob")];
 
 /// Lists the tree's labs, puts the first into the examples, and hides the commands that the tree cannot run.
 pub(crate) fn fit(whole: Command, root: &Path) -> Command {

@@ -10,6 +10,7 @@ pub(crate) mod explain;
 pub(crate) mod help;
 pub(crate) mod legacy_tree;
 pub(crate) mod new;
+pub(crate) mod play;
 pub(crate) mod replay;
 pub(crate) mod run;
 pub mod simplify;

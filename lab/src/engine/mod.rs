@@ -7,6 +7,7 @@
 
 pub mod batches;
 pub mod builder;
+pub(crate) mod compile;
 pub(crate) mod launch;
 pub mod protocol;
 pub(crate) mod queue;

@@ -18,7 +18,7 @@ use crate::system::files::write_whole;
 use crate::terminal::progress_display::WAITING;
 
 /// The user's `LAB_` variables that also apply to the recorded run.
-const KEPT: [&str; 7] =
+pub(crate) const KEPT: [&str; 7] =
     ["LAB_TIME", "LAB_TIMEOUT", "LAB_MEMORY", "LAB_HANDOVER", "LAB_ENV", "LAB_LOG", "LAB_WITHOUT"];
 
 /// A run to be recorded.
@@ -79,8 +79,7 @@ impl Recording<'_> {
         let Recording { suite, test, seed, variables } = self;
         // Pass the directory to the run, so that both use the same one.
         let reports = suite.reports();
-        let trimmed = if seed.trim.is_some() { "-trimmed" } else { "" };
-        let stem = format!("{}-seed-{}{trimmed}", test.replace("::", "."), seed.number);
+        let stem = file_stem(test, seed);
         let file = |kind: &str| reports.join(format!("{stem}{kind}"));
         let (log, page, report) = (file(".ndjson"), file(".timeline.html"), file(".txt"));
         // Remove the files of an earlier run, which may come from another build.
@@ -139,6 +138,12 @@ impl Recorded {
         let there = places.iter().filter_map(|(what, path)| Some((what, path.as_ref()?)));
         there.map(|(what, path)| format!("  {what:<8}{}\n", path.display())).collect()
     }
+}
+
+/// The name of a run's files, without their endings.
+pub(crate) fn file_stem(test: &str, seed: &Seed) -> String {
+    let trimmed = if seed.trim.is_some() { "-trimmed" } else { "" };
+    format!("{}-seed-{}{trimmed}", test.replace("::", "."), seed.number)
 }
 
 /// The text without escape sequences.

@@ -1,8 +1,9 @@
 //! The stack of rules: its order, its owners, and what observers see of it.
 
 use std::sync::Arc;
+use std::time::Duration;
 
-use labrpc::{Envelope, Event, Fate, Faults, Notice, Observer, Priority, RpcError, RuleId};
+use labrpc::{Envelope, Event, Fate, Faults, NetworkOptions, Notice, Observer, Priority, RpcError, RuleId};
 use parking_lot::Mutex;
 
 use crate::common::*;
@@ -99,4 +100,30 @@ fn observers_see_each_rule_begin_and_end() {
     let seen = seen.0.lock();
     assert_eq!(seen[..2], [(first, Some("first".into())), (first, None)]);
     assert!(seen[2].1.as_ref().is_some_and(|name| name.contains("rules.rs:")), "{seen:?}");
+}
+
+#[test]
+fn a_message_on_its_way_can_be_held_copied_and_discarded() {
+    let latency = Duration::from_secs(3600);
+    let world = World::with(NetworkOptions { latency: latency..=latency, ..NetworkOptions::default() });
+    let (rules, call) = (world.network.rules(), world.calls.next(&Number(1)));
+    rules.hold_in_transit();
+    let [original] = rules.held()[..] else { panic!("{:?}", rules.held()) };
+    let copy = world.network.duplicate(original).unwrap();
+    assert!(world.network.discard(original) && !world.network.discard(original));
+    assert_eq!((call.wait(), world.started()), (Err(RpcError::Lost), 0));
+    assert!(world.network.release(copy));
+    until(|| world.started() == 1);
+}
+
+#[test]
+fn a_call_does_not_time_out_while_its_timeouts_are_stopped() {
+    let call_timeout = Duration::from_millis(50);
+    let world = World::with(NetworkOptions { call_timeout, ..NetworkOptions::default() });
+    world.network.rules().add(Priority::Low, "hold", |_| Some(Fate::Hold));
+    world.network.set_timeouts_stopped("client", true);
+    let answer = received(world.calls.next(&Number(1)));
+    assert!(answer.recv_timeout(4 * call_timeout).is_err());
+    world.network.set_timeouts_stopped("client", false);
+    assert_eq!(answer.recv().unwrap(), Err(RpcError::TimedOut));
 }

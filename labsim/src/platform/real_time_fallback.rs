@@ -115,6 +115,8 @@ pub(crate) fn thaw_node(_node: u32) {}
 
 pub(crate) fn set_node_clock(_node: u32, _wall_offset: i64, _drift_ppm: i64) {}
 
+pub(crate) fn set_node_clock_stopped(_node: u32, _is_stopped: bool) {}
+
 pub(crate) fn set_node_stalls(_node: u32, _one_in: u32, _max: Duration) {}
 
 pub(crate) fn set_node_late_timeouts(_node: u32, _max: Duration) {}

@@ -11,12 +11,15 @@ pub(crate) const MONOTONIC_START: Nanos = 10_000_000 * 1_000_000_000;
 /// The value of `CLOCK_REALTIME` at the start of a run: 2025-01-01 00:00:00 UTC.
 pub(crate) const WALL_START: Nanos = 1_735_689_600 * 1_000_000_000;
 
+/// A clock that stands still counts as one that will continue at this time, which no run reaches.
+pub(crate) const NEVER: Nanos = 1 << 62;
+
 const MILLION: i128 = 1_000_000;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct NodeClock {
     /// The time of the last change of the drift, on the run's clock and on the node's. The node's clock is
-    /// continuous there.
+    /// continuous there. [`NEVER`] while the clock stands still.
     changed: Nanos,
     local_at_change: Nanos,
     drift_ppm: i64,
@@ -28,17 +31,28 @@ impl NodeClock {
     /// on.
     pub(crate) fn set(&mut self, now: Nanos, wall_offset: i64, drift_ppm: i64) {
         self.local_at_change = self.local(now);
-        self.changed = now;
+        self.changed = self.changed.max(now);
         self.drift_ppm = drift_ppm.max(-900_000);
         self.wall_offset = wall_offset;
     }
 
+    /// Stops the clock, or lets it continue from where it stood. Returns whether that is a change.
+    pub(crate) fn set_stopped(&mut self, now: Nanos, is_stopped: bool) -> bool {
+        if is_stopped == (self.changed == NEVER) {
+            return false;
+        }
+        self.local_at_change = self.local(now);
+        self.changed = if is_stopped { NEVER } else { now };
+        true
+    }
+
     /// The node's elapsed time when the run's clock shows `now`.
     pub(crate) fn local(&self, now: Nanos) -> Nanos {
+        let since = now.saturating_sub(self.changed);
         if self.drift_ppm == 0 {
-            return now - self.changed + self.local_at_change;
+            return since + self.local_at_change;
         }
-        let elapsed = i128::from(now - self.changed) * (MILLION + i128::from(self.drift_ppm)) / MILLION;
+        let elapsed = i128::from(since) * (MILLION + i128::from(self.drift_ppm)) / MILLION;
         self.local_at_change + elapsed as Nanos
     }
 
@@ -47,6 +61,9 @@ impl NodeClock {
     /// passed in any case.
     pub(crate) fn global(&self, local: Nanos) -> Nanos {
         let ahead = i128::from(local.saturating_sub(self.local_at_change));
+        if ahead == 0 && self.changed == NEVER {
+            return 0;
+        }
         if self.drift_ppm == 0 {
             return self.changed.saturating_add(ahead as Nanos);
         }

@@ -8,7 +8,7 @@ use std::mem;
 
 use rustc_hash::FxHashMap;
 
-use super::clock::NodeClock;
+use super::clock::{NEVER, NodeClock};
 use super::ids::{Nanos, NodeId, ThreadId};
 use super::options::Schedule;
 use super::per_thread_schedule::PerThreadSchedule;
@@ -504,6 +504,22 @@ impl Scheduler {
     pub(crate) fn set_clock(&mut self, id: NodeId, wall_offset: i64, drift_ppm: i64) {
         let now = self.now;
         self.nodes[id.0 as usize].clock.set(now, wall_offset, drift_ppm);
+    }
+
+    /// Stops the node's clock, or lets it continue. Its timers keep their remaining time.
+    pub(crate) fn set_clock_stopped(&mut self, id: NodeId, is_stopped: bool) {
+        if !self.nodes[id.0 as usize].clock.set_stopped(self.now, is_stopped) {
+            return;
+        }
+        let shift = NEVER - self.now;
+        for (timer, thread) in &mut self.timers {
+            let slot = &mut self.threads[thread.0 as usize];
+            if slot.node == id && (is_stopped || timer.0 >= NEVER) {
+                timer.0 = if is_stopped { timer.0.saturating_add(shift) } else { timer.0 - shift };
+                slot.timer = Some(*timer);
+            }
+        }
+        self.timers.sort_by_key(|(timer, _)| std::cmp::Reverse(*timer));
     }
 
     pub(crate) fn set_stalls(&mut self, id: NodeId, stalls: Option<Stalls>) {

@@ -155,6 +155,33 @@ fn a_frozen_node_stalls_while_time_goes_on() {
 }
 
 #[test]
+fn a_stopped_clock_keeps_its_timers_while_threads_still_answer() {
+    Test::new("nodes::a_stopped_clock_keeps_its_timers_while_threads_still_answer").runs(8).run(
+        |_: RunInfo| {
+            let node = Node::new("n");
+            let (wake, woken) = std::sync::mpsc::channel();
+            let early = node.spawn("early".into(), || thread::sleep(ms(100))).unwrap();
+            let late = move || woken.recv().map(|()| thread::sleep(ms(30)));
+            let late = node.spawn("late".into(), late).unwrap();
+            thread::sleep(ms(40));
+            node.set_clock_stopped(true);
+            let stopped_at = node.visit(Instant::now);
+            wake.send(()).unwrap();
+            thread::sleep(ms(1000));
+            assert_eq!(node.visit(Instant::now), stopped_at);
+            node.set_clock_stopped(false);
+            for (thread, due) in [
+                (late.join().map(drop).map(|()| labsim::now()), 1070),
+                (early.join().map(|()| labsim::now()), 1100),
+            ] {
+                assert!(thread.unwrap().abs_diff(ms(due)) < ms(10), "{due}");
+            }
+            String::new()
+        },
+    );
+}
+
+#[test]
 fn a_thread_that_looks_instead_of_sleeping_is_the_busiest() {
     Test::new("nodes::a_thread_that_looks_instead_of_sleeping_is_the_busiest").runs(4).run(|_: RunInfo| {
         let node = Node::new("n");

@@ -5,6 +5,7 @@ mod names;
 mod request;
 mod translate;
 
+use std::collections::HashSet;
 use std::path::Path;
 use std::{fmt, fs, io};
 
@@ -133,6 +134,11 @@ impl Sources {
             } else if path.extension().is_some_and(|extension| extension == "rs") {
                 let text = String::from_utf8_lossy(&fs::read(&path).unwrap_or_default()).into_owned();
                 self.files.push(File { module, text, is_of_suite });
+            } else if path.extension().is_some_and(|it| it == "txt") && is_of_suite && above == "scenarios::"
+            {
+                // A scenario is a test with the name of its file.
+                let text = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
+                self.files.push(File { module: above.to_owned(), text, is_of_suite });
             }
         }
     }
@@ -144,7 +150,10 @@ impl Sources {
     /// The names of the suite's tests, with their modules.
     pub fn of_suite(&self) -> impl Iterator<Item = String> {
         let suite = self.files.iter().filter(|file| file.is_of_suite);
-        suite.flat_map(|file| file.tests().map(|test| format!("{}{test}", file.module)))
+        // The suites of earlier releases also list their scenarios.
+        let mut known = HashSet::new();
+        let names = suite.flat_map(|file| file.tests().map(|test| format!("{}{test}", file.module)));
+        names.filter(move |name| known.insert(name.clone()))
     }
 
     /// The names of all tests, without their modules.
@@ -187,7 +196,7 @@ impl File {
     }
 }
 
-/// The functions that are marked `#[test]` or end in a lab, and such names alone on a line, as in the list
+/// The functions that are marked `#[test]` or end in a lab, and such names alone on a line, as in a list
 /// of scenarios.
 pub fn tests_in(text: &str) -> impl Iterator<Item = &str> {
     let mut is_marked = false;

@@ -96,6 +96,13 @@ export class App {
     this.frame(from, to);
   }
 
+  /** Moves to the end of the run, with its last `count` messages in view. */
+  toEnd(count: number): void {
+    const { run } = this;
+    this.step = Math.max(run.times.length - 1, 0);
+    this.frame(run.messages.at(-count)?.sent.t ?? 0, run.duration);
+  }
+
   /** Brings a period into view, with some room around it. */
   private frame(from: number, to: number): void {
     const { axis } = this, a = axis.u(from), b = axis.u(to), room = Math.max((b - a) * 0.06, this.unit);

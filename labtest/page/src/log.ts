@@ -18,6 +18,8 @@ export interface Head {
   test: string; seed: string; build: string; time: string; servers: number; replay: string; left_out: number;
   /** The command that debugs the run. Empty for a run in real time, and in logs of earlier releases. */
   debug: string;
+  /** The command that takes the run over, up to the number of the event. Empty if there is none. */
+  play: string;
   /** One entry for each server. Empty in logs of earlier releases. */
   cast: Actor[];
 }
@@ -204,7 +206,7 @@ export function parse(file: string): Log {
   return {
     head: {
       test: string("test"), seed, build: string("build"),
-      time: string("time"), servers: count("servers"), replay: string("replay"), debug: string("debug"), left_out: count("left_out"),
+      time: string("time"), servers: count("servers"), replay: string("replay"), debug: string("debug"), play: string("play"), left_out: count("left_out"),
       cast: cast(head["cast"]) ? head["cast"] as Actor[] : [],
     },
     lines, notes,

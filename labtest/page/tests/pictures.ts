@@ -17,6 +17,7 @@ import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { type Page, chromium } from "playwright-core";
 import type { Timeline } from "../src/hooks.ts";
+import { SOLUTIONS, press, start } from "./player.ts";
 import { pageOf } from "./script.ts";
 
 declare const window: { timeline: Timeline };
@@ -95,6 +96,11 @@ try {
     console.log(`${path}: ${Math.ceil(picture.length / 1000)} kB`);
     await page.close();
   }
+  // The exercise of figure 8, at its goal, with the next heartbeats in flight.
+  const player = await start(browser, process.env["CARGO_LAB"]!, "--exercise", "figure-8");
+  await press(player.page, ...SOLUTIONS["figure-8"]!, ["t", 0], ["d", "append 0 -> 1"]);
+  await player.page.screenshot({ path: join(target, "play.png") });
+  await player.close();
 } finally {
   await browser.close();
   rmSync(folder, { recursive: true });

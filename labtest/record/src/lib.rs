@@ -11,6 +11,7 @@
 
 mod compat;
 pub mod page;
+pub mod play;
 pub mod rules;
 mod trim;
 

@@ -58,7 +58,7 @@ fn finding(run: &Run, objection: &Objection, places: Places, is_simulated: bool)
         symptom,
         headline: objection.headline().to_owned(),
         places: of_finding,
-        next: is_simulated.then(|| explain_command(run)),
+        next: explain_command(run).filter(|_| is_simulated),
         bookmark: eventlog::bookmark(run),
         repeat_with: places.repeat_with,
     }
@@ -98,7 +98,8 @@ fn write_output(
     let places = Places::of(run, report, &stuck.suspects());
     let log = eventlog::attachment(run, report, &stuck.all(), &places);
     let mut written = match eventlog::write(run, report, &stuck.all(), &places) {
-        Some(Ok(eventlog::Written { page, log })) => format!(
+        Some(Ok(eventlog::Written { page: None, .. })) => files,
+        Some(Ok(eventlog::Written { page: Some(page), log })) => format!(
             "what happened, as a page for a browser: {}\n{files}event by event: {}\n",
             page.display(),
             log.display(),
@@ -109,7 +110,7 @@ fn write_output(
     let failure_report = match &mut report.result {
         Ok(_) => {
             // Use labsim's function: a thread of the run may have been stopped for good while it was printing.
-            labsim::eprint(&written);
+            labsim::eprint(if eventlog::is_played() { "" } else { &written });
             if labsim::is_reviewed() {
                 report.evidence = run.evidence();
             }
@@ -139,8 +140,8 @@ fn write_output(
         }
     }
     report.stuck.clear();
-    if report.simulated && !places.is_empty() {
-        written += &format!("the lines that ran, and your values: {}\n", explain_command(run));
+    if let Some(command) = explain_command(run).filter(|_| report.simulated && !places.is_empty()) {
+        written += &format!("the lines that ran, and your values: {command}\n");
     }
     if !written.is_empty() {
         failure_report += &style.paint(&format!("\n{written}"));

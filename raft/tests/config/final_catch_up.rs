@@ -69,10 +69,7 @@ impl Config {
         self.set_net(Net::Reliable);
         self.deliver_all();
         for server in self.all().filter(|&server| self.is_alive(server)) {
-            self.set_busy(server, false);
-            self.set_hoards(server, false);
-            self.set_drift(server, 0);
-            self.set_stalls(server, 0, Duration::ZERO);
+            self.make_steady(server);
             for client in self.all().filter_map(|other| self.cluster.client(server, other)) {
                 self.network().set_link_faults(&client, None);
             }

@@ -22,11 +22,14 @@ pub(crate) enum Kind {
     SnapshotReply,
     PreVote,
     PreVoteReply,
+    /// A solution's own kind. Only a scenario with a `pause` sees these.
+    Other,
+    OtherReply,
 }
 
 impl Kind {
     /// The names of the kinds in scenarios.
-    pub(crate) const NAMES: [(&'static str, Kind); 8] = [
+    pub(crate) const NAMES: [(&'static str, Kind); 10] = [
         ("vote", Kind::Vote),
         ("vote-reply", Kind::VoteReply),
         ("append", Kind::Append),
@@ -35,6 +38,8 @@ impl Kind {
         ("snapshot-reply", Kind::SnapshotReply),
         ("pre-vote", Kind::PreVote),
         ("pre-vote-reply", Kind::PreVoteReply),
+        ("other", Kind::Other),
+        ("other-reply", Kind::OtherReply),
     ];
 }
 
@@ -80,16 +85,13 @@ pub(crate) struct Message {
 }
 
 impl Message {
-    /// Reads the message in `envelope`, if it is of a known kind. `request` finds the request of a call.
-    pub(crate) fn read<'a>(
-        envelope: &Envelope<'_>,
-        request: impl FnOnce(CallId) -> Option<&'a Message>,
-    ) -> Option<Message> {
+    /// The message in `envelope` without its content, if it is one between two servers.
+    pub(crate) fn unread(envelope: &Envelope<'_>) -> Option<Message> {
         let number = |name| Endpoint::of(name).server();
-        let mut message = Message {
+        Some(Message {
             id: envelope.id,
             call: envelope.call,
-            kind: Kind::Vote,
+            kind: if envelope.kind == labrpc::Kind::Request { Kind::Other } else { Kind::OtherReply },
             from: number(envelope.from)?,
             to: number(envelope.to)?,
             term: 0,
@@ -101,7 +103,15 @@ impl Message {
             yes: false,
             place: Place::Sent,
             at: Duration::ZERO,
-        };
+        })
+    }
+
+    /// Reads the message in `envelope`, if it is of a known kind. `request` finds the request of a call.
+    pub(crate) fn read<'a>(
+        envelope: &Envelope<'_>,
+        request: impl FnOnce(CallId) -> Option<&'a Message>,
+    ) -> Option<Message> {
+        let mut message = Message::unread(envelope)?;
         let decoded = envelope.message()?;
         let asked = request(envelope.call).filter(|_| envelope.kind == labrpc::Kind::Reply);
         let may_be_pre_vote = !matches!(envelope.method.method, "append_entries" | "install_snapshot");

@@ -1,40 +1,43 @@
 //! Checks that each name of a scenario has a meaning where it is used. Otherwise a misspelt name would select
 //! nothing, and its line could never object.
 
+use super::language::{Fact, Line, Statement};
 use super::pattern::{Command, Names};
-use super::{Fact, Line, Statement};
 
 /// Returns the number of the first line with an unknown name, and what was expected there.
 pub(super) fn check(lines: &[Line], servers: usize) -> Result<(), (usize, String)> {
     for has_pre_vote in [false, true] {
-        let mut known = Known(before_start(lines, str::to_owned));
+        let mut known = Known(Names { count: servers, ..before_start(lines) });
         for line in lines.iter().filter(|line| line.pre_vote.is_none_or(|wanted| wanted == has_pre_vote)) {
-            known.read(line, servers).map_err(|why| (line.number, why))?;
+            known.read(line).map_err(|why| (line.number, why))?;
         }
     }
     Ok(())
 }
 
 /// The names before the first line: all commands of the scenario, which no leader has accepted yet.
-pub(super) fn before_start(lines: &[Line], text_of: impl Fn(&str) -> String) -> Names {
+fn before_start(lines: &[Line]) -> Names {
     let commands = lines.iter().flat_map(|line| match &line.statement {
         Statement::Agree { command, .. } => std::slice::from_ref(command),
         Statement::Start { commands, .. } => commands,
         _ => &[],
     });
-    let command =
-        |name: &String| (name.clone(), Command { bytes: text_of(name).into(), ..Command::default() });
-    Names { commands: commands.map(command).collect(), ..Names::default() }
+    Names { commands: commands.map(|name| (name.clone(), Command::default())).collect(), ..Names::default() }
 }
 
 /// The names that earlier lines have introduced. The meanings themselves are made up.
 struct Known(Names);
 
 impl Known {
-    fn read(&mut self, line: &Line, servers: usize) -> Result<(), String> {
+    fn read(&mut self, line: &Line) -> Result<(), String> {
         // The objection of a line that waits is given if no new name got a meaning.
         self.check_objection(&line.objection)?;
         self.read_statement(&line.statement)?;
+        self.check_servers(self.0.servers.keys())?;
+        if let Some(number) = self.0.terms.keys().find(|name| name.parse::<u64>().is_ok()) {
+            return Err(format!("expected a name for the term, found `{number}`"));
+        }
+        let servers = self.0.count;
         match self.0.servers.len() {
             named if named > servers => {
                 Err(format!("expected at most {servers} names of servers, found {named}"))
@@ -45,9 +48,20 @@ impl Known {
 
     fn read_statement(&mut self, statement: &Statement) -> Result<(), String> {
         use Statement::*;
+
+        use super::language::Move;
         match statement {
             Leader { leader, term, others } => self.add(others.iter().chain([leader]), term),
             MustLeader { leader, term } => self.add([leader], term),
+            Agree { servers, .. }
+            | Fill { servers: Some(servers), .. }
+            | WaitFact(Fact::Applied { servers, .. })
+            | Expect(Fact::Applied { servers, .. })
+            | MustFact(Fact::Applied { servers, .. })
+                if *servers > self.0.count =>
+            {
+                return Err(format!("expected at most {} servers, found {servers}", self.0.count));
+            }
             Agree { command, .. } => self.add_command(command),
             Start { leader, commands } => {
                 self.check_servers([leader])?;
@@ -70,7 +84,16 @@ impl Known {
             | Busy(servers)
             | Stall(servers) => self.check_servers(servers.iter().filter(|_| servers != &["all"]))?,
             WaitFact(fact) | Expect(fact) | MustFact(fact) => self.check_fact(fact)?,
-            Fill { .. } | Calm | Sleep(_) => {}
+            Partition(sides) => {
+                let all = sides.concat();
+                self.check_servers(&all)?;
+                if let Some(at) = (1..all.len()).find(|at| all[..*at].contains(&all[*at])) {
+                    return Err(format!("expected each server on one side, found `{}` twice", all[at]));
+                }
+            }
+            Statement::Move(Move::Message { pattern, .. }) => pattern.check_names(&self.0)?,
+            Statement::Move(Move::Timeout(server)) => self.check_servers([server])?,
+            Statement::Move(Move::Next) | Fill { .. } | Calm | Sleep(_) | Goal(_) | Pause => {}
         }
         Ok(())
     }
@@ -90,9 +113,9 @@ impl Known {
 
     fn check_fact(&self, fact: &Fact) -> Result<(), String> {
         match fact {
-            Fact::Leads { server, term } => self.check_servers([server]).and(self.0.check_term(term)),
+            Fact::Leads { server, term } => self.check_servers([server]).and(self.0.term(term).map(drop)),
             Fact::LeadsNot { server, term } => {
-                self.check_servers([server]).and(term.iter().try_for_each(|term| self.0.check_term(term)))
+                self.check_servers([server]).and(term.iter().try_for_each(|term| self.0.term(term).map(drop)))
             }
             Fact::Nowhere(command) | Fact::Applied { command, .. } => self.0.check_command(command),
             Fact::AppliedNot { command, server } => {
@@ -104,7 +127,7 @@ impl Known {
     fn check_objection(&self, text: &str) -> Result<(), String> {
         let is_known = |name: &&str| {
             let command = name.strip_suffix(".index").unwrap_or(name);
-            self.0.server(name).is_ok() || self.0.check_term(name).or(self.0.check_command(command)).is_ok()
+            self.0.server(name).is_ok() || self.0.term(name).is_ok() || self.0.check_command(command).is_ok()
         };
         let mut names = text.split('{').skip(1).filter_map(|rest| Some(rest.split_once('}')?.0));
         match names.find(|name| !is_known(name)) {

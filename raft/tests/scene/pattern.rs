@@ -4,12 +4,7 @@
 //! vote A -> C in T held
 //! ```
 //!
-//! A pattern has a kind, a sender, a receiver and conditions. In a line that waits, a name without a meaning
-//! gets the server or the term of the message that matches. Elsewhere all names must be known. Different
-//! names mean different servers.
-//!
-//! The kind `candidacy` selects a RequestVote, or a pre-vote that names the last entry of its sender's log. The
-//! term of a pre-vote is the one in which its sender wants to stand.
+//! A pattern has a kind, a sender, a receiver and conditions. `docs/scenarios.md` describes them.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -19,6 +14,10 @@ use crate::scene::message::{Kind, Message, Place};
 /// The meanings of names.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Names {
+    /// The number of servers. The numbers below it name them.
+    pub(crate) count: usize,
+    /// The end of each command after its name. No two attempts have a command in common.
+    pub(crate) suffix: String,
     pub(crate) servers: BTreeMap<String, usize>,
     pub(crate) terms: BTreeMap<String, u64>,
     pub(crate) commands: BTreeMap<String, Command>,
@@ -31,11 +30,25 @@ impl Names {
     }
 
     pub(crate) fn server(&self, name: &str) -> Result<usize, String> {
-        self.servers.get(name).copied().ok_or_else(|| unknown("server", name))
+        self.known_server(name).ok_or_else(|| match name.parse::<usize>() {
+            Ok(_) => format!("expected a server from 0 to {}, found `{name}`", self.count.saturating_sub(1)),
+            Err(_) => unknown("server", name),
+        })
     }
 
-    pub(crate) fn check_term(&self, name: &str) -> Result<(), String> {
-        self.terms.get(name).map(drop).ok_or_else(|| unknown("term", name))
+    pub(crate) fn known_server(&self, name: &str) -> Option<usize> {
+        match name.parse() {
+            Ok(number) => (number < self.count).then_some(number),
+            Err(_) => self.servers.get(name).copied(),
+        }
+    }
+
+    pub(crate) fn term(&self, name: &str) -> Result<u64, String> {
+        self.known_term(name).ok_or_else(|| unknown("term", name))
+    }
+
+    fn known_term(&self, name: &str) -> Option<u64> {
+        name.parse().ok().or_else(|| self.terms.get(name).copied())
     }
 
     pub(crate) fn check_command(&self, name: &str) -> Result<(), String> {
@@ -112,6 +125,25 @@ pub(crate) struct Pattern {
     conditions: Vec<Condition>,
     /// Select only messages that are sent from now on.
     pub(crate) new: bool,
+}
+
+/// The words of a pattern that selects `message`, and as far as possible no message with another meaning.
+pub(crate) fn words_for(message: &Message, names: &Names) -> String {
+    let Message { kind, from, to, asked_in, yes, last, .. } = *message;
+    let kinds = Kind::NAMES.iter().filter(|(_, its)| *its == kind);
+    let words = format!("{} {from} -> {to}", String::from_iter(kinds.map(|(name, _)| *name)));
+    let last = names.commands.iter().find(|(_, command)| (command.index, command.term) == last);
+    let naming = |word| last.map(|(name, _)| format!(" {word} {name}"));
+    let either = |if_yes, if_no| String::from(if yes { if_yes } else { if_no });
+    let details = match kind {
+        Kind::Other | Kind::OtherReply => return words,
+        Kind::VoteReply | Kind::PreVoteReply => either(" granted", " denied"),
+        Kind::Append if message.commands.is_empty() => " empty".to_owned(),
+        Kind::Append => naming("holds").unwrap_or(" entries".to_owned()),
+        Kind::AppendReply => either(" accepted", " refused") + &naming("up-to").unwrap_or_default(),
+        Kind::Vote | Kind::PreVote | Kind::Snapshot | Kind::SnapshotReply => String::new(),
+    };
+    format!("{words} in {asked_in}{details}")
 }
 
 /// Parses a pattern. Panics if the words are not a pattern, because they are part of a test.
@@ -203,12 +235,17 @@ impl Pattern {
         Vec::from_iter(self.text.split(' ').map(shown)).join(" ")
     }
 
+    /// Whether the pattern allows this sender.
+    pub(crate) fn may_be_from(&self, server: usize, names: &Names) -> bool {
+        self.from.as_ref().is_none_or(|name| names.known_server(name) == Some(server))
+    }
+
     /// Returns an error unless all names are known.
     pub(crate) fn check_names(&self, names: &Names) -> Result<(), String> {
         use Condition::*;
         self.from.iter().chain(&self.to).try_for_each(|name| names.server(name).map(drop))?;
         self.conditions.iter().try_for_each(|condition| match condition {
-            In(name) | After(name) | Until(name) => names.check_term(name),
+            In(name) | After(name) | Until(name) => names.term(name).map(drop),
             // A rule may wait for a command that is given later.
             Holds(name) if names.commands.contains_key(name) => Ok(()),
             Holds(name) | UpTo(name) | Short(name) | Behind(name) | MisplacedAt(name) | EndsAt(name)
@@ -221,8 +258,11 @@ impl Pattern {
     pub(crate) fn introduce(&self, names: &mut Names) -> Result<(), String> {
         names.servers.extend(self.from.iter().chain(&self.to).map(|name| (name.clone(), 0)));
         for condition in &self.conditions {
-            if let Condition::In(name) = condition {
-                names.terms.insert(name.clone(), 0);
+            match condition {
+                Condition::In(name) if names.known_term(name).is_none() => {
+                    _ = names.terms.insert(name.clone(), 0)
+                }
+                _ => {}
             }
         }
         self.check_names(names)
@@ -231,16 +271,16 @@ impl Pattern {
     /// Whether the pattern selects messages of any kind between these servers, including a solution's own
     /// kinds.
     pub(crate) fn matches_any(&self, from: usize, to: usize, names: &Names) -> bool {
-        let is = |name: &Option<String>, server: usize| {
-            name.as_ref().is_none_or(|name| names.servers.get(name) == Some(&server))
-        };
-        self.kind == Kinds::Any && self.conditions.is_empty() && is(&self.from, from) && is(&self.to, to)
+        let is_to = self.to.as_ref().is_none_or(|name| names.known_server(name) == Some(to));
+        self.kind == Kinds::Any && self.conditions.is_empty() && self.may_be_from(from, names) && is_to
     }
 
     fn matches_kind(&self, message: &Message) -> bool {
         match (self.kind, message.kind) {
             // A condition would take the term of a pre-vote for its sender's.
-            (Kinds::Any, Kind::PreVote | Kind::PreVoteReply) => self.conditions.is_empty(),
+            (Kinds::Any, Kind::PreVote | Kind::PreVoteReply | Kind::Other | Kind::OtherReply) => {
+                self.conditions.is_empty()
+            }
             (Kinds::Any, _) => true,
             (Kinds::Candidacy, Kind::PreVote) => message.last.0 > 0 && message.last.1 > 0,
             (Kinds::Candidacy, kind) => kind == Kind::Vote,
@@ -266,8 +306,8 @@ impl Pattern {
         let mut given = Cow::Borrowed(names);
         let mut server = |name: &Option<String>, server: usize| match name {
             None => true,
-            Some(name) => match given.servers.get(name) {
-                Some(&known) => known == server,
+            Some(name) => match given.known_server(name) {
+                Some(known) => known == server,
                 None if given.servers.values().any(|&other| other == server) => false,
                 None => given.to_mut().servers.insert(name.clone(), server).is_none(),
             },
@@ -284,18 +324,19 @@ impl Condition {
         let index = |name: &String| names.commands.get(name).map_or(u64::MAX, |command| command.index);
         let place = |name: &String| names.commands.get(name).map(|command| (command.index, command.term));
         match self {
-            Condition::In(name) => match names.terms.get(name) {
-                Some(&term) => term == message.asked_in,
+            Condition::In(name) => match names.known_term(name) {
+                Some(term) => term == message.asked_in,
                 None => names.to_mut().terms.insert(name.clone(), message.asked_in).is_none(),
             },
-            Condition::After(name) => names.terms.get(name).is_some_and(|&term| message.asked_in > term),
-            Condition::Until(name) => names.terms.get(name).is_some_and(|&term| message.asked_in <= term),
+            Condition::After(name) => names.known_term(name).is_some_and(|term| message.asked_in > term),
+            Condition::Until(name) => names.known_term(name).is_some_and(|term| message.asked_in <= term),
             Condition::Yes => message.yes,
             Condition::No => !message.yes,
             Condition::Entries => !message.commands.is_empty(),
             Condition::Empty => message.commands.is_empty(),
             Condition::Holds(name) => {
-                names.commands.get(name).is_some_and(|command| message.commands.contains(&command.bytes))
+                let suffix = Some(names.suffix.as_bytes());
+                message.commands.iter().any(|command| command.strip_prefix(name.as_bytes()) == suffix)
             }
             Condition::UpTo(name) => message.last.0 >= index(name),
             Condition::Short(name) => message.last.0 < index(name),

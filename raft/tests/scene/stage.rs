@@ -47,6 +47,8 @@ struct Inner {
     pre_votes: BTreeSet<(usize, u64, (u64, u64))>,
     /// Whether the solution's pre-votes name the sender's present term, and not the next one.
     pre_votes_lag: bool,
+    /// Whether a solution's own kinds of messages are recorded too.
+    records_all: bool,
 }
 
 /// A moment at which a server loses its power.
@@ -90,6 +92,23 @@ impl Stage {
             is_meant.then_some(fate)
         });
         self.with(|inner| inner.rules.push(id));
+    }
+
+    /// Records messages of every kind from now on, and those that are held already.
+    pub(crate) fn record_all(&self) {
+        let now = labtest::now();
+        self.with(|inner| inner.records_all = true);
+        self.cfg.network().for_each_held(|held| {
+            let (from, to, bytes) = (held.to, held.from, Some(held.args));
+            let request = Envelope { kind: labrpc::Kind::Request, from, to, bytes, ..*held };
+            self.with(|inner| {
+                if held.kind == labrpc::Kind::Reply {
+                    inner.enter(&request, now);
+                }
+                inner.enter(held, now);
+                inner.messages.entry(held.id).and_modify(|message| message.place = Place::Held);
+            });
+        });
     }
 
     /// Calls `f`, and then ends the rules that it has set.
@@ -230,13 +249,15 @@ impl Stage {
     /// Delivers the held messages that the pattern selects, in the order in which they were sent. Returns
     /// their number.
     pub(crate) fn release(&self, pattern: Option<&Pattern>, names: &Names) -> usize {
-        let held: Vec<MessageId> = self.with(|inner| {
-            let meant = |message: &&Message| {
-                message.place == Place::Held && pattern.is_none_or(|pattern| pattern.matches(message, names))
-            };
-            inner.messages.values().filter(meant).map(|message| message.id).collect()
-        });
-        held.into_iter().filter(|&id| self.cfg.network().release(id)).count()
+        self.held(pattern, names).into_iter().filter(|&id| self.cfg.network().release(id)).count()
+    }
+
+    /// The held messages that the pattern selects, in the order in which they were sent.
+    pub(crate) fn held(&self, pattern: Option<&Pattern>, names: &Names) -> Vec<MessageId> {
+        self.messages(|message| {
+            let is_meant = || pattern.is_none_or(|pattern| pattern.matches(message, names));
+            (message.place == Place::Held && is_meant()).then_some(message.id)
+        })
     }
 
     /// Drops all messages of these kinds from now on, and tells the senders.
@@ -327,7 +348,10 @@ fn ends(envelope: &Envelope<'_>) -> [Option<usize>; 2] {
 impl Inner {
     /// Records a message that a server sends, whether or not it can arrive.
     fn enter(&mut self, envelope: &Envelope<'_>, now: Duration) {
-        let Some(message) = Message::read(envelope, |call| self.requests.get(&call)) else { return };
+        let known = Message::read(envelope, |call| self.requests.get(&call));
+        let Some(message) = known.or_else(|| Message::unread(envelope).filter(|_| self.records_all)) else {
+            return;
+        };
         let mut message = Message { at: now, ..message };
         let mut is_news = true;
         if message.kind == Kind::PreVote {

@@ -1,9 +1,9 @@
 //! Generates the parts of pages that follow from other files.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-use lab::course::labs::{Lab, Package};
+use lab::course::labs::Lab;
 use lab::course::steps::Language::{Chinese, English};
 use lab::course::syllabus::Syllabus;
 
@@ -37,24 +37,5 @@ pub fn stale() -> Result<Vec<(PathBuf, String)>, String> {
             stale.push((path, text));
         }
     }
-    for package in Package::all() {
-        stale.extend(scenarios(&root().join(package.directory()).join("tests"))?);
-    }
     Ok(stale)
-}
-
-/// The file `scenarios.rs` of a suite with its right text, if its list differs from the directory `scenarios`.
-fn scenarios(suite: &Path) -> Result<Option<(PathBuf, String)>, String> {
-    const LIST: &str = "\nscenarios! {\n";
-    let path = suite.join("scenarios.rs");
-    if !path.exists() {
-        return Ok(None);
-    }
-    let old = fs::read_to_string(&path).map_err(|error| format!("{}: {error}", path.display()))?;
-    let (head, _) =
-        old.split_once(LIST).ok_or(format!("{}: there is no list of scenarios", path.display()))?;
-    let line = |file: PathBuf| format!("    {}\n", file.file_stem().unwrap_or_default().to_string_lossy());
-    let names: String = files(&suite.join("scenarios"), "txt").into_iter().map(line).collect();
-    let text = format!("{head}{LIST}{names}}}\n");
-    Ok((text != old).then_some((path, text)))
 }

@@ -13,6 +13,7 @@ use std::time::{Duration, Instant};
 
 use crate::course::labs::{Lab, Package};
 use crate::engine::batches::Batches;
+use crate::engine::compile::{NotBuilt, build};
 use crate::engine::queue::{Queue, Stop};
 use crate::engine::recorded_run::{Recorded, Recording};
 use crate::engine::suite::Suite;
@@ -26,8 +27,6 @@ use crate::system::signals::is_closed;
 use crate::tracking::saved_results::{Progress, Sources, State};
 use crate::tracking::step_order::{At, StepOrder};
 use crossbeam_channel::{Receiver, Sender, bounded};
-
-use super::compile::{NotBuilt, build};
 
 /// The number of seeds for a test that has passed before.
 const SEEDS_AGAIN: u32 = 3;

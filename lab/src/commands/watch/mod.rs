@@ -3,7 +3,6 @@
 //!
 //! | module | purpose |
 //! |---|---|
-//! | [`compile`] | builds a suite and collects the compiler's errors |
 //! | [`job`] | the tests that run after a save, in a thread that can be stopped |
 //! | [`changes`] | reports changes of the source files |
 //! | [`app`] | the state, which events and keys change |
@@ -14,7 +13,6 @@
 
 mod app;
 mod changes;
-mod compile;
 mod job;
 mod screen;
 mod snapshot;

@@ -32,12 +32,13 @@ pub(super) fn lay_over(files: &mut Files, folder: &str, own: Files) -> Result<()
 fn check_new_tests(name: &str, contents: &[u8], replaced: &[u8]) -> Result<(), String> {
     let is_of = |lab: &Lab| is_in(name, &format!("{}/tests", lab.package().directory()));
     let labs = Vec::from_iter(Lab::all().filter(is_of));
-    if labs.is_empty() || !name.ends_with(".rs") {
+    let scenario = name.split_once("/tests/scenarios/").and_then(|(_, file)| file.strip_suffix(".txt"));
+    if labs.is_empty() || !(name.ends_with(".rs") || scenario.is_some()) {
         return Ok(());
     }
     let [new, old] = [contents, replaced].map(String::from_utf8_lossy);
-    let mut added = labindex::tests_in(&new).filter(|test| labindex::tests_in(&old).all(|it| it != *test));
-    match added.find(|test| !labs.iter().any(|lab| lab.has(test))) {
+    let added = labindex::tests_in(&new).filter(|test| labindex::tests_in(&old).all(|it| it != *test));
+    match added.chain(scenario).find(|test| !labs.iter().any(|lab| lab.has(test))) {
         Some(test) => {
             Err(format!("{test} would not be graded: end its name in _ and one of {}", listed(labs)))
         }

@@ -188,6 +188,12 @@ pub(crate) fn set_node_clock(node: u32, wall_offset: i64, drift_ppm: i64) {
     }
 }
 
+pub(crate) fn set_node_clock_stopped(node: u32, is_stopped: bool) {
+    if let Some(inside) = Inside::enter() {
+        inside.scheduler().set_clock_stopped(NodeId(node), is_stopped);
+    }
+}
+
 /// Sets the stalls of the node's threads. With `one_in` 0, they no longer stall.
 pub(crate) fn set_node_stalls(node: u32, one_in: u32, max: Duration) {
     if let Some(inside) = Inside::enter() {

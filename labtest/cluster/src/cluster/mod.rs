@@ -387,6 +387,16 @@ impl<N: Node> Cluster<N> {
         }
     }
 
+    /// Stops a living server's clock and the timeouts of its calls, or lets them continue. Meanwhile the server handles
+    /// messages, but none of its timers fires. Its timing is not judged any more. In real time only its calls wait.
+    pub fn set_clock_stopped(&self, server: usize, is_stopped: bool) {
+        self.inner.uneven.add(server);
+        if let Some((_, incarnation)) = self.node(server) {
+            incarnation.node().set_clock_stopped(is_stopped);
+            self.inner.network.set_timeouts_stopped(incarnation.node().name(), is_stopped);
+        }
+    }
+
     /// Lets each thread of a living server stall at random, for up to `max` each time, until the server is killed. See
     /// [`Node::set_stalls`](labsim::node::Node::set_stalls). In real time this does nothing.
     pub fn set_stalls(&self, server: usize, one_in: u32, max: Duration) {

@@ -11,6 +11,7 @@
 //! | `threads` | finds the server that a thread belongs to |
 //! | `active`, `panics` | turn a panic in a thread of the active run into a failure |
 //! | `trimmed`, `trimming` | the state of a shortened run, and its decisions to leave out random events |
+//! | `take_over` | lets another thread drive the run from one event on |
 //! | `checks`, `causes`, `speed`, `calls`, `task`, `tap`, `client_host`, `files` | the actions of a run: fail, measure, call servers, start helpers, watch a network, write files |
 
 mod active;
@@ -27,6 +28,7 @@ mod narration;
 mod panics;
 mod slips;
 mod speed;
+mod take_over;
 mod tap;
 mod task;
 pub mod threads;
@@ -40,7 +42,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use labsim::{Notes, RelaxedCheck, Warning, WarningKind};
-use parking_lot::{Condvar, Mutex};
+use parking_lot::{Condvar, Mutex, MutexGuard};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 
@@ -66,6 +68,7 @@ use log_buffer::{Line, LogBuffer};
 pub use panics::panic_message;
 pub use panics::{install_hook, text_of};
 pub use speed::Speed;
+use take_over::TakeOver;
 pub(crate) use tap::Tap;
 pub use task::Task;
 pub use timeline_setting::TimelineSetting;
@@ -98,6 +101,7 @@ pub struct Shared {
     pub files: TimelineSetting,
     /// The random events to leave out, if this is a shortened run.
     trimmed: OnceLock<TrimState>,
+    take_over: OnceLock<TakeOver>,
     /// The number of the body's thread. Threads with lower numbers do not belong to the run.
     pub first_thread: OnceLock<u64>,
     pub progress: Mutex<Status>,
@@ -150,6 +154,7 @@ impl Run {
             limits,
             files,
             trimmed: OnceLock::new(),
+            take_over: OnceLock::new(),
             first_thread: OnceLock::new(),
             progress: Mutex::default(),
             phases: Mutex::default(),
@@ -314,17 +319,18 @@ impl Run {
         args: &[u8],
         record: impl FnOnce(&mut Events, Duration) -> Consequences,
     ) -> Option<(Promise, Hook)> {
-        let (objection, promise) = labsim::observe(|| {
+        let (number, objection, promise) = labsim::observe(|| {
             let at = self.elapsed();
             let mut events = self.shared.events.lock();
             let number = events.next();
             let Consequences { objection, promise } = record(&mut events, at);
             self.warn_of_storm(&events, number, args);
-            (objection.or_else(|| self.slip_in_long_storm(number)), promise)
+            (number, objection.or_else(|| self.slip_in_long_storm(number)), promise)
         });
         if let Some(objection) = objection {
             self.object(*objection);
         }
+        self.hand_over_after(number);
         promise
     }
 
@@ -368,7 +374,7 @@ impl Run {
                 drop(progress);
                 unwind();
             }
-            if self.shared.over.wait_until(&mut progress, deadline).timed_out() {
+            if self.wait_for(&self.shared.over, &mut progress, deadline) {
                 return;
             }
         }
@@ -393,7 +399,7 @@ impl Run {
             }
             let mut progress = self.shared.progress.lock();
             while progress.epoch == seen && !progress.over {
-                if self.shared.changed.wait_until(&mut progress, deadline).timed_out() {
+                if self.wait_for(&self.shared.changed, &mut progress, deadline) {
                     return None;
                 }
             }
@@ -401,6 +407,17 @@ impl Run {
                 return None;
             }
         }
+    }
+
+    /// Waits for a signal. Returns whether the deadline came first. If the test was taken over, its threads wait here
+    /// until the run is over.
+    fn wait_for(&self, signal: &Condvar, progress: &mut MutexGuard<'_, Status>, deadline: Instant) -> bool {
+        let is_late = signal.wait_until(progress, deadline).timed_out();
+        if !self.is_replaced() {
+            return is_late;
+        }
+        self.shared.over.wait_while(progress, |progress| !progress.over);
+        false
     }
 
     /// Tells threads in [`wait_until`](Run::wait_until) that something they check may have changed.

@@ -37,7 +37,7 @@ impl Run {
     /// Whether the test may cause a fault of a server, such as a crash. `matters` says whether the fault changes
     /// anything.
     pub fn does(&self, matters: bool) -> bool {
-        let Some(trimmed) = self.shared.trimmed.get() else { return true };
+        let Some(trimmed) = self.shared.trimmed.get().filter(|_| !self.is_taken_over()) else { return true };
         let name = labsim::observe(|| {
             let mut progress = trimmed.progress.lock();
             progress.server_faults += 1;
@@ -66,7 +66,7 @@ impl Run {
 
     /// Whether the test may submit its next command. If not, the test must treat the server as not being the leader.
     pub(crate) fn gives(&self) -> bool {
-        let Some(trimmed) = self.shared.trimmed.get() else { return true };
+        let Some(trimmed) = self.shared.trimmed.get().filter(|_| !self.is_taken_over()) else { return true };
         let Some(one_in) = trimmed.trim.commands else { return true };
         let given = labsim::observe(|| {
             let commands = &mut trimmed.progress.lock().commands;

@@ -35,5 +35,23 @@ export function head(element: HTMLElement, app: App): void {
     stuck.length > 0 && h("details", { open: true }, h("summary", {}, "threads that hang"), h("pre", {}, stuck.join("\n"))),
     ...missing.map(note => h("p", { class: "soft" }, note)),
     head.replay !== "" && h("p", { class: "soft" }, "Again: ", h("code", {}, head.replay)),
+    head.play !== "" && takeOver(app),
   ].filter(part => part instanceof HTMLElement));
+}
+
+/** The least time, in microseconds, between an event and the moment that it has not caused. Half the shortest latency. */
+const INSTANT = 250;
+
+/** The command that takes the run over just before the cursor, so that the reader decides what happens there. */
+function takeOver(app: App): HTMLElement {
+  const { run } = app, command = h("code", { id: "take-over" });
+  const update = (): void => {
+    let step = app.step;
+    while (step > 0 && run.times[step]! - run.times[step - 1]! < INSTANT) step--;
+    const text = `${run.log.head.play} ${run.numbers[Math.max(step - 1, 0)] ?? 0}`;
+    if (command.textContent !== text) command.textContent = text;
+  };
+  app.watch(update);
+  update();
+  return h("p", { class: "soft" }, "Take over just before the cursor: ", command);
 }

@@ -24,10 +24,11 @@ mod places;
 mod stops;
 mod writer;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 use std::{fs, io};
 
+use labrecord::play::Order;
 use labsim::ThreadDump;
 
 use writer::Header;
@@ -44,8 +45,8 @@ const ATTACHMENT_MAX: usize = 3 << 20;
 pub(crate) struct Written {
     /// The event log itself.
     pub(crate) log: PathBuf,
-    /// The page that shows it.
-    pub(crate) page: PathBuf,
+    /// The page that shows it. `None` if `cargo lab play` shows it.
+    pub(crate) page: Option<PathBuf>,
 }
 
 /// The test and the seed, as `cargo lab` takes them.
@@ -54,15 +55,22 @@ fn arguments(run: &Run) -> String {
     format!("{} {}{trim}", run.shared.name.short(), run.seed())
 }
 
-/// The command that explains the failure of this run. In a grade, it names the compiler and the processor.
-pub(crate) fn explain_command(run: &Run) -> String {
+/// The command that explains the failure of this run. In a grade, it names the compiler and the processor. `None` for
+/// a scenario that is played, because a test and a seed do not repeat it.
+pub(crate) fn explain_command(run: &Run) -> Option<String> {
     let origin = if labsim::is_reviewed() { format!("@{}", labsim::seed_origin()) } else { String::new() };
-    labsim::with_settings(&format!("cargo lab explain {}{origin}", arguments(run)))
+    (!is_played()).then(|| labsim::with_settings(&format!("cargo lab explain {}{origin}", arguments(run))))
+}
+
+/// Whether the run is one of a student's own scenario.
+pub(crate) fn is_played() -> bool {
+    Order::received().is_some()
 }
 
 /// The file by which `cargo lab explain` finds this failure, and its contents. `None` if reports go to another directory.
 pub(crate) fn bookmark(run: &Run) -> Option<(PathBuf, String)> {
-    let directory = run.shared.files.directory(true)?.ok().filter(|it| it.ends_with("lab-reports"))?;
+    let directory =
+        run.shared.files.directory(true)?.ok().filter(|it| it.ends_with("lab-reports") && !is_played())?;
     Some((directory.join(labrecord::LAST_FAILURE), format!("{}@{}\n", arguments(run), labsim::build_id())))
 }
 
@@ -85,8 +93,11 @@ pub(crate) fn write(
         if let Some((_, last)) = bookmark(run).filter(|_| has_failed && places.repeat_with.is_none()) {
             run.keep_as(&directory, labrecord::LAST_FAILURE, &last)?;
         }
+        if Order::received().is_some_and(|order| order.pauses) {
+            return Ok(Written { log, page: None });
+        }
         let page = timeline_page(&format!("{}, seed {}", run.shared.name.full(), run.seed()), &text);
-        Ok(Written { log, page: run.keep(&directory, ".timeline.html", &page)? })
+        Ok(Written { log, page: Some(run.keep(&directory, ".timeline.html", &page)?) })
     }))
 }
 
@@ -124,17 +135,27 @@ fn render(
     let ended = report.result.as_ref().err().map(|why| report::of_end(why, report.elapsed));
     let failure = progress.failure.as_ref().or(ended.as_ref());
     let (name, seed, simulated) = (run.shared.name.full(), run.seed(), report.simulated);
-    let command = format!("cargo lab debug {}@{}", arguments(run), labsim::seed_origin());
-    let header = Header {
+    let written = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).map_or(0, |time| time.as_secs());
+    let mut header = Header {
         test: name.to_string(),
         seed,
-        build: labsim::build_id().to_string(),
         simulated,
         servers: events.servers(),
-        replay: labsim::replay_command(name, seed, !simulated),
-        debug: simulated.then(|| labsim::with_settings(&command)),
-        written: SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).map_or(0, |time| time.as_secs()),
+        written,
+        ..Header::default()
     };
+    if let Some(order) = Order::received() {
+        // The id of the build takes longer to compute than a move may take.
+        header.replay = format!("cargo lab play {} {seed}", order.file);
+    } else {
+        let debug = format!("cargo lab debug {}@{}", arguments(run), labsim::seed_origin());
+        let play = format!("cargo lab play {} --at", arguments(run));
+        header.build = labsim::build_id().to_string();
+        header.replay = labsim::replay_command(name, seed, !simulated);
+        header.debug = simulated.then(|| labsim::with_settings(&debug));
+        header.play =
+            (simulated && Path::new("tests/play.rs").is_file()).then(|| labsim::with_settings(&play));
+    }
     Some(Rendered {
         text: writer::render(&header, &events, &lines, failure, stuck, places),
         stops: stops::render(&events, failure),

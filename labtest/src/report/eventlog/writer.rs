@@ -32,6 +32,7 @@ const ENTRIES_SHOWN: usize = 16;
 const CELLS_A_LINE: usize = 256;
 
 /// The facts about the run in the first line.
+#[derive(Default)]
 pub(crate) struct Header {
     pub(crate) test: String,
     pub(crate) seed: u64,
@@ -42,6 +43,8 @@ pub(crate) struct Header {
     pub(crate) replay: String,
     /// The command that debugs it. There is none for a run in real time.
     pub(crate) debug: Option<String>,
+    /// The command that takes it over, up to the number of the event. There is none outside of Raft's labs.
+    pub(crate) play: Option<String>,
     /// When the log was written, in seconds since 1970.
     pub(crate) written: u64,
 }
@@ -137,7 +140,7 @@ struct Writer<'a> {
 
 impl Writer<'_> {
     fn head(&mut self, header: &Header, left_out: u64) {
-        let Header { test, seed, build, simulated, servers, replay, debug, written } = header;
+        let Header { test, seed, build, simulated, servers, replay, debug, play, written } = header;
         let head = Object::new(&mut self.out)
             .text("schema", SCHEMA)
             .plain("version", VERSION)
@@ -148,6 +151,7 @@ impl Writer<'_> {
             .plain("servers", servers)
             .text("replay", replay)
             .maybe("debug", debug.as_deref())
+            .optional("play", play.as_deref())
             .plain("written", written)
             .plain("left_out", left_out);
         let Some(cast) = &self.picture.cast else { return head.end() };

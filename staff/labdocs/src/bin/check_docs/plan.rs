@@ -105,6 +105,7 @@ pub(crate) fn ending(command: &str, in_clone: bool) -> Ending {
         ["cargo", "lab", "watch", ..] => {
             Ending::Interrupted(if in_clone { "all steps are done" } else { TODO })
         }
+        ["cargo", "lab", "play", ..] => Ending::Interrupted("Play in a browser"),
         ["cargo", "lab", "serve"] => Ending::Interrupted(" leads term "),
         ["cargo", "test", ..] | ["cargo", "lab", "run" | "mapreduce", ..] if !in_clone => Ending::Fails(TODO),
         _ => Ending::Succeeds,

@@ -1,0 +1,203 @@
+//! `cargo lab play`: the student drives their own cluster, move by move.
+//!
+//! The moves are a scenario. After each one, the suite runs that scenario again from the beginning, which takes
+//! milliseconds. So no process lives between two moves, and an undo is a run with one line less.
+//!
+//! | module | purpose |
+//! |---|---|
+//! | [`script`] | a scenario as a list of moves |
+//! | [`replay`] | one run of a scenario |
+//! | [`session`] | the commands that page and prompt share |
+//! | [`server`] | the HTTP server for the page |
+//! | [`prompt`] | the same in a terminal |
+
+mod prompt;
+mod replay;
+mod script;
+pub(crate) mod server;
+mod session;
+
+use std::io::{self, IsTerminal as _};
+use std::path::Path;
+use std::process::ExitCode;
+use std::sync::{Arc, Mutex};
+use std::{env, fs, thread};
+
+use crossbeam_channel::{bounded, select};
+use labrecord::play::{Beginning, Order};
+
+use crate::commands::debug::NEEDS_VIRTUAL_TIME;
+use crate::commands::env_vars;
+use crate::course::labs::{Lab, Package};
+use crate::engine::builder::build_shown;
+use crate::engine::seed::Seed;
+use crate::engine::suite::Suite;
+use crate::engine::time::Time;
+use crate::engine::workspace::Workspace;
+use crate::system::files::{naming, read_text};
+use crate::system::{exit, signals};
+use crate::tracking::saved_results::run_to_repeat;
+use replay::{End, Replayer};
+use script::Script;
+use session::{Session, lock};
+
+/// Opens your Raft, paused, and lets you drive it
+///
+/// You deliver, drop and copy messages, fire timers and crash servers, in a browser or at a prompt. The moves
+/// are a scenario, which you can save as a test. See docs/play.md.
+///
+/// Without a terminal, a FILE is only run. Exit code: 0 if it holds, 1 if your code fails, 2 if the file is
+/// wrong or nothing could run, 3 if a line does not apply to your code.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Examples:
+  cargo lab play
+  cargo lab play --exercise split-vote
+  cargo lab play raft/scenarios/play-1.txt
+  cargo lab play backup_2B 7 --at 412       takes over a test at event 412")]
+pub struct Args {
+    /// A scenario, or with --at the name of a test
+    #[arg(value_name = "FILE|TEST")]
+    what: Option<String>,
+    /// The seed [default: that of the file, or of the test's last failure, or 1]
+    seed: Option<Seed>,
+    /// Take over the test after this event; the page of a run shows the numbers
+    #[arg(long, value_name = "EVENT", requires = "what")]
+    at: Option<u64>,
+    /// Begin an exercise: split-vote, lost-entry or figure-8
+    #[arg(long, value_name = "NAME", conflicts_with = "what")]
+    exercise: Option<String>,
+    /// The number of servers in a new cluster
+    #[arg(long, default_value = "5", value_parser = clap::value_parser!(u8).range(2..=9), conflicts_with_all = ["what", "exercise"])]
+    servers: u8,
+    /// The port for the page [default: a free one]
+    #[arg(long)]
+    port: Option<u16>,
+    /// Only print the address of the page
+    #[arg(long)]
+    no_browser: bool,
+}
+
+/// Runs `cargo lab play`.
+pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
+    env_vars::look(env_vars::Command::Play)?;
+    if Time::choose(None) == Time::Real {
+        return Err(io::Error::other(NEEDS_VIRTUAL_TIME));
+    }
+    let workspace = Workspace::find()?;
+    let root = workspace.root();
+    let can_play = |package: &Package| root.join(package.directory()).join("tests/play.rs").is_file();
+    let package = Package::all().find(can_play).ok_or_else(|| {
+        io::Error::other(
+            "this needs the tests of Raft from this release: run `cargo lab update` once they are released",
+        )
+    })?;
+    let (file, text) = args.scenario(root, package)?;
+    let beginning = Beginning::of(&file, &text).map_err(io::Error::other)?;
+    let of_file = beginning.seed.as_deref().unwrap_or("1").parse();
+    let seed =
+        args.seed.clone().map_or(of_file, Ok).map_err(|why| io::Error::other(format!("{file}: {why}")))?;
+    let seed = Seed { build: None, ..seed };
+    let suite = Suite::open(build_shown(root, package).map_err(io::Error::other)?, package, root)?;
+    if !suite.has(beginning.test()) {
+        return Err(io::Error::other(format!("{file}: there is no test {}", beginning.test())));
+    }
+    let script = Script::new(&text, &seed);
+    let replayer = Replayer::new(suite, beginning.test(), seed);
+    let is_file = args.what.is_some() && args.at.is_none();
+    if is_file && !(io::stdin().is_terminal() && io::stdout().is_terminal()) {
+        return only_run(&replayer, Order { file, text, notes: None, pauses: false });
+    }
+    interact(args, root, replayer, file, script)
+}
+
+impl Args {
+    /// The name and the text of the scenario to begin with.
+    fn scenario(&self, root: &Path, package: Package) -> io::Result<(String, String)> {
+        let new = |text| Ok(("your moves".to_owned(), text));
+        match (&self.what, self.at, &self.exercise) {
+            (Some(test), Some(event), _) => {
+                let (selection, seed) = run_to_repeat(test, self.seed.as_ref())?;
+                let test = &selection.tests[0];
+                if test.lab.package() != package {
+                    let labs = Vec::from_iter(
+                        Lab::all().filter(|lab| lab.package() == package).map(|lab| lab.to_string()),
+                    )
+                    .join(", ");
+                    return Err(io::Error::other(format!("only tests of the labs {labs} can be taken over")));
+                }
+                let seed = Seed { build: None, ..seed };
+                new(format!("take-over {} at {event}\nseed {seed}\npause\n", test.name))
+            }
+            (Some(file), ..) if !Path::new(file).exists() && !file.contains(['/', '.']) => {
+                Err(io::Error::other(format!("there is no file {file}. To take over a test, add --at EVENT")))
+            }
+            (Some(file), ..) => Ok((file.clone(), read_scenario(Path::new(file))?)),
+            (None, _, Some(name)) => {
+                let exercises = root.join(package.directory()).join("exercises");
+                let stem = |file: fs::DirEntry| Some(file.path().file_stem()?.to_str()?.to_owned());
+                let mut names = Vec::from_iter(fs::read_dir(&exercises)?.flatten().filter_map(stem));
+                names.sort();
+                let unknown = || io::Error::other(format!("the exercises are {}", names.join(", ")));
+                let name = names.iter().find(|it| it.eq_ignore_ascii_case(name)).ok_or_else(unknown)?;
+                Ok((format!("exercise {name}"), read_scenario(&exercises.join(format!("{name}.txt")))?))
+            }
+            (None, ..) => new(format!("servers {}\npause\n", self.servers)),
+        }
+    }
+}
+
+fn read_scenario(path: &Path) -> io::Result<String> {
+    // The limit on the text is checked later. This one only keeps a wrong file from filling the memory.
+    if !fs::metadata(path).is_ok_and(|file| file.len() > 10 << 20) {
+        return read_text(path).map_err(naming(path));
+    }
+    Err(io::Error::other(format!("{}: this file is too large for a scenario", path.display())))
+}
+
+/// Runs a scenario to its end, as `cargo test` would.
+fn only_run(replayer: &Replayer, order: Order) -> io::Result<ExitCode> {
+    let (file, running) = (order.file.clone(), replayer.running());
+    signals::end_at_once(move || running.kill_all())?;
+    let replay = replayer.run(order, &replayer.suite.reports())?;
+    print!("{}", replay.output);
+    let (text, code) = match replay.end {
+        End::Reached(_) => (format!("{file} holds"), 0),
+        End::Failed { report, .. } => (report, exit::FAILED),
+        End::DoesNotApply(line, why) => (format!("{file}:{line}: no verdict: {why}"), exit::UNKNOWN),
+        End::Unknown(why) => (format!("{file}: no verdict: {why}"), exit::UNKNOWN),
+        End::Refused(why) => return Err(io::Error::other(why)),
+    };
+    println!("{}", text.trim_end());
+    Ok(ExitCode::from(code))
+}
+
+/// Serves the page and reads the prompt, until the user leaves.
+fn interact(
+    args: &Args,
+    root: &Path,
+    replayer: Replayer,
+    file: String,
+    script: Script,
+) -> io::Result<ExitCode> {
+    let (interrupts, running) = (signals::interrupts()?, replayer.running());
+    let (ends_runs, signal) = (running.clone(), interrupts.clone());
+    thread::spawn(move || signal.recv().inspect_err(|_| ends_runs.kill_all()));
+    let session = Arc::new(Mutex::new(Session::open(root, replayer, file, script, interrupts.clone())?));
+    let address = server::start(args.port, session.clone())?;
+    println!("Play in a browser: {address}\nOr type moves here; `help` lists them.");
+    let has_screen = ["DISPLAY", "WAYLAND_DISPLAY"].iter().any(|name| env::var_os(name).is_some());
+    if !args.no_browser && has_screen && env::var_os("SSH_CONNECTION").is_none() {
+        // The address is on the screen in any case.
+        let _ = open::that_detached(&address);
+    }
+    let ((quit, has_quit), its) = (bounded(1), session.clone());
+    let _stays_open = quit.clone();
+    thread::spawn(move || prompt::run(&its).then(|| quit.send(())));
+    let code = select! {
+        recv(has_quit) -> _ => ExitCode::SUCCESS,
+        recv(interrupts) -> _ => ExitCode::from(exit::INTERRUPTED),
+    };
+    running.kill_all();
+    lock(&session).close().iter().for_each(|farewell| println!("\n{farewell}"));
+    Ok(code)
+}

@@ -1,0 +1,82 @@
+//! Reads moves from standard input, and prints the cluster after each.
+
+use std::fmt::Write as _;
+use std::io::{self, BufRead as _, IsTerminal as _, Write as _};
+use std::sync::Mutex;
+
+use super::session::{Session, View, lock};
+
+const HELP: &str = "\
+timeout 0            fire the timer of server 0
+deliver 2            deliver message 2; or discard, duplicate or delay it
+next                 deliver the oldest message, or else run until the next timer
+sleep 100ms          let everything run
+start 0 x            give the command x to server 0
+crash 0, restart 0, cut 0, join 0, partition 0 1 | 2 3 4
+undo, redo, goto 3   go back or forward; goto 3 goes to the moment after move 3
+build                build your code again, and repeat the moves
+save NAME, moves, quit
+docs/scenarios.md has all statements.
+";
+
+/// Runs until the input ends. Returns whether the user wants to leave. An input that is empty and no terminal does not
+/// mean that: the command may have been started only for its page.
+pub(super) fn run(session: &Mutex<Session>) -> bool {
+    let mut leaves = io::stdin().is_terminal();
+    let mut printed = String::new();
+    let mut text = describe(&lock(session).view, &mut printed);
+    let mut lines = io::stdin().lock().split(b'\n');
+    loop {
+        // A closed output ends the session.
+        if write!(io::stdout(), "{text}> ").and_then(|()| io::stdout().flush()).is_err() {
+            return true;
+        }
+        let Some(Ok(line)) = lines.next() else { return leaves };
+        leaves = true;
+        let line = String::from_utf8_lossy(&line);
+        let mut session = lock(session);
+        text = match &*line.trim().to_lowercase() {
+            "quit" | "exit" => return true,
+            "help" | "?" => HELP.to_owned(),
+            "moves" => moves(&session.view),
+            _ => {
+                session.execute(&line);
+                describe(&session.view, &mut printed)
+            }
+        };
+    }
+}
+
+fn moves(view: &View) -> String {
+    let line = |(number, text)| {
+        format!("{number:>3}  {text}{}\n", if number > view.done { "  (undone)" } else { "" })
+    };
+    (1..).zip(&view.moves).map(line).collect()
+}
+
+/// The view as text. `printed` is the output of the student's code that was shown before.
+fn describe(view: &View, printed: &mut String) -> String {
+    if view.is_refused {
+        return format!("{}\n", view.notice);
+    }
+    let mut text = view.output.strip_prefix(&**printed).unwrap_or_default().to_owned();
+    printed.clone_from(&view.output);
+    text.extend(view.report.iter().map(|report| format!("{}\n", report.trim_end())));
+    if let Some(position) = &view.position {
+        text += &position.servers;
+        let width = position.messages.iter().map(|message| message.words.len()).max().unwrap_or_default();
+        for (number, message) in (1..).zip(&position.messages) {
+            let aside = if message.is_aside { " (put aside)" } else { "" };
+            let _ = writeln!(text, "{number:>3}  {:<width$}  {}{aside}", message.words, message.content);
+        }
+        text.extend(position.goal.iter().map(|goal| match &goal.reached {
+            Some(how) => format!("Goal reached. {how}\n"),
+            None => format!("Goal: {}\n", goal.task),
+        }));
+    }
+    if !view.notice.is_empty() {
+        let _ = writeln!(text, "{}", view.notice.trim());
+    }
+    // A file or the student's code may contain sequences that a terminal would execute.
+    text.replace(|it: char| it.is_control() && !it.is_whitespace(), "\u{fffd}")
+}

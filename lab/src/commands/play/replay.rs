@@ -1,0 +1,101 @@
+//! [`Replayer`]: lets the suite run a scenario from its beginning.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::{fs, io};
+
+use labrecord::play::{Note, Order, Position};
+use labsim_protocol::variable;
+
+use crate::engine::launch::Running;
+use crate::engine::recorded_run::{KEPT, file_stem};
+use crate::engine::seed::Seed;
+use crate::engine::suite::Suite;
+use crate::outcome::run::{FinishedRun, RunResult};
+
+pub(super) struct Replayer {
+    pub(super) suite: Suite,
+    pub(super) seed: Seed,
+    test: String,
+    running: Arc<Running>,
+}
+
+/// The result of a run.
+pub(super) struct Replay {
+    pub(super) end: End,
+    /// The event log. Empty if the run has left none.
+    pub(super) log: String,
+    /// What the student's code has printed, and the warnings.
+    pub(super) output: String,
+}
+
+pub(super) enum End {
+    Reached(Position),
+    /// The code has failed, during the line with this number or after it. 0 stands for the start of the servers.
+    Failed {
+        line: usize,
+        report: String,
+    },
+    DoesNotApply(usize, String),
+    /// The scenario is wrong. The text names the line.
+    Refused(String),
+    Unknown(String),
+}
+
+impl Replayer {
+    pub(super) fn new(suite: Suite, test: &str, seed: Seed) -> Replayer {
+        Replayer { suite, seed, test: test.to_owned(), running: Arc::default() }
+    }
+
+    /// The handle by which another thread ends the runs.
+    pub(super) fn running(&self) -> Arc<Running> {
+        self.running.clone()
+    }
+
+    /// Makes a run, which writes its files to `directory`. Blocks until it ends.
+    pub(super) fn run(&self, order: Order, directory: &Path) -> io::Result<Replay> {
+        fs::create_dir_all(directory)?;
+        let notes = tempfile::Builder::new().prefix(".notes").tempfile_in(directory)?;
+        let variables = match (Order { notes: Some(notes.path().to_owned()), ..order }).variables() {
+            Ok(variables) => variables,
+            Err(why) => {
+                return Ok(Replay { end: End::Refused(why), log: String::new(), output: String::new() });
+            }
+        };
+        let command = || {
+            let mut command = self.suite.command(&self.test, |name| KEPT.contains(&name));
+            command.env("LAB_TIMELINE", directory).env(variable::SHOWS, "all").envs(variables.clone());
+            command
+        };
+        let log = directory.join(file_stem(&self.test, &self.seed) + ".ndjson");
+        // A run that loses its process must not get the log of the one before.
+        let _ = fs::remove_file(&log);
+        let (mut run, Seed { number, trim, .. }) = (None, &self.seed);
+        let (_, broken) =
+            self.running.try_seeds(&command, &[*number], trim.as_ref(), |_, it| run = Some(it), || ())?;
+        let run = run.unwrap_or_else(|| FinishedRun::unknown(&broken.unwrap_or("it was interrupted".into())));
+        // The suite has added its verdict, which begins on the line before the text of a failure.
+        let verdict = if run.became == RunResult::Failed { run.output.rfind(run.text.trim()) } else { None };
+        let output = run.output[..verdict.unwrap_or(run.output.len())].trim_end();
+        let output = output[..output.rfind('\n').map_or(0, |end| end + 1)].to_owned();
+        let end = End::of(run, Note::decode_all(&fs::read(notes.path())?).pop());
+        Ok(Replay { end, log: fs::read_to_string(log).unwrap_or_default(), output })
+    }
+}
+
+impl End {
+    fn of(run: FinishedRun, last: Option<Note>) -> End {
+        match (run.became, last) {
+            (_, Some(Note::Refused(why))) => End::Refused(why),
+            (RunResult::Unknown, _) => End::Unknown(run.text),
+            (RunResult::Failed, None) => End::Failed { line: 0, report: run.text },
+            (RunResult::Failed, Some(Note::Begins(line))) => End::Failed { line, report: run.text },
+            (RunResult::Failed, _) => End::Failed { line: usize::MAX, report: run.text },
+            (RunResult::Passed, Some(Note::Reached(position))) => End::Reached(position),
+            (RunResult::Passed, Some(Note::DoesNotApply(line, why))) => End::DoesNotApply(line, why),
+            (RunResult::Passed, _) => {
+                End::Unknown("the test has ended before it could be taken over: give an earlier event".into())
+            }
+        }
+    }
+}

@@ -1,0 +1,250 @@
+//! [`Session`]: the moves so far, and the commands that change them. Page and prompt send the same lines.
+
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::{fs, io};
+
+use crossbeam_channel::Receiver;
+use labrecord::play::{OWN_SCENARIOS, Order, Position, words};
+use serde::Serialize;
+use tempfile::TempDir;
+
+use super::replay::{End, Replay, Replayer};
+use super::script::Script;
+use crate::engine::compile::{NotBuilt, build};
+use crate::engine::recorded_run::without_colours;
+use crate::engine::suite::Suite;
+use crate::system::files::write_whole;
+
+/// The file, beside the reports, that always has the latest moves.
+const LAST_PLAY: &str = "last-play.txt";
+
+pub(super) struct Session {
+    root: PathBuf,
+    replayer: Replayer,
+    script: Script,
+    /// The number of moves that the user wants done. After a change to the code, fewer may apply.
+    wanted: usize,
+    /// The files that may be replaced by `save`, the latest last.
+    own_files: Vec<PathBuf>,
+    last_play: PathBuf,
+    has_moved: bool,
+    /// For the files of the runs. `None` once the session is closed.
+    directory: Option<TempDir>,
+    interrupts: Receiver<()>,
+    pub(super) view: View,
+}
+
+/// Everything that page and prompt show.
+#[derive(Default, Serialize)]
+pub(super) struct View {
+    pub(super) title: String,
+    /// The statements, including those that were undone.
+    pub(super) moves: Vec<String>,
+    pub(super) done: usize,
+    /// The state after these moves. `None` if the code has failed.
+    pub(super) position: Option<Position>,
+    pub(super) report: Option<String>,
+    /// The answer to the last command, if it needs one.
+    pub(super) notice: String,
+    /// Whether the last command was refused.
+    pub(super) is_refused: bool,
+    pub(super) output: String,
+    log: String,
+}
+
+/// Locks a session. A panic on one connection leaves it usable.
+pub(super) fn lock(session: &Mutex<Session>) -> MutexGuard<'_, Session> {
+    session.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl Session {
+    /// Makes the moves of the script as far as they apply. Returns an error if the script is wrong.
+    pub(super) fn open(
+        root: &Path,
+        replayer: Replayer,
+        file: String,
+        script: Script,
+        interrupts: Receiver<()>,
+    ) -> io::Result<Session> {
+        let reports = replayer.suite.reports();
+        fs::create_dir_all(&reports)?;
+        let own = root.join(replayer.suite.package().directory()).join(OWN_SCENARIOS);
+        let opened = fs::canonicalize(&file)
+            .ok()
+            .filter(|file| file.parent() == fs::canonicalize(&own).ok().as_deref());
+        let mut session = Session {
+            root: root.to_owned(),
+            replayer,
+            wanted: script.moves.len(),
+            script,
+            own_files: Vec::from_iter(opened.and_then(|file| Some(own.join(file.file_name()?)))),
+            last_play: reports.join(LAST_PLAY),
+            has_moved: false,
+            directory: Some(tempfile::Builder::new().prefix("play-").tempdir_in(&reports)?),
+            interrupts,
+            view: View { title: file, ..View::default() },
+        };
+        session.view.notice = session.go_to(session.wanted)?;
+        Ok(session)
+    }
+
+    /// Removes the files of the runs. Returns a sentence that says where the moves are, if there are any.
+    pub(super) fn close(&mut self) -> Option<String> {
+        self.directory = None;
+        self.has_moved.then(|| format!("To go on from here: cargo lab play {}", shown(&self.last_play)))
+    }
+
+    /// Executes a command or a statement, and updates the view.
+    pub(super) fn execute(&mut self, line: &str) {
+        let words = words(line.trim()).unwrap_or_default();
+        let (done, all) = (self.view.done, self.script.moves.len());
+        let answer = match Vec::from_iter(words.iter().map(String::as_str))[..] {
+            [] => Ok(String::new()),
+            ["undo"] => {
+                done.checked_sub(1).map_or(Err(refusal("there is no move to undo")), |it| self.go_to(it))
+            }
+            ["redo"] if done == all => Err(refusal("there is no move to redo")),
+            ["redo"] => self.go_to(done + 1),
+            ["goto", count] => match count.parse().ok().filter(|count| *count <= all) {
+                Some(count) => self.go_to(count),
+                None => Err(refusal(format!("expected a number of moves from 0 to {all}"))),
+            },
+            ["build"] => self.build(),
+            ["save"] => self.save(None),
+            ["save", name] => self.save(Some(name)),
+            [verb @ ("deliver" | "discard" | "duplicate" | "delay"), number] => {
+                self.message(number).and_then(|words| self.make(format!("{verb} {words}")))
+            }
+            _ => self.make(words.join(" ")),
+        };
+        self.view.is_refused = answer.is_err();
+        self.view.notice = answer.unwrap_or_else(|why| why.to_string());
+    }
+
+    /// The words for the waiting message with this number, from 1.
+    fn message(&self, number: &str) -> io::Result<String> {
+        let all = self.view.position.as_ref().map_or(&[][..], |position| &position.messages);
+        let found = number.parse().ok().and_then(|number: usize| all.get(number.checked_sub(1)?));
+        Ok(found.ok_or_else(|| refusal(format!("no message with the number {number} waits")))?.words.clone())
+    }
+
+    /// Adds a statement after the moves that are done. If it does not apply, nothing changes.
+    fn make(&mut self, statement: String) -> io::Result<String> {
+        let position = self.view.position.as_ref();
+        let position = position
+            .ok_or_else(|| refusal("the run has failed: undo a move, or mend your code and build"))?;
+        let mut script = self.script.clone();
+        script.moves.truncate(self.view.done);
+        script.moves.extend((!position.is_paused).then(|| "pause\n".to_owned()));
+        script.moves.push(format!("{statement}\n"));
+        let count = script.moves.len();
+        let replay = self.run(&script, count)?;
+        match &replay.end {
+            End::DoesNotApply(_, why) => return Err(refusal(format!("{statement}: {why}"))),
+            End::Refused(why) => {
+                let place = format!("{}:{}: ", self.view.title, script.text(count).lines().count());
+                return Err(refusal(why.strip_prefix(&place).unwrap_or(why)));
+            }
+            End::Unknown(why) => return Err(refusal(why)),
+            End::Reached(_) | End::Failed { .. } => {}
+        }
+        (self.script, self.wanted, self.has_moved) = (script, count, true);
+        self.show(count, replay);
+        Ok(self.keep_moves())
+    }
+
+    /// Makes the first `count` moves, as far as they apply.
+    fn go_to(&mut self, count: usize) -> io::Result<String> {
+        self.wanted = count;
+        let (mut count, mut notice) = (count, String::new());
+        loop {
+            let replay = self.run(&self.script, count)?;
+            match &replay.end {
+                End::DoesNotApply(line, why) if self.script.moves_up_to(*line) > 0 => {
+                    count = self.script.moves_up_to(*line) - 1;
+                    notice = format!(
+                        "move {} does not apply: {}: {why}",
+                        count + 1,
+                        self.script.statements()[count]
+                    );
+                }
+                End::DoesNotApply(_, why) | End::Refused(why) | End::Unknown(why) => {
+                    return Err(refusal(why));
+                }
+                End::Reached(_) | End::Failed { .. } => {
+                    self.show(count, replay);
+                    return Ok(notice + &self.keep_moves());
+                }
+            }
+        }
+    }
+
+    fn run(&self, script: &Script, count: usize) -> io::Result<Replay> {
+        let directory = self.directory.as_ref().ok_or_else(|| refusal("`cargo lab play` has ended"))?;
+        let order =
+            Order { file: self.view.title.clone(), text: script.text(count), notes: None, pauses: true };
+        self.replayer.run(order, directory.path())
+    }
+
+    fn show(&mut self, count: usize, Replay { end, log, output }: Replay) {
+        let view = &mut self.view;
+        (view.done, view.position, view.report) = match end {
+            End::Reached(position) => (count, Some(position), None),
+            End::Failed { line, report } => (self.script.moves_up_to(line).min(count), None, Some(report)),
+            _ => return,
+        };
+        (view.moves, view.log, view.output) = (self.script.statements(), log, output);
+    }
+
+    /// Writes the moves to a file, from which a later session can go on. Returns a warning if that fails.
+    fn keep_moves(&self) -> String {
+        let keep = || write_whole(&self.last_play, self.script.saved(self.wanted, &self.replayer.seed));
+        let error = self.has_moved.then(keep).and_then(Result::err);
+        error.map_or_else(String::new, |error| format!("\nThe moves are not kept: {error}"))
+    }
+
+    /// Builds the student's code again, and repeats the moves.
+    fn build(&mut self) -> io::Result<String> {
+        let package = self.replayer.suite.package();
+        let binary = build(&self.root, package, &self.interrupts).map_err(|not_built| match not_built {
+            NotBuilt::Errors(errors) => refusal(without_colours(&errors.join("\n\n"))),
+            NotBuilt::Stopped => refusal("the build was interrupted"),
+            NotBuilt::Trouble(error) => io::Error::other(error),
+        })?;
+        self.replayer.suite = Suite::open(binary, package, &self.root)?;
+        let notice = self.go_to(self.wanted)?;
+        Ok(format!("Built again, and repeated {} of {} moves. {notice}", self.view.done, self.wanted))
+    }
+
+    /// Writes the moves that are done to the student's scenarios. It replaces only a file of this session.
+    fn save(&mut self, name: Option<&str>) -> io::Result<String> {
+        let directory = self.root.join(self.replayer.suite.package().directory()).join(OWN_SCENARIOS);
+        let file = |name: &str| directory.join(format!("{name}.txt"));
+        let is_plain = |name: &str| name.chars().all(|it| it.is_alphanumeric() || "-_".contains(it));
+        let path = match name.map(|name| name.strip_suffix(".txt").unwrap_or(name)) {
+            Some(name) if !name.is_empty() && is_plain(name) => file(name),
+            Some(_) => return Err(refusal("a name can have letters, digits, `-` and `_`")),
+            None => {
+                let free = (1..).map(|number| file(&format!("play-{number}"))).find(|path| !path.exists());
+                self.own_files.last().cloned().or(free).unwrap_or_default()
+            }
+        };
+        if path.exists() && !self.own_files.contains(&path) {
+            return Err(refusal(format!("{} exists already: choose another name", shown(&path))));
+        }
+        write_whole(&path, self.script.saved(self.view.done, &self.replayer.seed))?;
+        self.own_files.push(path.clone());
+        Ok(format!("Saved as {}. `cargo test own_scenarios` runs it.", shown(&path)))
+    }
+}
+
+/// A path as the user can type it.
+fn shown(path: &Path) -> String {
+    let here = std::env::current_dir().unwrap_or_default();
+    path.strip_prefix(here).unwrap_or(path).display().to_string()
+}
+
+fn refusal(why: impl Into<String>) -> io::Error {
+    io::Error::other(why.into())
+}

@@ -1,0 +1,52 @@
+// The connection to `cargo lab play`, which makes the moves. lab/src/commands/play/session.rs defines the view.
+
+export interface Waiting { id: number; words: string; content: string; is_aside: boolean }
+export interface Position { messages: Waiting[]; goal: { task: string; reached: string | null } | null }
+export interface View {
+  title: string; moves: string[]; done: number; position: Position | null; report: string | null;
+  notice: string; is_refused: boolean; output: string; log: string;
+}
+
+export class Session {
+  private queue: Promise<unknown> = Promise.resolve();
+  private open = 0;
+
+  constructor(private readonly show: (view: View) => void, private readonly complain: (why: string) => void) {}
+
+  /**
+   * Sends a line when all earlier ones are answered. `line` is called only then, so that a quick second key acts on the
+   * result of the first. It returns `undefined` if there is nothing to send. Resolves to whether the line was accepted.
+   */
+  send(line: () => string | undefined): Promise<boolean> {
+    return this.enqueue(async () => {
+      const body = line();
+      return body !== undefined && this.exchange({ method: "POST", body });
+    });
+  }
+
+  /** Gets the present view. Moves may have been made at the prompt. */
+  refresh(): Promise<boolean> { return this.enqueue(() => this.exchange({})); }
+
+  private enqueue(job: () => Promise<boolean>): Promise<boolean> {
+    this.count(1);
+    const done = this.queue.then(job).catch((error: unknown) => { this.complain(String(error)); return false; });
+    this.queue = done.finally(() => this.count(-1));
+    return done;
+  }
+
+  private count(more: number): void {
+    this.open += more;
+    document.body.setAttribute("aria-busy", String(this.open > 0));
+  }
+
+  private async exchange(request: RequestInit): Promise<boolean> {
+    const answer = await fetch("view", request).catch(() => undefined);
+    if (!answer?.ok) {
+      this.complain(await answer?.text() ?? "cargo lab play has ended. Your moves are in target/lab-reports/last-play.txt.");
+      return false;
+    }
+    const view = await answer.json() as View;
+    this.show(view);
+    return !view.is_refused;
+  }
+}

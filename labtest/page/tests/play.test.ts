@@ -1,0 +1,132 @@
+// Tests `cargo lab play` in a real browser. They run only if CHROMIUM and CARGO_LAB name those programs.
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { existsSync, readFileSync, readdirSync, rmSync, rmdirSync, writeFileSync } from "node:fs";
+import { get } from "node:http";
+import { after, before, describe, test } from "node:test";
+import { type Browser, type Page, chromium } from "playwright-core";
+import { type Player, ROOT, SOLUTIONS, click, idle, press, start, type } from "./player.ts";
+
+const [browserProgram, program] = [process.env["CHROMIUM"], process.env["CARGO_LAB"] ?? ""];
+const skip = browserProgram && program ? false : "CHROMIUM or CARGO_LAB is not set; nothing was played";
+
+describe("cargo lab play", { skip }, () => {
+  let browser: Browser;
+  before(async () => { browser = await chromium.launch({ executablePath: browserProgram! }); });
+  after(() => browser.close());
+
+  async function playing(options: string[], body: (page: Page, player: Player) => Promise<void>) {
+    const player = await start(browser, program, ...options);
+    try {
+      await body(player.page, player);
+      assert.deepEqual(player.complaints, []);
+    } finally { await player.close(); }
+  }
+  const run = (...words: string[]) => spawnSync(program, words, { cwd: ROOT, encoding: "utf8" });
+  const events = (log: string) => log.split("\n").filter(line => /"kind":"(send|deliver|drop|crash|apply)"/.test(line));
+  const eventsOf = async (address: string) => events((await (await fetch(address + "view")).json() as { log: string }).log);
+
+  for (const [name, moves] of Object.entries(SOLUTIONS)) for (const make of [click, press]) {
+    test(`the exercise ${name} can be done by ${make.name}`, () => playing(["--exercise", name], async page => {
+      await make(page, ...moves.slice(0, -1));
+      assert.notEqual(await page.textContent("h1"), "Goal reached");
+      await make(page, moves.at(-1)!);
+      assert.equal(await page.textContent("h1"), "Goal reached");
+    }));
+  }
+
+  test("an ordinary election and a commit reach no goal", async () => {
+    for (const name of Object.keys(SOLUTIONS)) await playing(["--exercise", name], async page => {
+      await press(page, ["t", 0], ["s"], ["c", 0], ["S"], ["k", 0], ["S"], ["k", 0], ["S"]);
+      assert.ok(await page.locator(".entry.committed").count() >= 3);
+      assert.notEqual(await page.textContent("h1"), "Goal reached");
+    });
+  });
+
+  test("a move leaves the past as it was, and an undo returns to it", () => playing([], async (page, { address }) => {
+    let before = await eventsOf(address);
+    for (const line of ["timeout 2", "duplicate 1", "discard 2", "delay 1", "sleep 30ms", "start 2 x", "next", "crash 1", "sleep 900ms", "restart 1", "start 2 y"]) {
+      await type(page, line);
+      assert.equal(await page.textContent("#notice"), "");
+      const now = await eventsOf(address);
+      assert.deepEqual(now.slice(0, before.length), before, line);
+      await press(page, ["u"]);
+      assert.deepEqual(await eventsOf(address), before, line);
+      await press(page, ["r"]);
+      before = now;
+    }
+    assert.equal(await page.locator("#messages i").count(), 2, "the copy and the delayed message have stayed while time passed");
+    await page.click("#move-1");
+    await idle(page);
+    assert.equal(await page.locator("#messages code").count(), 4);
+  }));
+
+  test("a move that does not apply changes nothing, and a broken rule appears with its report", () => playing([], async page => {
+    await press(page, ["c", 3]);
+    assert.match((await page.textContent("#notice"))!, /server 3 refuses/);
+    assert.equal(await page.locator("#moves button").count(), 1);
+    await type(page, "timeout 0", "sleep 20ms", "start 0 <img/src=x>", "sleep 20ms", "expect nowhere <img/src=x>");
+    assert.equal(await page.textContent("h1"), "Failed: `expect nowhere <img/src=x>` does not hold");
+    assert.equal(await page.locator("img").count(), 0);
+    await press(page, ["u"]);
+    assert.match((await page.textContent(".entry"))!, /<img\/src=x>/);
+  }));
+
+  test("the animation makes moves until it is stopped", () => playing([], async page => {
+    await page.keyboard.press("a");
+    await page.waitForSelector("#move-2");
+    await page.keyboard.press("a");
+    await page.waitForSelector("#animate[aria-pressed=false]");
+  }));
+
+  test("a saved file runs, and the exit code tells what is wrong", async () => {
+    const directory = `${ROOT}/raft/scenarios`, name = `browser-test-${process.pid}`, file = `raft/scenarios/${name}.txt`;
+    try {
+      await playing([], page => type(page, "timeout 0", "sleep 20ms", "start 0 x", `save ${name}`));
+      const saved = readFileSync(`${ROOT}/${file}`, "utf8");
+      for (const [more, code, said] of [
+        ["", 0, /holds/], ["expect not leads 0", 1, /txt:7/], ["deliver vote 0 -> 9", 2, /txt:7: expected a server from 0 to 4/], ["start 1 y", 3, /txt:7: no verdict/],
+      ] as const) {
+        writeFileSync(`${ROOT}/${file}`, saved + more);
+        const ran = run("play", file);
+        assert.match(ran.stdout + ran.stderr, said);
+        assert.equal(ran.status, code);
+        const tested = spawnSync("cargo", ["test", "-p", "raft", "--test", "suite", "own_scenarios"], { cwd: ROOT });
+        assert.equal(tested.status, code === 1 || code === 2 ? 101 : 0);
+      }
+    } finally {
+      rmSync(`${ROOT}/${file}`, { force: true });
+      if (existsSync(directory) && readdirSync(directory).length === 0) rmdirSync(directory);
+    }
+  });
+
+  test("the command on a run's page takes that run over", async () => {
+    const paths = run("replay", "churn_unreliable_2C", "3").stdout;
+    const path = (kind: string) => new RegExp(`^  ${kind} +(.*)$`, "m").exec(paths)![1]!;
+    const page = await browser.newPage();
+    await page.goto(`file://${path("page")}#n=3000`);
+    const words = (await page.textContent("#take-over"))!.split(" "), at = Number(words.at(-1));
+    await page.close();
+    assert.ok(at > 2900 && at < 3000, words.join(" "));
+    await playing(words.slice(3), async (page, { address }) => {
+      const upTo = (lines: string[]) => lines.filter(line => (JSON.parse(line) as { n: number }).n <= at);
+      assert.deepEqual(upTo(await eventsOf(address)), upTo(events(readFileSync(path("log"), "utf8"))));
+      assert.ok(await page.locator("#messages code").count() > 0);
+      await type(page, "restart all", "sleep 2000ms");
+      assert.equal(await page.locator("#servers .leader").count(), 1);
+      assert.equal(await page.locator("#servers .dead").count(), 0, "the test has stopped crashing servers");
+    });
+  });
+
+  test("other hosts, other pages and other addresses are refused, and Ctrl-C ends all", () => playing([], async (_, { address, process }) => {
+    const status = (url: string, headers: Record<string, string>) => new Promise(done => get(url, { headers }, answer => done(answer.resume().statusCode)));
+    assert.equal(await status(address, {}), 200);
+    assert.equal(await status(address, { host: "example.test" }), 403);
+    assert.equal(await status(address + "view", { origin: "http://example.test" }), 403);
+    assert.equal(await status(new URL("/view", address).href, {}), 403);
+    process.kill("SIGINT");
+    assert.deepEqual(await once(process, "exit"), [130, null]);
+    await assert.rejects(fetch(address));
+  }));
+});

@@ -1,0 +1,174 @@
+//! The messages between `cargo lab play` and a suite. The command sends an [`Order`] with a scenario. The suite runs it
+//! from the beginning, and leaves [`Note`]s on how far it got. So the suite keeps no state between two moves.
+
+use std::env;
+use std::ffi::OsString;
+use std::path::PathBuf;
+
+use serde::{Deserialize, Serialize};
+
+/// The test that runs the scenario of an order. Without an order, it runs each file in [`OWN_SCENARIOS`].
+pub const TEST: &str = "play::own_scenarios";
+/// The directory of a student's own scenarios, in the lab's crate.
+pub const OWN_SCENARIOS: &str = "scenarios";
+/// The maximum length of a scenario, in bytes. Linux limits a variable of the environment to 128 KiB.
+pub const TEXT_MAX: usize = 100_000;
+
+const TEXT: &str = "LABTEST_SCENARIO";
+const FILE: &str = "LABTEST_SCENARIO_FILE";
+const NOTES: &str = "LABTEST_SCENARIO_NOTES";
+const PAUSES: &str = "LABTEST_SCENARIO_PAUSES";
+
+/// A scenario to run.
+#[derive(Clone, Debug)]
+pub struct Order {
+    /// The name of the file, for messages.
+    pub file: String,
+    /// The scenario.
+    pub text: String,
+    /// The file for the notes, if they are wanted.
+    pub notes: Option<PathBuf>,
+    /// Whether the run stops after the last line. Otherwise the faults end there, and the cluster must recover.
+    pub pauses: bool,
+}
+
+/// How the run of a scenario begins.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Beginning {
+    /// The seed of the line `seed`, as it is written.
+    pub seed: Option<String>,
+    /// The test's full name and the event, from the line `take-over`.
+    pub take_over: Option<(String, u64)>,
+}
+
+/// A step in the progress of an order.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Note {
+    /// The text is not a scenario. The message names the file and the line.
+    Refused(String),
+    /// The statement in the line with this number begins.
+    Begins(usize),
+    /// The line with this number does not apply, for this reason.
+    DoesNotApply(usize, String),
+    /// All statements are done.
+    Reached(Position),
+}
+
+/// The state after the last statement.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Position {
+    /// Whether the scenario has a line `pause`.
+    pub is_paused: bool,
+    /// The time and the servers, as text.
+    pub servers: String,
+    /// The messages that wait, oldest first.
+    pub messages: Vec<Waiting>,
+    /// The scenario's goal, if it has one.
+    pub goal: Option<Goal>,
+}
+
+/// A message that waits for its fate.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Waiting {
+    /// Its `id` in the event log.
+    pub id: u64,
+    /// The words by which a statement selects it.
+    pub words: String,
+    /// Its fields.
+    pub content: String,
+    /// Whether it stays while time passes.
+    pub is_aside: bool,
+}
+
+/// The goal of an exercise.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Goal {
+    /// The task, in the words of the scenario.
+    pub task: String,
+    /// A description of the first moment at which the goal was reached.
+    pub reached: Option<String>,
+}
+
+impl Order {
+    /// The order of this process, if it has one. In a run, only an observer sees it.
+    pub fn received() -> Option<Order> {
+        Some(Order {
+            text: env::var(TEXT).ok()?,
+            file: env::var(FILE).ok()?,
+            notes: env::var_os(NOTES).map(PathBuf::from),
+            pauses: env::var_os(PAUSES).is_some(),
+        })
+    }
+
+    /// The variables that pass the order to a suite. Returns an error if the text does not fit into one.
+    pub fn variables(&self) -> Result<Vec<(&'static str, OsString)>, String> {
+        let Order { file, text, notes, pauses } = self;
+        if text.len() > TEXT_MAX {
+            return Err(format!("{file}: a scenario can have at most {} KB", TEXT_MAX / 1000));
+        }
+        if let Some(before) = text.split_once('\0').map(|(before, _)| before) {
+            return Err(format!("{file}:{}: expected text, found a zero byte", before.split('\n').count()));
+        }
+        let mut variables = vec![(TEXT, text.into()), (FILE, file.into())];
+        variables.extend(notes.iter().map(|notes| (NOTES, notes.into())));
+        variables.extend(pauses.then(|| (PAUSES, "1".into())));
+        Ok(variables)
+    }
+}
+
+impl Beginning {
+    /// Finds the lines `seed` and `take-over` in a scenario. The error names a line that is malformed.
+    pub fn of(file: &str, text: &str) -> Result<Beginning, String> {
+        let mut beginning = Beginning::default();
+        let is_seed = |word: &str| word.split('~').next().is_some_and(|it| it.parse::<u64>().is_ok());
+        for (number, line) in (1..).zip(text.lines()) {
+            let expected = |example| format!("{file}:{number}: expected a line such as `{example}`");
+            match &Vec::from_iter(words(line).iter().flatten().map(String::as_str))[..] {
+                ["seed", seed] if is_seed(seed) => beginning.seed = Some((*seed).to_owned()),
+                ["seed", ..] => return Err(expected("seed 7")),
+                ["take-over", rest @ ..] => {
+                    let found = match rest {
+                        [test, "at", event] => event.parse().ok().map(|event| ((*test).to_owned(), event)),
+                        _ => None,
+                    };
+                    let example = "take-over lab_2b::backup_2B at 412";
+                    beginning.take_over = Some(found.ok_or_else(|| expected(example))?);
+                }
+                _ => {}
+            }
+        }
+        if beginning.take_over.is_some() && beginning.seed.is_none() {
+            return Err(format!("{file}:1: expected a line `seed N` for the test to take over, found none"));
+        }
+        Ok(beginning)
+    }
+
+    /// The full name of the test that runs the scenario.
+    pub fn test(&self) -> &str {
+        self.take_over.as_ref().map_or(TEST, |(test, _)| test)
+    }
+}
+
+/// The words of the statement in a line, the first in lower case. `None` for a comment, an indented text or an empty line.
+pub fn words(line: &str) -> Option<Vec<String>> {
+    let code = line
+        .trim_start_matches('\u{feff}')
+        .split('#')
+        .next()
+        .filter(|code| !code.starts_with(char::is_whitespace))?;
+    let mut words = Vec::from_iter(code.split_whitespace().map(str::to_owned));
+    words.first_mut()?.make_ascii_lowercase();
+    Some(words)
+}
+
+impl Note {
+    /// The note as it is appended to the file.
+    pub fn encode(&self) -> Vec<u8> {
+        labcodec::encode(self).unwrap_or_default()
+    }
+
+    /// The complete notes in a file.
+    pub fn decode_all(bytes: &[u8]) -> Vec<Note> {
+        labcodec::decode_stream(bytes).map_while(Result::ok).collect()
+    }
+}

@@ -1,0 +1,119 @@
+//! Runs a student's own scenarios: those in `raft/scenarios`, and the moves of `cargo lab play`.
+//!
+//! The test's name ends in no lab, so it never counts for a grade.
+
+use std::fs::{self, File};
+use std::io::Write as _;
+use std::path::Path;
+use std::process::{Command, Stdio};
+
+use labrecord::play::{Beginning, Note, OWN_SCENARIOS, Order};
+use labtest::observe;
+
+use crate::config::{Config, own_test};
+use crate::scene::language::{Author, Line, Scenario};
+use crate::scene::{NotSo, Scene};
+
+#[test]
+fn own_scenarios() {
+    let Some(order) = Order::received() else { return run_each_file() };
+    let scenario = parse(&order, None).unwrap_or_else(|why| panic!("{why}"));
+    let (servers, snapshots) = (scenario.servers, scenario.snapshots);
+    own_test(servers, snapshots, move |cfg| play(cfg, Scene::new(cfg, &scenario), &order));
+}
+
+impl Config {
+    /// Lets a scenario take over this test, if the process has such an order. This does not affect the run until then.
+    pub(crate) fn await_take_over(&self) {
+        observe(|| {
+            let order = Order::received()?;
+            let (_, event) = Beginning::of(&order.file, &order.text).ok()?.take_over?;
+            let cfg = self.clone();
+            self.take_over(event, move || match observe(|| parse(&order, Some(cfg.servers()))) {
+                Ok(scenario) => play(&cfg, Scene::taking_over(&cfg, &scenario), &order),
+                Err(why) => cfg.fail(why),
+            });
+            Some(())
+        });
+    }
+}
+
+/// Parses the scenario of an order, and leaves a note if it is wrong.
+fn parse(order: &Order, servers: Option<usize>) -> Result<Scenario, String> {
+    let scenario = Scenario::parse(&order.file, &order.text, Author::Student, servers);
+    scenario.inspect_err(|why| Notes::begin(order).add(|| Note::Refused(why.clone())))
+}
+
+fn play(cfg: &Config, mut scene: Scene<'_>, order: &Order) {
+    let notes = Notes::begin(order);
+    let begins = |line: &Line| notes.add(|| Note::Begins(line.number));
+    let outcome = match order.pauses {
+        true => scene.perform(&begins).map(|()| scene.position()),
+        false => scene.complete(&begins).map(|()| Default::default()),
+    };
+    match outcome {
+        Ok(position) => notes.add(|| Note::Reached(position)),
+        Err(NotSo(line, why)) => {
+            cfg.not_exercised(format!("{}:{line}: {why}", order.file));
+            notes.add(|| Note::DoesNotApply(line, why));
+        }
+    }
+    if order.pauses {
+        cfg.stop();
+        cfg.check_on();
+    }
+}
+
+/// The file for the notes of an order. They are written at once, because the run may hang afterwards.
+struct Notes(Option<File>);
+
+impl Notes {
+    fn begin(order: &Order) -> Notes {
+        observe(|| Notes(order.notes.as_ref().and_then(|path| File::create(path).ok())))
+    }
+
+    fn add(&self, note: impl FnOnce() -> Note) {
+        // The command reports a run that has left no note of its end.
+        observe(|| self.0.as_ref().map(|mut file| file.write_all(&note().encode()).is_ok()));
+    }
+}
+
+/// Runs each file in a process of its own, which gets it as an order. Stops at the first that fails.
+fn run_each_file() {
+    let files = fs::read_dir(OWN_SCENARIOS).into_iter().flatten().flatten();
+    let mut names = Vec::from_iter(files.map(|file| file.file_name().to_string_lossy().into_owned()));
+    names.retain(|name| name.to_lowercase().ends_with(".txt") && !name.starts_with('.'));
+    names.sort();
+    for name in names {
+        let file = format!("raft/{OWN_SCENARIOS}/{name}");
+        if let Err(why) = run_file(&Path::new(OWN_SCENARIOS).join(name), &file) {
+            panic!("{why}\nto play it: cargo lab play {file}");
+        }
+    }
+}
+
+fn run_file(path: &Path, file: &str) -> Result<(), String> {
+    let text = fs::read_to_string(path).map_err(|error| format!("{file}: {error}"))?;
+    let beginning = Beginning::of(file, &text)?;
+    let order = Order { file: file.to_owned(), text, notes: None, pauses: false };
+    if order.text.lines().filter_map(labrecord::play::words).any(|words| words[0] == "pause") {
+        if let Some(why) = labtest::unsupported() {
+            return Ok(eprintln!("warning: {file} is skipped, because a pause needs virtual time: {why}"));
+        }
+    }
+    let mut suite = Command::new(std::env::current_exe().map_err(|error| error.to_string())?);
+    suite
+        .args(["--exact", beginning.test(), "--nocapture"])
+        .envs(order.variables()?)
+        .stderr(Stdio::inherit());
+    suite.envs(beginning.seed.iter().map(|seed| ("LAB_SEED", seed))).env_remove("LAB_TIME");
+    let ran = suite.output().map_err(|error| error.to_string())?;
+    let output = String::from_utf8_lossy(&ran.stdout);
+    match ran.status.success() {
+        true if output.contains("running 0 tests") => {
+            Err(format!("{file}: there is no test {}", beginning.test()))
+        }
+        true => Ok(()),
+        false => Err(format!("{file} fails:\n{}", output.split("\nfailures:").next().unwrap_or_default())),
+    }
+}

@@ -1,0 +1,458 @@
+//! Parses the scenario language, which `docs/scenarios.md` describes.
+
+use std::time::Duration;
+
+use labrecord::play::{Beginning, words};
+use labrpc::{Fate, Notice};
+use labtest::{Rule, rules};
+
+use super::goals::Situation;
+use super::names;
+use super::pattern::Pattern;
+
+/// The largest number of servers. Each has a digit.
+const SERVERS_MAX: usize = 9;
+
+/// The longest `sleep`. A run must end within 120 s.
+const SLEEP_MAX_MS: u64 = 60_000;
+
+/// A statement, its line number, and its objection.
+#[derive(Clone, Debug)]
+pub(crate) struct Line {
+    pub(crate) number: usize,
+    /// The statement as it is written.
+    pub(super) text: String,
+    pub(super) statement: Statement,
+    /// Whether the line is only for solutions with a pre-vote, or only for those without.
+    pub(super) pre_vote: Option<bool>,
+    /// The message if the statement does not hold, and the rule that is broken then. For a goal, the task.
+    pub(super) objection: String,
+    pub(super) rule: Option<&'static Rule>,
+}
+
+#[derive(Clone, Debug)]
+pub(super) enum Statement {
+    Leader { leader: String, term: Option<String>, others: Vec<String> },
+    Agree { command: String, servers: usize },
+    Fill { digit: u64, servers: Option<usize> },
+    Start { leader: String, commands: Vec<String> },
+    Rule(Fate, Pattern),
+    Isolate(Vec<String>),
+    Calm,
+    Nominate { candidate: String, voter: String },
+    Campaign { candidate: String, voter: String },
+    Release(Pattern),
+    Wait(Vec<Pattern>),
+    WaitFact(Fact),
+    Trap { server: String, pattern: Pattern },
+    Crash(Vec<String>),
+    Restart(Vec<String>),
+    Cut(Vec<String>),
+    Join(Vec<String>),
+    Tempo { ppm: i64, servers: Vec<String> },
+    Hoard(Vec<String>),
+    Busy(Vec<String>),
+    Stall(Vec<String>),
+    Sleep(Duration),
+    Never(Pattern),
+    Expect(Fact),
+    MustLeader { leader: String, term: Option<String> },
+    MustFact(Fact),
+    MustMessage(Pattern),
+    Partition(Vec<Vec<String>>),
+    Goal(Situation),
+    Pause,
+    Move(Move),
+}
+
+/// A statement that needs a `pause` before it.
+#[derive(Clone, Debug)]
+pub(super) enum Move {
+    /// Acts on one of the waiting messages that the pattern selects. `nth` counts from 1.
+    Message {
+        action: Action,
+        pattern: Pattern,
+        nth: usize,
+    },
+    Timeout(String),
+    Next,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Action {
+    Deliver,
+    Discard,
+    Duplicate,
+    Delay,
+}
+
+#[derive(Clone, Debug)]
+pub(super) enum Fact {
+    Leads {
+        server: String,
+        term: String,
+    },
+    /// The server does not lead this term. `None`: it does not lead any term.
+    LeadsNot {
+        server: String,
+        term: Option<String>,
+    },
+    Nowhere(String),
+    Applied {
+        command: String,
+        servers: usize,
+    },
+    AppliedNot {
+        command: String,
+        server: String,
+    },
+}
+
+/// Who has written a scenario.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Author {
+    /// Its reports must name a rule and explain it.
+    Course,
+    Student,
+}
+
+/// A scenario that has been parsed.
+#[derive(Clone, Debug)]
+pub(crate) struct Scenario {
+    pub(super) file: String,
+    pub(super) author: Author,
+    pub(crate) servers: usize,
+    pub(crate) snapshots: bool,
+    pub(super) lines: Vec<Line>,
+}
+
+impl Scenario {
+    /// Parses a scenario. `servers` is the number of servers of a test that it takes over. The error names the file, the
+    /// line and what was expected there.
+    pub(crate) fn parse(
+        file: &str,
+        text: &str,
+        author: Author,
+        servers: Option<usize>,
+    ) -> Result<Self, String> {
+        let text = text.trim_start_matches('\u{feff}');
+        if Beginning::of(file, text)?.take_over.is_some() != servers.is_some() {
+            return Err(format!("{file}: only a student's own scenario can take over a test"));
+        }
+        let (file, lines) = (file.to_owned(), Vec::new());
+        let mut scenario = Scenario { file, author, servers: servers.unwrap_or(0), snapshots: false, lines };
+        for (number, line) in (1..).zip(text.lines()) {
+            let read = scenario.read(number, line, servers.is_some());
+            read.map_err(|why| format!("{}:{number}: {why}", scenario.file))?;
+        }
+        if scenario.servers == 0 {
+            return Err(format!("{}:1: expected a line `servers N`, found none", scenario.file));
+        }
+        let at = |(number, why)| format!("{}:{number}: {why}", scenario.file);
+        for line in &mut scenario.lines {
+            line.read_objection(author).map_err(|why| at((line.number, why)))?;
+        }
+        names::check(&scenario.lines, scenario.servers).map_err(at)?;
+        Ok(scenario)
+    }
+
+    /// Whether the scenario has a `pause`.
+    pub(crate) fn is_paused(&self) -> bool {
+        self.lines.iter().any(|line| matches!(line.statement, Statement::Pause))
+    }
+
+    fn read(&mut self, number: usize, line: &str, takes_over: bool) -> Result<(), String> {
+        let Some(words) = words(line) else {
+            let text = line.split('#').next().unwrap_or_default().trim();
+            if !text.is_empty() {
+                let last = self.lines.last_mut().ok_or("expected a statement above this indented text")?;
+                last.objection = format!("{} {text}", last.objection).trim_start().to_owned();
+            }
+            return Ok(());
+        };
+        let words = Vec::from_iter(words.iter().map(String::as_str));
+        let (pre_vote, rest) = match &words[..] {
+            ["servers" | "snapshots" | "seed" | "take-over", ..] if !self.lines.is_empty() => {
+                return Err(format!("expected `{}` before the first statement", words[0]));
+            }
+            ["servers" | "snapshots", ..] if takes_over => {
+                return Err(format!("expected no `{}`, because the test decides that", words[0]));
+            }
+            ["servers", n] => {
+                let servers = n.parse().ok().filter(|n| (2..=SERVERS_MAX).contains(n));
+                self.servers = servers.ok_or(format!("expected 2 to {SERVERS_MAX} servers, found `{n}`"))?;
+                return Ok(());
+            }
+            ["snapshots"] => {
+                self.snapshots = true;
+                return Ok(());
+            }
+            ["seed" | "take-over", ..] => return Ok(()),
+            ["with", "pre-vote", rest @ ..] => (Some(true), rest),
+            ["without", "pre-vote", rest @ ..] => (Some(false), rest),
+            all => (None, all),
+        };
+        let statement = Statement::parse(rest)?;
+        if matches!(statement, Statement::Move(_)) && !self.is_paused() {
+            return Err(format!("expected a line `pause` before `{}`", rest[0]));
+        }
+        if matches!(statement, Statement::Pause | Statement::Goal(_)) && pre_vote.is_some() {
+            return Err(format!("expected no condition before `{}`", rest[0]));
+        }
+        let (text, objection) = (words.join(" "), String::new());
+        self.lines.push(Line { number, text, statement, pre_vote, objection, rule: None });
+        Ok(())
+    }
+}
+
+impl Line {
+    /// Takes the name of the rule out of the indented text.
+    fn read_objection(&mut self, author: Author) -> Result<(), String> {
+        use Statement::{Expect, Goal, MustFact, MustLeader, MustMessage, Never};
+        let judges =
+            matches!(self.statement, Never(_) | Expect(_) | MustLeader { .. } | MustFact(_) | MustMessage(_));
+        match self.objection.strip_prefix("rule ").and_then(|named| named.split_once(": ")) {
+            _ if matches!(self.statement, Goal(_)) => {}
+            _ if !judges && self.objection.is_empty() => {}
+            _ if !judges => return Err("expected no indented text below this statement".to_owned()),
+            Some((rule, text)) => {
+                self.rule =
+                    Some(rules::named(rule).ok_or(format!("expected the name of a rule, found `{rule}`"))?);
+                self.objection = text.to_owned();
+            }
+            None if !self.objection.is_empty() || author == Author::Course => {
+                return Err(
+                    "expected an indented text that begins with `rule` below this statement".to_owned()
+                );
+            }
+            None => self.objection = format!("`{}` does not hold", self.text),
+        }
+        Ok(())
+    }
+}
+
+impl Statement {
+    fn parse(words: &[&str]) -> Result<Statement, String> {
+        let names = |names: &[&str]| -> Result<Vec<String>, String> {
+            if names.is_empty() {
+                return Err(format!("expected names of servers, or `all`, after `{}`", words[0]));
+            }
+            Ok(names.iter().map(ToString::to_string).collect())
+        };
+        let number = |word: &str| word.parse().map_err(|_| format!("expected a number, found `{word}`"));
+        let ppm = |fast: i64, of: &[&str]| Ok(Statement::Tempo { ppm: fast, servers: names(of)? });
+        let rule = |fate, of: &[&str]| Ok(Statement::Rule(fate, Pattern::parse(of)?));
+        let one = |action, of: &[&str]| {
+            let (of, nth) = match of {
+                [of @ .., "nth", nth] => (of, nth.parse().ok().filter(|nth| *nth > 0)),
+                all => (all, Some(1)),
+            };
+            let nth = nth.ok_or("expected a number from 1 after `nth`")?;
+            Ok(Statement::Move(Move::Message { action, pattern: Pattern::parse(of)?, nth }))
+        };
+        match words {
+            ["pause"] => Ok(Statement::Pause),
+            ["deliver", of @ ..] => one(Action::Deliver, of),
+            ["discard", of @ ..] => one(Action::Discard, of),
+            ["duplicate", of @ ..] => one(Action::Duplicate, of),
+            ["delay", of @ ..] => one(Action::Delay, of),
+            ["timeout", server] => Ok(Statement::Move(Move::Timeout(server.to_string()))),
+            ["next"] => Ok(Statement::Move(Move::Next)),
+            ["goal", situation] => Ok(Statement::Goal(Situation::parse(situation)?)),
+            ["partition", of @ ..] => {
+                Ok(Statement::Partition(of.split(|word| *word == "|").map(names).collect::<Result<_, _>>()?))
+            }
+            ["leader", leader, rest @ ..] => {
+                let (term, rest) = match rest {
+                    ["in", term, rest @ ..] => (Some(term.to_string()), rest),
+                    _ => (None, rest),
+                };
+                let others = match rest {
+                    ["others", others @ ..] => others.iter().map(ToString::to_string).collect(),
+                    [] => Vec::new(),
+                    [word, ..] => return Err(format!("expected `in T` or `others A B`, found `{word}`")),
+                };
+                Ok(Statement::Leader { leader: leader.to_string(), term, others })
+            }
+            ["agree", command, n] => {
+                Ok(Statement::Agree { command: command.to_string(), servers: number(n)? as usize })
+            }
+            ["fill", n, ..] if n.len() > 1 => Err(format!("expected a digit, found `{n}`")),
+            ["fill", n] => Ok(Statement::Fill { digit: number(n)?, servers: None }),
+            ["fill", n, "by", m] => {
+                Ok(Statement::Fill { digit: number(n)?, servers: Some(number(m)? as usize) })
+            }
+            ["start", leader, commands @ ..] => {
+                Ok(Statement::Start { leader: leader.to_string(), commands: names(commands)? })
+            }
+            ["hold", of @ ..] => rule(Fate::Hold, of),
+            ["drop", of @ ..] => rule(Fate::Drop(Notice::AtOnce), of),
+            ["lose", of @ ..] => rule(Fate::Drop(Notice::ByTimeout), of),
+            ["copy", of @ ..] => rule(Fate::Keep, of),
+            ["pass", of @ ..] => rule(Fate::Deliver, of),
+            ["isolate", of @ ..] => Ok(Statement::Isolate(names(of)?)),
+            ["nominate", candidate, "by", voter] => {
+                Ok(Statement::Nominate { candidate: candidate.to_string(), voter: voter.to_string() })
+            }
+            ["campaign", candidate, "by", voter] => {
+                Ok(Statement::Campaign { candidate: candidate.to_string(), voter: voter.to_string() })
+            }
+            ["calm"] => Ok(Statement::Calm),
+            ["release", of @ ..] => Ok(Statement::Release(Pattern::parse(of)?)),
+            ["wait", "applied", of @ ..] => Ok(Statement::WaitFact(Fact::parse("applied", of)?)),
+            ["wait", of @ ..] => Ok(Statement::Wait(
+                of.split(|word| *word == "and").map(Pattern::parse).collect::<Result<_, _>>()?,
+            )),
+            ["trap", server, "at", of @ ..] => {
+                Ok(Statement::Trap { server: server.to_string(), pattern: Pattern::parse(of)? })
+            }
+            ["crash", of @ ..] => Ok(Statement::Crash(names(of)?)),
+            ["restart", of @ ..] => Ok(Statement::Restart(names(of)?)),
+            ["cut", of @ ..] => Ok(Statement::Cut(names(of)?)),
+            ["join", of @ ..] => Ok(Statement::Join(names(of)?)),
+            ["fast", of @ ..] => ppm(2_000_000, of),
+            ["slow", of @ ..] => ppm(-750_000, of),
+            ["steady", of @ ..] => ppm(0, of),
+            ["hoard", of @ ..] => Ok(Statement::Hoard(names(of)?)),
+            ["busy", of @ ..] => Ok(Statement::Busy(names(of)?)),
+            ["stall", of @ ..] => Ok(Statement::Stall(names(of)?)),
+            ["sleep", time] => {
+                let ms = time.strip_suffix("ms").and_then(|ms| ms.parse().ok());
+                let ms = ms.ok_or(format!("expected a time such as `300ms`, found `{time}`"))?;
+                if ms > SLEEP_MAX_MS {
+                    return Err(format!("expected at most {SLEEP_MAX_MS}ms, found `{time}`"));
+                }
+                Ok(Statement::Sleep(Duration::from_millis(ms)))
+            }
+            ["never", of @ ..] => Ok(Statement::Never(Pattern::parse(of)?)),
+            ["expect", what, of @ ..] => Ok(Statement::Expect(Fact::parse(what, of)?)),
+            ["must", "leader", leader] => {
+                Ok(Statement::MustLeader { leader: leader.to_string(), term: None })
+            }
+            ["must", "leader", leader, "in", term] => {
+                Ok(Statement::MustLeader { leader: leader.to_string(), term: Some(term.to_string()) })
+            }
+            ["must", of @ ..] if of.contains(&"->") => Ok(Statement::MustMessage(Pattern::parse(of)?)),
+            ["must", what, of @ ..] => Ok(Statement::MustFact(Fact::parse(what, of)?)),
+            _ => Err(format!(
+                "expected a statement, found `{}`: docs/scenarios.md lists them",
+                words.join(" ")
+            )),
+        }
+    }
+}
+
+impl Fact {
+    fn parse(what: &str, of: &[&str]) -> Result<Fact, String> {
+        let text = ToString::to_string;
+        match (what, of) {
+            ("leads", [server, "in", term]) => Ok(Fact::Leads { server: text(server), term: text(term) }),
+            ("not", ["leads", server, "in", term]) => {
+                Ok(Fact::LeadsNot { server: text(server), term: Some(text(term)) })
+            }
+            ("not", ["leads", server]) => Ok(Fact::LeadsNot { server: text(server), term: None }),
+            ("nowhere", [command]) => Ok(Fact::Nowhere(text(command))),
+            ("applied", [command, "by", n]) => {
+                let servers = n.parse().map_err(|_| format!("expected a number of servers, found `{n}`"))?;
+                Ok(Fact::Applied { command: text(command), servers })
+            }
+            ("not", ["applied", command, "by", server]) => {
+                Ok(Fact::AppliedNot { command: text(command), server: text(server) })
+            }
+            _ => Err(format!(
+                "expected `leads A in T`, `not leads A`, `not leads A in T`, `nowhere x`, `applied x by N` or `not applied x by A`, found \
+                 `{what} {}`",
+                of.join(" ")
+            )),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[track_caller]
+    fn assert_objects(text: &str, parts: &[&str]) {
+        let why = Scenario::parse("x_2B.txt", text, Author::Course, None).unwrap_err();
+        for part in parts {
+            assert!(why.contains(part), "{part:?} is missing in: {why}");
+        }
+    }
+
+    #[test]
+    fn errors_name_the_line_that_cannot_be_read() {
+        assert_objects("servers 3\n\nlead L\n", &["x_2B.txt:3:", "expected a statement, found `lead L`"]);
+        assert_objects("leader L\n", &["expected a line `servers N`"]);
+        assert_objects("servers 3\nhold vote A B\n", &["x_2B.txt:2:", "a kind, a server, `->`"]);
+        assert_objects("servers 3\nhold vote A -> B gently\n", &["expected a condition, found `gently`"]);
+        assert_objects("servers 3\nhold votes A -> B\n", &["expected a kind of message, found `votes`"]);
+        assert_objects("servers 3\nsleep 3s\n", &["expected a time such as `300ms`, found `3s`"]);
+        assert_objects("servers 3\nwait vote A -> B in\n", &["expected a name after `in`"]);
+        assert_objects(
+            "servers 3\ntimeout 0\n",
+            &["x_2B.txt:2:", "expected a line `pause` before `timeout`"],
+        );
+        assert_objects("servers 3\npause\ndeliver vote 0 -> 1 nth 0\n", &["x_2B.txt:3:", "from 1"]);
+        assert_objects("servers 3\npause\nservers 4\n", &["x_2B.txt:3:", "before the first statement"]);
+        assert_objects("servers 3\nseed seven\n", &["x_2B.txt:2:", "such as `seed 7`"]);
+    }
+
+    /// Each of these would make a correct solution fail.
+    #[test]
+    fn an_impossible_number_is_refused() {
+        for (line, expected) in [
+            ("agree x 4", "at most 3 servers, found 4"),
+            ("fill 12", "expected a digit"),
+            ("sleep 500000ms", "at most 60000ms"),
+            ("crash 3", "a server from 0 to 2, found `3`"),
+            ("wait vote 3 -> *", "a server from 0 to 2, found `3`"),
+            ("partition 0 1 | 1 2", "each server on one side, found `1` twice"),
+            ("leader L in 2", "a name for the term, found `2`"),
+        ] {
+            assert_objects(&format!("servers 3\n{line}\n"), &["x_2B.txt:2:", expected]);
+        }
+    }
+
+    #[test]
+    fn a_file_from_another_editor_has_the_same_lines() {
+        let lines = |text: &str| format!("{:?}", Scenario::parse("x", text, Author::Student, None).unwrap());
+        let clean = "servers 3\nstart 0 x\nexpect nowhere x\n  rule commit-rule: early\n";
+        let saved =
+            "\u{feff}Servers 3 \r\nSTART\t0  x\r\nexpect nowhere x\r\n\trule commit-rule: early\r\n \r\n";
+        assert_eq!(lines(saved), lines(clean));
+    }
+
+    #[test]
+    fn an_unknown_name_is_refused() {
+        let judged = "\n  rule commit-rule: wrong";
+        for (lines, expected) in [
+            (format!("expect nowhere olt{judged}"), "a command that was named earlier, found `olt`"),
+            (
+                format!("never append L -> * holds olt{judged}"),
+                "a command that was named earlier, found `olt`",
+            ),
+            (format!("expect not leads L in U{judged}"), "a term that was named earlier, found `U`"),
+            (
+                format!("expect nowhere old{judged} {{olt.index}}"),
+                "in the indented text, found `{olt.index}`",
+            ),
+            ("wait vote * -> * after U".into(), "a term that was named earlier, found `U`"),
+            ("drop vote M -> *".into(), "a server that was named earlier, found `M`"),
+            ("crash L all".into(), "a server that was named earlier, found `all`"),
+            ("wait vote M -> *".into(), "at most 3 names of servers, found 4"),
+        ] {
+            let text = format!("servers 3\nleader L in T others A B\nstart L old\n{lines}\n");
+            assert_objects(&text, &["x_2B.txt:4:", expected]);
+        }
+        assert_objects("servers 3\nwith pre-vote leader L\ncrash L\n", &["x_2B.txt:3:", "found `L`"]);
+    }
+
+    #[test]
+    fn a_judgement_without_a_rule_is_refused() {
+        assert_objects("servers 3\nexpect nowhere x\n", &["x_2B.txt:2:", "begins with `rule`"]);
+        assert_objects("servers 3\ncalm\n  rule one: no\n", &["x_2B.txt:2:", "expected no indented text"]);
+        let unknown = "servers 3\nexpect nowhere x\n  rule one-vote: no\n";
+        assert_objects(unknown, &["x_2B.txt:2:", "expected the name of a rule, found `one-vote`"]);
+    }
+}

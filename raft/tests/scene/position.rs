@@ -1,0 +1,57 @@
+//! Describes the state after the last line of a scenario, for `cargo lab play`.
+
+use std::collections::BTreeMap;
+
+use labrecord::play::{Goal, Position, Waiting};
+use labtest::events::cluster_state::ClusterState;
+use labtest::events::{Content, EventKind, Events};
+
+use super::Scene;
+use super::message::Place;
+use super::pattern::{pattern, words_for};
+
+impl Scene<'_> {
+    /// Pauses the cluster if it is not paused, and describes it.
+    pub(crate) fn position(mut self) -> Position {
+        if !self.scenario.is_paused() {
+            self.begin_pause();
+            self.pause.iter().for_each(|pause| pause.settle());
+        }
+        let in_flight = Vec::from_iter(self.pause.iter().flat_map(|pause| pause.in_flight()));
+        let held = self.stage.messages(|it| (it.place == Place::Held).then(|| it.clone()));
+        let (state, contents) = self.cfg.events(|events| (events.picture(), contents(events)));
+        // The table would leave out the columns for which there has been no message yet.
+        let table = labtest::table(&ClusterState { reads: true, applies: true, ..state }, &[]);
+        let messages = held.iter().enumerate().map(|(at, message)| {
+            let words = words_for(message, &self.names);
+            let alike = pattern(&words);
+            let words = match held[..at].iter().filter(|earlier| alike.matches(earlier, &self.names)).count()
+            {
+                0 => words,
+                earlier => format!("{words} nth {}", earlier + 1),
+            };
+            let content = contents.get(&message.id.0).cloned().unwrap_or_default();
+            Waiting { id: message.id.0, words, content, is_aside: !in_flight.contains(&message.id) }
+        });
+        let reached = self.goal.reached.clone();
+        Position {
+            is_paused: self.scenario.is_paused(),
+            servers: format!("at {}\n{table}", labtest::seconds(self.cfg.elapsed())),
+            messages: messages.collect(),
+            goal: self.goal_line().map(|(line, _)| Goal { task: line.objection.clone(), reached }),
+        }
+    }
+}
+
+/// The fields of each message that was held, by its id.
+fn contents(events: &Events) -> BTreeMap<u64, String> {
+    let held = events.kept().filter_map(|event| match &event.what {
+        EventKind::Message(message) if message.step == labrpc::Step::Held => Some(message),
+        _ => None,
+    });
+    held.map(|message| match &*message.content {
+        Content::Other => (message.id.0, message.method.to_owned()),
+        content => (message.id.0, content.to_string()),
+    })
+    .collect()
+}
