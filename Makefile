@@ -84,8 +84,8 @@ check_releases: ## runs the tests with random mixes of faults on the solutions o
 	$(RUN) labgrade -- mutants --correct --seeds 300 --kv-seeds 300 --test mixed_faults:: --test random:: \
 	    release- $(addprefix --release ,$(RELEASES))
 
-page: ## builds the timeline page and that of `cargo lab play` from labtest/page/src; nothing else needs Node.js
-	cd labtest/page && npm ci --silent --prefer-offline && npm run --silent check && node build.mjs
+page: ## builds the timeline page and that of `cargo lab play` from harness/timeline-page/src; nothing else needs Node.js
+	cd harness/timeline-page && npm ci --silent --prefer-offline && npm run --silent check && node build.mjs
 
 # The tests and scripts of the pages start `cargo lab play` by this path.
 check_page screenshots bench_play: export CARGO_LAB = $(abspath $(or $(CARGO_TARGET_DIR),target))/tools/cargo-lab
@@ -95,7 +95,7 @@ cargo_lab:
 
 check_page: cargo_lab ## checks that the pages are built from their sources, and runs their tests; in a browser too, if there is a CHROMIUM
 	@command -v "$(CHROMIUM)" >/dev/null || { echo 'SKIPPED: the tests in a browser need $(CHROMIUM)' >&2; [ -z "$(NO_SKIP)" ]; }
-	cd labtest/page && npm ci --silent --prefer-offline && npm run --silent check && node build.mjs --check && \
+	cd harness/timeline-page && npm ci --silent --prefer-offline && npm run --silent check && node build.mjs --check && \
 	    CHROMIUM="$$(command -v "$(CHROMIUM)")" npm run --silent test
 
 check_play: ## checks scenarios that were played, on other solutions, on a wrong one, on the starter files and on one that spins
@@ -141,10 +141,10 @@ site: mdbook ## the guides as a website, in target/site, with failures to step t
 	$(RUN) labdocs --bin site
 
 screenshots: cargo_lab ## CHROMIUM=program: takes the pictures for the documentation
-	cd labtest/page && npm ci --silent --prefer-offline && node build.mjs --tests && node build/pictures.mjs ../../docs/images
+	cd harness/timeline-page && npm ci --silent --prefer-offline && node build.mjs --tests && node build/pictures.mjs ../../docs/images
 
 measure_page: ## CHROMIUM=program PAGES="/a.html /b.html": measures how long pages take to open and to move
-	cd labtest/page && npm ci --silent --prefer-offline && node build.mjs --tests && node build/measure.mjs $(PAGES)
+	cd harness/timeline-page && npm ci --silent --prefer-offline && node build.mjs --tests && node build/measure.mjs $(PAGES)
 
 check_attacks: ## hostile submissions, each of which must get the right verdict, and equal runs at home and in each jail: some minutes
 	staff/labgrade/check_attacks
@@ -225,7 +225,7 @@ check_workflows:
 	actionlint
 
 # These scripts are older than the check.
-UNLINTED := lab/benches/edit_and_test labsim/benches/labs labsim/check_aarch64 staff/handout/check_handout \
+UNLINTED := lab/benches/edit_and_test harness/labsim/benches/labs harness/labsim/check_aarch64 staff/handout/check_handout \
     staff/handout/check_update staff/mutants/survival staff/steps/recording staff/steps/recording_serve staff/stores/fuzz/run
 
 lint_shell:
@@ -248,7 +248,7 @@ check_handout: ## checks the students' tree: fmt, clippy, doc and nextest are cl
 	staff/handout/check_handout
 
 check_aarch64: ## labsim and lab 2A on aarch64, emulated: as root on Debian, 2 GB under /var/tmp; see the script
-	labsim/check_aarch64
+	harness/labsim/check_aarch64
 
 fix: ## formats the code, and applies clippy's suggestions
 	$(CARGO) fmt --all
@@ -261,13 +261,13 @@ bench: ## figures as JSON lines: RPCs, commits and operations per second, encodi
 	$(CARGO) bench --quiet -p labcodec -p labrpc -p raft -p kvraft
 
 bench_labs: ## CPU time of the labs' tests in virtual time, as JSON lines; SINCE=COMMIT: labs 2 and 3, compared with an earlier release
-	labsim/benches/labs $(N)
+	harness/labsim/benches/labs $(N)
 
 bench_growth: ## time and memory of commits, restarts, snapshots, checks and pages at 1, 10 and 100 times the usual size
 	$(CARGO) bench --quiet -p kvraft --bench growth
 
 bench_mapreduce: ## word count on 10 and 100 MB, with real processes and sequentially
-	labjob/benches/word_count
+	real/labjob/benches/word_count
 
 bench_peers: ## commits per second of this Raft, openraft and raft-rs, in one run: builds them first, some minutes
 	$(CARGO) run --quiet --release --manifest-path staff/peers/Cargo.toml --target-dir target/peers
@@ -304,8 +304,8 @@ bench_gradescope: ## POLICY=course CPUS=0.5: grades the solution with Gradescope
 	staff/labgrade/benches/gradescope $(if $(POLICY),"$(POLICY)")
 
 bench_play: cargo_lab ## CHROMIUM=program: time for a move and an undo in `cargo lab play`, in a run of 2,000 events
-	cd labtest/page && npm ci --silent --prefer-offline && node build.mjs --tests && \
+	cd harness/timeline-page && npm ci --silent --prefer-offline && node build.mjs --tests && \
 	    CHROMIUM="$$(command -v "$(CHROMIUM)")" node build/measure_play.mjs
 
 bench_recording: ## CPU time that recording adds to a run, as JSON lines
-	labtest/benches/recording $(N)
+	harness/labtest/benches/recording $(N)

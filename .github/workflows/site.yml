@@ -4,7 +4,7 @@ name: site
 on:
   push:
     branches: [main]
-    paths: [".github/workflows/site.yml", "docs/**", "labtest/page/**", "staff/labdocs/**"]
+    paths: [".github/workflows/site.yml", "docs/**", "harness/timeline-page/**", "staff/labdocs/**"]
   workflow_dispatch:
 permissions:
   contents: read

@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::{Command, ExitCode};
 
 use crate::engine::builder::cargo;
-use crate::engine::workspace::Workspace;
+use crate::engine::workspace::{Workspace, program_directory};
 use crate::system::become_program;
 
 /// The options of `labserve` whose value is a path.
@@ -25,7 +25,7 @@ pub struct Args {
 /// Runs `cargo lab serve`.
 pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let workspace = Workspace::find()?;
-    if !workspace.root().join("labserve").is_dir() {
+    if program_directory(workspace.root(), "labserve").is_none() {
         return Err(io::Error::other(
             "this tree has no `labserve`, which runs the key/value service of course 2023: \
              `cargo lab update --course 2023` brings both",

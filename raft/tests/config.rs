@@ -226,7 +226,7 @@ impl Server {
     }
 }
 
-/// The latency of a message. Measurements (`labsim/benches/labs`) set it in milliseconds, to compare these
+/// The latency of a message. Measurements (`harness/labsim/benches/labs`) set it in milliseconds, to compare these
 /// labs with labs that assume another network. Otherwise it is the network's default.
 fn latency() -> RangeInclusive<Duration> {
     let asked = labtest::observe(|| std::env::var("LABS_BENCH_LATENCY_MS")).ok();

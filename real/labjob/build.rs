@@ -4,7 +4,7 @@
 use std::path::PathBuf;
 use std::{env, fs, io, path};
 
-const SOURCES: &str = "../labs-2026/mapreduce/src";
+const SOURCES: &str = "../../labs-2026/mapreduce/src";
 
 fn main() -> io::Result<()> {
     println!("cargo::rerun-if-changed={SOURCES}");

@@ -207,7 +207,9 @@ impl Objection {
 /// Whether a place lies in the shared harness or in that of a lab, and so in neither a test nor a solution.
 pub fn is_in_harness(place: &str) -> bool {
     let place = format!("/{}", place.replace('\\', "/"));
-    let is_shared = ["/labtest/", "/labrpc/", "/labsim/"].iter().any(|folder| place.starts_with(folder));
+    // The last two are the folders of earlier releases.
+    let is_shared =
+        ["/harness/", "/labrpc/", "/labtest/", "/labsim/"].iter().any(|folder| place.starts_with(folder));
     is_shared && place.contains("/src/")
         || place.contains("/tests/config/")
         || place.contains("/tests/config.rs")
@@ -266,15 +268,17 @@ mod tests {
 
     #[test]
     fn only_places_in_tests_and_solutions_are_shown() {
-        for place in
-            ["labtest/kit/src/watchdog.rs:1:1", r"raft\tests\config\leaders.rs:1:1", "ping/tests/config.rs:1"]
-        {
+        for place in [
+            "harness/labkit/src/watchdog.rs:1:1",
+            r"raft\tests\config\leaders.rs:1:1",
+            "ping/tests/config.rs:1",
+        ] {
             assert!(is_in_harness(place), "{place}");
         }
         for place in [
             "raft/src/config.rs:1:1",
             "shardctrler/tests/configurations.rs:1",
-            "labtest/kit/tests/counter.rs",
+            "harness/labkit/tests/counter.rs",
         ] {
             assert!(!is_in_harness(place), "{place}");
         }

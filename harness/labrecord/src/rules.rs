@@ -1,6 +1,6 @@
 //! The rules that failures name. A rule is registered only in this table. Its page is `docs/rules/<id>.md`.
 //!
-//! Rules that oracles check are in the first part of the table, and their oracles in `labtest/cluster/src/oracles/mod.rs`.
+//! Rules that oracles check are in the first part of the table, and their oracles in `harness/labcluster/src/oracles/mod.rs`.
 
 use std::fmt;
 

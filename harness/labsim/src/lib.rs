@@ -216,7 +216,7 @@
 //! until the process ends, because other threads may refer to them (locks keep records of waiting threads on
 //! their stacks). Each such thread uses 10 KiB, or more if it has used more of its stack. A test with 100
 //! crashes and 1,000 threads used 16 MiB, one with 1,000 crashes and 10,000 threads 110 MiB
-//! (`labtest/tests/suite/crash.rs`).
+//! (`harness/labtest/tests/suite/crash.rs`).
 //!
 //! # Not yet
 //!

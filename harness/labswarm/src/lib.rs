@@ -9,7 +9,7 @@
 //!    would hide a server that waits for a dead one (TigerBeetle, *Simulation Testing For Liveness*).
 //! 3. All faults end, and the test checks the servers, for example with [`ask_each_replica`].
 //!
-//! `labtest/kit/src/mixed_faults.rs` is a whole test.
+//! `harness/labkit/src/mixed_faults.rs` is a whole test.
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
 

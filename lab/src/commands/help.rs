@@ -6,6 +6,7 @@ use clap::Command;
 
 use crate::course::examples;
 use crate::course::names::Names;
+use crate::engine::workspace::program_directory;
 
 /// The commands that only some trees can run, each with the crate that it needs.
 const NEEDS: [(&str, &str); 3] = [("play", "raft"), ("serve", "labserve"), ("mapreduce", "labjob")];
@@ -16,8 +17,9 @@ pub(crate) fn fit(whole: Command, root: &Path) -> Command {
     let Ok(names) = Names::of_tree(root) else { return whole };
     let labs = Vec::from_iter(names.syllabus().labs().filter(|lab| lab.package().is_in(root)));
     let fit = |command: Command| {
-        let is_lacking =
-            NEEDS.iter().any(|(name, it)| *name == command.get_name() && !root.join(it).is_dir());
+        let is_lacking = NEEDS
+            .iter()
+            .any(|(name, it)| *name == command.get_name() && program_directory(root, it).is_none());
         let command = if is_lacking { command.hide(true) } else { command };
         match command.get_after_help().map(ToString::to_string) {
             Some(text) => command.after_help(examples::fit(&text, names.syllabus(), &labs)),

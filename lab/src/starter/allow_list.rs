@@ -29,8 +29,9 @@ pub(crate) const RELEASE: &str = "handout/release.toml";
 /// the first week can run the labs of the last.
 pub(crate) const DECLARATIONS: &str = "lab/declarations";
 
-/// The files that [`HANDOUT`] replaces, besides the `src` of each lab.
-const REPLACED: &[&str] = &["Makefile", "README.md"];
+/// The files that [`HANDOUT`] replaces or adds, besides the `src` of each lab. Earlier versions of `cargo lab` look for
+/// the two directories.
+const REPLACED: &[&str] = &["Makefile", "README.md", "labjob/", "labserve/"];
 /// Files for students besides the labs: whole directories and single files. Other files of a course, such as
 /// its policies or notes, stay with the staff.
 const GIVEN: &[&str] = &[
@@ -38,15 +39,12 @@ const GIVEN: &[&str] = &[
     ".devcontainer/",
     ".vscode/",
     "docs/",
-    "labchannel/",
+    "harness/",
     "labcodec/",
-    "labjob/",
     "labnode/",
     "labrpc/",
-    "labserve/",
-    "labsim/",
-    "labtest/",
     "linearizability/",
+    "real/",
     ".gitignore",
     "Cargo.lock",
     "Cargo.toml",
@@ -65,15 +63,15 @@ const KEPT_BACK: &[&str] = &[
     "docs/staff/",
     "kvraft/benches/",
     "labcodec/tests/",
-    "labjob/tests/",
+    "real/labjob/tests/",
     "labrpc/tests/",
-    "labserve/tests/",
-    "labsim/examples/",
-    "labsim/tests/",
-    "labtest/cluster/tests/",
-    "labtest/kit/tests/",
-    "labtest/swarm/tests/",
-    "labtest/tests/",
+    "real/labserve/tests/",
+    "harness/labsim/examples/",
+    "harness/labsim/tests/",
+    "harness/labcluster/tests/",
+    "harness/labkit/tests/",
+    "harness/labswarm/tests/",
+    "harness/labtest/tests/",
     "linearizability/tests/",
 ];
 

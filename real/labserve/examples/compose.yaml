@@ -20,17 +20,17 @@ services:
     <<: *server
     command: [--me=0]
     ports: ["127.0.0.1:6379:6379"]
-    volumes: ["../../target/release/labserve:/labserve:ro", "./secret:/secret:ro", "data0:/data"]
+    volumes: ["../../../target/release/labserve:/labserve:ro", "./secret:/secret:ro", "data0:/data"]
   host1:
     <<: *server
     command: [--me=1]
     ports: ["127.0.0.1:6380:6379"]
-    volumes: ["../../target/release/labserve:/labserve:ro", "./secret:/secret:ro", "data1:/data"]
+    volumes: ["../../../target/release/labserve:/labserve:ro", "./secret:/secret:ro", "data1:/data"]
   host2:
     <<: *server
     command: [--me=2]
     ports: ["127.0.0.1:6381:6379"]
-    volumes: ["../../target/release/labserve:/labserve:ro", "./secret:/secret:ro", "data2:/data"]
+    volumes: ["../../../target/release/labserve:/labserve:ro", "./secret:/secret:ro", "data2:/data"]
 
 volumes:
   data0:

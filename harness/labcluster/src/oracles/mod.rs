@@ -22,7 +22,7 @@
 //! - *A majority is one of the configuration in the server's log* ([`Configurations`]). Only lab 2E changes it.
 //! - *Each Raft group has its own oracles* (`per_group`). They see no message between two groups.
 //!
-//! To add an oracle, add a line to the table `Oracles` below, and its rule to `labtest/record/src/rules.rs`.
+//! To add an oracle, add a line to the table `Oracles` below, and its rule to `harness/labrecord/src/rules.rs`.
 //! It sees an AppendEntries when it arrives, in `seen.arrival`, and not when it is sent.
 
 mod acknowledged_entries;

@@ -180,9 +180,9 @@ pub fn lab_of(frame: &str) -> Option<&str> {
         "/labnode",
         "/labrpc",
         "/labtest",
-        "/labtest/cluster",
-        "/labtest/kit",
-        "/labtest/swarm",
+        "/harness/labcluster",
+        "/harness/labkit",
+        "/harness/labswarm",
     ];
     // The paths of libraries have been shortened.
     let (_, place) = frame.split_once(" at ").filter(|(_, place)| place.starts_with('/'))?;
@@ -242,7 +242,7 @@ mod tests {
         let election = thread("election", &["std/src/thread/mod", "/src/me/raft/src/raft"]);
         let handler = ["/src/me/raft/src/raft", "/src/me/kvraft/src/server", "/src/me/labrpc/src/pool"];
         let of_suite =
-            thread("service", &["/src/me/raft/tests/config", "/src/me/labtest/cluster/src/run/task"]);
+            thread("service", &["/src/me/raft/tests/config", "/src/me/harness/labcluster/src/run/task"]);
         assert_eq!(by_lab(std::slice::from_ref(&election)), "all in the code of `raft` (election)");
         assert_eq!(
             by_lab(&[election, thread("rpc-0", &handler), of_suite]),

@@ -66,7 +66,7 @@ fn a_deadlock_names_threads_and_shows_their_stacks() {
             &[("LAB_SEED", "3"), ("LAB_HANDOVER", handover), ("CARGO_PKG_NAME", "labsim")],
             &says,
         );
-        for hidden in ["labsim/src/", "/library/std", "start_thread"] {
+        for hidden in ["harness/labsim/src/", "/library/std", "start_thread"] {
             assert!(!again.text.contains(hidden), "{hidden} is no business of the user: {}", again.text);
         }
     }

@@ -9,7 +9,7 @@ use crate::run::threads;
 
 /// Source folders of the harness. In a backtrace, everything below the harness function that calls the code under test
 /// belongs to the harness.
-const HARNESS: [&str; 3] = ["labrpc/src/", "labtest/src/", "labtest/cluster/src/"];
+const HARNESS: [&str; 3] = ["labrpc/src/", "harness/labtest/src/", "harness/labcluster/src/"];
 
 fn is_harness(place: &str) -> bool {
     let place = place.replace('\\', "/");
@@ -224,7 +224,7 @@ mod tests {
             stack: stack.iter().map(|frame| frame.to_string()).collect(),
             ..ThreadDump::default()
         };
-        let here = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().display();
+        let here = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap().display();
         let shown = of_thread(&thread(&[
             "<unknown>",
             "lock<RawMutex, Vec<u8>> at registry-1949/lock_api-0.4.14/src/mutex.rs:213:18",
@@ -245,7 +245,7 @@ mod tests {
             &format!("recv at {here}/labrpc/src/job.rs:3:4"),
             &format!("wait at {here}/labrpc/src/call.rs:5:6"),
             &format!("elect at {here}/raft/src/raft.rs:128:45"),
-            &format!("run at {here}/labtest/src/job.rs:32:59"),
+            &format!("run at {here}/harness/labtest/src/job.rs:32:59"),
         ]));
         let expected = [
             "recv at crossbeam-channel-0.5.15/src/channel.rs:1:2",
@@ -254,7 +254,7 @@ mod tests {
         ];
         assert_eq!(shown, thread(&expected));
         // If only the harness waits, its function is all there is to show.
-        assert_eq!(of_thread(&thread(&["wait at /x/labtest/src/run.rs:1:2"])).stack.len(), 1);
+        assert_eq!(of_thread(&thread(&["wait at /x/harness/labtest/src/run.rs:1:2"])).stack.len(), 1);
     }
 
     #[test]
@@ -294,8 +294,11 @@ mod tests {
         assert!(whole.contains("__rust_begin_short_backtrace") && whole.contains(here), "{whole}");
         let shown = trimmed(&whole);
         // This test is itself part of the harness, so its frames may have been removed as the harness's.
-        let shown =
-            if shown.is_empty() { trimmed(&whole.replace("labtest/src/", "raft/src/")) } else { shown };
+        let shown = if shown.is_empty() {
+            trimmed(&whole.replace("harness/labtest/src/", "raft/src/"))
+        } else {
+            shown
+        };
         assert!(shown.contains(here) && shown.lines().count() <= 4, "{shown} is left of {whole}");
     }
 }

@@ -90,7 +90,7 @@ mod tests {
 
     fn cited(line_end: &str, test: &str, rule: Option<&str>) -> String {
         let read =
-            |lab: &str| (lab.to_owned(), fs::read_to_string(format!("../raft/steps/{lab}.toml")).unwrap());
+            |lab: &str| (lab.to_owned(), fs::read_to_string(format!("../../raft/steps/{lab}.toml")).unwrap());
         let labs = ["2a", "2b"].into_iter().filter(|lab| test.to_lowercase().ends_with("2b") || *lab == "2a");
         let files = labs.map(read).map(|(lab, file)| (lab, file.replace('\n', line_end))).collect();
         GuideStep::find(&files, test, rule).unwrap().citation
@@ -98,7 +98,7 @@ mod tests {
 
     #[test]
     fn a_test_belongs_to_the_step_that_names_it_or_to_the_last() {
-        let last = fs::read_to_string("../raft/steps/2a.toml").unwrap().matches("\n[[step]]").count();
+        let last = fs::read_to_string("../../raft/steps/2a.toml").unwrap().matches("\n[[step]]").count();
         for end in ["\r\n", "\n"] {
             let first = "step 1 of docs/lab-2a.md: `state()` answers\n  this test: ";
             assert!(cited(end, "state_answers_2A", None).starts_with(first));

@@ -227,7 +227,7 @@ fn is_within_a_call(thread: &ThreadDump) -> bool {
     thread
         .stack
         .iter()
-        .any(|frame| frame.contains("acting_for") && frame.contains("labtest/cluster/src/run/threads.rs"))
+        .any(|frame| frame.contains("acting_for") && frame.contains("harness/labcluster/src/run/threads.rs"))
 }
 
 #[cfg(test)]

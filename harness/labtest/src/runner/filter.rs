@@ -61,7 +61,7 @@ fn restart() -> io::Result<Option<process::ExitStatus>> {
         return Ok(None);
     }
     let directory = env::current_dir()?;
-    let Some(root) = directory.ancestors().find(|it| it.join("labtest/index").is_dir()) else {
+    let Some(root) = directory.ancestors().find(|it| it.join("harness/labindex").is_dir()) else {
         return Ok(None);
     };
     let meant = labindex::translate(root, &typed).map_err(io::Error::other)?;

@@ -1,6 +1,6 @@
 //! Fails `cargo test -p raft 3A`, which would succeed without running a test.
 //!
-//! At the root, `labtest/root` reports such a filter. A suite cannot tell from its own arguments whether Cargo
+//! At the root, `harness/root-tests` reports such a filter. A suite cannot tell from its own arguments whether Cargo
 //! runs other crates too, so it reads Cargo's command line. It does so before `main`, because libtest calls
 //! nothing of ours if no test matches. Windows does not show a parent's command line, and has no such check.
 

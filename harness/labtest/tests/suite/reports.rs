@@ -1,5 +1,5 @@
 //! Reports of runs in which threads wait, of processes that end early, and of runs in real time. Reports about the
-//! messages between servers are in `labtest/tests/histories/reports.txt`.
+//! messages between servers are in `harness/labtest/tests/histories/reports.txt`.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -384,12 +384,12 @@ fn code_that_ends_the_process_is_reported() {
             failed.says(&[
                 thread,
                 "'server 0': runs\n",
-                "labtest/tests/suite/reports.rs:",
+                "harness/labtest/tests/suite/reports.rs:",
                 "\n1       follower",
             ]);
             failed.says(&["as a page for a browser: ", "to see it again:"]);
             if end == "overflow" {
-                failed.says(&["deeper at labtest/tests/suite/reports.rs:", " times)\n"]);
+                failed.says(&["deeper at harness/labtest/tests/suite/reports.rs:", " times)\n"]);
             }
             let (_, failure) = failed.log();
             assert!(failure.contains(if end == "panic" { "the first" } else { says }), "{failure}");
@@ -466,7 +466,7 @@ fn the_event_log_of_a_failure_is_complete() {
     let end = lines[lines.len() - 1];
     assert!(end.starts_with("{\"kind\":\"end\",") && end.contains("\"ok\":false"), "{end}");
 
-    let guide = fs::read_to_string("../docs/event-log.md");
+    let guide = fs::read_to_string("../../docs/event-log.md");
     let guide = guide.expect("it says what lines there are");
     let mut before = (0, 0);
     for line in &lines[1..] {

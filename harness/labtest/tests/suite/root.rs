@@ -10,8 +10,8 @@ use labindex::Sources;
 const MANIFEST: &str = r#"
 [workspace]
 resolver = "3"
-members = ["kvraft", "labtest/index", "labtest/root", "more", "ping", "raft"]
-default-members = ["raft", "labtest/root"]
+members = ["kvraft", "harness/labindex", "harness/root-tests", "more", "ping", "raft"]
+default-members = ["raft", "harness/root-tests"]
 [workspace.package]
 version = "0.1.0"
 edition = "2024"
@@ -19,7 +19,7 @@ rust-version = "1.85"
 license = "MIT"
 publish = false
 [workspace.dependencies]
-labindex = { path = "labtest/index" }
+labindex = { path = "harness/labindex" }
 strsim = "0.11"
 [workspace.lints]
 [profile.dev]
@@ -77,17 +77,17 @@ fn tree(name: &str) -> Place {
         put(&format!("{package}/lab.toml"), &format!("number = {number}\r\nparts = [{parts}]\r\n{more}"));
     }
     for file in [
-        "index/Cargo.toml",
-        "index/src/lib.rs",
-        "index/src/mit-2026.txt",
-        "index/src/names.rs",
-        "index/src/request.rs",
-        "index/src/translate.rs",
-        "root/Cargo.toml",
-        "root/src/profile.rs",
-        "root/tests/other_labs/main.rs",
+        "labindex/Cargo.toml",
+        "labindex/src/lib.rs",
+        "labindex/src/mit-2026.txt",
+        "labindex/src/names.rs",
+        "labindex/src/request.rs",
+        "labindex/src/translate.rs",
+        "root-tests/Cargo.toml",
+        "root-tests/src/profile.rs",
+        "root-tests/tests/other_labs/main.rs",
     ] {
-        put(&format!("labtest/{file}"), &fs::read_to_string(file).unwrap());
+        put(&format!("harness/{file}"), &fs::read_to_string(format!("../{file}")).unwrap());
     }
     place
 }
@@ -222,7 +222,7 @@ fn a_suite_runs_no_test_for_a_digit_in_its_name() {
 #[test]
 fn a_crate_is_chosen_by_the_names_of_its_tests_and_modules() {
     // Every tree has the crate `raft`.
-    let raft = Sources::read(Path::new("../raft"));
+    let raft = Sources::read(Path::new("../../raft"));
     for filter in ["2A", "_2B", "basic_agree", "lab_2b::basic_agree_2B", "lab_2b"] {
         assert!(raft.has_test(filter), "{filter}");
     }

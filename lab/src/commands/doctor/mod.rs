@@ -221,7 +221,7 @@ fn cores() -> Finding {
     Finding { what: "cores", found, state: if cores > 1 { Good } else { Costs(ONE_CORE) } }
 }
 
-/// Whether there is virtual time. The tests decide in the same way: see `labsim/build.rs`.
+/// Whether there is virtual time. The tests decide in the same way: see `harness/labsim/build.rs`.
 fn virtual_time() -> Finding {
     let said = said_in_full(Command::new("rustc").arg("-vV")).unwrap_or_default();
     let host = said.lines().find_map(|line| line.strip_prefix("host: ")).unwrap_or("an unknown system");

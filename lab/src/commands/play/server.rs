@@ -17,7 +17,7 @@ use super::session::{Session, lock};
 /// In a container, the port that the engine passes on from the loopback of the real machine.
 pub(crate) const PUBLISHED: &str = "LABPLAY_PUBLISHED_PORT";
 
-const PAGE: &str = include_str!("../../../../labtest/page/dist/play.html");
+const PAGE: &str = include_str!("../../../../harness/timeline-page/dist/play.html");
 /// The maximum length of a line, in bytes.
 const LINE_MAX: u64 = 1_000;
 const CONNECTIONS_MAX: usize = 64;

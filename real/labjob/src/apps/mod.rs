@@ -10,7 +10,7 @@ use mapreduce::Application;
 // Defines `OWN`: see `build.rs`.
 include!(concat!(env!("OUT_DIR"), "/own.rs"));
 
-const NO_OWN: &str = "you have no application of your own yet: copy labjob/src/apps/word_count.rs to \
+const NO_OWN: &str = "you have no application of your own yet: copy real/labjob/src/apps/word_count.rs to \
     labs-2026/mapreduce/src/own_app.rs, and change it there";
 
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]

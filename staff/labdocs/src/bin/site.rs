@@ -24,7 +24,7 @@ struct Example {
 
 const EXAMPLES: [Example; 4] = [
     Example {
-        log: "labtest/page/tests/logs/vote-never-saved.ndjson.gz",
+        log: "harness/timeline-page/tests/logs/vote-never-saved.ndjson.gz",
         title: "A vote that was forgotten",
         guides: [
             "understanding-your-results.html#the-first-failure-a-forgotten-vote",
@@ -32,7 +32,7 @@ const EXAMPLES: [Example; 4] = [
         ],
     },
     Example {
-        log: "labtest/page/tests/logs/commit-by-counting.ndjson.gz",
+        log: "harness/timeline-page/tests/logs/commit-by-counting.ndjson.gz",
         title: "Figure 8",
         guides: [
             "understanding-your-results.html#the-second-failure-figure-8",
@@ -40,7 +40,7 @@ const EXAMPLES: [Example; 4] = [
         ],
     },
     Example {
-        log: "labtest/page/tests/logs/commit-to-own-last-index.ndjson.gz",
+        log: "harness/timeline-page/tests/logs/commit-to-own-last-index.ndjson.gz",
         title: "A commit index that runs ahead",
         guides: [
             "understanding-your-results.html#the-third-failure-a-commit-index-that-runs-ahead",

@@ -64,7 +64,7 @@ fn each_of_mits_present_tests_has_a_twin() {
     let twins = Twins::of("2026".parse().unwrap());
     assert_eq!(twins.count(), 98);
     let objection =
-        |test: &str| format!("MIT's {test} has no twin: name it in labtest/index/src/mit-2026.txt");
+        |test: &str| format!("MIT's {test} has no twin: name it in harness/labindex/src/mit-2026.txt");
     check(twins.unported(&lab_tests()).into_iter().map(objection).collect());
 }
 

@@ -475,7 +475,7 @@ mod tests {
             ("raft/build.rs", ""),
             (".cargo/config.toml", ""),
             ("raft/src/notes.txt", ""),
-            ("labtest/src/lib.rs", ""),
+            ("harness/labtest/src/lib.rs", ""),
             ("target/debug/huge", ""),
             ("README.md", "the starter's"),
         ]);

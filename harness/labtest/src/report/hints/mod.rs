@@ -4,7 +4,7 @@
 //! that then applies. It never guesses: the usual causes are on the rule's page. Which code did what is left to
 //! `places`. A hint must
 //! explain several known bugs, or a classic mistake. Enter it in [`HINTS`], and give it test histories in
-//! `labtest/tests/histories`.
+//! `harness/labtest/tests/histories`.
 
 mod answers;
 mod case;

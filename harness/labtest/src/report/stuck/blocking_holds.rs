@@ -104,11 +104,11 @@ mod tests {
     use super::*;
 
     const LOCKS: &str = "state at raft/src/raft.rs:1:2";
-    const CALLS: &str = "acting_for<()> at labtest/cluster/src/run/threads.rs:5:6";
+    const CALLS: &str = "acting_for<()> at harness/labcluster/src/run/threads.rs:5:6";
 
     /// A thread that waits for an RPC, and keeps a thread with these frames waiting for `ms` milliseconds.
     fn hold(ms: u64, waiter: &[&str]) -> BlockingHold {
-        let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().display();
+        let root = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap().display();
         let thread = |frames: &[&str]| ThreadDump {
             name: "sender".to_string(),
             node: "server 1".to_string(),
@@ -145,7 +145,7 @@ mod tests {
 
     #[test]
     fn locks_of_the_harness_and_of_the_suites_do_not_count() {
-        for owner in ["labrpc/src/pool.rs", "labtest/kit/src/hosts.rs", "raft/tests/config.rs"] {
+        for owner in ["labrpc/src/pool.rs", "harness/labkit/src/hosts.rs", "raft/tests/config.rs"] {
             let holds = [hold(900, &[&format!("take at {owner}:7:8"), LOCKS, CALLS])];
             assert!(objection(&holds).is_none() && warnings(&holds).is_empty(), "{owner}");
         }

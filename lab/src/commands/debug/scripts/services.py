@@ -56,7 +56,7 @@ class Services:
 
 
 def server_in(function: str) -> int | None:
-    """The argument `server` of this function of `labtest/cluster/src/cluster`, if it is on the stack."""
+    """The argument `server` of this function of `harness/labcluster/src/cluster`, if it is on the stack."""
     frame: gdb.Frame | None = gdb.newest_frame()
     with contextlib.suppress(*READ_ERRORS):
         while frame is not None:

@@ -30,7 +30,7 @@ EVENTS_TO_ARRIVE, STEPS_TO_ARRIVE = 300, 60
 
 
 class Event(TypedDict, total=False):
-    """A line of `stops.ndjson`, which `labtest/src/report/eventlog/stops.rs` describes."""
+    """A line of `stops.ndjson`, which `harness/labtest/src/report/eventlog/stops.rs` describes."""
 
     t: int
     trace: int
@@ -55,7 +55,7 @@ class Thread:
 
 @dataclass
 class Facts:
-    """The facts that `labsim/src/platform/runtime/debugger.rs` passes to `labsim_stop`."""
+    """The facts that `harness/labsim/src/platform/runtime/debugger.rs` passes to `labsim_stop`."""
 
     trace: int
     epoch: int
