@@ -82,11 +82,13 @@ impl Notes {
 fn run_each_file() {
     let files = fs::read_dir(OWN_SCENARIOS).into_iter().flatten().flatten();
     let mut names = Vec::from_iter(files.map(|file| file.file_name().to_string_lossy().into_owned()));
-    names.retain(|name| name.to_lowercase().ends_with(".txt") && !name.starts_with('.'));
+    names.retain(|name| !name.starts_with('.') && !name.ends_with('~'));
     names.sort();
     for name in names {
         let file = format!("raft/{OWN_SCENARIOS}/{name}");
-        if let Err(why) = run_file(&Path::new(OWN_SCENARIOS).join(name), &file) {
+        if !name.to_lowercase().ends_with(".txt") {
+            warn(&format!("{file} is not run, because it is not a file that ends in .txt"));
+        } else if let Err(why) = run_file(&Path::new(OWN_SCENARIOS).join(name), &file) {
             panic!("{why}\nto play it: cargo lab play {file}");
         }
     }
@@ -98,7 +100,8 @@ fn run_file(path: &Path, file: &str) -> Result<(), String> {
     let order = Order { file: file.to_owned(), text, notes: None, pauses: false };
     if order.text.lines().filter_map(labrecord::play::words).any(|words| words[0] == "pause") {
         if let Some(why) = labtest::unsupported() {
-            return Ok(eprintln!("warning: {file} is skipped, because a pause needs virtual time: {why}"));
+            warn(&format!("{file} is skipped, because a pause needs virtual time: {why}"));
+            return Ok(());
         }
     }
     let mut suite = Command::new(std::env::current_exe().map_err(|error| error.to_string())?);
@@ -116,4 +119,9 @@ fn run_file(path: &Path, file: &str) -> Result<(), String> {
         true => Ok(()),
         false => Err(format!("{file} fails:\n{}", output.split("\nfailures:").next().unwrap_or_default())),
     }
+}
+
+/// `eprintln` is not shown for a test that passes.
+fn warn(text: &str) {
+    let _ = writeln!(std::io::stderr(), "warning: {text}");
 }

@@ -2,7 +2,7 @@
 
 use labtest::events::cluster_state::{Changes, ClusterState, Peer, Role};
 use labtest::events::{EventKind, Events, Number};
-use labtest::{count, servers};
+use labtest::{count, seconds, servers};
 
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Situation {
@@ -43,11 +43,13 @@ impl Watcher {
         }
         self.next = events.next();
         let all = &self.state.servers;
-        self.reached = self.reached.take().or_else(|| match situation {
+        let found = || match situation {
             Situation::SplitVote => split_vote(all),
             Situation::LostEntry => self.accepted.iter().find_map(|entry| lost_entry(all, *entry)),
             Situation::Figure8c => (0..all.len()).find_map(|leader| figure_8c(&self.state, leader)),
-        });
+        };
+        let dated = |text| format!("This was the state at {}. {text}", seconds(labtest::now()));
+        self.reached = self.reached.take().or_else(|| found().map(dated));
     }
 }
 

@@ -163,7 +163,8 @@ impl Scenario {
 
     fn read(&mut self, number: usize, line: &str, takes_over: bool) -> Result<(), String> {
         let Some(words) = words(line) else {
-            let text = line.split('#').next().unwrap_or_default().trim();
+            let text =
+                Vec::from_iter(line.split('#').next().unwrap_or_default().split_whitespace()).join(" ");
             if !text.is_empty() {
                 let last = self.lines.last_mut().ok_or("expected a statement above this indented text")?;
                 last.objection = format!("{} {text}", last.objection).trim_start().to_owned();
@@ -260,8 +261,10 @@ impl Statement {
             ["next"] => Ok(Statement::Move(Move::Next)),
             ["goal", situation] => Ok(Statement::Goal(Situation::parse(situation)?)),
             ["partition", of @ ..] => {
-                Ok(Statement::Partition(of.split(|word| *word == "|").map(names).collect::<Result<_, _>>()?))
+                let side = |side: &str| names(&Vec::from_iter(side.split_whitespace()));
+                Ok(Statement::Partition(of.join(" ").split('|').map(side).collect::<Result<_, _>>()?))
             }
+            ["start"] | ["start", _] => Err("expected a server and a command, as in `start 0 x`".to_owned()),
             ["leader", leader, rest @ ..] => {
                 let (term, rest) = match rest {
                     ["in", term, rest @ ..] => (Some(term.to_string()), rest),
@@ -316,14 +319,7 @@ impl Statement {
             ["hoard", of @ ..] => Ok(Statement::Hoard(names(of)?)),
             ["busy", of @ ..] => Ok(Statement::Busy(names(of)?)),
             ["stall", of @ ..] => Ok(Statement::Stall(names(of)?)),
-            ["sleep", time] => {
-                let ms = time.strip_suffix("ms").and_then(|ms| ms.parse().ok());
-                let ms = ms.ok_or(format!("expected a time such as `300ms`, found `{time}`"))?;
-                if ms > SLEEP_MAX_MS {
-                    return Err(format!("expected at most {SLEEP_MAX_MS}ms, found `{time}`"));
-                }
-                Ok(Statement::Sleep(Duration::from_millis(ms)))
-            }
+            ["sleep", time @ ..] => Ok(Statement::Sleep(duration(&time.concat())?)),
             ["never", of @ ..] => Ok(Statement::Never(Pattern::parse(of)?)),
             ["expect", what, of @ ..] => Ok(Statement::Expect(Fact::parse(what, of)?)),
             ["must", "leader", leader] => {
@@ -339,6 +335,16 @@ impl Statement {
                 words.join(" ")
             )),
         }
+    }
+}
+
+fn duration(text: &str) -> Result<Duration, String> {
+    let lower = text.to_lowercase();
+    let in_unit = |unit, ms: u64| Some(lower.strip_suffix(unit)?.parse::<u64>().ok()?.saturating_mul(ms));
+    match in_unit("ms", 1).or_else(|| in_unit("s", 1000)) {
+        Some(ms @ ..=SLEEP_MAX_MS) => Ok(Duration::from_millis(ms)),
+        Some(_) => Err(format!("expected at most {SLEEP_MAX_MS}ms, found `{text}`")),
+        None => Err(format!("expected a time such as `300ms` or `2s`, found `{text}`")),
     }
 }
 
@@ -387,7 +393,7 @@ mod tests {
         assert_objects("servers 3\nhold vote A B\n", &["x_2B.txt:2:", "a kind, a server, `->`"]);
         assert_objects("servers 3\nhold vote A -> B gently\n", &["expected a condition, found `gently`"]);
         assert_objects("servers 3\nhold votes A -> B\n", &["expected a kind of message, found `votes`"]);
-        assert_objects("servers 3\nsleep 3s\n", &["expected a time such as `300ms`, found `3s`"]);
+        assert_objects("servers 3\nsleep 3\n", &["expected a time such as `300ms` or `2s`, found `3`"]);
         assert_objects("servers 3\nwait vote A -> B in\n", &["expected a name after `in`"]);
         assert_objects(
             "servers 3\ntimeout 0\n",
@@ -419,7 +425,7 @@ mod tests {
         let lines = |text: &str| format!("{:?}", Scenario::parse("x", text, Author::Student, None).unwrap());
         let clean = "servers 3\nstart 0 x\nexpect nowhere x\n  rule commit-rule: early\n";
         let saved =
-            "\u{feff}Servers 3 \r\nSTART\t0  x\r\nexpect nowhere x\r\n\trule commit-rule: early\r\n \r\n";
+            "\u{feff}Servers 3 \r\nSTART\t0  x\r\nexpect nowhere x\r\n\trule\tcommit-rule: early\r\n \r\n";
         assert_eq!(lines(saved), lines(clean));
     }
 

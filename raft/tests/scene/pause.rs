@@ -48,7 +48,9 @@ impl Pause {
         cfg.sleep(MOMENT);
         pause.rules.remove_others();
         for server in cfg.all() {
-            cfg.thaw(server);
+            if cfg.events(|events| events.picture().servers[server].frozen) {
+                cfg.thaw(server);
+            }
             cfg.make_steady(server);
         }
         let stage = Stage::on(cfg);
@@ -119,7 +121,10 @@ impl Pause {
                 self.timeout(server, stage, names).ok_or(format!("server {server} sends nothing within 8 s"))
             }
             Move::Next => match self.in_flight().next() {
-                Some(id) => Ok(_ = network.release(id)),
+                Some(id) => {
+                    network.release(id);
+                    Ok(())
+                }
                 None => {
                     let sent = [pattern("any * -> * new")];
                     let found = self.timers_of(&sent[0], names, || stage.wait(&sent, names, PATIENCE));

@@ -62,9 +62,9 @@ const general = (key: string, label: string, help: string, line: (now: Now) => s
 export const GENERAL: Action<void>[] = [
   general("n", "next", "deliver the oldest message; if none waits, run until the next timer sends one", ({ view }) => view.position ? "next" : undefined),
   general("s", "run 50 ms", "let messages flow and all clocks run for 50 ms", ({ view }) => view.position ? "sleep 50ms" : undefined),
-  general("S", "run 1 s", "the same for a second", ({ view }) => view.position ? "sleep 1000ms" : undefined),
+  general("S", "run 1 s", "the same for a second", ({ view }) => view.position ? "sleep 1s" : undefined),
   general("u", "undo", "take the last move back", ({ view }) => view.done > 0 ? "undo" : undefined),
   general("r", "redo", "make it again", ({ view }) => view.done < view.moves.length ? "redo" : undefined),
   general("b", "build", "build your code again, and repeat the moves", () => "build"),
-  general("w", "save", "save the moves as a scenario in raft/scenarios", () => "save"),
+  general("w", "save", "save the moves as a new scenario in raft/scenarios", () => "save"),
 ];

@@ -73,6 +73,7 @@ impl Replayer {
         let (mut run, Seed { number, trim, .. }) = (None, &self.seed);
         let (_, broken) =
             self.running.try_seeds(&command, &[*number], trim.as_ref(), |_, it| run = Some(it), || ())?;
+        let broken = broken.filter(|_| !self.running.is_stopped());
         let run = run.unwrap_or_else(|| FinishedRun::unknown(&broken.unwrap_or("it was interrupted".into())));
         // The suite has added its verdict, which begins on the line before the text of a failure.
         let verdict = if run.became == RunResult::Failed { run.output.rfind(run.text.trim()) } else { None };

@@ -25,10 +25,11 @@ pub(super) struct Session {
     script: Script,
     /// The number of moves that the user wants done. After a change to the code, fewer may apply.
     wanted: usize,
-    /// The files that may be replaced by `save`, the latest last.
+    /// The files that `save` may replace, if it is given their names.
     own_files: Vec<PathBuf>,
     last_play: PathBuf,
-    has_moved: bool,
+    /// The text of that file, once the user has made a move.
+    kept: Option<String>,
     /// For the files of the runs. `None` once the session is closed.
     directory: Option<TempDir>,
     interrupts: Receiver<()>,
@@ -80,7 +81,7 @@ impl Session {
             script,
             own_files: Vec::from_iter(opened.and_then(|file| Some(own.join(file.file_name()?)))),
             last_play: reports.join(LAST_PLAY),
-            has_moved: false,
+            kept: None,
             directory: Some(tempfile::Builder::new().prefix("play-").tempdir_in(&reports)?),
             interrupts,
             view: View { title: file, ..View::default() },
@@ -91,8 +92,10 @@ impl Session {
 
     /// Removes the files of the runs. Returns a sentence that says where the moves are, if there are any.
     pub(super) fn close(&mut self) -> Option<String> {
-        self.directory = None;
-        self.has_moved.then(|| format!("To go on from here: cargo lab play {}", shown(&self.last_play)))
+        // Another session may replace the shared file, so this one leaves its own too.
+        let own = self.directory.take()?.path().with_extension("txt");
+        let kept = if write_whole(&own, self.kept.as_ref()?).is_ok() { &own } else { &self.last_play };
+        Some(format!("To go on from here: cargo lab play {}", shown(kept)))
     }
 
     /// Executes a command or a statement, and updates the view.
@@ -112,7 +115,7 @@ impl Session {
             },
             ["build"] => self.build(),
             ["save"] => self.save(None),
-            ["save", name] => self.save(Some(name)),
+            ["save", ..] => self.save(Some(&words[1..].join(" "))),
             [verb @ ("deliver" | "discard" | "duplicate" | "delay"), number] => {
                 self.message(number).and_then(|words| self.make(format!("{verb} {words}")))
             }
@@ -132,26 +135,32 @@ impl Session {
     /// Adds a statement after the moves that are done. If it does not apply, nothing changes.
     fn make(&mut self, statement: String) -> io::Result<String> {
         let position = self.view.position.as_ref();
-        let position = position
-            .ok_or_else(|| refusal("the run has failed: undo a move, or mend your code and build"))?;
+        let position = position.ok_or_else(|| {
+            refusal("the run has failed. Change your code and `build`, or go back with `undo`")
+        })?;
         let mut script = self.script.clone();
         script.moves.truncate(self.view.done);
         script.moves.extend((!position.is_paused).then(|| "pause\n".to_owned()));
         script.moves.push(format!("{statement}\n"));
         let count = script.moves.len();
+        // The run may hang, and the user may then end the session.
+        let earlier = self.kept.clone();
+        let warning = self.keep(script.saved(count, &self.replayer.seed));
         let replay = self.run(&script, count)?;
-        match &replay.end {
-            End::DoesNotApply(_, why) => return Err(refusal(format!("{statement}: {why}"))),
-            End::Refused(why) => {
-                let place = format!("{}:{}: ", self.view.title, script.text(count).lines().count());
-                return Err(refusal(why.strip_prefix(&place).unwrap_or(why)));
-            }
+        let place = format!("{}:{}: ", self.view.title, script.text(count).lines().count());
+        let why = match &replay.end {
+            End::DoesNotApply(_, why) => format!("{statement}: {why}"),
+            End::Refused(why) => why.strip_prefix(&place).unwrap_or(why).to_owned(),
             End::Unknown(why) => return Err(refusal(why)),
-            End::Reached(_) | End::Failed { .. } => {}
-        }
-        (self.script, self.wanted, self.has_moved) = (script, count, true);
-        self.show(count, replay);
-        Ok(self.keep_moves())
+            End::Reached(_) | End::Failed { .. } => {
+                (self.script, self.wanted) = (script, count);
+                self.show(count, replay);
+                return Ok(warning);
+            }
+        };
+        self.keep(self.script.saved(self.wanted, &self.replayer.seed));
+        self.kept = earlier;
+        Err(refusal(why))
     }
 
     /// Makes the first `count` moves, as far as they apply.
@@ -174,7 +183,9 @@ impl Session {
                 }
                 End::Reached(_) | End::Failed { .. } => {
                     self.show(count, replay);
-                    return Ok(notice + &self.keep_moves());
+                    let text =
+                        self.kept.is_some().then(|| self.script.saved(self.wanted, &self.replayer.seed));
+                    return Ok(notice + &text.map(|text| self.keep(text)).unwrap_or_default());
                 }
             }
         }
@@ -198,9 +209,8 @@ impl Session {
     }
 
     /// Writes the moves to a file, from which a later session can go on. Returns a warning if that fails.
-    fn keep_moves(&self) -> String {
-        let keep = || write_whole(&self.last_play, self.script.saved(self.wanted, &self.replayer.seed));
-        let error = self.has_moved.then(keep).and_then(Result::err);
+    fn keep(&mut self, text: String) -> String {
+        let error = write_whole(&self.last_play, self.kept.insert(text)).err();
         error.map_or_else(String::new, |error| format!("\nThe moves are not kept: {error}"))
     }
 
@@ -225,17 +235,18 @@ impl Session {
         let path = match name.map(|name| name.strip_suffix(".txt").unwrap_or(name)) {
             Some(name) if !name.is_empty() && is_plain(name) => file(name),
             Some(_) => return Err(refusal("a name can have letters, digits, `-` and `_`")),
-            None => {
-                let free = (1..).map(|number| file(&format!("play-{number}"))).find(|path| !path.exists());
-                self.own_files.last().cloned().or(free).unwrap_or_default()
-            }
+            None => (1..)
+                .map(|number| file(&format!("play-{number}")))
+                .find(|it| !it.exists())
+                .unwrap_or_default(),
         };
         if path.exists() && !self.own_files.contains(&path) {
             return Err(refusal(format!("{} exists already: choose another name", shown(&path))));
         }
+        let verb = if path.exists() { "Replaced" } else { "Saved as" };
         write_whole(&path, self.script.saved(self.view.done, &self.replayer.seed))?;
         self.own_files.push(path.clone());
-        Ok(format!("Saved as {}. `cargo test own_scenarios` runs it.", shown(&path)))
+        Ok(format!("{verb} {}. `cargo test own_scenarios` runs it.", shown(&path)))
     }
 }
 

@@ -612,6 +612,7 @@ mod tests {
     fn the_log_follows_the_members() {
         script::check("eventlog.txt", |script, kinds| {
             let header = Header {
+                play: None,
                 test: String::new(),
                 seed: 1,
                 build: String::new(),
