@@ -1,4 +1,6 @@
 //! Lab 2B: log replication (sections 5.3 and 5.4), on a reliable network.
+//!
+//! Most tests of lab 2B are in other files, which `suite.rs` lists. The largest group is `scenarios/*_2B.txt`.
 
 use std::time::Duration;
 

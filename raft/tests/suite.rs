@@ -1,8 +1,26 @@
 //! The suites of labs 2A to 2D. `cargo test 2A` runs the first.
 //!
-//! Each lab has a file of its own, in which a test reads as a story of what happens to a cluster. `config` is
-//! the harness with that cluster. `contract` lists what the tests use of the `raft` crate. `misuse` tests the
-//! promises for wrong use and hostile input.
+//! A test's name ends in its lab, whichever file it is in. Hidden tests bring their own copy of this file, so the modules
+//! keep their paths.
+//!
+//! | tests | content |
+//! |---|---|
+//! | `lab_2a` to `lab_2d` | MIT's tests and their like. Read these first: each is a story of what happens to a cluster |
+//! | `first_steps` | small tests for the first steps of each guide |
+//! | `scenarios` | one order of messages each, written as text in `scenarios/` |
+//! | `real_cluster` | problems of real machines, in simulation: stalls, wrong clocks, silent losses |
+//! | `stalls`, `slow`, `torn` | threads that stall; slow disks and services; a crash between two writes |
+//! | `mixed_faults`, `misuse` | random mixes of faults; wrong use and hostile input |
+//! | `advice`, `speed` | tests that only warn or measure |
+//! | `watched` | checks that observing a run does not change it |
+//! | `play` | your own scenarios, which no grade counts |
+//!
+//! | harness | content |
+//! |---|---|
+//! | `config` | the cluster, and the checks that tests share |
+//! | `contract` | all that the tests use of the `raft` crate |
+//! | `scene` | parses and runs scenarios |
+//! | `shadow`, `wire` | asks a copy of a restarted server for its promises; decodes messages for the oracles |
 #![forbid(unsafe_code)]
 // Names of test functions end in the name of their lab, which has a capital letter.
 #![allow(non_snake_case)]
