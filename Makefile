@@ -15,7 +15,7 @@ with = @if command -v $(1) >/dev/null; then $(MAKE) --no-print-directory $(2); \
 .PHONY: $(shell grep -oE '^[a-z0-9_]+:' Makefile | tr -d :)
 
 # Tests and checks cover all labs, whatever the staff have released in their course.toml.
-test check: export NO_COURSE_FILE = 1
+test test_all check: export NO_COURSE_FILE = 1
 check_%: export NO_COURSE_FILE = 1
 
 # $(call describe,TARGETS) prints each target with the comment that follows it.
@@ -24,7 +24,7 @@ describe = @for target in $(1); do grep -E "^$$target:.*\#\# " Makefile; done | 
 
 help:
 	@echo 'For everybody'
-	$(call describe,test test_% book)
+	$(call describe,test test_all test_% book)
 	@echo 'For the staff of a course'
 	$(call describe,starter package site)
 	@echo 'For contributors'
@@ -33,10 +33,13 @@ help:
 help_all: ## lists all targets
 	$(call describe,'[a-z0-9_%]+')
 
-test: ## every test of every crate; on macOS and Windows, it skips those that need Linux
+test: ## all labs with 4 seeds, the libraries, the harness, and one graded submission; on macOS and Windows, it skips what needs Linux
 	@CARGO="$(CARGO)" bash .ci/test
 
-test_elsewhere: ## `make test` from an archive, not as root, in a path with a space and with other settings of Cargo
+test_all: ## every test of every crate, with all seeds: also the commands, the grader, the real processes and the documentation
+	@CARGO="$(CARGO)" bash .ci/test --all
+
+test_elsewhere: ## `make test_all` from an archive, not as root, in a path with a space and with other settings of Cargo
 	.ci/test_elsewhere
 
 test_fresh: ## tests labcodec with fresh random input; SEED=N repeats an earlier run
@@ -176,7 +179,7 @@ check_packages: ## builds each crate that is useful without the labs on its own
 	$(CARGO) package --quiet --allow-dirty -p labcodec -p labrpc -p labsim-protocol -p labsim -p linearizability
 
 # Run once before: rustup component add rust-src; apt-get install binutils-mingw-w64-x86-64
-check_targets: ## type-checks the workspace for macOS and Windows, and the tests that `make test` runs there, without warnings
+check_targets: ## type-checks the workspace for macOS and Windows, and the tests that `make test_all` runs there, without warnings
 	@for target in aarch64-apple-darwin x86_64-pc-windows-gnu; do \
 	    echo "$$target"; \
 	    for what in "$(addprefix --exclude ,$(LINUX_ONLY))" "--tests $(addprefix --exclude ,$(TESTED_ON_LINUX))"; do \
@@ -190,7 +193,7 @@ starter: ## DIR=../my-raft: a tree for a student to work in, without the solutio
 	@echo "Building the command that makes the tree, which takes some minutes the first time:"
 	@$(CARGO) run -p labgrade -- handout --out "$(DIR)"
 
-check: lint test check_handout ## lints and tests; changes no file. NO_SKIP=1: fails if a check lacks a program
+check: lint test_all check_handout ## lints and tests; changes no file. NO_SKIP=1: fails if a check lacks a program
 	LAB_TIME=real $(CARGO) test --quiet basic_agree
 	$(CARGO) test --quiet --package raft 3A 2>&1 | grep 'no test of the crate raft matches'
 	$(call with,npm,check_page)
@@ -294,7 +297,7 @@ bench_first_failure: ## OTHER=program: time from the build to the first failure 
 bench_edit_and_test: ## `cargo test 2B` in a fresh clone and after an edit, compared with an earlier release: some minutes
 	lab/benches/edit_and_test $(COMMIT)
 
-bench_test: ## COMMIT=..: `make test` in a fresh clone, compared with an earlier release
+bench_test: ## `make test` in a fresh clone, compared with `make test_all`; COMMIT=..: with `make test` of an earlier release
 	.ci/bench_test $(COMMIT)
 
 bench_grading: ## COMMIT=..: CPU time to grade one submission of labs 2 and 3, compared with an earlier release: a quarter of an hour
