@@ -53,9 +53,15 @@ const OLD_RUST: &str = "nothing builds: run `rustup update`";
 #[cfg(unix)]
 const NO_LINKER: &str = "nothing builds: install a C compiler, for example with `apt install gcc`";
 const ONE_CORE: &str = "seeds run one after another";
-const NO_VIRTUAL_TIME: &str = "tests run in real time: a lab takes minutes, and a failure may not repeat. No thread stalls \
-    and no lock is checked, so the grader may find more. Virtual time needs Linux with glibc, for example the \
-    container in .devcontainer";
+const NO_VIRTUAL_TIME: &str = if cfg!(windows) {
+    "tests run in real time: a lab takes minutes, and a failure may not repeat. No thread stalls and no lock is \
+    checked, so the grader may find more. For virtual time we recommend WSL 2 (`wsl --install`), but have not \
+    tried it"
+} else {
+    "tests run in real time: a lab takes minutes, and a failure may not repeat. No thread stalls and no lock is \
+    checked, so the grader may find more. Virtual time needs Linux with glibc, for example the container in \
+    .devcontainer"
+};
 #[cfg(not(target_os = "linux"))]
 const NO_ENGINE: &str = "tests run in real time: install and start Docker Desktop, or Podman and its machine";
 const NO_GIT: &str = "only staff need it: `handout` and `mutants` ask git which files belong to the course";
@@ -231,7 +237,7 @@ fn virtual_time() -> Finding {
     Finding { what: "virtual time", found, state: if simulates { Good } else { Costs(NO_VIRTUAL_TIME) } }
 }
 
-/// The container engine for `run`, `stress` and `replay` on this system.
+/// The container engine in which `cargo lab` runs tests on this system.
 #[cfg(not(target_os = "linux"))]
 fn engine() -> Finding {
     let found = crate::commands::container::engine();
