@@ -36,6 +36,9 @@ fn is_word(text: &str) -> bool {
     text.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
 }
 
+/// The directory that `cargo lab play` creates when a student first saves a scenario.
+const OWN_SCENARIOS: &str = "raft/scenarios";
+
 /// Whether a text is a path in the repository, which begins with one of its top-level directories.
 pub(crate) fn is_path(span: &str) -> bool {
     let Some((first, rest)) = span.split_once('/') else { return false };
@@ -44,7 +47,7 @@ pub(crate) fn is_path(span: &str) -> bool {
         || Package::all().any(|package| package.directory().split('/').next() == Some(first));
     let plain = span.chars().all(|c| c.is_ascii_alphanumeric() || "_-./".contains(c));
     // Placeholders such as `docs/rules/<rule>.md` and `docs/rules/....md` are not paths.
-    plain && !rest.contains("..") && !first.is_empty() && is_top
+    plain && !rest.contains("..") && !first.is_empty() && is_top && span != OWN_SCENARIOS
 }
 
 /// The environment variables that the harness reads.

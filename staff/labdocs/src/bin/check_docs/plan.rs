@@ -10,6 +10,7 @@ const LEFT_OUT: &[(&str, &str)] = &[
     ("cargo lab mutants", "builds and tests known bugs, as `make check_mutants` does"),
     ("make check*", "is a check of its own"),
     ("make test", "is a check of its own"),
+    ("make test_all", "is a check of its own"),
     ("make bench*", "measures"),
     ("cargo bench", "measures"),
     ("make measure_page", "needs Node.js and a browser"),
@@ -20,8 +21,8 @@ const LEFT_OUT: &[(&str, &str)] = &[
     ("lab update", "needs a tree of an earlier release, which `make check_update` makes"),
     ("cargo doc", "is part of `make check`"),
     ("cargo clippy", "is part of `make check`"),
-    ("cargo test -p labtest", "is part of `make test`"),
-    ("cargo test --workspace", "runs the same tests as `make test`"),
+    ("cargo test -p labtest", "is part of `make test_all`"),
+    ("cargo test --workspace", "runs the same tests as `make test_all`"),
     ("cargo test half_is_no_majority", "needs the page's example, which `make check_handout` adds"),
     (
         "cargo lab debug earlier_reign_2B 1 --writes",
