@@ -34,11 +34,11 @@ fn with_part(text: &str, mark: &str, part: impl Fn() -> Result<String, String>) 
 /// `guides` is the path from the page to the guides.
 fn table_of_labs(syllabus: Syllabus, language: Language, guides: &str) -> Result<String, String> {
     let header = match language {
-        Language::English => "lab | what you build | tests (MIT's among them) | at MIT | you write in",
-        Language::Chinese => "实验 | 要做什么 | 测试数（其中 MIT 的） | MIT 的编号 | 代码写在",
+        Language::English => "lab | what you build | tests (MIT's) | hours | at MIT | you write in",
+        Language::Chinese => "实验 | 要做什么 | 测试数（其中 MIT 的） | 小时 | MIT 的编号 | 代码写在",
     };
     let (twins, all_tests) = (Twins::of(syllabus), lab_tests());
-    let mut table = format!("| {header} |\n|---|---|---|---|---|\n");
+    let mut table = format!("| {header} |\n|---|---|---|---|---|---|\n");
     for lab in syllabus.labs() {
         let steps = LabSteps::read(&root(), lab).map_err(|error| error.to_string())?;
         let steps = steps.ok_or(format!("lab {lab} has no steps"))?;
@@ -50,8 +50,8 @@ fn table_of_labs(syllabus: Syllabus, language: Language, guides: &str) -> Result
         let link = format!("[{}]({guides}{}){optional}", steps.title(language), lab.guide());
         let (tests, ported) = (all_tests.iter().filter(|test| lab.has(test)).count(), twins.in_lab(lab));
         let mit = if ported > 0 { syllabus.mit_name(lab).unwrap_or(lab.name()) } else { "" };
-        table +=
-            &format!("| {lab} | {link} | {tests} ({ported}) | {mit} | `{}` |\n", lab.package().sources());
+        let (hours, sources) = (steps::hours(lab)?, lab.package().sources());
+        table += &format!("| {lab} | {link} | {tests} ({ported}) | {hours} | {mit} | `{sources}` |\n");
     }
     Ok(table)
 }

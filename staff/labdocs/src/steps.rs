@@ -24,6 +24,16 @@ pub fn guide(lab: Lab, language: Language) -> PathBuf {
     root().join(edition).join(workspace::guide(lab))
 }
 
+/// The estimated hours for a lab, such as `4–8`, from the top of its guide.
+///
+/// # Errors
+/// Returns an error if the guide cannot be read or has no estimate.
+pub fn hours(lab: Lab) -> Result<String, String> {
+    let text = std::fs::read_to_string(guide(lab, Language::English)).map_err(|error| error.to_string())?;
+    let hours = text.lines().find_map(|line| line.strip_prefix("Estimated time: ")?.strip_suffix(" hours."));
+    hours.map(String::from).ok_or(format!("the guide of {lab} has no line `Estimated time: N–M hours.`"))
+}
+
 /// The text of a guide with these parts generated again. `None` if the lab has no steps.
 ///
 /// # Errors

@@ -68,6 +68,15 @@ fn each_of_mits_present_tests_has_a_twin() {
     check(twins.unported(&lab_tests()).into_iter().map(objection).collect());
 }
 
+#[test]
+fn tables_of_labs_have_the_hours_of_the_guides() {
+    for row in Page::read(&root().join("docs/README.md")).rows {
+        if let Some(lab) = Lab::all().find(|lab| row[0] == lab.name()) {
+            assert_eq!(Ok(&row[3]), labdocs::steps::hours(lab).as_ref(), "docs/README.md, lab {lab}");
+        }
+    }
+}
+
 /// The number of a lab's tests that are not from MIT. The table of labs has MIT's in parentheses.
 fn others(lab: Lab) -> usize {
     let rows = Page::read(&root().join("docs/README.md")).rows;

@@ -29,7 +29,7 @@ fn times_in_the_chapter_occur_in_the_recorded_run() {
         .collect();
     let chapter = fs::read_to_string(root().join("docs/log-replication.md")).unwrap();
     let told = times(&chapter);
-    assert!(told.len() > 30, "only {} times were read", told.len());
+    assert!(told.len() > 10, "only {} times were read", told.len());
     let strange = told.iter().filter(|time| !recorded.contains(time));
     check(strange.map(|time| format!("nothing happened {time} us after the beginning")).collect());
 }

@@ -147,6 +147,10 @@ impl Reader {
         let mut wrong = 0;
         let (mut directory, mut before) = (self.sandbox.clone.clone(), self.sandbox.clone.clone());
         for line in script {
+            if directory == self.sandbox.clone && line.starts_with("cargo lab new ") && !line.contains('/') {
+                // The pages mean any directory outside of a tree, and a later `cd` starts from there.
+                directory.pop();
+            }
             let Some(to) = line.strip_prefix("cd ").filter(|to| !to.contains(' ')) else {
                 wrong += usize::from(!self.types(line, &directory));
                 continue;
