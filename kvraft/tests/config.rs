@@ -175,7 +175,7 @@ impl Config {
         self.clerks.why_unanswered()
     }
 
-    /// How often a clerk has called another server than the time before.
+    /// How many times a clerk has switched to another server.
     pub(crate) fn clerk_turns(&self) -> u64 {
         self.clerks.server_switches()
     }

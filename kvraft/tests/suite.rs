@@ -1,10 +1,9 @@
 //! The suites of labs 3A and 3B. `cargo test 3A` runs the first.
 //!
-//! Each lab has a file of its own, in which a test reads as a story of what happens to servers and their
-//! clerks. `config` is the harness, and `load` the load of most tests. Each test in `targeted`, `late` and
-//! `reads` creates one schedule that rarely occurs by chance. `contract` lists what the tests use of the
-//! `kvraft` crate. `hostile` sends requests that no clerk should send. `misuse` makes mistakes to which the
-//! harness must object.
+//! Each lab has a file of its own. `config` is the harness, and `load` has the clerks' workload for most tests. Each
+//! test in `targeted`, `late` and `reads` creates one schedule that rarely occurs by chance. `contract` lists what the
+//! tests use of the `kvraft` crate. `hostile` sends requests that no clerk should send. `misuse` makes mistakes on
+//! purpose, to check that the harness reports them.
 #![forbid(unsafe_code)]
 // Names of test functions end in the name of their lab, which has a capital letter.
 #![allow(non_snake_case)]

@@ -119,7 +119,7 @@ impl Config {
         Config { run: run.clone(), cluster, initial, accepted: Mutex::default(), tenures, links }
     }
 
-    /// The engine of faults.
+    /// Makes a [`Swarm`], which injects random faults into the cluster.
     pub(crate) fn swarm(&self) -> Swarm<'_, Server> {
         let faults = Fault::USUAL.iter().copied().filter(|&fault| fault != Fault::UnreachableGroup);
         let mut swarm = Swarm::new(self, &self.cluster, &Vec::from_iter(faults));

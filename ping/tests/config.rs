@@ -77,7 +77,7 @@ where
     });
 }
 
-/// The work by which the harness checks that machines share no state. The value is the name of a client.
+/// The workload for the check that machines share no state. The value that it stores is the name of a client.
 fn probe() -> Probe {
     fn pinger(name: &str, mut servers: Vec<labrpc::Client>) -> Pinger {
         Pinger::new(name, PingClient::new(servers.remove(SERVER)))

@@ -1,4 +1,4 @@
-//! The harness of the suites: a cluster of Raft servers on a network, each with a strict service above it.
+//! The harness of the suites: Raft servers on a network, each with a service that checks what its peer applies.
 //!
 //! Many threads can use a [`Config`] at once. Its waits end when the run is over. Its checks fail the run
 //! with a message for the student, at the line of the test.
@@ -76,9 +76,9 @@ where
     run(TestName::of::<F>(), servers, net, true, Box::new(body));
 }
 
-/// Runs a test of a schedule for which the paper prescribes the result. `F`, a closure in the test function,
-/// gives the test its name. The test disturbs the servers from the beginning. It has fewer seeds than other
-/// tests, because it hardly depends on chance.
+/// Runs a test that creates one particular schedule, for which the paper prescribes the result. `F`, a closure in the
+/// test function, gives the test its name. Elections are allowed at any time. The test has fewer seeds than others,
+/// because it hardly depends on chance.
 pub(crate) fn targeted_test<F>(
     servers: usize,
     net: Net,
@@ -121,7 +121,7 @@ fn run(name: TestName, servers: usize, net: Net, snapshots: bool, body: Body) {
     labtest::run_probed(name, labtest::DEFAULT_SEEDS, None, probes(name, snapshots), move |run| {
         let cfg = Config::new(run, servers, net, snapshots);
         if persists(name) {
-            // Check one promise of each run. The seed decides whether it is an early or a late one.
+            // Check once per run that a vote or an acknowledgement is on disk. The seed picks an early or a late one.
             let sample = 1 << (run.seed() % 7);
             cfg.cluster.hold_to_promises(move |nth| nth == sample, shadow::question);
         }
@@ -131,7 +131,7 @@ fn run(name: TestName, servers: usize, net: Net, snapshots: bool, body: Body) {
     });
 }
 
-/// Labs 2A and 2B come before persistence.
+/// Whether the test expects servers to save their state. Labs 2A and 2B come before persistence.
 fn persists(test: TestName) -> bool {
     !["2A", "2B"].iter().any(|lab| test.short().ends_with(lab))
 }
@@ -141,7 +141,7 @@ fn persists(test: TestName) -> bool {
 pub(crate) struct Config {
     run: Run,
     cluster: Cluster<Server>,
-    /// By server. A restart does not change them.
+    /// The behaviour of each server's service. A restart does not change it.
     habits: Arc<[Habits]>,
     random: Arc<Mutex<StdRng>>,
     elections: Arc<Mutex<Elections>>,
@@ -160,8 +160,8 @@ impl Deref for Config {
     }
 }
 
-/// The default for a suite without the module `play`, such as one with hidden tests. That module's method of the same
-/// name takes precedence.
+/// An empty `await_take_over` for a suite without the module `play`, such as one with hidden tests. If the module is
+/// there, its method of the same name takes precedence.
 #[allow(dead_code, reason = "this suite has the module")]
 trait WithoutPlay {
     fn await_take_over(&self) {}
@@ -342,7 +342,7 @@ impl Config {
         0..self.servers()
     }
 
-    /// The server `i` places after `server`, in a circle.
+    /// The number of the `i`-th server after `server`, wrapping around. With three servers, `after(2, 1)` is 0.
     pub(crate) fn after(&self, server: usize, i: usize) -> usize {
         (server + i) % self.servers()
     }
@@ -462,7 +462,7 @@ impl Config {
         self.network().set_faults(faults);
     }
 
-    /// Whether time is virtual. In real time, prints that the test is skipped, and `why`.
+    /// Whether time is virtual. In real time, prints that the test is skipped, with `why` as the reason.
     pub(crate) fn needs_virtual_time(&self, why: &str) -> bool {
         if !labtest::is_simulated() {
             self.skipped(format!("skipped in real time: {why}"));
@@ -480,7 +480,7 @@ impl Config {
         self.cluster.set_clock_stopped(server, is_stopped);
     }
 
-    /// Gives a server a right clock, threads without stalls, and the usual service.
+    /// Ends a server's clock drift and thread stalls. Its service is no longer busy, and no longer skips snapshots.
     pub(crate) fn make_steady(&self, server: usize) {
         self.set_drift(server, 0);
         self.set_hoards(server, false);
@@ -538,7 +538,7 @@ impl Config {
         }
     }
 
-    /// Checks every promise of a server against its disk from now on. Has no effect in real time.
+    /// From now on, checks that each vote and acknowledgement is on disk when it is sent. Has no effect in real time.
     pub(crate) fn check_every_promise(&self) {
         if !labtest::is_simulated() {
             self.check_relaxed(
@@ -554,7 +554,7 @@ impl Config {
         self.cluster.disk(server)
     }
 
-    /// The engine of faults, with these.
+    /// Makes a [`Swarm`], which injects random faults of these kinds into the cluster.
     pub(crate) fn swarm(&self, faults: &[Fault]) -> Swarm<'_, Server> {
         self.disturb();
         self.reconnects.store(true, Ordering::Relaxed);

@@ -72,7 +72,7 @@ impl Server {
 }
 
 /// Runs a test on three servers, all connected. At its end, every server in turn leads and is asked for all
-/// configurations, so that each was checked.
+/// configurations, so that the state of every server is checked.
 pub(crate) fn ctrler_test<F>(faults: Faults, body: F)
 where
     F: Fn(&Config) + Send + Sync + 'static,

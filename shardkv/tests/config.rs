@@ -1,8 +1,8 @@
 //! The harness of the suite: a controller of three servers, three groups of three servers, and clerks. All
 //! servers are on one network. Servers 0 to 2 are the controller's, 3 to 5 are those of group 100, and so on.
 //!
-//! All answers to clerks are recorded, and judged when the run is over: can a single store have given them?
-//! The group that answered each write is compared with the configurations. Most of this is [`labkit`].
+//! All answers to clerks are recorded, and checked for linearizability when the run is over. The group that answered a
+//! write must have owned its shard, according to the configurations. Most of this is [`labkit`].
 
 mod clerk;
 mod compat;
@@ -150,7 +150,7 @@ fn make_end(clients: Vec<Client>) -> MakeEnd {
     })
 }
 
-/// Copies the fields of the controller's contract.
+/// Converts the student's configuration to the harness's type, which has only the fields of the contract.
 fn configuration(config: &Configuration) -> shards::Configuration {
     shards::Configuration {
         number: config.number,

@@ -27,10 +27,10 @@ impl Op<'_> {
     }
 }
 
-/// Executes operations. The tests of the harness have some that make mistakes.
+/// Executes a clerk's operations. The tests of the harness itself use stores that make mistakes on purpose.
 pub(crate) type Store = Box<dyn FnMut(Op<'_>) -> String + Send>;
 
-/// The student's clerk of these servers.
+/// Wraps the student's clerk for these servers as a [`Store`].
 pub(crate) fn students(servers: Vec<KvClient>) -> Store {
     let mut clerk = Clerk::new(servers);
     Box::new(move |op: Op<'_>| op.with(&mut clerk))

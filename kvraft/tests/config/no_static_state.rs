@@ -1,5 +1,5 @@
 //! Checks that servers keep no state in statics: a second cluster in the same process must begin empty.
-//! Unlike the probe, this works in real time too.
+//! Unlike the check in `probe.rs`, this one works in real time too.
 
 use kvraft::{Clerk, KvClient};
 use labtest::{FreshCluster, rules, show};

@@ -2,8 +2,8 @@
 //! to 3 are group 1, servers 4 to 6 are group 2, and so on. A group's servers start when a test first needs
 //! them.
 //!
-//! All answers to clerks are recorded, and judged when the run is over: can a single store have given them?
-//! Most of this is [`labkit`].
+//! All answers to clerks are recorded, and checked for linearizability when the run is over. Most of this is
+//! [`labkit`].
 
 mod controller;
 mod message_control;
@@ -39,7 +39,7 @@ const STORE: usize = 0;
 /// Number of servers in a group.
 const EACH: usize = 3;
 
-/// The store, as a group with the id 0, and the most groups that a test can have.
+/// The id and the size of each group that a test can use. The store of configurations counts as group 0.
 static LAYOUT: [(Gid, usize); 10] = [
     (0, 1),
     (1, EACH),
@@ -235,7 +235,7 @@ impl Config {
         controller.query();
     }
 
-    /// Adds a group, and starts it unless it runs.
+    /// Adds a group to the configuration. Starts its servers first, unless they are running.
     #[track_caller]
     pub(crate) fn join(&self, gid: Gid) {
         if members(gid).all(|server| self.cluster().node(server).is_none()) {
@@ -251,7 +251,7 @@ impl Config {
         self.shut_down_group(gid);
     }
 
-    /// Lets a new controller make a change for which no other competes.
+    /// Changes the configuration to `new` with a fresh controller. No other one competes, so the change must succeed.
     #[track_caller]
     pub(crate) fn change(&self, new: &Configuration) {
         let mut controller = self.controller();
@@ -343,8 +343,8 @@ fn cast(servers: Range<usize>) -> Cast {
     Cast { partitioning, ..Cast::of(servers.map(actor)) }
 }
 
-/// A machine's client for the store, and its function that finds the others by their names. A call that is
-/// meant for a server goes to `route(server)`.
+/// The connections of a clerk or controller: its client for the store, and a function that finds a server's client by
+/// name. A call that is meant for a server goes to `route(server)`.
 fn connections(
     clients: &[Client],
     route: impl Fn(usize) -> usize + Send + Sync + 'static,

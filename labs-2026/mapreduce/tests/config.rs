@@ -69,7 +69,7 @@ impl Node for Server {
         }
     }
 
-    /// Processes of this lab get no notice of their end.
+    /// Does nothing, because the coordinator and the workers are not told when they crash.
     fn kill(&self) {}
 }
 
@@ -165,7 +165,7 @@ impl Job {
         self.wait_until(limit, || self.shared.state(|state| state.is_done).then_some(())).is_some()
     }
 
-    /// The engine of faults for a job that has started. Only workers fail.
+    /// Makes a [`Swarm`], which injects random faults into a job that has started. Only workers fail.
     pub(crate) fn swarm(&self) -> Swarm<'_, Server> {
         use Fault::{Copies, Crash, Freeze, GroupCrash, Isolation, LateKind, Loss, LostKind};
         let faults = [Crash, GroupCrash, Freeze, Isolation, Loss, LostKind, LateKind, Copies];
@@ -182,7 +182,7 @@ impl Job {
         replies
     }
 
-    /// Fails unless the coordinator has said that the job is done, for which the test has `waited`.
+    /// Fails unless the coordinator has said that the job is done. `waited` is how long the test has waited for it.
     #[track_caller]
     pub(crate) fn check_is_done(&self, waited: Duration) {
         self.check(self.is_done_within(Duration::ZERO), || {
@@ -227,7 +227,7 @@ impl Job {
         life.spawn("worker".into(), move || machine.run(CoordinatorClient::new(client)));
     }
 
-    /// Crashes and replaces the workers whose fate that is, and asks the coordinator regularly.
+    /// Crashes and replaces each worker whose fate is `Crash`, and calls the coordinator's `done` regularly.
     fn supervise(&self) {
         let doomed = || {
             let is_doomed = |event: &Event| (event.fate == Fate::Crash).then_some(event.worker);

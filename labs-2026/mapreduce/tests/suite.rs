@@ -1,7 +1,7 @@
 //! The suite of lab MR1: `cargo test MR1` runs it.
 //!
 //! `config` is the harness: a coordinator, its workers and their files. `contract` lists what the tests use of the
-//! `mapreduce` crate. `lab_mr1` has MIT's tests and their relatives, and `stragglers` those with late workers.
+//! `mapreduce` crate. `lab_mr1` has MIT's tests and similar ones, and `stragglers` has tests with late workers.
 #![forbid(unsafe_code)]
 // Names of test functions end in the name of their lab, which has capital letters.
 #![allow(non_snake_case)]

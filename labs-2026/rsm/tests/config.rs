@@ -23,7 +23,7 @@ const SEEDS: u32 = 10;
 /// The numbers of the servers.
 pub(crate) const ALL: [usize; 3] = [0, 1, 2];
 
-/// How often the harness tries something that an election may prevent.
+/// Number of attempts at a step that an election may interrupt.
 const TRIES: usize = 5;
 
 /// Runs a test with three connected servers. They make a snapshot when their Raft state has `max_raft_state` bytes.

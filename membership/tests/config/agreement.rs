@@ -12,7 +12,7 @@ use super::{Config, ELECTIONS};
 /// Time limit for an election that the test steers. The other servers' clocks are slow meanwhile.
 const ELECT_LIMIT: Duration = Duration::from_secs(30);
 
-/// The error of those clocks, in parts per million: they run at a quarter of the normal speed.
+/// The drift of the slowed clocks, in parts per million: they run at a quarter of the normal speed.
 const SLOW_PPM: i64 = -750_000;
 
 /// Time limit for [`Config::agree`]. It gives each of six servers two turns in [`Config::wait_for_leader`].

@@ -52,7 +52,7 @@ impl Links {
         });
     }
 
-    /// Ends the rules above.
+    /// Removes the rules of `cut`, `lose_replies_to` and `keep_copies`.
     pub(crate) fn calm(&self) {
         self.rules.clear();
     }

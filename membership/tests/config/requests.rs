@@ -148,7 +148,7 @@ impl Config {
         });
     }
 
-    /// Asks a server to hand over. A crashed server answers `NotLeader`.
+    /// Asks a server to transfer its leadership to `target`. A crashed server answers `NotLeader`.
     pub(crate) fn try_transfer(&self, server: usize, target: usize) -> Result<(), Refused> {
         let (node, incarnation) = self.cluster.node(server).ok_or(Refused::NotLeader)?;
         let record = || self.cluster.transfer(&incarnation, target, || node.raft.transfer(target));

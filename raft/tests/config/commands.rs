@@ -11,7 +11,7 @@ use super::Config;
 /// How long [`Config::one`] tries to get its command applied.
 const AGREE_LIMIT: Duration = Duration::from_secs(10);
 
-/// How long it waits for a command that a leader has accepted.
+/// How long [`Config::one`] waits for a command that a leader has accepted.
 const APPLY_LIMIT: Duration = Duration::from_secs(2);
 
 impl Config {
@@ -112,7 +112,7 @@ impl Config {
                 continue;
             };
             attempts += 1;
-            // The server, the index and the term that a failure concerns.
+            // Attaches the leader, the index and the term to a failure, so that its report can select the events.
             let about =
                 |text: String| Objection::new(text).server(leader).index(start.index).term(start.term);
             let accepted = format!(
@@ -176,7 +176,7 @@ impl Config {
         None
     }
 
-    /// Checks whether the term has settled, once all servers have applied `index`.
+    /// Once all servers have applied `index`, records their terms for the check against needless elections.
     #[track_caller]
     fn look_if_calm(&self, index: u64) {
         let by_all = self.cluster.applied().lock().living(index).len() == self.servers();
@@ -321,7 +321,7 @@ fn fate(applied: &Applied, index: u64, command: &[u8]) -> String {
     }
 }
 
-/// The objection if any server has applied `index` although no server can have done so yet.
+/// The failure message if a server has applied `index`. The caller knows that no server may have done so yet.
 fn too_early(applied: &Applied, index: u64) -> Option<String> {
     const NO_OP: &str = "the log must contain only the commands given to `start`, without a leader's no-op";
     let command = applied.command(index)?;

@@ -1,17 +1,17 @@
-//! The record of the leader of each term, and of needless elections. It is plain data, without threads or a
-//! clock.
+//! Records the leader of each term, and detects elections in a cluster without faults. This is plain data, without
+//! threads or a clock.
 
 use std::collections::BTreeMap;
 
 use labtest::Objection;
 use raft::State;
 
-/// The servers' statements about their leaders. A method that finds a broken rule returns the objection.
+/// The leaders and terms that servers have reported. A method that finds a broken rule returns the objection.
 #[derive(Default)]
 pub(super) struct Elections {
     /// The server that led each term.
     leaders: BTreeMap<u64, usize>,
-    /// The term in which all servers were when last checked, if one of them led it.
+    /// The term that all servers shared at the last check, if one of them led it.
     settled: Option<u64>,
     /// The term that a cluster without failures must keep.
     calm: Option<u64>,
@@ -34,7 +34,7 @@ impl Elections {
         Err(objection.servers([first, server]).term(term))
     }
 
-    /// Elections may be necessary from now on.
+    /// Records that the test has caused a fault, so that elections are allowed from now on.
     pub(super) fn disturb(&mut self) {
         self.disturbed = true;
     }

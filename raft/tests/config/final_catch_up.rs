@@ -1,5 +1,5 @@
-//! The end of a test: a few commands on a reliable network, and then silence. A server that has missed something
-//! by then must catch up by itself, because no later command or crash helps it.
+//! The end of a test: a few commands on a reliable network, and then no more. A server that has missed something by
+//! then must catch up by itself, because no later command or crash helps it.
 
 use std::fmt::Display;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -16,7 +16,7 @@ use super::{Config, ELECTION, Net, SNAPSHOT_INTERVAL};
 /// fail, and a thread that waits for it sends nothing else meanwhile.
 const SILENCE_LIMIT: Duration = Duration::from_secs(20);
 
-/// How often that wait checks whether it is still needed.
+/// How often the wait for the last command checks whether an earlier broken rule has made it pointless.
 const LOOK_AGAIN: Duration = Duration::from_millis(250);
 
 /// How often the test tries to get the commands applied under one leader.
@@ -36,7 +36,7 @@ impl Config {
         self.end_faults();
         let is_up = |server: &usize| self.is_alive(*server) && self.is_connected(*server);
         if 2 * self.all().filter(is_up).count() <= self.servers() {
-            // The test itself has left no majority, so nothing is due.
+            // The test itself has left no majority, so the servers cannot commit anything.
             return;
         }
         let not_checked =
@@ -79,13 +79,13 @@ impl Config {
         }
     }
 
-    /// Overrides the rules of all other owners.
+    /// Makes the network deliver every message, overriding the rules that the test has set.
     fn deliver_all(&self) {
         self.network().script().replace(Priority::High, "deliver all messages", |_| Some(Fate::Deliver));
     }
 
-    /// Gives an empty command, equal ones and a long one, while the service of one server is busy. Returns
-    /// the index and the term of the last.
+    /// Gives the leader unusual commands (two equal ones, an empty one and a long one), while the service of one server
+    /// is busy. Returns the index and the term of the last command.
     fn give_odd_commands(&self, leader: usize) -> Option<Start> {
         let busy = self.random_server();
         self.set_busy(busy, true);
@@ -140,8 +140,8 @@ impl Config {
             let behind = |server: &usize| self.is_connected(*server) && !living.contains(server);
             self.all().filter(behind).collect::<Vec<usize>>()
         };
-        // Nearly all tests end with this check, and none exists for it. If an earlier slip may be the reason, it would
-        // cost that slip the points of each of them.
+        // Nearly all tests end with this check, but it is not the purpose of any. So skip it if the run has already
+        // broken a rule: that one mistake may be the cause, and would otherwise cost the points of every test.
         for _ in 0..SILENCE_LIMIT.as_millis() / LOOK_AGAIN.as_millis() {
             let is_done = self.wait_until(LOOK_AGAIN, || behind().is_empty().then_some(())).is_some();
             if is_done {

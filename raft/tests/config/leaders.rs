@@ -1,4 +1,4 @@
-//! Asks servers for their leader and their term.
+//! Finds the leader, and checks the terms and roles that servers report.
 
 use std::time::Duration;
 

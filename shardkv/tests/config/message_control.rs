@@ -1,5 +1,5 @@
-//! Senders and receivers on the network, and control over single messages. Their content is the student's
-//! own.
+//! Controls single messages by their sender and receiver. Tests cannot select them by content, because the student
+//! defines their format.
 
 use labkit::{Endpoint, HeldMessages};
 use labrpc::{Envelope, Fate, Kind};

@@ -28,7 +28,7 @@ pub(super) struct Owners(Mutex<Writes>);
 struct Writes {
     /// The writes that have returned or may still return, in the order in which they were called.
     all: Vec<Write>,
-    /// Counts calls and returns.
+    /// A logical clock, which advances at each call, each return and each change of the configuration.
     clock: u64,
     /// By clerk: its write that has not returned.
     under_way: BTreeMap<usize, usize>,

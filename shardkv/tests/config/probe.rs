@@ -1,4 +1,4 @@
-//! The work by which the harness checks that machines share no state: see [`Probe`].
+//! This lab's workload for the check that machines share no state, such as a `static`: see [`Probe`].
 
 use labkit::Endpoint;
 use labrpc::Client;
@@ -7,7 +7,7 @@ use shardkv::Clerk;
 
 use super::{GROUPS, Server, controllers, make_end, members};
 
-/// It needs the controller and two groups.
+/// The probe of this lab. It moves a shard, so it needs the controller and two groups.
 pub(super) fn probe(snapshots: bool) -> Probe {
     Probe {
         work: "a put, a move of its shard and a get",

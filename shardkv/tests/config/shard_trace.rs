@@ -61,7 +61,7 @@ struct Message {
     way: Way,
 }
 
-/// The way of a message from one group to another.
+/// The route and the timing of a message from one group to another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Way {
     from: u64,

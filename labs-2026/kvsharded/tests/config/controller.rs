@@ -22,8 +22,7 @@ pub(super) fn is_controller(name: &str) -> bool {
     name.starts_with(CONTROLLER)
 }
 
-/// Time for a controller to return when nothing is in its way any more. A call that got lost fails within 7
-/// s.
+/// Time limit for a controller to return once all faults have ended. A call that got lost fails within 7 s.
 const RETURN_LIMIT: Duration = Duration::from_secs(15);
 
 type Outcome = Result<(), ConfigError>;
@@ -151,7 +150,7 @@ impl TestController {
         self.cfg.end_activity(&self.name);
         self.cfg.note(format!("{} returns {result:?}", self.name));
         if result.is_ok() {
-            // A controller may report its success long after others have gone on, so any number is possible.
+            // Newer configurations may have been published before this call returned, so its number has no lower limit.
             self.record(function, &format!("{function} returned `Ok` for"), config, 0);
         }
         result
@@ -209,7 +208,7 @@ impl Background {
         self.task.is_done_within(Duration::ZERO)
     }
 
-    /// Fails unless the controller returns within `limit`. `why` says why it can.
+    /// Fails unless the controller returns within `limit`. `why` tells the student why it should have returned.
     #[track_caller]
     pub(crate) fn check_returns_within(&self, limit: Duration, why: &str) {
         self.cfg.check_under(&rules::CHANGES_FINISH, self.task.is_done_within(limit), || {

@@ -1,5 +1,5 @@
-//! Holds, loses and repeats the messages of controllers. The tests never read or make one: the messages are
-//! the student's own.
+//! Holds, loses and repeats the messages of controllers. The tests never decode or construct a message, because the
+//! student defines their format.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -90,14 +90,13 @@ impl Config {
         self.network().intercept(decide);
     }
 
-    /// Leaves all messages to the network again.
+    /// Removes the rule of [`decide`](Config::decide), so that the network alone decides the fate of messages.
     pub(crate) fn calm(&self) {
         self.network().script().clear();
     }
 
-    /// Lets a new controller do `work`, and holds its messages from the one with the number `step` on,
-    /// counted from 0. Returns when the first is held, or with `None` if the controller has succeeded with
-    /// fewer.
+    /// Lets a new controller do `work`, and pauses it by holding its messages, from message number `step` on (counted
+    /// from 0). Returns when the first message is held, or `None` if the controller succeeds before that step.
     #[track_caller]
     pub(crate) fn pause_at(
         &self,
@@ -146,8 +145,7 @@ impl Config {
         }
     }
 
-    /// Delivers a copy of a call to the present leader of its group, as a network that kept it for long
-    /// would.
+    /// Delivers a copy of a call to the current leader of its group, like a duplicate that the network has delayed.
     #[track_caller]
     pub(crate) fn repeat(&self, call: &GroupCall) {
         let GroupCall { from, gid, method, args } = call;

@@ -1,4 +1,4 @@
-//! The work by which the harness checks that machines share no state: see [`Probe`].
+//! This lab's workload for the check that machines share no state, such as a `static`: see [`Probe`].
 
 use std::thread;
 
@@ -14,7 +14,7 @@ pub(super) fn probes(test: TestName, snapshots: bool) -> Vec<Probe> {
     [of_shard(snapshots)].into_iter().chain(recovers.then(of_change)).collect()
 }
 
-/// It needs the store and two groups.
+/// The probe that moves a shard. It needs the store and two groups.
 fn of_shard(snapshots: bool) -> Probe {
     Probe {
         work: "a put, a move of its shard and a get",
@@ -38,7 +38,7 @@ fn put_and_move(cluster: &ProbeCluster, value: &str) {
     assert!(controller.query() == next, "the change is published");
 }
 
-/// A change that one controller has begun must reach the next through the store.
+/// The probe that interrupts a change. The next controller must learn of the change through the store.
 fn of_change() -> Probe {
     Probe {
         work: "a change that another controller has begun",
@@ -54,7 +54,7 @@ fn of_change() -> Probe {
     }
 }
 
-/// The value is part of the names of the new group's servers. The controller reaches only the store.
+/// Begins a change that cannot finish: the controller reaches only the store. `value` is in the new servers' names.
 fn begin_change(cluster: &ProbeCluster, value: &str) {
     let (clients, first) = (cluster.clients(), Configuration::first(names(1)));
     let mut controller = controller(&clients);
@@ -77,7 +77,7 @@ fn names(gid: Gid) -> Vec<String> {
     members(gid).map(|server| Endpoint::Server(server).to_string()).collect()
 }
 
-/// It finds a server by the part of its name before a slash.
+/// Makes a controller that ignores the part of a server's name after a slash, where `begin_change` puts the value.
 fn controller(clients: &[Client]) -> Controller {
     let (store, make_end) = connections(clients, |server| server);
     Controller::new(store, std::sync::Arc::new(move |name| make_end(name.split('/').next().unwrap_or(name))))

@@ -22,8 +22,8 @@ impl Published {
         self.by_number.values().next_back().map(|(config, _)| config.clone()).unwrap_or_default()
     }
 
-    /// Records that `function` has shown `config` to be published. When the call began, the latest number was
-    /// `before`. Returns the end of a sentence if that is impossible.
+    /// Records that `function` has shown `config` to be published. When the call began, the latest number was `before`.
+    /// If this contradicts earlier calls, the error says how, as the end of a sentence.
     pub(super) fn add(
         &mut self,
         function: &'static str,

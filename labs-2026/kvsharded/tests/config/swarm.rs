@@ -1,4 +1,4 @@
-//! The engine of faults for this lab, and the changes that its controllers make.
+//! Random faults for this lab, and random changes of the configuration for its controllers.
 
 use kvsharded::{Config as Configuration, Gid, SHARDS};
 use labkit::Endpoint;
@@ -15,7 +15,7 @@ use crate::load::Keys;
 const GROUPS: [Gid; 3] = [1, 2, 3];
 
 impl Config {
-    /// Starts the groups 2 and 3, and returns an engine with this many clerks. The test adds the controllers.
+    /// Starts the groups 2 and 3, and returns a [`Swarm`] with this many clerks. The test adds the controllers.
     pub(crate) fn swarm(&self, clerks: usize) -> Swarm<'_, Server> {
         GROUPS[1..].iter().for_each(|&gid| self.start_group(gid));
         let mut swarm = Swarm::new(self, self.cluster(), Fault::USUAL);
@@ -31,7 +31,7 @@ impl Config {
         swarm
     }
 
-    /// Asks each replica of each current group for the keys of the engine's clerks.
+    /// Asks each replica of each current group for the keys that the swarm's clerks use.
     pub(crate) fn ask_all_replicas(&self) {
         let (config, mut clerk) = (self.controller().query(), self.clerk());
         for (gid, names) in &config.groups {

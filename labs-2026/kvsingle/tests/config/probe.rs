@@ -1,4 +1,4 @@
-//! The work by which the harness checks that machines share no state: see [`Probe`].
+//! This lab's workload for the check that machines share no state, such as a `static`: see [`Probe`].
 
 use std::sync::Arc;
 
@@ -22,7 +22,7 @@ pub(super) fn of_store() -> Probe {
     }
 }
 
-/// The lock stays taken, which must not affect the lock of that name in another store.
+/// The probe of the lock. It never releases its lock, which must not block a lock of that name in another store.
 pub(super) fn of_lock() -> Probe {
     let write = |cluster: &ProbeCluster, value: &str| {
         let mut lock = Lock::new(Arc::new(clerk(cluster.clients())), "l");

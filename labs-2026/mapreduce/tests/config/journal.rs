@@ -41,7 +41,7 @@ pub(crate) enum Fate {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Event {
     pub(crate) point: Point,
-    /// Which time any worker has reached this point, from 1.
+    /// How many times workers have reached this point, including this time.
     pub(crate) attempt: u32,
     pub(crate) worker: usize,
     pub(crate) at: Duration,
@@ -75,7 +75,7 @@ impl Event {
 }
 
 impl Journal {
-    /// Enters an event. If the worker has to wait, also returns a channel that closes when it may go on.
+    /// Records an event. If the worker has to wait, also returns a channel that closes when it may go on.
     pub(super) fn enter(
         &mut self,
         point: Point,

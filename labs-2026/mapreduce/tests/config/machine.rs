@@ -17,7 +17,7 @@ use super::shared::{Shared, State, task_of_output};
 const DISK_TIME: Duration = Duration::from_millis(1);
 /// Number of pieces in which a file is written.
 const PIECES: usize = 3;
-/// A task that is handed out every 10 s cannot run this often within the time of a test.
+/// Limit for the attempts at one task. A task that is handed out every 10 s cannot reach it within a test.
 const ATTEMPTS_MAX: u32 = 15;
 
 thread_local! {
@@ -25,7 +25,7 @@ thread_local! {
     static IS_IN_TASK: Cell<bool> = const { Cell::new(false) };
 }
 
-/// Ends a worker's activity when the thread of its task makes a call, which is usually its report.
+/// Marks a task as ended in the timeline at its thread's next RPC, which is usually the report to the coordinator.
 pub(super) struct TaskEnds(pub(super) Run);
 
 impl Observer for TaskEnds {
@@ -36,11 +36,11 @@ impl Observer for TaskEnds {
     }
 }
 
-/// One life of a worker.
+/// A worker from its start until it crashes or returns.
 pub(super) struct Machine {
     pub(super) shared: Arc<Shared>,
     pub(super) life: Arc<Incarnation>,
-    /// The replies to its earlier lives.
+    /// How many replies the worker had been sent before this start. Its tasks must come from later replies.
     pub(super) replies: RepliesSoFar,
 }
 
@@ -104,7 +104,7 @@ impl Machine {
         self.stop_if_crashed();
     }
 
-    /// Takes the time of a disk, and then does `f` in one step.
+    /// Sleeps for the time of a disk access, and then runs `f` atomically.
     fn access<T>(&self, f: impl FnOnce(&mut State) -> T) -> T {
         thread::sleep(DISK_TIME);
         self.stop_if_crashed();

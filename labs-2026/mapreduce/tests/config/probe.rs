@@ -1,4 +1,4 @@
-//! The work by which the harness checks that machines share no state: see [`Probe`].
+//! This lab's workload for the check that machines share no state, such as a `static`: see [`Probe`].
 //!
 //! The job has one input and two reduce tasks, which both get the input's text. One worker maps it, and then stays in
 //! its `reduce` for ever. So another worker gets the other task, and must find the text in the files.

@@ -6,7 +6,7 @@ use labtest::count;
 use rand::RngExt;
 use rand::rngs::StdRng;
 
-/// The size of a usual job, as at MIT.
+/// The number of inputs and of reduce tasks in a usual job, as in MIT's tests.
 pub(crate) const INPUTS: usize = 8;
 pub(crate) const N_REDUCE: usize = 10;
 

@@ -20,7 +20,7 @@ pub(super) struct Increment {
     pub(super) padding: String,
 }
 
-/// The number of operations that are all the same, and may be submitted many times.
+/// The value of `number` for operations that are identical on purpose, and may be submitted many times.
 pub(super) const EQUAL: u64 = 0;
 
 /// The reply to an [`Increment`].
@@ -45,7 +45,7 @@ struct Entries {
     submitted: u64,
     /// The numbers of the operations, in the order in which they were first applied.
     applied: Vec<u64>,
-    /// Each count that any server has reached, with the operation by which it did.
+    /// Each count that any server has reached, with the number of the operation that produced it.
     steps: BTreeSet<(usize, u64)>,
     /// The count of each server.
     counts: [usize; ALL.len()],

@@ -1,4 +1,4 @@
-//! The work by which the harness checks that machines share no state: see [`Probe`].
+//! This lab's workload for the check that machines share no state, such as a `static`: see [`Probe`].
 
 use std::sync::Arc;
 

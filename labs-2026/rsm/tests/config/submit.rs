@@ -9,7 +9,7 @@ use rsm::SubmitError;
 use super::Config;
 use super::counter::{Counted, EQUAL, Increment};
 
-/// Time limit for a call that has nothing to wait for but a connected majority.
+/// Time limit for a call of `submit` while a majority is connected.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 /// A call that may still be running. Operations are numbered in the order of their calls.
