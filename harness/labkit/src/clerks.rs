@@ -43,7 +43,7 @@ struct Operations<I> {
     done: u64,
 }
 
-/// The harness's side of one clerk. When it is dropped, its connections close.
+/// Records and supervises the operations of one clerk. When it is dropped, the clerk's connections close.
 pub struct Clerk<M: Recordable> {
     host: Host,
     log: ClerkLog<M>,

@@ -1,8 +1,8 @@
 //! [`ClerkHistory`]: the requests of all clerks with their answers and times, checked for linearizability.
 //!
-//! An observer records the history. It is checked after the run, in time that does not count. The check is
-//! limited by a number of configurations and not by time, because a time limit would make the verdict depend
-//! on the machine.
+//! An observer records the history. It is checked after the run, so the check takes none of the test's time. The search
+//! is limited by the number of states (configurations) that it visits, because a time limit would make the verdict
+//! depend on the machine.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -16,8 +16,8 @@ use parking_lot::Mutex;
 
 use crate::testbed::Testbed;
 
-/// Maximum number of configurations, which take some hundred bytes each. The exact method for histories of
-/// puts, appends and gets needs none.
+/// Maximum number of states that the search for a linearization visits. Each takes some hundred bytes. The exact method
+/// for histories of puts, appends and gets needs no search.
 pub(crate) const CONFIGURATIONS: u64 = 1_000_000;
 
 /// A model whose operations the harness can record.

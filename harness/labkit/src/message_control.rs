@@ -1,4 +1,4 @@
-//! Controls single messages by their sender and receiver. Their content is the student's own.
+//! Controls single messages by their sender and receiver. Their content is not read, because the student defines it.
 
 use std::fmt;
 use std::sync::Arc;
@@ -22,12 +22,12 @@ const MESSAGE_LIMIT: Duration = Duration::from_secs(10);
 #[derive(Clone)]
 pub struct HeldMessages {
     network: SharedNetwork,
-    /// Those that were held before, and do not count.
+    /// The messages that were already held when the watch began. They are ignored.
     earlier: Vec<MessageId>,
 }
 
 impl HeldMessages {
-    /// The messages that are held from now on.
+    /// Tracks the messages that are held from now on.
     pub fn watch<N: Node>(testbed: &Testbed<N>) -> HeldMessages {
         HeldMessages::on(SharedNetwork::of(testbed.cluster()))
     }
@@ -95,7 +95,7 @@ impl fmt::Display for End {
 pub struct MessageControl {
     run: Run,
     rules: MessageRules,
-    /// Whether each rule for a next message was used.
+    /// For each rule of [`next`](MessageControl::next): whether a message has matched it.
     used: Arc<Mutex<Vec<Arc<AtomicBool>>>>,
     held: HeldMessages,
     why_unanswered: Arc<dyn Fn() -> String + Send + Sync>,

@@ -1,4 +1,4 @@
-//! The operations of stores for the engine of faults, and the test that all replicated stores share.
+//! The clerks' operations for tests with random faults, and the test of that kind that all replicated stores share.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use rand::seq::IndexedRandom;
 use crate::scenarios::{ReplicatedStore, StoreClerk};
 use crate::{kv, versioned};
 
-/// The length of a storm. Its longest faults outlast an election.
+/// The length of a period of random faults. Its longest faults outlast an election.
 pub const STORM: Duration = Duration::from_secs(3);
 
 /// A client of a store. The history judges its answers.
@@ -37,7 +37,7 @@ impl<C> Client<C> {
         kv::appends::text(clerk, self.writes)
     }
 
-    /// Old clerks matter too, so this seldom replaces one.
+    /// Replaces the clerk by a new one, but only rarely, because long-lived clerks must be tested too.
     fn perhaps_renew(&mut self, random: &mut StdRng) {
         if random.random_ratio(1, 50) {
             self.clerk = (self.new_clerk)();

@@ -113,7 +113,7 @@ impl<C: Ord + Send + 'static> RecentCalls<C> {
             for call in last {
                 match &call.progress {
                     Progress::Answered { at, bytes, .. } => {
-                        // A long reply, such as a configuration, is no refusal.
+                        // A long reply, such as a configuration, is not a refusal, so skip it.
                         let Some(bytes) = bytes else { continue };
                         let answer = call.decode(bytes)?;
                         let took = at.saturating_sub(call.at);

@@ -5,7 +5,7 @@ use linearizability::{History, Options, Verdict, check};
 
 use crate::history::{CONFIGURATIONS, Recordable};
 
-/// Limits of the evidence. An operation takes some hundred bytes, so no run comes near them.
+/// Size limits for an encoded history. An operation takes some hundred bytes, so no run comes near them.
 pub(crate) const LIMITS: Limits = Limits::new().max_bytes(1 << 28).max_memory(1 << 29);
 
 /// Checks whether a decoded history is linearizable. The error says why not.

@@ -95,7 +95,7 @@ pub fn speed<S: ReplicatedStore>(cfg: &S, mut write: impl FnMut(&mut S::Clerk, u
     clerk
 }
 
-/// A majority continues. The minority cannot, although it has the old leader.
+/// During a partition, the majority must make progress. The minority must not, although it has the old leader.
 pub fn one_partition<S: ReplicatedStore>(cfg: &S) {
     clerk_of(cfg).write("1", "13", 0);
 

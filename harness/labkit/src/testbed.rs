@@ -83,7 +83,7 @@ impl<N: Node> Testbed<N> {
         self.all().for_each(|server| self.cluster.connect(server));
     }
 
-    /// The cluster. Its functions write no [notes](Testbed::note).
+    /// The underlying cluster. Unlike the test bed's functions, its functions record no [notes](Testbed::note).
     pub fn cluster(&self) -> &Cluster<N> {
         &self.cluster
     }

@@ -37,7 +37,7 @@ struct Watched {
 }
 
 impl Pending {
-    /// The place between two texts. Empty if the harness began the operation.
+    /// The test's line that began the operation, between `before` and `after`. Empty if the harness began it.
     pub(crate) fn shown_place(self, before: &str, after: &str) -> String {
         if is_in_harness(self.place.file()) {
             String::new()

@@ -119,7 +119,7 @@ impl<R> Objection<R> {
         self
     }
 
-    /// Puts `words` in front of the text.
+    /// Prefixes the objection's text with `words`.
     pub fn after(mut self: Box<Self>, words: &str) -> Box<Objection<R>> {
         self.text.insert_str(0, words);
         self

@@ -14,9 +14,9 @@
 //! |---|---|
 //! | [`Run`] | one run of one test: clock, random streams, phases, interruptible waits, the first failure |
 //! | [`Cluster`] | servers on a simulated network that can be crashed, restarted, disconnected and connected |
-//! | [`Beside`] | a second cluster in the same process, with empty disks, which must start with an empty state |
+//! | [`FreshCluster`] | a second cluster in the same process, with empty disks, which must start with an empty state |
 //! | [`Probe`] | how a lab stores and reads one value, for the check that its machines share no state |
-//! | [`Station`] | a machine for a client of the servers |
+//! | [`ClientHost`] | a machine for a client of the servers |
 //! | [`Incarnation`] | the life of a server between two crashes; knows which threads belong to it |
 //! | [`Applied`] | the record of applied commands, and the rules for applying |
 //! | [`Shadow`] | a server started from a copy of the disk, made when the server promised something, to check whether it keeps the promise |

@@ -36,7 +36,7 @@ pub use shadow::{Question, Shadow};
 pub use snapshot::ServiceSnapshot;
 use table::Answer;
 
-/// The largest clock error, in parts per million, at which a server must still keep to the usual times.
+/// The largest clock error, in parts per million, at which a server must still meet the usual timing rules.
 const DRIFT_USUAL_PPM: i64 = 100_000;
 
 /// A living server: a cheap handle to the code under test.
@@ -63,7 +63,7 @@ pub struct NodeContext {
     pub peers: Vec<Client>,
     /// The server's disk.
     pub disk: Persister,
-    /// The life that begins.
+    /// The new incarnation: the server from this start until its next crash.
     pub incarnation: Arc<Incarnation>,
     /// The cluster's record of applied commands.
     pub applied: Arc<Mutex<Applied>>,
@@ -152,8 +152,8 @@ impl<N: Node> Cluster<N> {
         Cluster { inner }
     }
 
-    /// Lets the oracles watch the cluster. Call it before any server is started. `neutral` translates a message to the
-    /// paper's terms, by its procedure and type.
+    /// Lets the oracles watch the cluster. Call it before any server is started. `neutral` decodes one of the student's
+    /// messages into the paper's fields, given its RPC method and its type.
     pub fn watch(&self, neutral: fn(&Method, &dyn AnyMessage) -> Content) {
         let Inner { run, network, .. } = &*self.inner;
         let off = DisabledRules::here();
@@ -351,7 +351,7 @@ impl<N: Node> Cluster<N> {
         self.inner.run.check_on();
     }
 
-    /// Treats the machine of a living server as lost from now on: what the server still says does not count. Call
+    /// Ignores everything that a living server does from now on, as if it had already crashed. Call
     /// [`crash_back_to`](Cluster::crash_back_to) afterwards.
     pub fn take_for_lost(&self, server: usize) {
         self.inner.run.note(|events, at| events.crash(at, server, Death::Lost));
@@ -558,7 +558,7 @@ impl<N: Node> Inner<N> {
 
     fn kill(&self, life: &Life<N>) {
         // The actions of this life's threads no longer count, but a panic in `kill` itself is a failure. So the call is
-        // made in the name of a separate life. The panic is recorded before it is caught here. Catching it lets the
+        // attributed to a separate incarnation. The panic is recorded before it is caught here. Catching it lets the
         // crash continue, which closes the server's calls and lets the other servers be killed.
         let in_its_name = life.incarnation.stand_in();
         let kill = || self.run.calling(&in_its_name, "kill()", || life.node.kill());

@@ -1,5 +1,5 @@
-//! [`Shadow`]: a server started from a copy of another server's disk, made when that server promised something. The
-//! test then checks whether the shadow keeps the promise.
+//! [`Shadow`]: a server started from a copy of another server's disk. The copy is made when that server sends a
+//! *promise*: a vote or an acknowledgement. The test then checks that the shadow remembers the promise.
 //!
 //! A vote or an acknowledgement must be on disk before the answer is sent (figure 2: "updated on stable storage before
 //! responding to RPCs"). Only the code under test can read its disk. So we copy the run, start a server from the disk
@@ -32,7 +32,7 @@ const PATIENCE: Duration = Duration::from_secs(5);
 
 /// The server that was started from the disk, in the copy of the run.
 pub struct Shadow<N> {
-    /// The promise.
+    /// The vote or acknowledgement that the shadow must remember.
     pub promise: Promise,
     /// The encoded request that the promise answers.
     pub request: Vec<u8>,
@@ -75,8 +75,8 @@ enum Verdict {
 pub type Question<N> = fn(&Shadow<N>) -> Result<(), String>;
 
 impl<N: Node> Cluster<N> {
-    /// Asks `question` at the n-th promise of the run, counted from 1, if `asks(n)` returns true. A promise that the
-    /// server repeats in the same life is not counted again. Each question costs a few milliseconds of CPU time.
+    /// Checks that promises are on disk: asks a [`Shadow`] the `question` at the n-th promise of the run (from 1) if
+    /// `asks(n)` is true. A repetition in the same life is not counted. Each question costs a few ms of CPU time.
     pub fn hold_to_promises(
         &self,
         asks: impl Fn(u64) -> bool + Send + Sync + 'static,

@@ -1,4 +1,4 @@
-//! [`ServerSet`]: the members of a configuration, in one word.
+//! [`ServerSet`]: the members of a configuration, as the bits of one integer.
 
 use std::fmt;
 

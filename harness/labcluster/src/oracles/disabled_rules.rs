@@ -1,5 +1,5 @@
-//! Rules that are switched off: to see a failure that follows a slip, or to measure which known bugs go unnoticed
-//! without an oracle.
+//! Rules that are switched off: to see what fails later in a run that breaks them, or to measure which known bugs go
+//! unnoticed without an oracle.
 
 use std::env;
 

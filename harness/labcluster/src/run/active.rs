@@ -1,4 +1,4 @@
-//! The active run: a panic in one of its threads is a failure.
+//! Tracks the run that is in progress, so that a panic in one of its threads fails it.
 
 use parking_lot::Mutex;
 

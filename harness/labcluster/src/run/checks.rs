@@ -68,8 +68,8 @@ impl Run {
         self.attached(|attached| attached.forbids_waits_with_locks = true);
     }
 
-    /// Fails the run because of something that a server did. It is called by threads of the harness, not by the test's
-    /// own code. Does nothing if the server is already dead.
+    /// Fails the run because of something that a server did. Threads of the harness call this, not the test's own code.
+    /// Does nothing if the server is already dead.
     pub fn fail_server(&self, incarnation: &Incarnation, objection: Objection) {
         if incarnation.is_alive() {
             self.record(Failure {

@@ -12,7 +12,7 @@ use labsim::node::{self, Node};
 use super::Run;
 use crate::events::{Endpoint, EventKind};
 
-/// A call that takes longer than this is remembered, because it should return at once: others may have to wait for it.
+/// A call that takes this long is recorded as slow. Calls should return at once, because others may wait for them.
 pub(super) const SLOW: Duration = Duration::from_millis(500);
 
 /// One incarnation of a server. It identifies the owner of a thread, and says whether the thread's actions still count.
@@ -35,8 +35,8 @@ impl Incarnation {
         incarnation
     }
 
-    /// Another life on the same node, which stays alive when this one ends. It is for a call whose failure counts
-    /// although the actions of this life's threads no longer do.
+    /// A second incarnation on the same node, which stays alive when this one ends. Use it for a call, such as `kill`,
+    /// whose panic must fail the run although this incarnation is dead.
     pub(crate) fn stand_in(&self) -> Arc<Incarnation> {
         let (run, node, stalls, died) = (self.run.clone(), self.node.clone(), self.stalls(), OnceLock::new());
         Arc::new(Incarnation { run, server: self.server, node, stalls: stalls.into(), died })

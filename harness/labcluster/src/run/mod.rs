@@ -10,7 +10,7 @@
 //! | `narration` | the lab's names for its servers and their activities |
 //! | `threads` | finds the server that a thread belongs to |
 //! | `active`, `panics` | turn a panic in a thread of the active run into a failure |
-//! | `trimmed`, `trimming` | the state of a shortened run, and its decisions to leave out random events |
+//! | `trim_state`, `trimming` | the state of a shortened run, and its decisions to leave out random events |
 //! | `take_over` | lets another thread drive the run from one event on |
 //! | `checks`, `causes`, `speed`, `calls`, `task`, `tap`, `client_host`, `files` | the actions of a run: fail, measure, call servers, start helpers, watch a network, write files |
 
@@ -186,7 +186,7 @@ impl Run {
         StdRng::seed_from_u64(self.shared.seed ^ mixed)
     }
 
-    /// Reads or changes the progress. A crash does not stop a server's thread while it does so.
+    /// Reads or changes the run's [`Status`]. A crash does not stop a server's thread while it does so.
     pub fn progress<T>(&self, f: impl FnOnce(&mut Status) -> T) -> T {
         labsim::no_preempt(|| f(&mut self.shared.progress.lock()))
     }

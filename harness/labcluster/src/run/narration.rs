@@ -1,4 +1,4 @@
-//! The functions by which a lab describes a run in its own words. They only observe.
+//! Lets a lab name its servers and their activities for reports. These functions do not affect the run.
 
 use std::fmt::Display;
 

@@ -1,4 +1,4 @@
-//! Lets a run that is scored by rule continue after a broken rule, and lists each such [`Slip`] in its notes.
+//! Lets a run that is scored by rule continue after a broken rule. Each such [`Slip`] is listed in the run's notes.
 
 use labsim::Slip;
 
@@ -7,13 +7,13 @@ use crate::events::Number;
 use crate::oracles::{self, rules};
 use crate::rule::{Objection, Rule};
 
-/// How many events a storm may last in a run that has continued after a slip. The longest runs of the solution have
-/// 60,000 events in all.
+/// How many events a run with a slip may continue after a storm of calls has begun. The longest runs of the reference
+/// solution have 60,000 events in all.
 const STORM_EVENTS_MAX: Number = 200_000;
 
 impl Run {
-    /// If the run is scored by rule, records a slip and returns true. Otherwise the caller must fail the run. This is
-    /// for checks that all tests share, and whose objection no client could see.
+    /// If the run is scored by rule, records that `rule` was broken and returns true. Otherwise the caller must fail
+    /// the run. Use it for checks that all tests share, when no client could have noticed the mistake.
     pub fn tolerate(&self, rule: &Rule, headline: &str) -> bool {
         labsim::observe(|| {
             let is_by_rule = oracles::is_scored_by_rule();
@@ -37,8 +37,8 @@ impl Run {
         labsim::observe(|| !self.shared.notes.lock().slips.is_empty())
     }
 
-    /// The first slip, if it is to fail the run after all, at the event with this number. A follower that has lost
-    /// entries may refuse its leader for ever, and millions of calls would use up the grader's time and memory.
+    /// Returns the first slip as the run's failure if a storm has lasted too long by event `number`. A follower that has
+    /// lost entries may refuse its leader for ever, and millions of calls would use up the grader's time and memory.
     pub(super) fn slip_in_long_storm(&self, number: Number) -> Option<Box<Objection>> {
         self.shared.storms.lock().first().filter(|first| number > first + STORM_EVENTS_MAX)?;
         let Slip { rule, headline } = self.shared.notes.lock().slips.first()?.clone();

@@ -48,7 +48,7 @@ pub enum Expected<'a> {
     },
 }
 
-/// A clerk for tests. The history keeps its inputs, so it makes them as an observer, outside the run's heap.
+/// A clerk for tests. It allocates inputs as an observer, outside the run's heap, because the history keeps them.
 pub struct TestClerk<S>(S);
 
 impl<S: Store> TestClerk<S> {

@@ -56,8 +56,8 @@ impl AnswerStore<KvInput, Text> for PooledValues {
     }
 }
 
-/// Finds the append whose text is twice in one of these reads, although no other operation has written it.
-/// The core of such a history contains only the read.
+/// Finds an append whose text appears twice in one of these reads, although no other operation has written it. In such
+/// a history, the contradicting operations (`core`) are only the read.
 fn executed_twice(history: &History<KvInput, Text>, core: &[usize]) -> Option<usize> {
     let operations = history.operations();
     core.iter().find_map(|&read| {

@@ -74,8 +74,8 @@ impl Configurations {
     }
 }
 
-/// Records the group of each shard, by the latest configuration that the test knows, as activities. 0 is no
-/// group.
+/// Shows in the timeline which group owns each shard, according to the latest configuration that the test knows. An
+/// owner of 0 means that the shard has no group.
 pub fn show_owners(run: &Run, owners: &[u64]) {
     for (shard, &group) in owners.iter().enumerate() {
         match group {

@@ -100,7 +100,7 @@ impl TestClerk {
         self.get(key).map_or(0, |(_, version)| version)
     }
 
-    /// Writes a key if it has this version. Fails if the result is `Maybe` or `Version` where the other is due.
+    /// Writes a key if it has this version. Fails on `Maybe` where `Version` is required, and the other way round.
     #[track_caller]
     pub fn put(&mut self, key: &str, value: &str, version: u64) -> Result<(), PutError> {
         let input = put(key, value, version);

@@ -22,7 +22,7 @@ struct StoredOperation {
 #[derive(Serialize, Deserialize)]
 enum StoredAnswer {
     Get(Option<(String, u64)>),
-    /// A place in [`PUT_RESULTS`].
+    /// An index into [`PUT_RESULTS`].
     Put(usize),
 }
 

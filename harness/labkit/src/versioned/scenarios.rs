@@ -8,7 +8,7 @@ use super::{PutError, TestClerk};
 use crate::Endpoint;
 use crate::message_control::{End, MessageControl};
 
-/// A put takes effect at the key's version, and only there.
+/// A put takes effect only if it names the key's current version.
 pub fn versions(clerk: &mut TestClerk) {
     clerk.check_missing("k");
     clerk.check_put("k", "first", 0, Ok(()), "version 0 creates a key");

@@ -10,8 +10,8 @@
 //!    restart from the first copy's disks. They must return the first value too.
 //!
 //! Why they never accuse a correct solution: on separate machines, neither a neighbour nor the memory of a crashed
-//! server has any effect. A counter for ids is harmless, because it advances alike in both copies. Each experiment has a
-//! control, so a solution that is unfinished or has another bug is not accused either.
+//! server has any effect. A counter for ids is harmless, because it advances alike in both copies. Each experiment has
+//! a control run that must succeed first, so a solution that is unfinished or has another bug is not accused either.
 
 use std::thread;
 use std::time::Duration;
@@ -22,7 +22,7 @@ use crate::oracles::rules::{ANSWERS_HAVE_CAUSES, NO_SHARED_STATE};
 use crate::rule::Rule;
 use crate::text;
 
-/// The two values consist of one of these letters. They are long enough to cause a snapshot.
+/// Each of the two stored values repeats one of these letters, often enough to cause a snapshot.
 const FIRST: &str = "A";
 const SECOND: &str = "B";
 const VALUE_LETTERS: usize = MAX_RAFT_STATE + 200;
@@ -32,8 +32,8 @@ const PATIENCE: Duration = Duration::from_secs(20);
 /// Time for followers to catch up and make their snapshots.
 const SETTLE: Duration = Duration::from_millis(300);
 
-/// With how many schedules an experiment must fail while its control works, if it only gets no value. A bug that
-/// depends on chance does that with a probability below 0.1 %, whatever its own probability is.
+/// An experiment that reads no value counts only if it does so under this many schedules, while its control works. A
+/// bug that depends on chance causes that with a probability below 0.1 %, however often the bug strikes.
 const SCHEDULES: usize = 8;
 
 /// The reason why a solution has not passed.
@@ -45,17 +45,17 @@ pub(super) enum Finding {
     Undecided(String),
 }
 
-/// The result of a copy.
+/// The result of an experiment in one copy of the process.
 enum Outcome {
     /// The expected value was read. The data are the experiment's measurements.
     Right(Vec<Vec<u8>>),
-    /// The other value was read, which no bug of a solution without shared state can do.
+    /// The other value was read. Only shared state can cause that.
     Foreign,
     /// Neither value was read, or the solution has panicked or hung.
     Nothing,
 }
 
-/// Makes all experiments.
+/// Runs all experiments, and returns the first finding.
 pub(super) fn run(probe: &Probe) -> Result<(), Finding> {
     // An observer leaves the schedule and the heap as they are, so that two copies begin alike.
     let attempt = || labsim::observe(|| messages(probe));
@@ -104,7 +104,7 @@ fn messages(probe: &Probe) -> Result<(), Finding> {
     Ok(())
 }
 
-/// Stores and reads a value. Measures the messages to each server, and last those to the reader.
+/// Stores and reads a value. Returns a hash of the messages to each server, and then one of those to the reader.
 fn alone(probe: &Probe, letter: &'static str) -> Outcome {
     in_copy(probe, PATIENCE, move |probe| {
         let cluster = with_value(probe, letter);
@@ -117,7 +117,7 @@ fn alone(probe: &Probe, letter: &'static str) -> Outcome {
 
 fn neighbours(probe: &Probe) -> Result<(), Finding> {
     let side_by_side = |probe: &Probe| {
-        // Both start before either works, because a new server may empty a `static`, or enter itself there.
+        // Start both clusters before either stores a value: a new server may clear a `static`, or register in it.
         let (one, other) = (ProbeCluster::new(probe), ProbeCluster::new(probe));
         (probe.write)(&one, &value(FIRST));
         (probe.write)(&other, &value(SECOND));
@@ -207,7 +207,7 @@ fn repeat(experiment: impl Fn() -> Option<Outcome>) -> Option<Outcome> {
     Some(Outcome::Nothing)
 }
 
-/// A thread that draws a number changes the schedule and the random numbers of all later copies.
+/// Changes the schedule and the random numbers of all later copies, by running a thread that draws a number.
 fn change_schedule() {
     drop(thread::spawn(rand::random::<u64>).join());
 }

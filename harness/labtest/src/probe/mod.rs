@@ -29,7 +29,7 @@ use crate::run::Run;
 const UNFINISHED: &str = "unfinished";
 const UNDECIDED: &str = "undecided";
 
-/// Makes the experiments the preflight of a test.
+/// Registers the experiments as the test's preflight, which runs once before its seeds.
 pub(crate) fn add_preflight(test: labsim::Test, probes: Vec<Probe>) -> labsim::Test {
     let key = |probe: &Probe| format!("{:?}", (probe.work, &probe.durable, probe.snapshots, probe.is_due));
     test.preflight(probes.iter().map(key).collect(), move || {
@@ -44,12 +44,12 @@ pub(crate) fn add_preflight(test: labsim::Test, probes: Vec<Probe>) -> labsim::T
     })
 }
 
-/// Whether any run that shows some work must have a preflight that finished its own.
+/// Whether a run with working servers fails if the experiments could not finish: see [`check_no_work`].
 pub(crate) fn is_required(probes: &[Probe]) -> bool {
     matches!(probes, [probe] if probe.is_basic())
 }
 
-/// Fails the run if its preflight has found a broken rule. Says so if the preflight has decided nothing.
+/// Fails the run if its preflight has found a broken rule. If it was inconclusive, notes that the check was relaxed.
 pub(crate) fn enforce(run: &Run, is_required: bool) {
     labsim::observe(|| {
         let (is_avoided, why) = match labsim::preflight_result().as_deref().map(|it| it.split_once('\n')) {
@@ -76,8 +76,8 @@ pub(crate) fn enforce(run: &Run, is_required: bool) {
     run.check_on();
 }
 
-/// Objects to a run that passes by doing the work that the experiments waited for in vain. Otherwise a solution could
-/// keep its state in a `static`, and refuse the experiments' value.
+/// Fails a run whose servers work, although they did not work in the experiments. Otherwise a solution could keep its
+/// state in a `static`, and escape the check by refusing the experiments' value.
 fn check_no_work(run: &Run, why: &str) -> Result<(), Objection> {
     let mut appliers = BTreeSet::new();
     let mut is_work = |event: &Event| match &event.what {

@@ -28,7 +28,7 @@ pub(super) const READER: &str = "the reader";
 pub struct Probe {
     /// The work of `write` and `read`, for reports: "a put and a get". It also identifies the probe within its suite.
     pub work: &'static str,
-    /// Whether the lab demands this work. If not, a solution that cannot do it gets no note.
+    /// Whether the lab requires this work. If not, an inconclusive probe is not reported.
     pub is_due: bool,
     /// Number of servers.
     pub servers: usize,
@@ -60,7 +60,7 @@ pub(super) type Propose = Arc<dyn Fn(&str) + Send + Sync>;
 #[derive(Clone)]
 pub struct ProbeServer {
     pub(super) services: Arc<dyn Fn() -> Vec<Service> + Send + Sync>,
-    /// Only for a library: its entry for commands, and the commands that it has applied.
+    /// Only for a library such as Raft: the function that proposes a command, and the commands applied so far.
     pub(super) replica: Option<(Propose, Arc<Mutex<String>>)>,
 }
 
@@ -76,7 +76,7 @@ impl Node for ProbeServer {
         (self.services)()
     }
 
-    /// The experiments only cut the power.
+    /// Does nothing: the experiments crash servers only by power cuts, which do not call `kill`.
     fn kill(&self) {}
 }
 

@@ -51,7 +51,7 @@ const GUARDS_TRAVEL: bool = Guard::<parking_lot::MutexGuard<'static, ()>>::TRAVE
 
 struct Guard<T>(std::marker::PhantomData<T>);
 
-/// The default for types that do not define the constant themselves.
+/// Makes `TRAVELS` false for guards that are not `Send`. For the others, the inherent constant below takes precedence.
 trait Stays {
     const TRAVELS: bool = false;
 }
@@ -138,9 +138,8 @@ fn run_body_of(name: TestName, seeds: u32, review: Option<Review>, probes: Vec<P
     test.review(move |evidence| evidence::review(evidence, review)).run(body);
 }
 
-/// Runs a test with one seed, and returns the report of its failure, or `None` if it passes. It is for tests of a
-/// harness, which must object to a wrong solution. Files are written to the directory `files`, or not at all if it is
-/// `None`.
+/// Runs a test with one seed, and returns the report of its failure, or `None` if it passes. Tests of a harness use it
+/// to check that a wrong solution fails. Files are written to the directory `files`, or not at all if it is `None`.
 pub fn objection(
     name: TestName,
     files: Option<PathBuf>,

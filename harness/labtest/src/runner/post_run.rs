@@ -1,4 +1,4 @@
-//! The work that follows a run.
+//! The work after a run: the final checks, the event log, and the rest of the report.
 
 use labsim::{Finding, ThreadDump};
 
@@ -17,7 +17,7 @@ pub(super) enum Length {
     Full,
 }
 
-/// Completes the result of a run, outside of the run. Returns what tells its failure from others.
+/// Completes the result of a run, outside of the run. Returns the facts that distinguish its failure from others.
 pub(super) fn complete(
     run: &Run,
     made: Option<Box<Report>>,
@@ -48,7 +48,7 @@ pub(super) fn complete(
 
 fn finding(run: &Run, objection: &Objection, places: Places, is_simulated: bool) -> Finding {
     let of_finding = places.of_finding();
-    // A rule is broken in many checks, but each panic has its own place.
+    // Failures are grouped by rule, because many checks share one rule. A panic has no rule, so its place is used.
     let symptom = match (objection.rule, &objection.place) {
         (Some(rule), _) => rule.id.to_owned(),
         (None, Some(place)) => place.clone(),

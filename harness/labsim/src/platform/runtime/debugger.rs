@@ -16,11 +16,11 @@ use super::state::Runtime;
 use crate::sim::ids::{OUTSIDE, ThreadId};
 use crate::sim::scheduler::State;
 
-/// The number of the next mark at which [`labsim_stop`] is called. The debugger writes it.
+/// The number of the next mark at which to call [`labsim_stop`], where the debugger waits. The debugger writes it.
 static STOP_AT: AtomicU64 = AtomicU64::new(0);
-/// The number of marks that the run has reached.
+/// How many marks the run has passed. A mark is a call of [`mark`]: a numbered place at which a debugger can stop.
 static PASSED: AtomicU64 = AtomicU64::new(0);
-/// The run, for a mark that is set after its end.
+/// The run's runtime, kept so that [`mark`] still finds it after the run has ended.
 static RUNTIME: AtomicPtr<Runtime> = AtomicPtr::new(ptr::null_mut());
 
 /// See [`crate::debugger::mark`]. Returns the trace and the number of the running thread.

@@ -1,4 +1,4 @@
-//! [`Call`]: the run of a function that a place is about, compared with its other runs.
+//! [`Call`]: one execution of a suspected function, compared with its other executions.
 
 use labrpc::Step;
 use labsim::coverage::Line;

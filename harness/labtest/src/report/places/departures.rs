@@ -1,4 +1,4 @@
-//! Finds where the writes of the code depart from what its messages imply.
+//! Finds where the student's code writes other variables than the server's messages imply.
 //!
 //! Figure 2 says which variables a server writes on which occasion, and which it leaves alone. The record shows the lines
 //! that ran, but no values. Each departure is a fact, and is looked for only if it can break the failure's rule.

@@ -1,4 +1,4 @@
-//! [`Execution`]: the lines that a run has executed, as the reactions of its machines.
+//! [`Execution`]: the lines that ran, grouped by machine and by the message or timer that triggered them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;

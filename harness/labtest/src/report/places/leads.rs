@@ -1,4 +1,4 @@
-//! [`Leads`]: the machines and the moments at which the events of a failure point.
+//! [`Leads`]: the machines and the moments that a failure's events make suspect. The search for the bug starts there.
 
 use std::collections::BTreeSet;
 use std::ops::Range;

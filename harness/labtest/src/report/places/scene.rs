@@ -1,4 +1,4 @@
-//! [`Scene`]: a failure with the code that ran, and how suspect each reaction is.
+//! [`Scene`]: a failure, the code that ran, and how likely each [`Reaction`] is to have caused the failure.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! The effect of a line of code, as far as its words show it.
+//! Guesses the effect of a line of code from its words, without parsing it.
 
 use super::sources::{SourceLine, words};
 
