@@ -1,5 +1,5 @@
-//! The students' command line for the labs, `cargo lab <command>`. It embeds the labs, so that it can write
-//! new trees.
+//! The students' command line for the labs, `cargo lab <command>`. It embeds the labs, so that it can write a new
+//! *tree*: the directory with the labs in which a student works.
 //!
 //! | command | what it does | exit codes |
 //! |---|---|---|

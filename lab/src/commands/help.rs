@@ -1,4 +1,4 @@
-//! Fits `--help` to the tree in which it is asked for.
+//! Adapts `--help` to the labs and commands that the student's tree has.
 
 use std::path::Path;
 

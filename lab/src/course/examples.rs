@@ -1,5 +1,5 @@
-//! Fits examples of commands to a tree. Help and pages give them with Raft's labs, but a course may begin
-//! elsewhere.
+//! Adapts example commands to a course. The help and the guides use Raft's labs in their examples, but a course may
+//! begin with another lab.
 
 use super::labs::Lab;
 use super::syllabus::Syllabus;

@@ -42,8 +42,8 @@ const KEPT: [&str; 5] = ["LAB_TIME", "LAB_TIMEOUT", "LAB_MEMORY", "LAB_HANDOVER"
 const TOGETHER: usize = 8;
 /// The variable that tells `labsim` that a run in real time shares the machine with others.
 const SHARES: &str = "LABSIM_SHARES";
-/// The number of seeds that a process of a suite gets at a time. Starting a process takes a moment, which is
-/// in favour of many. Its CPU time is known only at its end, which is in favour of few.
+/// The number of seeds that a process of a suite gets at a time. More seeds would save process starts. Fewer would
+/// report the CPU time sooner, because it is known only when the process ends.
 const UNIT: usize = 8;
 
 /// The default number of seeds for each test, the same as for most tests under `cargo test`.
@@ -64,7 +64,7 @@ pub(crate) fn unit_size(has_passed: bool, time: Time) -> usize {
     if has_passed && time == Time::Sim { UNIT } else { 1 }
 }
 
-/// Seeds of one test for one process.
+/// A unit of work: some seeds of one test, which one process runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Unit {
     /// The index of the test in the selection.
@@ -213,7 +213,7 @@ impl Engine<'_> {
         })
     }
 
-    /// Tries a unit and reports all its events.
+    /// Runs the seeds of a unit in a process of the suite, retries inconclusive ones, and passes each event to `send`.
     fn try_unit(&self, running: &Running, unit: &Unit, together: bool, send: impl Fn(UnitEvent) + Sync) {
         let test = &self.selection.tests[unit.test];
         let command = || {

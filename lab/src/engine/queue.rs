@@ -21,7 +21,7 @@ use crate::terminal::text::{counted, one_line};
 
 /// When this many runs of a test have failed and none has passed, the remaining seeds are skipped.
 const HOPELESS: u32 = 8;
-/// The CPU time from which a run counts as slow. Most runs take a tenth of a second, but a busy loop, for
+/// A run counts as slow if it uses this much CPU time. Most runs take a tenth of a second, but a busy loop, for
 /// example, is only detected after five seconds.
 const SLOW: Duration = Duration::from_secs(3);
 /// After this many slow failures under one rule or at one place, the queue stops.

@@ -43,8 +43,8 @@ pub struct Suite {
     /// The open binary. We run and read this file even if the student rebuilds the code in the meantime,
     /// because the same seed gives another run with another build.
     built: Arc<File>,
-    /// A file without a name, in which the suite's processes share the results of their preflights. Only virtual time
-    /// has those.
+    /// An anonymous file in which the suite's processes share the results of their preflights, the checks that run once
+    /// before all seeds. Preflights exist only in virtual time.
     #[cfg(target_os = "linux")]
     preflights: Arc<File>,
     package: Package,
@@ -118,7 +118,7 @@ impl Suite {
 
     /// Deletes the binary.
     pub fn remove(&self) {
-        // A binary that stays does no harm.
+        // Ignore errors: a leftover binary does no harm.
         let _ = fs::remove_file(&self.binary);
     }
 

@@ -1,4 +1,4 @@
-//! The kinds of time in which tests run.
+//! The two clocks with which tests can run: virtual time and real time.
 
 use std::env;
 use std::fmt;

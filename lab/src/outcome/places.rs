@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 pub(crate) struct Located {
     /// The likeliest first.
     pub(crate) places: Vec<Place>,
-    /// Whether the facts single out the first.
+    /// Whether the evidence clearly points to the first place.
     pub(crate) clear: bool,
     pub(crate) saves: Vec<Save>,
 }
@@ -32,7 +32,7 @@ pub(crate) struct Call {
     pub(crate) stop: Option<Stop>,
 }
 
-/// A thread reaches this line directly before this event.
+/// A breakpoint for the debugger: `thread` reaches `line` directly before `event`.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct Stop {
     event: u64,
@@ -46,7 +46,7 @@ pub(crate) struct Save {
     pub(crate) t: u64,
     pub(crate) server: usize,
     pub(crate) at: String,
-    /// Of a long state, only both ends.
+    /// The saved state. If it is long, only its beginning and its end.
     pub(crate) state: Vec<u8>,
     pub(crate) state_bytes: usize,
     pub(crate) snapshot_bytes: usize,

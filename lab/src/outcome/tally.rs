@@ -1,4 +1,4 @@
-//! [`Tally`]: adds up the runs of a test to its [`Outcome`]. It is the only scorer, at home and in the grader.
+//! [`Tally`]: adds up the runs of a test to its [`Outcome`]. The students' commands and the grader both score with it.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -26,7 +26,7 @@ pub struct Tally {
     pub breaches: Breaches,
     /// The traces of the runs that passed, combined by exclusive or.
     pub traces: u64,
-    /// The rules that the test exists for. A slip under one of them fails its run.
+    /// The rules that this test is meant to check. Breaking one fails the run even if it is scored by rule.
     pub(crate) own_rules: Vec<String>,
     pub cpu: Duration,
     /// Set if the runs have used up the CPU time that a policy gives the whole test.
@@ -114,7 +114,7 @@ impl Tally {
         }
     }
 
-    /// Does without the seeds that have no result yet, except for the first `required` ones.
+    /// Stops waiting for the seeds that have no result yet, except for the first `required` ones.
     pub fn forgo_seeds(&mut self, required: usize) {
         let before = self.open.len();
         self.open.retain(|_, position| *position < required);

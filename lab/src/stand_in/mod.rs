@@ -1,4 +1,4 @@
-//! Parts of the small workspaces that the tests of this crate and of the grader run and grade.
+//! Test fixtures: small workspaces with a fake suite and a fake solution, for the tests of this crate and the grader.
 
 use std::fs;
 use std::path::Path;

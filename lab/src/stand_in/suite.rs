@@ -1,8 +1,8 @@
-//! A stand-in for the suite of a lab. It uses the same messages as the labs' suites, but not their runtime.
-//! The code under test, a function `behave`, decides the result of each seed. The tests replace `PACKAGE` and
-//! `TESTS`. A text of the form `warns KIND TEXT` becomes a warning, and `measures NAME` a measurement of as many
-//! milliseconds as the seed. A first line `slips RULE,RULE` breaks these rules before the result. Without those, the
-//! messages are those of a tree from before there were warnings.
+//! A fake suite of a lab. It sends the same messages as the labs' suites, but does not use their runtime. The code
+//! under test, a function `behave`, decides the result of each seed. The tests replace `PACKAGE` and `TESTS`. A text of
+//! the form `warns KIND TEXT` becomes a warning, and `measures NAME` a measurement of as many milliseconds as the seed.
+//! A first line `slips RULE,RULE` reports these rules as broken before the result. Without such texts, the messages are
+//! those of a release from before there were warnings.
 
 use std::io::{Read, Write};
 use std::os::fd::AsFd as _;
@@ -64,13 +64,13 @@ const WAITS: u64 = 6;
 /// This is added to the kind of a result that notes follow.
 const WITH_NOTES: u64 = 16;
 
-/// The result of a seed according to the code under test, with the reason.
+/// Asks the fake solution how this seed ends. Returns the kind of result (0 passed, 1 failed, ...) and its text.
 fn behave(test: &str, seed: u64) -> (u64, String) {
     let (became, text) = PACKAGE::behave(test, seed);
     (became, String::from(text))
 }
 
-/// Takes the slips out of a result. Unless the run is scored by rule, it fails at the first whose rule is on.
+/// Splits a `slips` line off a result. Unless the run is scored by rule, the first enabled rule in it fails the run.
 fn with_slips((became, text): (u64, String)) -> (u64, String, Vec<String>) {
     let Some(text) = text.strip_prefix("slips ") else { return (became, text, Vec::new()) };
     let (rules, text) = text.split_once('\n').unwrap_or((text, ""));

@@ -1,5 +1,5 @@
-//! [`Release`]: what the staff of a course have handed out so far. Their package, image and trees all carry
-//! it.
+//! [`Release`]: what the staff of a course have handed out so far. It is stored in their package, in their container
+//! image, and in each student's tree.
 
 use std::collections::BTreeMap;
 

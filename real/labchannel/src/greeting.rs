@@ -56,7 +56,7 @@ impl Transcript {
     }
 
     fn verify(&self, secret: &Secret, by: &str, line: &[u8]) -> Result<(), Refusal> {
-        // Comparing proofs of both texts reveals nothing about the expected one by its time.
+        // Compare MACs of the two texts, so that the time of the comparison reveals nothing about the expected proof.
         let expected = secret.prove(&[self.proof(secret, by).as_bytes(), b"\n"]);
         if secret.verify(&[line], &expected) { Ok(()) } else { Err(Refusal::Secret) }
     }

@@ -1,5 +1,5 @@
-//! [`Listener`]: the port for peers. One thread greets all callers, so a stranger costs only a descriptor and
-//! a line of memory, for a short time.
+//! [`Listener`]: the port for peers. One thread greets all callers, so an unauthenticated caller costs only a
+//! descriptor and a buffer for one line, for a short time.
 
 use std::collections::BTreeMap;
 use std::io::{self, Read as _, Write as _};
@@ -98,7 +98,7 @@ impl Listener {
         }
     }
 
-    /// Accepts one caller. The oldest one makes room, because a peer needs only a moment for its greeting.
+    /// Accepts one caller. If too many are waiting, drops the oldest, because a real peer greets within a moment.
     fn accept(&mut self) -> io::Result<()> {
         let (mut stream, _) = self.listener.accept()?;
         self.accepted += 1;

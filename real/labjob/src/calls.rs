@@ -10,7 +10,7 @@ use labchannel::greeting::{Ends, Keys};
 use labchannel::{Listener, Secret, channel};
 use labrpc::{Client, LocalServer, Network, RawCall, RpcError, Server, Service, Threads};
 
-/// The coordinator need not tell its callers apart.
+/// All workers use the same position in their greeting, because the coordinator need not tell them apart.
 const ENDS: Ends = Ends { from: 1, to: 0, servers: 2 };
 const COORDINATOR: &str = "coordinator";
 

@@ -8,7 +8,7 @@ use mapreduce::FileSystem;
 use crate::inputs::{self, Inputs};
 use crate::report::cannot;
 
-/// As in the tests, any text is a name. We escape the characters that some system reserves.
+/// Characters that some system reserves in file names. We escape them, so that any text is a name, as in the tests.
 const SPECIAL: &str = "%/\\:*?\"<>|\0";
 /// Begins each name on the disk, so that `..` and the empty name are ordinary files.
 const PREFIX: char = '_';

@@ -24,7 +24,7 @@ impl JobError {
     }
 }
 
-/// Adds to an error what was tried with which file.
+/// Returns a function that adds the failed action (`verb`) and the file's name to an error.
 pub(crate) fn cannot(verb: &str, file: impl AsRef<Path>) -> impl Fn(io::Error) -> io::Error {
     move |error| io::Error::new(error.kind(), format!("cannot {verb} {:?}: {error}", file.as_ref()))
 }

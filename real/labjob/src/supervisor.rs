@@ -18,7 +18,7 @@ use crate::worker::{self, Worker};
 const POLL: Duration = Duration::from_millis(25);
 /// Without a new output, the job's state is shown again after this time. It is longer than a task's timeout.
 const REMINDER: Duration = Duration::from_secs(15);
-/// Ends a job with a task that kills each of its workers, for example by using all memory.
+/// Limit for replaced workers. It ends a job whose task kills every worker, for example by using all memory.
 const MAX_REPLACEMENTS: usize = 20;
 
 /// Blocks until all outputs are in `files`, or the job has failed. Afterwards no worker is left.

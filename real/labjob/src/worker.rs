@@ -1,4 +1,4 @@
-//! A worker's process: this program again, with the same arguments and two variables.
+//! A worker's process: this program again, with the same arguments and two environment variables.
 
 use std::path::Path;
 use std::process::{self, Child, Command, Stdio};

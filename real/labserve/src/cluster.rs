@@ -18,8 +18,8 @@ use crate::redis::client::Client;
 use crate::replacement::contract;
 use crate::server::READY;
 
-/// The most lines of a server that are kept until the next look. A backtrace or a student's debug output has
-/// many more.
+/// Maximum number of lines of a server's error output that are kept until they are shown. A backtrace or a student's
+/// debug output has many more.
 const MAX_LINES: usize = 6;
 
 pub(crate) struct Cluster {
@@ -46,7 +46,7 @@ pub(crate) struct Member {
 /// A server's error output.
 #[derive(Default)]
 struct Output {
-    /// The server has its ports. Before that, another program may answer there.
+    /// Whether the server has opened its ports. Before that, another program may answer there.
     is_ready: bool,
     notes: Vec<String>,
     others: Vec<String>,

@@ -37,7 +37,7 @@ pub(crate) fn run(me: usize, secret: Secret, directory: &Path, args: &Args) -> i
     let ports = || io::Result::Ok((listen(&args.own_address(me)?)?, listen(&args.redis)?));
     let owner = Owner { me, servers, cluster: secret.fingerprint(), adopts: args.adopt };
     if args.replace || renewal::is_unfinished(directory) {
-        // The ports must be free. They stay closed meanwhile, so that no caller waits for an answer.
+        // Check that the ports are free, but close them during the renewal, so that no caller waits for an answer.
         drop(ports()?);
         renew_disk(directory, owner, &secret, args)
             .map_err(|error| io::Error::other(format!("cannot replace server {me}: {error}")))?;
@@ -100,7 +100,7 @@ pub(crate) fn run(me: usize, secret: Secret, directory: &Path, args: &Args) -> i
     frontend.run()
 }
 
-/// Clerks call a server by its position. Raft calls it by this name, which is another for each generation.
+/// The name by which Raft calls a server. It changes when the server is replaced. Clerks use the position instead.
 fn raft_name(id: usize) -> String {
     format!("raft-{id}")
 }
@@ -156,7 +156,7 @@ fn open_disk(directory: &Path, owner: Owner) -> io::Result<(Disk, Persister)> {
     let (disk, persister) =
         Disk::open(directory, owner, failed).map_err(|error| unusable(directory, error))?;
     if disk.journals().iter().any(|label| label.generation > 0) {
-        // A Raft with fixed members would count the wrong votes.
+        // After a replacement, a Raft that cannot change its members would count the wrong votes.
         contract::check(owner.servers).map_err(|why| {
             unusable(directory, format_args!("its cluster has replaced a server, and {why}"))
         })?;

@@ -1,4 +1,4 @@
-//! The threads of a server, and its end.
+//! Starts the threads of a server, and ends its process after an error or a signal.
 
 use std::fmt::Display;
 use std::io;

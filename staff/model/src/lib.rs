@@ -29,7 +29,7 @@ mod properties;
 mod random;
 mod server;
 
-// The rules name each other from the root of their crate.
+// The files of `raft` refer to each other as `crate::log` and so on, so these modules must be visible at our root too.
 use rules::{
     apply, core, election, log, membership, messages, persist, progress, quorum, read_index, replication,
 };

@@ -1,9 +1,9 @@
 //! Finds the run to debug.
 //!
-//! Only code without optimisation has all its variables. It usually gives the same run as the ordinary build, but
-//! not always: it may allocate more, and its threads do not stall where they release a mutex. The traces of the two
-//! runs tell. If they differ, we look for a run that fails the same check. The last resort is optimised code with
-//! debug information, which behaves like the ordinary build.
+//! Only unoptimised code keeps all its variables. It usually gives the same run as the ordinary build, but not always:
+//! it may allocate more, and its threads do not stall where they release a mutex. So we compare the traces of the two
+//! runs. If they differ, we look for a run that fails the same check. The last resort is optimised code with debug
+//! information, which behaves like the ordinary build.
 
 use std::io::{self, BufRead as _};
 use std::ops::RangeInclusive;
@@ -46,7 +46,7 @@ pub(crate) struct Search<'a> {
 /// The run to debug.
 pub(super) struct Chosen {
     pub(super) binary: PathBuf,
-    /// With the build for which a later command finds this run again.
+    /// The seed, tagged with the build under which a later command finds this run again.
     pub(super) seed: Seed,
 }
 
@@ -67,7 +67,7 @@ struct Kind {
     diagnosis: Option<String>,
 }
 
-/// A run that was made for the debugger.
+/// The result and the files of a run that was recorded for the debugger.
 struct Made {
     head: Head,
     verdict: TestVerdict,
@@ -92,7 +92,7 @@ impl Made {
 }
 
 impl Search<'_> {
-    /// Chooses the run, and says on standard error if it is not the one of `seed`. With `exact`, it takes no other.
+    /// Chooses the run, and says on standard error if it is not the one of `seed`. `exact` forbids another run.
     pub(super) fn choose(&self, seed: &Seed, exact: bool) -> io::Result<Chosen> {
         let (binary, suite) = self.build(false)?;
         let made = self.make(&suite, seed, self.directory)?;
@@ -173,7 +173,7 @@ impl Search<'_> {
     /// Makes a run that leaves all its files in `directory`.
     fn make(&self, suite: &Suite, seed: &Seed, directory: &Path) -> io::Result<Made> {
         let (stops, pages) = (directory.join(STOPS), directory.join(PAGES));
-        // The files of an earlier run must not pass for this one's.
+        // Empty the file, so that an earlier run's content is not mistaken for this one's.
         fs::write(&stops, "")?;
         if pages.exists() {
             fs::remove_dir_all(&pages)?;

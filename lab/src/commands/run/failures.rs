@@ -1,4 +1,4 @@
-//! The reports after all runs. The screen gets that of the earliest step, and a file gets them all.
+//! Prints the failure reports after all runs. The report of the earliest step goes to the screen, and all go to a file.
 
 use std::{env, io};
 

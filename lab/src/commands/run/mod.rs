@@ -117,7 +117,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
         let reports = Reports { selection: &selection, time, policy: policy.as_ref() };
         // Slow failures are not simplified, because that needs many runs.
         let simplifies = time == Time::Sim && !args.no_simplify && slow_failures.is_none();
-        // The search runs with all rules, so it would stop at an earlier slip.
+        // The search enforces all rules, so it cannot reach a failure that follows another broken rule in its run.
         let first_in_their_runs = failed.iter().filter(|it| it.first.after.is_empty());
         let runs = first_in_their_runs.map(|it| (it.test, it.first.failure.seed, &*it.first.symptom));
         let mut to_simplify = runs.filter(|_| simplifies);
@@ -216,7 +216,7 @@ fn seeds(
     Ok(selection.tests.iter().map(seeds).collect())
 }
 
-/// Whether a run has continued after a broken rule. Without a policy, its test has another result.
+/// Whether a run has continued after a broken rule. The test would then have another result without a policy.
 fn has_slips(tally: &Tally) -> bool {
     tally.breaches.list().iter().any(|breach| tally.first.is_none() || !breach.after.is_empty())
 }

@@ -1,4 +1,4 @@
-//! Lays the staff's own tests and pages over the files of their clone.
+//! Adds the staff's own tests and guides to the files of their clone, replacing files of the same name.
 
 use crate::course::labs::{Lab, Package};
 use crate::starter::allow_list::{HANDOUT, is_in};

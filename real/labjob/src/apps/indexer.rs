@@ -1,4 +1,4 @@
-//! Lists the files in which each word occurs, after their number. A word is a run of letters.
+//! For each word, gives the number of files in which it occurs, and their names. A word is a run of letters.
 
 use std::collections::BTreeSet;
 

@@ -7,7 +7,7 @@
 
 use serde::{Deserialize, Serialize};
 
-/// The number of a journal that this server has not met.
+/// The placeholder for a peer's journal number until this server has learnt it.
 pub(crate) const NOT_MET: u64 = 0;
 /// The number of generations of each server. Raft must know all possible ids from its start, and may have a
 /// thread for each.

@@ -232,7 +232,7 @@ impl Disk {
         self.wait(written);
     }
 
-    /// The disk's own thread: does the work that no answer waits for.
+    /// The loop of the disk's background thread: syncs on request, reserves file space, and marks frames as synced.
     fn look_after(&self) {
         let (mut journal, mut marked) = (self.shared.journal.lock(), Instant::now());
         loop {

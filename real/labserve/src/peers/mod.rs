@@ -1,10 +1,9 @@
 //! [`Peers`]: the other servers of a cluster, over TCP.
 //!
-//! The student's code uses only `labrpc`'s clients. For each other server, a stand-in in this process
-//! receives the calls and sends them to that server, where a [`LocalServer`] executes them. Each server opens
-//! its own connections to each other one for its calls, and the answers use the same connection. Snapshots have
-//! one for themselves: a follower whose heartbeats waited behind a snapshot would start an election, and then
-//! reject the snapshot for its old term.
+//! The student's code uses only `labrpc`'s clients. For each other server, a proxy in this process receives the calls
+//! and sends them to that server, where a [`LocalServer`] executes them. Each server opens its own connections to each
+//! other one for its calls, and the answers use the same connection. Snapshots have a separate connection: a follower
+//! whose heartbeats waited behind a snapshot would start an election, and then reject the snapshot for its old term.
 
 mod queue;
 
@@ -37,7 +36,7 @@ const LIMITS: Limits = Limits::new().max_bytes(MAX_MESSAGE_BYTES);
 const RAFT: &str = "raft";
 const APPEND_ENTRIES: &str = "append_entries";
 const INSTALL_SNAPSHOT: &str = "install_snapshot";
-/// The most connections from one peer: its two, and two that it may have given up. This limits the threads.
+/// Maximum number of connections from one peer: two in use, and two that it may have given up. This limits the threads.
 const MAX_CONNECTIONS: usize = 4;
 /// The pause before the next attempt to connect. A restarted peer must hear from the leader before its
 /// election timeout.

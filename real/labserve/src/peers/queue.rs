@@ -56,7 +56,7 @@ impl Queue {
         let is_direct = state.batches.is_empty() && bytes.len() < BATCH_BYTES;
         let bytes = match state.sender.as_mut().filter(|_| is_direct).map(|sender| sender.try_send(&bytes)) {
             Some(true) => return true,
-            // Any message makes the connection's thread send the rest.
+            // Part of the message is unsent. Queue an empty one, so that the connection's thread sends the rest.
             Some(false) => Vec::new(),
             None => bytes,
         };

@@ -16,7 +16,7 @@ use super::session::{Action, Session};
 /// of the commands that we execute, and keep answers for it.
 const READ_AHEAD_BYTES: usize = 32 << 20;
 const UNREAD_BYTES: usize = 16 << 20;
-/// Both limits when all clients together hold much memory.
+/// The smaller limit for both input and output, while all clients together hold much memory.
 const FRUGAL_BYTES: usize = 16 << 10;
 /// A client that can neither send nor has read anything for this time is disconnected.
 const DEADLOCK_TIME: Duration = Duration::from_secs(10);

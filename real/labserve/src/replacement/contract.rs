@@ -1,5 +1,5 @@
-//! The optional functions of the student's code that a replacement needs. This program compiles without them,
-//! because Rust takes a trait's function if the type has none of its own.
+//! The optional functions of the student's code that a replacement needs. This program compiles without them, because
+//! Rust falls back to a trait's function if the type has no inherent function of that name.
 
 use std::any::{Any, TypeId};
 use std::io;

@@ -46,7 +46,7 @@ struct Request {
     found: Option<Label>,
 }
 
-/// Why a server grants no id. After the first three, the newcomer asks again.
+/// Why a server refuses to grant an id. For the first three reasons, the newcomer asks again.
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 enum Refusal {
     #[error("a running server has this position. Check --me, or stop that server first")]
@@ -68,7 +68,7 @@ enum Refusal {
     Unable,
 }
 
-/// The part that the running servers have in a replacement.
+/// A running server's side of a replacement: it grants ids and changes the members.
 struct Host {
     raft: Raft,
     peers: Arc<Peers>,

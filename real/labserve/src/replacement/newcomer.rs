@@ -31,7 +31,7 @@ pub(crate) fn ask_for_id(
     args: &Args,
 ) -> io::Result<Vec<Label>> {
     let request = Request { number: new_number(), found: found.filter(|_| !args.discard) };
-    // A supervisor has seen a majority, and a torture may take it away for a while.
+    // Wait longer under a supervisor: it has seen a majority, but `--torture` may take that away for a while.
     let patience = if args.discard { LEADER_TIME } else { args.timeout.unwrap_or(REPLACE_TIMEOUT) };
     let limit = patience.max(LEADER_TIME);
     if !args.discard {

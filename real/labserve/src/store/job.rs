@@ -66,7 +66,7 @@ impl Job {
         self.0.lock().progress = Instant::now();
     }
 
-    /// The job must not wait for a majority any more.
+    /// Records that the client has closed its connection, so that the job stops waiting for a majority.
     pub(crate) fn client_has_left(&self) {
         self.0.lock().has_left = true;
     }

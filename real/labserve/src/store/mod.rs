@@ -71,8 +71,8 @@ struct Pool {
     /// The thread that worked last is used first, so that few clerks enter the service's table of clients.
     idle: Vec<Thread>,
     threads: usize,
-    /// A thread is on its way to the tasks. Until it arrives no other is woken, because threads that finish
-    /// meanwhile take tasks too.
+    /// Whether a thread was woken or started, and has not yet looked for a task. Until it has, no other is woken,
+    /// because threads that finish meanwhile take tasks too.
     is_called: bool,
 }
 
@@ -103,7 +103,7 @@ impl Store {
         self.call(pool);
     }
 
-    /// Makes sure that a thread is on its way if there are tasks.
+    /// Wakes or starts a thread if tasks are waiting, unless one is waking up already.
     fn call(self: &Arc<Self>, mut pool: MutexGuard<'_, Pool>) {
         if pool.is_called || pool.tasks.is_empty() {
             return;
@@ -160,7 +160,7 @@ impl Store {
         }
     }
 
-    /// Takes a task, or enters the thread among the idle ones.
+    /// Takes a task, or adds the thread to the idle ones.
     fn next_task(self: &Arc<Self>, mut pool: MutexGuard<'_, Pool>, me: &Thread) -> Option<Task> {
         let task = pool.tasks.pop_front();
         if task.is_none() {

@@ -124,7 +124,7 @@ fn no_id_is_used_twice_and_an_earlier_journal_is_refused() {
     until("the replacement goes on", || (0..3).all(|server| has_all(&cluster, server)).then_some(()));
     assert_eq!((cluster.client(1).info("id"), cluster.client(1).ask("APPEND k 2")), (7, ":2".into()));
 
-    // A copy of another server's journal takes the present id too.
+    // A server that adopts a copy of another server's journal continues with its own latest id, not its first one.
     cluster.kill_all();
     fs::copy(cluster.journal(0), cluster.journal(1)).unwrap();
     cluster.options.push("--adopt");
