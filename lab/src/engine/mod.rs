@@ -166,7 +166,7 @@ impl Engine<'_> {
                     let (sender, running, number, test) = (sender.clone(), &running, begun, unit.test);
                     // Sending cannot fail, because the receiver lives until all units have ended.
                     let send = move |event| drop(sender.send((number, test, event)));
-                    scope.spawn(move || self.try_unit(running, &unit, together, send));
+                    scope.spawn(move || self.run_unit(running, &unit, together, send));
                     (begun, under_way) = (begun + 1, under_way + 1);
                 }
                 if under_way == 0 {
@@ -214,7 +214,7 @@ impl Engine<'_> {
     }
 
     /// Runs the seeds of a unit in a process of the suite, retries inconclusive ones, and passes each event to `send`.
-    fn try_unit(&self, running: &Running, unit: &Unit, together: bool, send: impl Fn(UnitEvent) + Sync) {
+    fn run_unit(&self, running: &Running, unit: &Unit, together: bool, send: impl Fn(UnitEvent) + Sync) {
         let test = &self.selection.tests[unit.test];
         let command = || {
             let mut command = self.selection.suite(test).command(&test.name, |name| KEPT.contains(&name));

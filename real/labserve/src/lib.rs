@@ -6,7 +6,7 @@
 //!   redis-cli ──► Frontend ──► Store ──► Clerk ──┐
 //!                                                ├─► labrpc's clients   Peers::execute
 //!                 KvServer, Raft ────────────────┘     │                   │
-//!                      │                        Peers::stand_in ── TCP ────┴─► LocalServer ──► KvServer, Raft
+//!                      │                        Peers::proxy ───── TCP ────┴─► LocalServer ──► KvServer, Raft
 //!                  Persister ──► Disk
 //! ```
 //!

@@ -51,7 +51,7 @@ pub(crate) fn run(me: usize, secret: Secret, directory: &Path, args: &Args) -> i
     let network = Arc::new(Network::new(NetworkOptions { latency, ..NetworkOptions::default() }));
     let threads = Node::new()?;
     let node: Arc<dyn Spawn> = Arc::new(threads.clone());
-    add_stand_ins(&network, &peers, &node)?;
+    add_proxies(&network, &peers, &node)?;
     let client = |id| {
         let client = network.client("here", &raft_name(id), Arc::clone(&node));
         network.enable(&client, true);
@@ -95,7 +95,7 @@ pub(crate) fn run(me: usize, secret: Secret, directory: &Path, args: &Args) -> i
     let frontend =
         Frontend::new(for_clients, store, status, limits, args.timeout.unwrap_or(COMMAND_TIMEOUT))?;
     if args.supervised {
-        obey(peers)?;
+        follow_supervisor(peers)?;
     }
     frontend.run()
 }
@@ -105,12 +105,12 @@ fn raft_name(id: usize) -> String {
     format!("raft-{id}")
 }
 
-fn add_stand_ins(network: &Network, peers: &Arc<Peers>, node: &Arc<dyn Spawn>) -> io::Result<()> {
+fn add_proxies(network: &Network, peers: &Arc<Peers>, node: &Arc<dyn Spawn>) -> io::Result<()> {
     for peer in (0..peers.servers()).filter(|&peer| peer != peers.me) {
         peers.connect(peer)?;
-        network.add_server(peers.stand_in(&peer.to_string(), peer, None, Arc::clone(node)));
+        network.add_server(peers.proxy(&peer.to_string(), peer, None, Arc::clone(node)));
         for id in (peer..).step_by(peers.servers()).take(GENERATIONS) {
-            network.add_server(peers.stand_in(&raft_name(id), peer, Some(id), Arc::clone(node)));
+            network.add_server(peers.proxy(&raft_name(id), peer, Some(id), Arc::clone(node)));
         }
     }
     Ok(())
@@ -209,7 +209,7 @@ pub(crate) const READY: &str = "labserve is ready";
 
 /// Starts to execute the supervisor's orders. Each order is a line with the servers to be cut off from this
 /// one. The input ends when the supervisor ends.
-fn obey(peers: Arc<Peers>) -> io::Result<()> {
+fn follow_supervisor(peers: Arc<Peers>) -> io::Result<()> {
     // Ends this server with its supervisor. A paused server could not read the end of its input.
     #[cfg(target_os = "linux")]
     rustix::process::set_parent_process_death_signal(Some(rustix::process::Signal::KILL))?;

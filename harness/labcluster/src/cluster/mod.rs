@@ -560,8 +560,8 @@ impl<N: Node> Inner<N> {
         // The actions of this life's threads no longer count, but a panic in `kill` itself is a failure. So the call is
         // attributed to a separate incarnation. The panic is recorded before it is caught here. Catching it lets the
         // crash continue, which closes the server's calls and lets the other servers be killed.
-        let in_its_name = life.incarnation.stand_in();
-        let kill = || self.run.calling(&in_its_name, "kill()", || life.node.kill());
+        let twin = life.incarnation.surviving_twin();
+        let kill = || self.run.calling(&twin, "kill()", || life.node.kill());
         let _ = panic::catch_unwind(AssertUnwindSafe(kill));
     }
 }

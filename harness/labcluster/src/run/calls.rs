@@ -35,7 +35,7 @@ impl Run {
         f: impl FnOnce() -> T,
     ) -> Option<T> {
         let (server, since) = (incarnation.server(), self.elapsed());
-        let (into, visits) = (Arc::downgrade(incarnation), !incarnation.is_at_home());
+        let (into, visits) = (Arc::downgrade(incarnation), !incarnation.owns_current_thread());
         let id = self.lives(|lives| {
             lives.calls_made += 1;
             let id = lives.calls_made;

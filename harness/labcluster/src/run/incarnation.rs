@@ -37,7 +37,7 @@ impl Incarnation {
 
     /// A second incarnation on the same node, which stays alive when this one ends. Use it for a call, such as `kill`,
     /// whose panic must fail the run although this incarnation is dead.
-    pub(crate) fn stand_in(&self) -> Arc<Incarnation> {
+    pub(crate) fn surviving_twin(&self) -> Arc<Incarnation> {
         let (run, node, stalls, died) = (self.run.clone(), self.node.clone(), self.stalls(), OnceLock::new());
         Arc::new(Incarnation { run, server: self.server, node, stalls: stalls.into(), died })
     }
@@ -87,7 +87,7 @@ impl Incarnation {
     }
 
     /// Whether the calling thread belongs to this incarnation. In real time this is not known.
-    pub(crate) fn is_at_home(&self) -> bool {
+    pub(crate) fn owns_current_thread(&self) -> bool {
         node::current().as_ref() == Some(&self.node)
     }
 
@@ -174,7 +174,7 @@ impl Call {
     pub fn overdue(&self, limit: Duration) -> String {
         let why = if self.what == "new()" {
             "it must return at once. Run loops in threads of their own."
-        } else if self.met_death(limit) {
+        } else if self.was_dead_when_due(limit) {
             "the server was killed, but calls must return even then."
         } else {
             "it must not wait for other servers or the apply channel."
@@ -183,7 +183,7 @@ impl Call {
     }
 
     /// Whether the server was already dead when the call should have returned. A later death is not the cause.
-    fn met_death(&self, limit: Duration) -> bool {
+    fn was_dead_when_due(&self, limit: Duration) -> bool {
         let died = self.into.upgrade().and_then(|life| life.died());
         died.is_some_and(|died| died.elapsed() + SLOW >= limit)
     }

@@ -11,7 +11,7 @@ use crate::rule::Objection;
 use crate::run::{Call, Failure, Limits, Over, Run, set_active, text_of, threads};
 
 /// How long a failed test's body may take to unwind, and its servers to be killed. After that they are abandoned.
-const MOMENT: Duration = Duration::from_secs(1);
+const GRACE_PERIOD: Duration = Duration::from_secs(1);
 
 /// Executes one run. Returns its summary if it passes, and its report if it fails.
 pub(super) fn run_once(
@@ -109,7 +109,7 @@ fn limit_passed(limits: Limits, oldest_call: Option<&Call>, now: Duration) -> Op
 /// Gives a failed test's body a short time to unwind, and its servers a short time to end. Then abandons them.
 fn abandon(run: &Run) {
     let mut progress = run.shared.progress.lock();
-    let deadline = Instant::now() + MOMENT;
+    let deadline = Instant::now() + GRACE_PERIOD;
     while !progress.body_ended && !run.shared.news.wait_until(&mut progress, deadline).timed_out() {}
     drop(progress);
     let subjects = run.attached(|attached| attached.subjects.clone());
@@ -119,7 +119,7 @@ fn abandon(run: &Run) {
         // Sending fails if the receiver has stopped waiting.
         let _ = done.send(());
     });
-    if ended.recv_timeout(MOMENT).is_err() {
+    if ended.recv_timeout(GRACE_PERIOD).is_err() {
         labsim::eprint(&format!("{}: some servers could not be ended and are abandoned\n", run.shared.name));
     }
 }

@@ -68,7 +68,7 @@ struct Kind {
 }
 
 /// The result and the files of a run that was recorded for the debugger.
-struct Made {
+struct DebugRun {
     head: Head,
     verdict: TestVerdict,
     /// The build, in the notation of seeds.
@@ -77,16 +77,16 @@ struct Made {
     files: Vec<PathBuf>,
 }
 
-impl Made {
+impl DebugRun {
     fn fails(&self) -> bool {
         matches!(self.verdict, TestVerdict::Failed(_))
     }
 
-    fn is_same_run(&self, other: &Made) -> bool {
+    fn is_same_run(&self, other: &DebugRun) -> bool {
         self.head.trace == other.head.trace && self.is_alike(other)
     }
 
-    fn is_alike(&self, other: &Made) -> bool {
+    fn is_alike(&self, other: &DebugRun) -> bool {
         self.fails() == other.fails() && self.head.kind == other.head.kind
     }
 }
@@ -95,39 +95,39 @@ impl Search<'_> {
     /// Chooses the run, and says on standard error if it is not the one of `seed`. `exact` forbids another run.
     pub(super) fn choose(&self, seed: &Seed, exact: bool) -> io::Result<Chosen> {
         let (binary, suite) = self.build(false)?;
-        let made = self.make(&suite, seed, self.directory)?;
-        let of = |binary, seed: &Seed, made: &Made| {
-            announce("The run", made);
-            Ok(Chosen { binary, seed: Seed { build: made.build.clone(), ..seed.clone() } })
+        let debug_run = self.record(&suite, seed, self.directory)?;
+        let of = |binary, seed: &Seed, debug_run: &DebugRun| {
+            announce("The run", debug_run);
+            Ok(Chosen { binary, seed: Seed { build: debug_run.build.clone(), ..seed.clone() } })
         };
-        if seed.build.is_some() && seed.build == made.build {
-            return of(binary, seed, &made);
+        if seed.build.is_some() && seed.build == debug_run.build {
+            return of(binary, seed, &debug_run);
         }
         let aside = tempfile::tempdir()?;
-        let ordinary = self.make(&self.selection.suites[0], seed, aside.path())?;
+        let ordinary = self.record(&self.selection.suites[0], seed, aside.path())?;
         if seed.build.is_some() && seed.build != ordinary.build {
             note(&format!("seed {} was found with another build, so this run may differ", seed.number));
         }
-        if made.is_same_run(&ordinary) {
+        if debug_run.is_same_run(&ordinary) {
             return of(binary, seed, &ordinary);
         }
         if !exact && ordinary.fails() {
-            let other = if made.is_alike(&ordinary) {
+            let other = if debug_run.is_alike(&ordinary) {
                 Some(seed.clone())
             } else {
                 self.search(&suite, seed, &ordinary)?
             };
             if let Some(other) = other {
-                let made = self.make(&suite, &other, self.directory)?;
+                let debug_run = self.record(&suite, &other, self.directory)?;
                 note(&format!(
                     "this is another run than the one that you named: seed {} in the build with all variables. It \
                      fails the same check, at other events and perhaps for another reason. For your run, add --exact",
                     other.number
                 ));
-                keep_files(&made, &suite.reports().join(PAGES))?;
+                keep_files(&debug_run, &suite.reports().join(PAGES))?;
                 announce("Your run", &ordinary);
-                announce("This run", &made);
-                return Ok(Chosen { binary, seed: Seed { build: made.build, ..other } });
+                announce("This run", &debug_run);
+                return Ok(Chosen { binary, seed: Seed { build: debug_run.build, ..other } });
             }
         }
         note("only optimised code repeats this run, so some variables are optimised out");
@@ -137,15 +137,15 @@ impl Search<'_> {
     /// The binary with the most variables that repeats the run of the ordinary build.
     pub(crate) fn same_run(&self, seed: &Seed) -> io::Result<PathBuf> {
         let aside = tempfile::tempdir()?;
-        let ordinary = self.make(&self.selection.suites[0], seed, aside.path())?;
+        let ordinary = self.record(&self.selection.suites[0], seed, aside.path())?;
         let (binary, suite) = self.build(false)?;
-        let is_same = self.make(&suite, seed, self.directory)?.is_same_run(&ordinary);
+        let is_same = self.record(&suite, seed, self.directory)?.is_same_run(&ordinary);
         if is_same { Ok(binary) } else { self.optimised(seed, &ordinary) }
     }
 
-    fn optimised(&self, seed: &Seed, ordinary: &Made) -> io::Result<PathBuf> {
+    fn optimised(&self, seed: &Seed, ordinary: &DebugRun) -> io::Result<PathBuf> {
         let (binary, suite) = self.build(true)?;
-        if !self.make(&suite, seed, self.directory)?.is_same_run(ordinary) {
+        if !self.record(&suite, seed, self.directory)?.is_same_run(ordinary) {
             return Err(io::Error::other(format!(
                 "no build with variables repeats this run. Does your code depend on something outside the run? \
                  `LAB_CHECK=1 cargo test {}` tells. Otherwise try another seed that fails",
@@ -171,7 +171,7 @@ impl Search<'_> {
     }
 
     /// Makes a run that leaves all its files in `directory`.
-    fn make(&self, suite: &Suite, seed: &Seed, directory: &Path) -> io::Result<Made> {
+    fn record(&self, suite: &Suite, seed: &Seed, directory: &Path) -> io::Result<DebugRun> {
         let (stops, pages) = (directory.join(STOPS), directory.join(PAGES));
         // Empty the file, so that an earlier run's content is not mistaken for this one's.
         fs::write(&stops, "")?;
@@ -191,7 +191,7 @@ impl Search<'_> {
             (_, _, TestVerdict::Unknown(why)) => Err(io::Error::other(why)),
             (Some(head), Some(log), verdict) => {
                 let about: serde_json::Value = serde_json::from_str(&first_line(log)?)?;
-                Ok(Made { head, verdict, build: about["build"].as_str().map(str::to_owned), files })
+                Ok(DebugRun { head, verdict, build: about["build"].as_str().map(str::to_owned), files })
             }
             (_, None, TestVerdict::Failed(failure)) => Err(io::Error::other(format!(
                 "the run left no events at which a debugger could stop: {}",
@@ -202,7 +202,7 @@ impl Search<'_> {
     }
 
     /// A seed with which `suite` fails like the `ordinary` run. A simplified run has only one seed.
-    fn search(&self, suite: &Suite, seed: &Seed, ordinary: &Made) -> io::Result<Option<Seed>> {
+    fn search(&self, suite: &Suite, seed: &Seed, ordinary: &DebugRun) -> io::Result<Option<Seed>> {
         if seed.trim.is_some() {
             return Ok(None);
         }
@@ -278,9 +278,9 @@ fn first_line(file: &Path) -> io::Result<String> {
 }
 
 /// Copies the event log and the page of a run to `directory`, and prints their paths.
-fn keep_files(made: &Made, directory: &Path) -> io::Result<()> {
+fn keep_files(debug_run: &DebugRun, directory: &Path) -> io::Result<()> {
     fs::create_dir_all(directory)?;
-    for file in &made.files {
+    for file in &debug_run.files {
         let copy = directory.join(file.file_name().unwrap_or_default());
         write_whole(&copy, fs::read(file)?)?;
         eprintln!("  {}", copy.display());
@@ -288,8 +288,8 @@ fn keep_files(made: &Made, directory: &Path) -> io::Result<()> {
     Ok(())
 }
 
-fn announce(run: &str, made: &Made) {
-    match &made.verdict {
+fn announce(run: &str, debug_run: &DebugRun) {
+    match &debug_run.verdict {
         TestVerdict::Failed(failure) => {
             println!("{}", folded(&format!("{run} fails: {}", failure.headline), 0))
         }

@@ -98,14 +98,14 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
         return costs::save(workspace.root(), &engine).map(|()| ExitCode::SUCCESS);
     }
     let stop = if policy.is_some() { Stop::Never } else { Stop::AfterSlowFailures };
-    // If the file cannot be read, `remember` reports that.
+    // If the file cannot be read, `save_results` reports that.
     let progress = Progress::read(workspace.root()).unwrap_or_default();
     let mut queue = Queue::new(&selection, seeds, time, stop, Some(Board::new()))
         .failed_first(|test| progress.failed_seed(test).is_some());
     let over = engine.carry_out(None, &mut queue)?;
     let slow_failures = queue.slow_failures();
     let tallies = queue.into_tallies();
-    if let Err(error) = remember(&workspace, &sources, &selection, &tallies) {
+    if let Err(error) = save_results(&workspace, &sources, &selection, &tallies) {
         eprintln!("warning: the results were not stored for `cargo lab status`: {error}");
     }
     print!("{}", warnings::report(&selection, &tallies));
@@ -222,7 +222,7 @@ fn has_slips(tally: &Tally) -> bool {
 }
 
 /// Stores the results for `cargo lab status`.
-fn remember(
+fn save_results(
     workspace: &Workspace,
     sources: &Sources,
     selection: &Selection,

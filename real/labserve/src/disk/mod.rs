@@ -128,7 +128,7 @@ impl Disk {
             );
         }
         let writing = disk.clone();
-        thread::Builder::new().name("disk".into()).spawn(move || writing.look_after())?;
+        thread::Builder::new().name("disk".into()).spawn(move || writing.sync_in_background())?;
         Ok((disk.clone(), Persister::stored(state, snapshot, disk)))
     }
 
@@ -214,7 +214,7 @@ impl Disk {
     }
 
     /// Records the journals that this server did not know, and blocks until they are in the file.
-    pub(crate) fn remember(&self, labels: &[Label]) {
+    pub(crate) fn record_journals(&self, labels: &[Label]) {
         let mut journal = self.shared.journal.lock();
         let before = journal.identity.clone();
         for (ours, theirs) in journal.identity.journals.iter_mut().zip(labels) {
@@ -233,7 +233,7 @@ impl Disk {
     }
 
     /// The loop of the disk's background thread: syncs on request, reserves file space, and marks frames as synced.
-    fn look_after(&self) {
+    fn sync_in_background(&self) {
         let (mut journal, mut marked) = (self.shared.journal.lock(), Instant::now());
         loop {
             let before = journal.written;
@@ -395,7 +395,7 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let (disk, persister) = Disk::open(directory.path(), OWNER, drop).unwrap();
         persister.append(b"state");
-        disk.remember(&[NOT_MET, 11, 22].map(|number| Label { generation: 0, number }));
+        disk.record_journals(&[NOT_MET, 11, 22].map(|number| Label { generation: 0, number }));
         assert!(matches!(Disk::open(directory.path(), OWNER, drop), Err(DiskError::InUse)));
 
         let journal = fs::read(directory.path().join(JOURNAL)).unwrap();

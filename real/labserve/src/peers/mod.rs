@@ -164,7 +164,7 @@ impl Peers {
 
     /// Creates a server for the local network that represents server `peer`. With `to`, it represents only the
     /// generation that has this id in Raft.
-    pub(crate) fn stand_in(
+    pub(crate) fn proxy(
         self: &Arc<Self>,
         name: &str,
         peer: usize,
@@ -293,7 +293,7 @@ impl Peers {
                  that the other lacks. See \"Replace a journal\" in docs/show-it.md"
             )));
         }
-        self.disk.remember(theirs);
+        self.disk.record_journals(theirs);
         Ok(theirs[peer])
     }
 

@@ -61,7 +61,7 @@ pub(crate) fn check(servers: usize) -> io::Result<()> {
         ),
     ];
     let missing: Vec<_> =
-        functions.iter().filter(|(_, used, stand_in)| used == stand_in).map(|it| it.0).collect();
+        functions.iter().filter(|(_, used, fallback)| used == fallback).map(|it| it.0).collect();
     let why = match (servers, missing.is_empty()) {
         (3.., true) => return Ok(()),
         (3.., false) => format!("your solution lacks {}", missing.join(", ")),

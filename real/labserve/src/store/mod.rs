@@ -73,7 +73,7 @@ struct Pool {
     threads: usize,
     /// Whether a thread was woken or started, and has not yet looked for a task. Until it has, no other is woken,
     /// because threads that finish meanwhile take tasks too.
-    is_called: bool,
+    is_waking: bool,
 }
 
 impl Store {
@@ -84,7 +84,7 @@ impl Store {
         limits: Limits,
     ) -> io::Result<Arc<Store>> {
         let admission = Admission::new(connector.clients(), limits.buffer_bytes / 2);
-        let pool = Pool { threads: 1, is_called: true, ..Pool::default() }.into();
+        let pool = Pool { threads: 1, is_waking: true, ..Pool::default() }.into();
         let store =
             Arc::new(Store { peers, persister, connector, admission, max_clerks: limits.clerks, pool });
         store.add_thread()?;
@@ -100,21 +100,21 @@ impl Store {
     ) {
         let mut pool = self.pool.lock();
         pool.tasks.push_back((command, job, Box::new(done)));
-        self.call(pool);
+        self.wake_thread(pool);
     }
 
     /// Wakes or starts a thread if tasks are waiting, unless one is waking up already.
-    fn call(self: &Arc<Self>, mut pool: MutexGuard<'_, Pool>) {
-        if pool.is_called || pool.tasks.is_empty() {
+    fn wake_thread(self: &Arc<Self>, mut pool: MutexGuard<'_, Pool>) {
+        if pool.is_waking || pool.tasks.is_empty() {
             return;
         }
         if let Some(thread) = pool.idle.pop() {
-            pool.is_called = true;
+            pool.is_waking = true;
             drop(pool);
             thread.unpark();
         } else if pool.threads < self.max_clerks && self.add_thread().is_ok() {
             // If the system refuses a thread, the task waits for one of the others.
-            (pool.is_called, pool.threads) = (true, pool.threads + 1);
+            (pool.is_waking, pool.threads) = (true, pool.threads + 1);
         }
     }
 
@@ -143,7 +143,7 @@ impl Store {
         let (mut clerk, me) = (SharedClerk::new(self.connector.clone()), thread::current());
         loop {
             let mut pool = self.pool.lock();
-            pool.is_called = false;
+            pool.is_waking = false;
             let mut task = self.next_task(pool, &me);
             while let Some((command, job, done)) = task {
                 let result = Execution { store: self, clerk: &mut clerk, job: &job }.run(command);
@@ -166,7 +166,7 @@ impl Store {
         if task.is_none() {
             pool.idle.push(me.clone());
         }
-        self.call(pool);
+        self.wake_thread(pool);
         task
     }
 }
