@@ -39,7 +39,7 @@ pub struct Description {
 }
 
 impl Description {
-    /// The test's story, and the usual causes of its failure.
+    /// Two cells of the guide's table: what the test does, and the usual causes of its failure.
     pub fn cells(&self, language: Language) -> &[String; 2] {
         if language == Language::Chinese { &self.zh } else { &self.en }
     }

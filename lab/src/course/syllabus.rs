@@ -1,4 +1,4 @@
-//! [`Syllabus`]: the labs of one course, in its order. A course exists because a `lab.toml` names it.
+//! [`Syllabus`]: the labs of one course, in its order. The courses are those that the labs' `lab.toml` files name.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -43,7 +43,7 @@ impl Syllabus {
         })
     }
 
-    /// The file that tells a tree its course. A tree of the default course has none.
+    /// The file that records in a tree which course it belongs to. A tree of the default course has none.
     pub fn file(self) -> Option<CourseFile> {
         Names::of(self).file()
     }

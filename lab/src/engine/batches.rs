@@ -22,7 +22,7 @@ pub struct Batches {
     cpu_max: Duration,
     /// Whether the grader may have further seeds, which are not known here.
     pub(crate) may_lack_seeds: bool,
-    /// The rules that the test exists for. `None` unless it is scored by rule.
+    /// The rules that this test is meant to check. `None` unless it is scored by rule.
     pub(crate) own_rules: Option<Vec<String>>,
 }
 

@@ -1,5 +1,5 @@
-//! [`Seed`]: a seed in the notation of reports, `41~p.m@155f6068`. After `~` follows what the run leaves out,
-//! and after `@` the build that found the seed. In a grade, the compiler and the processor stand for the build.
+//! [`Seed`]: a seed in the notation of reports, `41~p.m@155f6068`. After `~` follows what the run leaves out, and after
+//! `@` the build that found the seed. In the grader's results, the compiler and the processor replace the build.
 
 use std::path::Path;
 use std::process::Command;

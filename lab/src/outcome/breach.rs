@@ -39,12 +39,12 @@ pub fn replay_command(test: &str, seed: &str, after: &[String]) -> String {
     format!("{without}cargo lab replay {test} {seed}")
 }
 
-/// The breaches of a test, each with the position of its example's seed.
+/// The breaches of a test, each with the position of its example's seed among the test's seeds.
 #[derive(Debug, Default)]
 pub struct Breaches(Vec<(usize, Breach)>);
 
 impl Breaches {
-    /// Adds those of a run: its slips, and its failure. `position` is that of its seed among the seeds of the test.
+    /// Adds the breaches of a run: its slips, and its failure. `position` is that of `seed` among the test's seeds.
     pub(super) fn add(&mut self, position: usize, seed: u64, run: &FinishedRun) {
         let slips = run.slips.iter().map(FinishedRun::objection_of);
         let failure = (run.became == RunResult::Failed).then(|| (*run.objection).clone());

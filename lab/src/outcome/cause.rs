@@ -6,7 +6,7 @@
 use super::run::FinishedRun;
 use crate::starter::student_files::is_student_file;
 
-/// Even equal causes may come from different bugs, so texts say what is equal: see [`Cause::shared`].
+/// Different bugs can have equal causes, so reports say only what the failures share: see [`Cause::shared`].
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Cause {
     /// The student's own code panicked at this place.

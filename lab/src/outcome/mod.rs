@@ -1,5 +1,5 @@
-//! Results as data: a [`run::FinishedRun`] for each seed, which a [`tally::Tally`] adds up to the [`tally::Outcome`] of a
-//! test. Every command and the grader show these, and none reads a sentence to learn what happened.
+//! Results as data: a [`run::FinishedRun`] for each seed, which a [`tally::Tally`] adds up to the [`tally::Outcome`] of
+//! a test. Every command and the grader use these types, and never parse a report's text to learn what happened.
 
 pub mod breach;
 pub mod cause;

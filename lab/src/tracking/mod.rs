@@ -1,4 +1,4 @@
-//! How far a student has come: the saved results of tests, and the step that they lead to.
+//! A student's progress: the saved results of tests, and the step to do next.
 
 pub mod saved_results;
 pub mod step_order;

@@ -5,9 +5,9 @@ use serde::{Deserialize, Serialize};
 
 use super::Content;
 
-/// The numbers of RequestVote and its reply (figure 2).
+/// The names of the numeric fields of RequestVote and its reply (figure 2).
 const VOTE_NUMBERS: [&str; 4] = ["term", "candidate_id", "last_log_index", "last_log_term"];
-/// A longer string, in bytes, is more than a name, and may hold encoded entries.
+/// Maximum length of a string that counts as a name, in bytes. A longer one may hold encoded entries.
 const NAME_MAX: usize = 32;
 /// A message with more values may hold entries in an array.
 const VALUES_MAX: usize = 16;

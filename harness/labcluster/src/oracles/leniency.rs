@@ -24,7 +24,7 @@ impl Leniency {
         Leniency { off, tolerates: Some(Arc::new(tolerates)) }
     }
 
-    /// Whether no objection would be left.
+    /// Whether all rules are switched off.
     pub(super) fn is_total(&self) -> bool {
         self.off.all()
     }

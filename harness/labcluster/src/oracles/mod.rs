@@ -19,7 +19,7 @@
 //!   `events/extra.rs` recognises it, and lists what added fields can carry.
 //! - *A message between two servers is not delivered if its sender crashed*, except a reply that was already on its
 //!   way.
-//! - *A majority is one of the configuration in the server's log* ([`Configurations`]). Only lab 2E changes it.
+//! - *Majorities are counted in the configuration in the server's log* ([`Configurations`]). Only lab 2E changes it.
 //! - *Each Raft group has its own oracles* (`per_group`). They see no message between two groups.
 //!
 //! To add an oracle, add a line to the table `Oracles` below, and its rule to `harness/labrecord/src/rules.rs`.
@@ -94,7 +94,7 @@ macro_rules! oracles {
             $($($name: $oracle,)?)*
             configurations: Configurations,
             custom: CustomMessages,
-            /// The last term that each server showed to lead.
+            /// For each server, the last term in which its events showed it as leader.
             leading: Vec<Option<u64>>,
             leniency: Leniency,
         }
@@ -163,7 +163,7 @@ impl Oracles {
         self.ask(&seen)
     }
 
-    /// Whether the server leads another term than the last time it showed that it leads.
+    /// Whether this is the first sign that the server leads this term, since it was last seen to lead another.
     fn is_news(&mut self, (life, term): (Life, u64)) -> bool {
         let last = &mut self.leading[life.server];
         *last != Some(term) && {

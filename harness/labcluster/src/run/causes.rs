@@ -12,7 +12,7 @@ use crate::rule::Objection;
 pub(crate) struct Causes {
     /// The number of replies by their receiver, without those of Raft. `None` if no network is watched.
     replies: Option<LiteMap<String, u64>>,
-    /// The first result without a cause.
+    /// The objection to the first result that a client returned without having been sent a reply.
     objection: Option<Objection>,
 }
 
@@ -29,7 +29,7 @@ impl Run {
         self.causes(|causes| causes.replies = causes.replies.take().or(Some(LiteMap::new())));
     }
 
-    /// A reply counts when it is sent, which is certainly before its receiver acts on it.
+    /// Counts a reply when it is sent, which is certainly before its receiver acts on it.
     pub(super) fn count_reply(&self, Event { envelope, step }: &Event<'_>) {
         if (envelope.kind, *step) == (Kind::Reply, Step::Sent) && !is_of_the_paper(envelope.method) {
             self.causes(|causes| {
@@ -49,7 +49,7 @@ impl Run {
     }
 
     /// Makes the run fail at its end, unless a server has replied to `machine` since `before`. `result` describes the
-    /// result that needs a reply: "clerk 2's put returned". The run goes on, because a wrong answer says more.
+    /// result that needs a reply: "clerk 2's put returned". The run goes on, since a wrong answer is easier to debug.
     pub fn check_replied(&self, machine: &str, before: RepliesSoFar, result: &dyn Fn() -> String) {
         if before.0.is_some() && before.0 == self.replies_to(machine).0 {
             let text = || format!("{}, although no call of {machine} was answered for it", result());

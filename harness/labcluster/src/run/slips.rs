@@ -37,7 +37,7 @@ impl Run {
         labsim::observe(|| !self.shared.notes.lock().slips.is_empty())
     }
 
-    /// Returns the first slip as the run's failure if a storm has lasted too long by event `number`. A follower that has
+    /// Returns the first slip as a failure if a storm has lasted too long by event `number`. A follower that has
     /// lost entries may refuse its leader for ever, and millions of calls would use up the grader's time and memory.
     pub(super) fn slip_in_long_storm(&self, number: Number) -> Option<Box<Objection>> {
         self.shared.storms.lock().first().filter(|first| number > first + STORM_EVENTS_MAX)?;

@@ -133,8 +133,8 @@ impl Run {
         of_run.filter(|it| failed.is_none_or(|failed| it.at <= failed)).collect()
     }
 
-    /// The course of the run. `preemptions` is the number of all preemptions, and `named` are those that have names.
-    /// Call it when the run is over.
+    /// The record of what happened in a shortened run. `preemptions` is the number of all preemptions, and `named` are
+    /// those that have names. Call it when the run is over.
     pub fn course(&self, preemptions: u64, named: &[Preemption]) -> Option<TrimmedRun> {
         let mut course = self.shared.trimmed.get()?.progress.try_lock()?.course.clone();
         if named.len() <= PREEMPTED_MAX {

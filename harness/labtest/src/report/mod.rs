@@ -166,7 +166,7 @@ impl Report {
             about.clear();
             story.clear();
         }
-        // A check after the run mostly repeats a failure during it.
+        // A check after the run usually repeats the failure found during the run, so its picture can go.
         if !head.is_empty() || found.lines().count() > DETAIL_LINES {
             drop_picture(found);
         }
@@ -227,7 +227,7 @@ impl Report {
     }
 }
 
-/// Whether the two rules were broken by the same mistake. A write that is executed twice also breaks linearizability.
+/// Whether one mistake explains why both rules were broken. A write that is executed twice also breaks linearizability.
 fn is_same(one: Option<&Rule>, other: Option<&Rule>) -> bool {
     const OF_CLIENTS: [&Rule; 2] = [&rules::LINEARIZABLE, &rules::EXECUTED_ONCE];
     one.is_some() && one == other
@@ -467,7 +467,7 @@ fn forms(mut full: Report, run: &Run, rule: Option<&Rule>, stray: Option<Number>
     let part = |text: &str, indent| {
         if text.is_empty() { String::new() } else { format!("\n{}\n", style.wrap(text.trim_end(), indent)) }
     };
-    // The pages of the rules assume a Raft, and those of the oracles' rules blame it.
+    // The rules' pages assume that the lab uses Raft. Those of the oracles' rules also assume that Raft has the bug.
     let page = rule.filter(|rule| of_raft || has_raft && !labrecord::is_watched(rule.id));
     if !of_raft && !has_raft {
         full.story.clear();

@@ -1,16 +1,16 @@
 //! Fits the parts of a report on one screen.
 
-/// The lines of a short report, without the paths and commands at its end.
+/// The number of lines in a short report, without the paths and commands at its end.
 pub(super) const LINES: usize = 30;
 
-/// A part with fewer lines says too little: an empty line, a heading, two rows and the mark of the cut.
+/// Minimum number of lines of a part that is cut: an empty line, a heading, two rows and the mark of the cut.
 const PART_MIN: usize = 5;
 
 /// The lines that are still free.
 pub(super) struct Room(usize);
 
 impl Room {
-    /// The room beside the parts that are always shown.
+    /// The lines that remain after `parts`, which are always shown.
     pub(super) fn beside(parts: &[&str]) -> Room {
         Room(LINES.saturating_sub(parts.iter().map(|part| part.lines().count()).sum()))
     }

@@ -30,7 +30,7 @@ pub(crate) fn stuck(report: &labsim::RunReport<String>, overdue: &[(String, Stri
     let waits_for_ever = |thread: &ThreadDump| report.waiting.iter().any(|waits| is_same(waits, thread));
     let others = report.alive.iter().filter(|thread| !waits_for_ever(thread));
     let overdue: Vec<_> = report.waiting.iter().chain(others).filter(|thread| is_overdue(thread)).collect();
-    // All servers run the same code, so one of them is enough for each place.
+    // All servers run the same code, so show only one thread for each place in it.
     let is_first_there = |thread: &&ThreadDump| {
         overdue
             .iter()

@@ -1,10 +1,9 @@
 //! Finds the cause of a failure in the history of the run. A check only sees the final symptom.
 //!
 //! A hint is a function that is called only for runs that have failed. It returns what the events prove, and the rule
-//! that then applies. It never guesses: the usual causes are on the rule's page. Which code did what is left to
-//! `places`. A hint must
-//! explain several known bugs, or a classic mistake. Enter it in [`HINTS`], and give it test histories in
-//! `harness/labtest/tests/histories`.
+//! that then applies. It never guesses: the usual causes are on the rule's page. Finding the responsible code is the
+//! job of `places`. A hint must explain several known bugs, or a classic mistake. Add it to [`HINTS`], and give it test
+//! histories in `harness/labtest/tests/histories`.
 
 mod answers;
 mod case;
@@ -118,7 +117,7 @@ pub(super) fn cause(case: &Case<'_>) -> Option<(&'static str, String)> {
 }
 
 impl Hint {
-    /// Whether the hint counts majorities, or expects each server to stand and to vote.
+    /// Whether the hint counts majorities, or expects each server to start elections and to vote.
     fn assumes_fixed_members(&self) -> bool {
         match self.0 {
             Of::Waiting => self.1 != Names::Code,
