@@ -64,8 +64,8 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     if release.is_some_and(|it| it.address.is_some()) {
         println!("  cargo lab update      # now and later: fetches the labs that your staff have released");
     }
-    println!("  cargo lab doctor      # checks this machine");
     println!("  cargo lab watch       # leads you step by step, beginning with lab 0: docs/lab-0.md");
+    println!("  cargo lab doctor      # checks this machine, if anything does not work");
     if let Err(why) = commit {
         eprintln!("\nnote: {why}");
     }

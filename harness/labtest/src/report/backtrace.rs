@@ -280,7 +280,7 @@ mod tests {
    2: raft::raft::start
              at .\src\raft.rs:7:9
    3: labtest::cluster::start
-             at C:\me\raft-labs\labtest\src\cluster\mod.rs:8:1
+             at C:\me\raft-labs\harness\labcluster\src\cluster\mod.rs:8:1
 ";
         let shown = "   0: raft::raft::start\n           at .\\src\\raft.rs:7:9\n";
         assert_eq!(trimmed(backtrace), shown);
