@@ -172,6 +172,9 @@ package: ## DIR=../raft-labs: a tree for students with the sources of `cargo lab
 check_update: ## updates a tree of an older release to this one, and checks that its solution still passes: some minutes
 	staff/handout/check_update
 
+check_earlier: ## checks that trees, hidden tests, course.toml and commands of the earlier releases work with this one: some minutes
+	staff/handout/check_earlier $(RELEASES)
+
 check_term: ## plays a term as staff and student: releases a lab, solves and grades it, releases the next, updates
 	staff/handout/check_term
 
@@ -200,7 +203,7 @@ check: lint test_all check_handout ## lints and tests; changes no file. NO_SKIP=
 	$(call with,"$(CHROMIUM)",check_browser)
 	$(call with,gdb,check_debugger)
 
-SLOW_CHECKS := audit test_fresh check_packages check_term check_update check_steps check_play check_store fuzz_store check_class \
+SLOW_CHECKS := audit test_fresh check_packages check_term check_update check_earlier check_steps check_play check_store fuzz_store check_class \
     check_replay check_layout check_targets test_real test_elsewhere check_patches check_docs check_aarch64 check_releases \
     check_all_mutants
 
