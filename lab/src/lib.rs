@@ -71,7 +71,7 @@ use engine::workspace::tree_around;
     bin_name = "cargo lab",
     version = version::OF_PROGRAM,
     // Fewer empty lines than usual, so that the help fits 24 lines.
-    help_template = "{about}\n{usage-heading} {usage}\n{all-args}{after-help}",
+    help_template = "{about}\n{usage-heading} {usage}\nCommands:\n{subcommands}\nOptions:\n{options}{after-help}",
     after_help = "Begin with `cargo lab new my-raft`, and in that directory `cargo lab watch`."
 )]
 struct Cli {
