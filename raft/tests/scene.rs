@@ -46,7 +46,7 @@ pub(crate) struct NotSo(pub(crate) usize, pub(crate) String);
 
 /// A scenario on its cluster.
 ///
-/// What a statement does must not depend on later lines, not even in its allocations: `cargo lab play` runs the
+/// A statement must not depend on later lines, not even in its allocations: `cargo lab play` runs the
 /// scenario again with each new line, and the beginning must be the same.
 pub(crate) struct Scene<'a> {
     cfg: &'a Config,
@@ -67,9 +67,12 @@ fn play_as(name: TestName, file: &'static str, text: &'static str) {
     let scenario = Scenario::parse(file, text, Author::Course, None).unwrap_or_else(|why| panic!("{why}"));
     let (servers, snapshots) = (scenario.servers, scenario.snapshots);
     let body = move |cfg: &Config| {
+        if scenario.is_paused() && !cfg.needs_virtual_time("real clocks cannot be paused") {
+            return;
+        }
         if Scene::new(cfg, &scenario).complete(&|_| ()).is_err() {
             cfg.not_exercised(format!(
-                "the schedule did not happen in {ATTEMPTS} attempts, so this run tested only that the servers recover. You need \
+                "the schedule did not happen in any attempt, so this run tested only that the servers recover. You need \
                  not do anything: other seeds try it again, and some designs never allow it"
             ));
         }

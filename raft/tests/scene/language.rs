@@ -108,10 +108,10 @@ pub(super) enum Fact {
     },
 }
 
-/// Who has written a scenario.
+/// The author of a scenario.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Author {
-    /// Its reports must name a rule and explain it.
+    /// The reports of the course's scenarios must name a rule and explain it.
     Course,
     Student,
 }

@@ -25,7 +25,7 @@ pub(super) struct Replay {
     pub(super) end: End,
     /// The event log. Empty if the run has left none.
     pub(super) log: String,
-    /// What the student's code has printed, and the warnings.
+    /// The output of the student's code, and the warnings.
     pub(super) output: String,
 }
 
