@@ -1,33 +1,9 @@
 //! Requests that are repeated after a long time or many events, and requests that are odd but legal.
 
-use std::time::Duration;
-
 use labrpc::{Fate, Kind, Notice};
 
-use crate::appends;
-use crate::config::{Config, ELECTION, End, NO_SNAPSHOTS, targeted_test, virtual_test};
-use crate::targeted::{append_without_answer, clerk_of_leader, others, revive, spawn_append};
-
-/// A clerk gets no answer to an append, and then reaches no server for long, while others write. When it is
-/// back, it repeats the request, and the servers must still know it. A clerk begins nothing new before it has
-/// its answer, so no time is too long.
-///
-/// "The state machine tracks the latest serial number processed for each client" (section 8).
-pub(crate) fn repeat_after_a_while(cfg: &Config) {
-    let control = cfg.control_messages();
-    let (clerk, leader) = clerk_of_leader(cfg, "k");
-    let end = clerk.end();
-    let append = append_without_answer(cfg, &control, clerk, leader, 0);
-    control.all(Kind::Request, end, End::AnyServer, Fate::Drop(Notice::ByTimeout));
-    let time = Duration::from_secs([7, 15, 25][cfg.random_below(3) as usize]);
-    cfg.phase(format!("a clerk waits for an answer, cut off from all servers for {time:?}"));
-    cfg.sleep(time);
-    let mut other = cfg.clerk();
-    (0..20).for_each(|number| other.append("other", &appends::text(1, number)));
-    cfg.phase("it is back, and repeats its request");
-    control.calm();
-    append.join().check_appends("k", 0, 1);
-}
+use crate::config::{ELECTION, End, NO_SNAPSHOTS, targeted_test, virtual_test};
+use crate::targeted::{clerk_of_leader, others, repeat_after_a_while, revive, spawn_append};
 
 #[test]
 fn back_after_a_while_3A() {

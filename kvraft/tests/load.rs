@@ -7,7 +7,7 @@ use labkit::{Round, Stop, scenarios};
 use rand::RngExt;
 
 use crate::config::Config;
-use crate::{appends, late};
+use crate::{appends, targeted};
 
 const ITERATIONS: usize = 3;
 const ITERATION: Duration = Duration::from_secs(5);
@@ -50,7 +50,7 @@ impl Load {
             self.iterate(cfg, iteration);
         }
         if self.partitions || self.restarts {
-            late::repeat_after_a_while(cfg);
+            targeted::repeat_after_a_while(cfg);
         }
     }
 
