@@ -71,10 +71,10 @@ fn play_as(name: TestName, file: &'static str, text: &'static str) {
             return;
         }
         if Scene::new(cfg, &scenario).complete(&|_| ()).is_err() {
-            cfg.not_exercised(format!(
+            cfg.not_exercised(
                 "the schedule did not happen in any attempt, so this run tested only that the servers recover. You need \
-                 not do anything: other seeds try it again, and some designs never allow it"
-            ));
+                 not do anything: other seeds try it again, and some designs never allow it",
+            );
         }
     };
     run_targeted(name, servers, Net::Reliable, snapshots, Box::new(body));
