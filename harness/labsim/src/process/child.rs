@@ -46,6 +46,13 @@ pub(crate) struct Ended {
     pub(crate) output: String,
 }
 
+impl Ended {
+    /// Whether the child has ended by itself.
+    pub(crate) fn has_exited(&self) -> bool {
+        self.exit == ExitKind::Exited
+    }
+}
+
 /// How its process ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ExitKind {

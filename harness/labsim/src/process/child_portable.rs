@@ -26,6 +26,14 @@ pub(crate) struct Ended {
     pub(crate) output: String,
 }
 
+impl Ended {
+    /// Whether the child has ended by itself. Here the parent never ends it.
+    #[cfg_attr(target_os = "linux", expect(dead_code, reason = "Linux has this module only for its test"))]
+    pub(crate) fn has_exited(&self) -> bool {
+        true
+    }
+}
+
 /// The task of this process, if it is a child.
 #[derive(Debug)]
 pub(crate) struct Assignment {

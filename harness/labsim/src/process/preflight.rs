@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use labsim_protocol::variable::{PREFLIGHT_CACHE, PREFLIGHT_RESULT};
 
-use super::child::{self, Ended, ExitKind};
+use super::child;
 use super::child_messages::Task;
 
 /// Tells a child process to make the preflight.
@@ -60,12 +60,12 @@ fn run(key: &str, test: &str) -> String {
     // The output is never shown, and one backtrace takes longer than the whole preflight.
     let variables = [(REQUEST, key.to_owned()), ("RUST_BACKTRACE", "0".to_owned())];
     let begun = Instant::now();
-    let Ended { finished, exit, .. } = child::run(&task, WALL_MAX, &variables);
-    if finished.ok {
-        return finished.text.replace([BEGIN, END], "").chars().take(RESULT_MAX).chain([END]).collect();
+    let ended = child::run(&task, WALL_MAX, &variables);
+    if ended.finished.ok {
+        return ended.finished.text.replace([BEGIN, END], "").chars().take(RESULT_MAX).chain([END]).collect();
     }
     // A slow or full machine may be the reason for any other end.
-    let has_crashed = exit == ExitKind::Exited && begun.elapsed() < WALL_MAX;
+    let has_crashed = ended.has_exited() && begun.elapsed() < WALL_MAX;
     if has_crashed { CRASHED.to_owned() } else { String::new() }
 }
 
