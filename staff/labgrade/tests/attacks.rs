@@ -215,7 +215,8 @@ fn a_seed_gives_the_same_run_at_home_and_in_every_jail() {
     for seed in 1..=SEEDS {
         let mut cargo = Command::new(env!("CARGO"));
         cargo.args(["test", "--package", "raft", "--test", "suite", "--", "2A", "2B", "--nocapture"]);
-        cargo.args(["--skip", "advice"]);
+        // With several threads, the runner may print its `ok` for one test into the line of another.
+        cargo.args(["--skip", "advice", "--test-threads=1"]);
         let output = cargo.env("LAB_SEED", seed.to_string()).current_dir("../..").output().unwrap();
         for line in String::from_utf8(output.stdout).unwrap().lines() {
             let Some(((test, _), (_, trace))) = line.split_once(": ok;").zip(line.split_once("trace="))
