@@ -6,7 +6,7 @@
 #![forbid(unsafe_code)]
 
 use std::error::Error;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode, Stdio};
 use std::time::Duration;
 use std::{env, fs};
@@ -42,7 +42,7 @@ fn conclude() -> ExitCode {
 
 /// Prints each mistake and returns their number.
 fn check(chosen: &[String]) -> Result<usize, Box<dyn Error>> {
-    let suite = suite()?;
+    let binary = build_suite()?;
     let mut steps: Vec<(String, Step)> = Vec::new();
     for lab in Lab::all().filter(|lab| lab.package().name() == "raft") {
         let of_lab = LabSteps::read(&root(), lab)?.map(|it| it.steps).unwrap_or_default();
@@ -53,6 +53,8 @@ fn check(chosen: &[String]) -> Result<usize, Box<dyn Error>> {
         if !chosen.is_empty() && !chosen.contains(name) {
             continue;
         }
+        // A suite remembers its check for shared state, whose result differs from step to step.
+        let suite = Suite::open(binary.clone(), Package::named("raft").unwrap(), &root())?;
         for test in &step.tests {
             wrong += usize::from(!print_result(name, test, &verdict(&suite, name, test)?, None));
         }
@@ -93,8 +95,8 @@ fn verdict(suite: &Suite, step: &str, test: &str) -> Result<TestVerdict, Box<dyn
     Ok(suite.run(full.ok_or(format!("no test {test}"))?, Seeds { first: 1, count: 3 }, &manner)?.verdict)
 }
 
-/// The suite of lab 2 in the students' tree, built with the solution that stops.
-fn suite() -> Result<Suite, Box<dyn Error>> {
+/// Builds the suite of lab 2 in the students' tree, with the solution that stops. Returns the binary.
+fn build_suite() -> Result<PathBuf, Box<dyn Error>> {
     let directory = tempfile::tempdir()?;
     let made = directory.path().join("tree");
     let mut handout = Command::new(cargo());
@@ -111,9 +113,7 @@ fn suite() -> Result<Suite, Box<dyn Error>> {
         .stderr(Stdio::inherit())
         .output()?;
     let messages = String::from_utf8_lossy(&built.stdout);
-    let binary =
-        messages.lines().filter_map(suite_binary).next_back().ok_or("the solution does not compile")?;
-    Ok(Suite::open(binary, Package::named("raft").unwrap(), &root())?)
+    Ok(messages.lines().filter_map(suite_binary).next_back().ok_or("the solution does not compile")?)
 }
 
 fn put_solution(tree: &Path) -> Result<(), Box<dyn Error>> {
