@@ -31,10 +31,14 @@ fn root() -> PathBuf {
     env::var_os("COURSE").map_or_else(|| Path::new(env!("CARGO_MANIFEST_DIR")).join("../.."), PathBuf::from)
 }
 
+fn is_handed_in(package: Package) -> bool {
+    package.is_graded() && Syllabus::DEFAULT.has(package)
+}
+
 /// The files in the students' directories below a directory.
 fn student_files(below: &Path) -> Files {
     let mut files = Files::new();
-    let graded = Package::all().filter(|package| package.is_graded() && Syllabus::DEFAULT.has(*package));
+    let graded = Package::all().filter(|package| is_handed_in(*package));
     let mut waiting: Vec<_> = graded.map(|package| below.join(package.sources())).collect();
     while let Some(at) = waiting.pop() {
         for entry in fs::read_dir(&at).into_iter().flatten() {
@@ -68,15 +72,14 @@ fn patched(patch: &Path) -> Files {
     student_files(place.path())
 }
 
-/// The patches in a directory, sorted by name, except those for another variant or another course.
+/// The patches in a directory, sorted by name, except those for another variant or for a lab that is not handed in.
 fn patches(directory: &str) -> Vec<PathBuf> {
     let entries = fs::read_dir(root().join(directory)).unwrap().map(|entry| entry.unwrap().path());
     let is_patch =
         |path: &PathBuf| stem(path).find('@').is_none() && path.extension() == Some("patch".as_ref());
     let is_of_course = |path: &PathBuf| {
         let text = fs::read_to_string(path).unwrap();
-        Package::all()
-            .all(|it| Syllabus::DEFAULT.has(it) || !text.contains(&format!("+++ b/{}/", it.sources())))
+        Package::all().all(|it| is_handed_in(it) || !text.contains(&format!("+++ b/{}/", it.sources())))
     };
     let mut patches: Vec<_> = entries.filter(is_patch).filter(is_of_course).collect();
     patches.sort();
