@@ -207,6 +207,9 @@ SLOW_CHECKS := audit test_fresh check_packages check_term check_update check_ear
     check_replay check_layout check_targets test_real test_elsewhere check_patches check_docs check_aarch64 check_releases \
     check_all_mutants
 
+# LAB_CONTAINER names the engine for the grader's image here. It must not move the other checks into a container.
+$(filter-out check_replay,$(SLOW_CHECKS)): override export LAB_CONTAINER = no
+
 check_release: ## the slow checks that a release needs besides `.ci/run`, with a table: some hours
 	@.ci/table $(filter-out $(WITHOUT),$(SLOW_CHECKS))
 
