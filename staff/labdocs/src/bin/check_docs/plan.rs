@@ -45,6 +45,7 @@ const NAMES: &[&str] = &[
     "cargo install",
     "cargo lab",
     "cargo lab debug",
+    "cargo lab explain",
     "cargo lab grade",
     "cargo lab mapreduce",
     "cargo lab new",
