@@ -67,11 +67,16 @@ pub(crate) fn left_out(command: &str) -> Option<&'static str> {
         Some("is for another program")
     } else if NAMES.contains(&command) {
         Some("is a name")
-    } else if command.contains(['<', '$']) {
+    } else if command.contains(['<', '$']) || words.iter().any(|word| is_placeholder(word)) {
         Some("has a gap to fill")
     } else {
         LEFT_OUT.iter().find(|(with, _)| begins(with)).map(|(_, why)| *why)
     }
+}
+
+/// Whether the reader must replace this word, as `FILE`. The check fills in `ADDRESS`, and `HEAD` is git's.
+fn is_placeholder(word: &str) -> bool {
+    word.bytes().all(|letter| letter.is_ascii_uppercase()) && !["ADDRESS", "HEAD"].contains(&word)
 }
 
 /// A command as it is run: with the clone as the labs' address, and with few seeds and seconds, because their
@@ -128,6 +133,14 @@ mod tests {
         for command in
             ["make test_2a", "cargo lab doctor", "cargo install --locked --path lab", "LAB_RUNS=9 cargo test"]
         {
+            assert_eq!(left_out(command), None, "{command}");
+        }
+    }
+
+    #[test]
+    fn a_word_in_capitals_is_a_gap() {
+        assert_eq!(left_out("cargo lab play FILE | cat"), Some("has a gap to fill"));
+        for command in ["cargo test MR1", "cargo install --git ADDRESS raft-labs", "git archive HEAD"] {
             assert_eq!(left_out(command), None, "{command}");
         }
     }
