@@ -66,7 +66,7 @@ impl Sandbox {
         self.directory.join(OWN).join(name)
     }
 
-    /// Removes what earlier pages have made, except builds. Then creates the submission and the policies that the
+    /// Removes what earlier pages have made, except builds. Then creates the submissions and the policies that the
     /// pages assume.
     pub(crate) fn reset(&self) -> io::Result<()> {
         for entry in fs::read_dir(&self.directory)? {
@@ -77,7 +77,8 @@ impl Sandbox {
         }
         self.prepare(
             "git reset --quiet --hard && git clean --quiet -ffdx --exclude=/target && rm -rf target/lab-serve \
-             && git archive --format=zip -o ../alice.zip HEAD raft/src kvraft/src",
+             && git archive --format=zip -o ../alice.zip HEAD raft/src kvraft/src \
+             && mkdir submissions && cp ../alice.zip submissions && cp ../alice.zip submissions/bob.zip",
         )?;
         let page = fs::read_to_string(self.clone.join("docs/staff/grading.md"))?;
         let policy = page.split_once("```toml\n").and_then(|(_, rest)| rest.split_once("```"));
