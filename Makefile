@@ -50,7 +50,7 @@ test_fresh: ## tests labcodec with fresh random input; SEED=N repeats an earlier
 test_%: ## the suite of one lab, as in `make test_2b`
 	$(CARGO) test $(shell echo $* | tr a-z A-Z)
 
-test_real: ## every test of the labs in real time: about half an hour
+test_real: ## every test of the labs in real time: about twelve minutes
 	LAB_TIME=real $(CARGO) test
 
 seeds: ## N=1000: runs the labs' tests, each with N seeds
