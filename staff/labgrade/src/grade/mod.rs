@@ -53,6 +53,7 @@ mod class;
 pub(crate) mod code_similarity;
 pub(crate) mod course;
 mod evidence;
+mod folder;
 mod formats;
 mod host_time;
 pub(crate) mod jail;
@@ -279,7 +280,7 @@ impl Rules {
 
 /// Runs `labgrade grade`. Returns an error if grading could not begin.
 pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
-    let write = |results: &Results| formats::write(results, &args.format, &args.out);
+    let write = |results: &Results| folder::write(results, &args.format, &args.out);
     // Write a result first, so that there is always one, and it does not count if anything goes wrong.
     if let Some(submission) = &args.submission {
         write(&Results::unfinished("", &submission.to_string_lossy()))?;

@@ -78,6 +78,9 @@ pub(crate) struct Results {
     pub(crate) deductions: Vec<Deduction>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) causes: Vec<Cause>,
+    /// The staff's corrections. [`Results::points`] does not include them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) adjustments: Vec<Adjustment>,
     /// Whether these results are handed back, and so must not tell a seed that is not published.
     #[serde(skip)]
     pub(crate) hides_secret_seeds: bool,
@@ -86,6 +89,14 @@ pub(crate) struct Results {
     pub(crate) build_cpu_s: f64,
     /// Real time so far, in seconds.
     pub(crate) seconds: f64,
+}
+
+/// Points that the staff add to a grade, or take from it if they are negative.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Adjustment {
+    pub(crate) points: f64,
+    /// The student reads it.
+    pub(crate) reason: String,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

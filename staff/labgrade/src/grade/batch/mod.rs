@@ -33,7 +33,8 @@ use super::class::clones::{Clone, Clones};
 use super::class::late::Deadline;
 use super::class::roster::RosterArgs;
 use super::class::submissions::{outside, submissions};
-use super::formats::{self, Format};
+use super::folder;
+use super::formats::Format;
 use super::results::{Results, State, number};
 use super::session::{Session, Watch, lock_soon};
 use super::text::{first_line, naming, printable};
@@ -169,7 +170,7 @@ impl Grader {
         // The results of one commit must not look final while another commit may count.
         let write = |results: &Results| match late.is_some() && results.is_final() {
             true => Ok(()),
-            false => formats::write(results, formats, to),
+            false => folder::write(results, formats, to),
         };
         let mut grade = |from: &SubmissionSource| {
             let digest = (!known.is_empty()).then(|| session.handed_in(from));
@@ -191,7 +192,7 @@ impl Grader {
             Some((clone, deadline)) => commits::best(clone, from, deadline, grade)?,
             None => grade(from)?,
         };
-        formats::write(&results, formats, to)?;
+        folder::write(&results, formats, to)?;
         let line = line(&results) + if is_new { "" } else { " (as before)" };
         Ok((results, line))
     }

@@ -9,7 +9,8 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::{fs, io};
 
-use super::super::formats::{self, Format};
+use super::super::folder;
+use super::super::formats::Format;
 use super::super::results::number;
 use super::super::text::naming;
 use super::entry::Sender;
@@ -51,7 +52,7 @@ impl Class {
             results.notes.extend(scale.map(|maximum| {
                 format!("In the gradebook: {} of {}.", number(member.grade(scale)), number(maximum))
             }));
-            formats::write_as(&results, &FORMATS, &folder, member.prefix())?;
+            folder::write_as(&results, &FORMATS, &folder, member.prefix())?;
             written += 1;
         }
         Ok(written)

@@ -14,14 +14,12 @@ mod junit;
 pub(super) mod markdown;
 mod prairielearn;
 
-use std::path::Path;
-use std::{env, fs, io};
+use std::{env, io};
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 
 use super::results::Results;
-use crate::files::write_whole;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Format {
@@ -48,6 +46,11 @@ pub(crate) enum Format {
 }
 
 impl Format {
+    /// Whether timeline pages lie beside its file.
+    pub(super) fn has_pages(self) -> bool {
+        matches!(self, Format::Markdown | Format::Html)
+    }
+
     /// The names and contents of the files in this format. `pages` are the names and titles of the pages beside them.
     fn render(
         self,
@@ -77,46 +80,31 @@ impl Format {
     }
 }
 
-/// Writes all formats into `out`. Each file is replaced atomically.
-pub(crate) fn write(results: &Results, formats: &[Format], out: &Path) -> io::Result<()> {
-    write_as(results, formats, out, "")
-}
-
-/// Like [`write()`], with `prefix` before the name of each file.
-pub(super) fn write_as(results: &Results, formats: &[Format], out: &Path, prefix: &str) -> io::Result<()> {
-    let mut pages = Vec::new();
-    if formats.iter().any(|format| matches!(format, Format::Markdown | Format::Html)) {
+/// The names and contents of all files of these formats, in the order in which to write them. Each name begins with
+/// `prefix`.
+pub(super) fn files(
+    results: &Results,
+    formats: &[Format],
+    prefix: &str,
+) -> io::Result<Vec<(String, String)>> {
+    let (mut files, mut pages) = (Vec::new(), Vec::new());
+    if formats.iter().any(|format| format.has_pages()) {
         for (name, title, log) in results.for_students().pages() {
-            let name = format!("{prefix}{name}");
-            write_whole(&out.join(&name), labrecord::page::with_log(&title, log))?;
-            pages.push((name, title));
+            files.push((format!("{prefix}{name}"), labrecord::page::with_log(&title, log)));
+            pages.push((format!("{prefix}{name}"), title));
         }
-        remove_other_pages(out, prefix, &pages)?;
     }
     for format in formats {
-        for (name, contents) in format.render(results, &pages)? {
-            write_whole(&out.join(format!("{prefix}{name}")), contents)?;
-        }
+        let rendered = format.render(results, &pages)?.into_iter();
+        files.extend(rendered.map(|(name, contents)| (format!("{prefix}{name}"), contents)));
     }
-    Ok(())
-}
-
-/// Removes the pages of an earlier grade, which would show failures that this one does not have.
-fn remove_other_pages(out: &Path, prefix: &str, pages: &[(String, String)]) -> io::Result<()> {
-    for entry in fs::read_dir(out).into_iter().flatten() {
-        let name = entry?.file_name().to_string_lossy().into_owned();
-        let number = name
-            .strip_prefix(prefix)
-            .and_then(|it| it.strip_prefix("cause-")?.strip_suffix(".timeline.html"));
-        if number.is_some_and(|it| it.parse::<u8>().is_ok()) && pages.iter().all(|(page, _)| *page != name) {
-            fs::remove_file(out.join(name))?;
-        }
-    }
-    Ok(())
+    Ok(files)
 }
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use clap::ValueEnum;
 
     use super::super::policy::Visibility;
@@ -127,7 +115,7 @@ mod tests {
     #[test]
     fn only_formats_for_staff_contain_hidden_tests() {
         let place = tempfile::tempdir().unwrap();
-        write(&example(), Format::value_variants(), place.path()).unwrap();
+        super::super::folder::write(&example(), Format::value_variants(), place.path()).unwrap();
         let mut names = Vec::new();
         for entry in fs::read_dir(place.path()).unwrap() {
             let entry = entry.unwrap();
