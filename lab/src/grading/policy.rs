@@ -539,12 +539,14 @@ impl Policy {
         batches
     }
 
-    /// The deductions for broken rules. `tests` are in the order of their labs.
+    /// The cost of a broken rule. `None` unless the policy scores by rule.
+    pub fn deduction_policy(&self) -> Option<DeductionPolicy> {
+        (self.scoring == Scoring::ByRule).then(|| self.deduction.unwrap_or_default())
+    }
+
+    /// The deductions for broken rules.
     pub fn deductions(&self, tests: &[ScoredTest<'_>]) -> Vec<Deduction> {
-        match self.scoring {
-            Scoring::ByTest => Vec::new(),
-            Scoring::ByRule => self.deduction.unwrap_or_default().apply(tests),
-        }
+        self.deduction_policy().map(|it| it.apply(tests)).unwrap_or_default()
     }
 
     /// The environment variables of a graded run: its limits, the request to review it, and the scoring.

@@ -1,6 +1,9 @@
-//! Scoring by rule: a broken rule fails the few tests that exist for it, and costs one deduction. The other tests
-//! continue without its oracle, and earn their points for what they exist to show. `docs/staff/scoring.md` has the
-//! reasons and the calibration.
+//! Scoring by rule. A test that fails earns nothing; breaking one of its own rules fails it. A test that passes loses
+//! a share of its points for each other rule that its runs broke, up to a limit. A lab's points are the sum over its
+//! tests.
+//!
+//! The deduction is for each test, because a failure that ends a run early can hide a broken rule. The repair then
+//! reveals the rule only in a test that had no points. `docs/staff/scoring.md` has the calibration.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -13,7 +16,7 @@ use crate::course::labs::Lab;
 use crate::course::steps::{LabSteps, Language};
 use crate::outcome::breach::Breach;
 
-/// The reason for a [`Deduction`] without a rule.
+/// The reason for a [`Deduction`] without a rule, which only grades of earlier releases have.
 pub const UNTESTED: &str = "Tests that never reached their situation have shown nothing. They earn points only if nothing else is wrong in their lab";
 
 /// How verdicts become points.
@@ -26,13 +29,12 @@ pub enum Scoring {
     ByRule,
 }
 
-/// The deductions, in percent of the points that the tests of a lab have earned. So a deduction never takes all of
-/// them, and a further step of the guide always pays.
+/// The deductions from a test that passes, in percent of its points.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct DeductionPolicy {
     pub percent_per_rule: f64,
-    /// The limit for all deductions in one lab.
+    /// The limit for all deductions from one test.
     pub percent_max: f64,
 }
 
@@ -49,16 +51,15 @@ pub struct ScoredTest<'a> {
     pub points: f64,
     pub points_max: f64,
     pub breaches: &'a [Breach],
-    /// Whether it has passed although no run reached the situation that it is about.
+    /// Whether it has passed although no run reached the situation that it is about. This costs nothing.
     pub is_untested: bool,
 }
 
-/// The cost of a broken rule beside the tests that it fails, or the points of tests that have shown nothing.
+/// The points that a broken rule costs in the tests of one lab that pass.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Deduction {
-    /// `None` for the tests that have shown nothing.
+    /// `None` only in grades of earlier releases: see [`UNTESTED`].
     pub rule: Option<String>,
-    /// The first lab in which the rule is broken, or the lab of those tests.
     pub lab: Lab,
     pub points: f64,
 }
@@ -70,31 +71,21 @@ impl Scoring {
 }
 
 impl DeductionPolicy {
-    /// The deductions for these tests, which are in the order of their labs.
+    /// One deduction for each lab and each rule that is broken in a test with points, ordered by lab and rule. The
+    /// rules of a test share its loss equally. `tests` may be any tests, in any order.
     pub fn apply(&self, tests: &[ScoredTest<'_>]) -> Vec<Deduction> {
-        let mut deductions: Vec<Deduction> = Vec::new();
-        for of_lab in tests.chunk_by(|one, other| one.lab == other.lab) {
-            let lab = of_lab[0].lab;
-            let sum = |of: fn(&ScoredTest<'_>) -> f64| of_lab.iter().map(of).sum::<f64>();
-            let breaches = || of_lab.iter().flat_map(|test| test.breaches);
-            // Some correct designs never allow a test's situation. But so does code that lacks what the test is about.
-            let untested = sum(|test| if test.is_untested { test.points } else { 0.0 });
-            let is_flawless =
-                of_lab.iter().all(|test| test.breaches.is_empty() && test.points == test.points_max);
-            let unearned = if is_flawless { 0.0 } else { untested };
-            let percent = (sum(|test| test.points) - unearned) / 100.0;
-            let mut room = self.percent_max * percent;
-            let deducted = breaches().filter(|breach| breach.is_deducted);
-            for rule in BTreeSet::from_iter(deducted.map(|breach| &breach.example.rule)) {
-                if deductions.iter().all(|known| known.rule != *rule) {
-                    let points = (self.percent_per_rule * percent).min(room);
-                    room -= points;
-                    deductions.push(Deduction { rule: rule.clone(), lab, points });
-                }
+        let mut costs: BTreeMap<(Lab, &String), f64> = BTreeMap::new();
+        for test in tests.iter().filter(|test| test.points > 0.0) {
+            let rules = BTreeSet::from_iter(test.breaches.iter().filter_map(|it| it.example.rule.as_ref()));
+            for rule in &rules {
+                let percent = self.percent_per_rule.min(self.percent_max / rules.len() as f64);
+                *costs.entry((test.lab, rule)).or_default() += test.points * percent / 100.0;
             }
-            deductions.extend((unearned > 0.0).then_some(Deduction { rule: None, lab, points: unearned }));
         }
-        deductions
+        costs
+            .into_iter()
+            .map(|((lab, rule), points)| Deduction { rule: Some(rule.clone()), lab, points })
+            .collect()
     }
 }
 
@@ -118,12 +109,11 @@ mod tests {
     use super::*;
     use crate::outcome::verdict::FailedSeed;
 
-    /// The deductions if each lab has one test of 100 points. A rule with a `+` has only ever followed another.
+    /// The deductions for tests with these labs, points and broken rules.
     fn deducted(labs: &[(&str, f64, &str)]) -> String {
         let breach = |rule: &str| {
-            let (is_deducted, rule) = (!rule.starts_with('+'), rule.trim_start_matches('+').to_owned());
-            let example = FailedSeed { seed: 1, rule: Some(rule.clone()), headline: String::new() };
-            Breach { key: rule, example, after: Vec::new(), is_deducted }
+            let example = FailedSeed { seed: 1, rule: Some(rule.into()), headline: String::new() };
+            Breach { key: rule.into(), example, after: Vec::new(), is_deducted: false }
         };
         let breaches =
             Vec::from_iter(labs.iter().map(|(.., rules)| Vec::from_iter(rules.split(' ').map(breach))));
@@ -142,27 +132,9 @@ mod tests {
     }
 
     #[test]
-    fn a_rule_costs_once_and_only_if_it_came_first() {
-        let labs = [("2A", 90.0, "heartbeats"), ("2B", 50.0, "heartbeats +log-matching commit-rule")];
-        assert_eq!(deducted(&labs), "2A heartbeats 9, 2B commit-rule 5");
-    }
-
-    #[test]
-    fn deductions_end_at_their_limit() {
-        let four = "commit-rule election-timeout heartbeats log-matching";
-        assert!(deducted(&[("2B", 100.0, four)]).ends_with("heartbeats 10, 2B log-matching 0"));
-    }
-
-    #[test]
-    fn a_test_that_has_shown_nothing_earns_points_only_in_a_flawless_lab() {
-        let lab = "2A".parse().unwrap();
-        let untested = ScoredTest { lab, points: 2.0, points_max: 2.0, breaches: &[], is_untested: true };
-        let failed = ScoredTest { points: 0.0, is_untested: false, ..untested };
-        assert_eq!(DeductionPolicy::default().apply(&[untested]), []);
-        assert_eq!(
-            DeductionPolicy::default().apply(&[untested, failed]),
-            [Deduction { rule: None, lab, points: 2.0 }]
-        );
+    fn a_rule_costs_in_each_test_that_passes_up_to_the_limit() {
+        let tests = [("2B", 50.0, "a b"), ("2A", 90.0, "a"), ("2B", 0.0, "e"), ("2B", 100.0, "a b c d")];
+        assert_eq!(deducted(&tests), "2A a 9, 2B a 12.5, 2B b 12.5, 2B c 7.5, 2B d 7.5");
     }
 
     #[test]

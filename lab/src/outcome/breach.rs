@@ -1,13 +1,14 @@
 //! [`Breach`]: one thing that went wrong in the runs of a test. A grade lists each only once, over all its tests.
 
-use labrecord::Objection;
+use labrecord::{Objection, rules};
 use labsim_protocol::variable::WITHOUT;
 use serde::{Deserialize, Serialize};
 
 use super::run::{FinishedRun, RunResult};
 use super::verdict::FailedSeed;
 
-/// The number of different breaches that are kept for a test. The code under test can make up any number.
+/// The number of different breaches that are kept for a test, beside those of known rules. The code under test can
+/// make up any number.
 const BREACHES_MAX: usize = 32;
 
 /// A broken rule, or a failure without a rule, with the earliest run that shows it.
@@ -20,8 +21,8 @@ pub struct Breach {
     /// The rules that the example had broken before. It shows this breach only if they are switched off.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub after: Vec<String>,
-    /// Whether it costs a deduction: some run continued after it, and had no earlier breach. A later one may be a mere
-    /// consequence of the first.
+    /// Whether some run continued after it. Earlier releases set this only for the first breach of a run, so points
+    /// must not depend on it.
     pub is_deducted: bool,
 }
 
@@ -50,7 +51,8 @@ impl Breaches {
         let failure = (run.became == RunResult::Failed).then(|| (*run.objection).clone());
         for (nth, objection) in slips.chain(failure).enumerate() {
             let (example, after) = (FailedSeed::new(seed, &objection), run.slips_before(&objection));
-            let is_deducted = nth == 0 && !run.slips.is_empty();
+            let is_deducted = nth < run.slips.len();
+            let is_known_rule = objection.rule.as_deref().and_then(rules::named).is_some();
             let breach = Breach { key: key(&objection), example, after, is_deducted };
             match self.0.iter().position(|(_, known)| known.key == breach.key) {
                 Some(at) => {
@@ -60,7 +62,7 @@ impl Breaches {
                     }
                     self.0[at].1.is_deducted = is_deducted;
                 }
-                None if self.0.len() < BREACHES_MAX || breach.is_deducted => {
+                None if self.0.len() < BREACHES_MAX || is_known_rule => {
                     self.0.push((position, breach));
                 }
                 None => {}
