@@ -5,13 +5,12 @@ use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 
 use labsim_protocol::variable;
-use serde::Deserialize;
 
 use crate::engine::launch::Running;
 
 use crate::engine::seed::Seed;
 use crate::engine::suite::Suite;
-use crate::outcome::places::Located;
+use crate::outcome::places::{Located, LogLine};
 use crate::outcome::run::{FinishedRun, RunResult};
 use crate::outcome::verdict::TestVerdict;
 use crate::system::files::write_whole;
@@ -50,17 +49,6 @@ pub struct Recorded {
     /// only says that something hangs.
     pub(crate) stuck: Vec<String>,
     pub(crate) located: Located,
-}
-
-/// The fields that we need of a line of the event log, which `docs/event-log.md` describes.
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct LogLine {
-    kind: String,
-    build: Option<String>,
-    stuck: Vec<String>,
-    #[serde(flatten)]
-    located: Located,
 }
 
 impl Recording<'_> {
@@ -111,11 +99,10 @@ impl Recording<'_> {
         let there = |path: PathBuf| path.is_file().then_some(path);
         let log = there(log);
         let events = log.as_ref().and_then(|log| fs::read_to_string(log).ok()).unwrap_or_default();
-        let parse = |line: &str| serde_json::from_str::<LogLine>(line).ok();
-        let build = events.lines().next().and_then(parse).and_then(|head| head.build);
-        // The failure is at the end of the log. Without one, there is no need to parse all events.
-        let mut ending = events.lines().rev().filter(|_| run.became == RunResult::Failed).filter_map(parse);
-        let LogLine { stuck, located, .. } = ending.find(|line| line.kind == "failure").unwrap_or_default();
+        let build = events.lines().next().and_then(LogLine::parse).and_then(|head| head.build);
+        // Without a failure, there is no need to parse all events.
+        let failure = (run.became == RunResult::Failed).then(|| LogLine::failure(&events));
+        let LogLine { stuck, located, .. } = failure.flatten().unwrap_or_default();
         let mut shown = run.shown().trim().to_owned();
         if let (Some(theirs), Some(this)) = (&seed.build, &build) {
             if theirs != this {

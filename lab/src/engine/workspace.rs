@@ -210,6 +210,13 @@ pub fn short_name(test: &str) -> &str {
     test.rsplit("::").next().unwrap_or(test)
 }
 
+/// The name of a test in a command: its short name, or its full name if another of `all` has the same short name.
+/// `test` and `all` are full names.
+pub fn unique_name<'a>(test: &'a str, all: impl IntoIterator<Item = &'a str>) -> &'a str {
+    let is_shared = all.into_iter().any(|other| other != test && short_name(other) == short_name(test));
+    if is_shared { test } else { short_name(test) }
+}
+
 impl Selection {
     /// The test with this name, with or without its modules.
     pub fn one(&self, name: &str) -> io::Result<&Test> {

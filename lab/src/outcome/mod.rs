@@ -8,3 +8,5 @@ pub mod run;
 pub mod tally;
 pub mod verdict;
 pub mod warnings;
+
+pub use places::first_place;

@@ -2,6 +2,17 @@
 
 use serde::{Deserialize, Serialize};
 
+/// The fields that we need of a line of the event log.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct LogLine {
+    kind: String,
+    pub(crate) build: Option<String>,
+    pub(crate) stuck: Vec<String>,
+    #[serde(flatten)]
+    pub(crate) located: Located,
+}
+
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default)]
 pub(crate) struct Located {
@@ -50,6 +61,24 @@ pub(crate) struct Save {
     pub(crate) state: Vec<u8>,
     pub(crate) state_bytes: usize,
     pub(crate) snapshot_bytes: usize,
+}
+
+/// The likeliest place of the failure in an event log, as file, line and column, and whether the evidence clearly
+/// points to it. The code under test may have written the log.
+pub fn first_place(event_log: &str) -> Option<(String, bool)> {
+    let Located { places, clear, .. } = LogLine::failure(event_log)?.located;
+    Some((places.into_iter().next()?.at, clear))
+}
+
+impl LogLine {
+    pub(crate) fn parse(line: &str) -> Option<LogLine> {
+        serde_json::from_str(line).ok()
+    }
+
+    /// The line with the failure, which is near the end of the log.
+    pub(crate) fn failure(event_log: &str) -> Option<LogLine> {
+        event_log.lines().rev().filter_map(LogLine::parse).find(|line| line.kind == "failure")
+    }
 }
 
 impl Place {
