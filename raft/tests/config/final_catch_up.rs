@@ -16,9 +16,6 @@ use super::{Config, ELECTION, Net, SNAPSHOT_INTERVAL};
 /// fail, and a thread that waits for it sends nothing else meanwhile.
 const SILENCE_LIMIT: Duration = Duration::from_secs(20);
 
-/// How often the wait for the last command checks whether an earlier broken rule has made it pointless.
-const LOOK_AGAIN: Duration = Duration::from_millis(250);
-
 /// How often the test tries to get the commands applied under one leader.
 const ATTEMPTS: u32 = 3;
 
@@ -140,20 +137,8 @@ impl Config {
             let behind = |server: &usize| self.is_connected(*server) && !living.contains(server);
             self.all().filter(behind).collect::<Vec<usize>>()
         };
-        // Nearly all tests end with this check, but it is not the purpose of any. So skip it if the run has already
-        // broken a rule: that one mistake may be the cause, and would otherwise cost the points of every test.
-        for _ in 0..SILENCE_LIMIT.as_millis() / LOOK_AGAIN.as_millis() {
-            let is_done = self.wait_until(LOOK_AGAIN, || behind().is_empty().then_some(())).is_some();
-            if is_done {
-                return true;
-            }
-            if self.has_slipped() {
-                self.check_relaxed(
-                    &rules::NO_AGREEMENT,
-                    "after a broken rule, servers need not catch up by themselves",
-                );
-                return true;
-            }
+        if self.wait_until(SILENCE_LIMIT, || behind().is_empty().then_some(())).is_some() {
+            return true;
         }
         let leads = |server| self.state(server).is_some_and(|state| state.is_leader && state.term == term);
         if !leads(leader) {
