@@ -20,7 +20,9 @@ def main() -> int:
         code = subprocess.call([*command, "--format", "classroom50,markdown", "--out", out])
         if code != 0:
             return code
-        for ours, theirs in [("result.json", "result.json"), ("grade.md", "release-body.md")]:
+        # The assignment's `release_assets` attaches these to the release.
+        pages = [(page.name, page.name) for page in Path(out).glob("*.timeline.html")]
+        for ours, theirs in [("result.json", "result.json"), ("grade.md", "release-body.md"), *pages]:
             # The student may have committed a link of this name.
             Path(theirs).unlink(missing_ok=True)
             shutil.copyfile(Path(out, ours), theirs)

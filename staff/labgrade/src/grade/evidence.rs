@@ -12,11 +12,14 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use flate2::read::ZlibDecoder;
 use lab::outcome::breach::{self, Breach};
+use lab::outcome::first_place;
 use lab::outcome::run::{FinishedRun, RunResult};
+use lab::starter::student_files::is_student_file;
 use labsim_protocol::variable::{ATTACH_LOG, SHOWS};
 
 use super::build::BuiltSuite;
-use super::results::{GradedTest, Results};
+use super::policy::Visibility;
+use super::results::{GradedTest, Place, Results};
 use super::session::Session;
 use super::{jail, score};
 use crate::tree::Tree;
@@ -27,14 +30,15 @@ const BUDGET: Duration = Duration::from_secs(60);
 const SLOW_S: f64 = 7.0;
 /// The limit for one log in the reader's browser, in bytes. The longest runs of the solution have 11 MB.
 const UNPACKED_MAX: u64 = 64 << 20;
+const NO_LOG: &str = "its run left no record, or one that is too large for a grade";
 
 pub(super) struct Evidence<'a> {
     session: &'a Session,
     handed_in: &'a Tree,
     /// Each suite with the positions of its tests in the results.
     suites: &'a [(BuiltSuite, Vec<usize>)],
-    /// The repeated runs, by the position of the test and the key of the breach. `None` if the run was different.
-    repeated: BTreeMap<(usize, String), Option<FinishedRun>>,
+    /// The repeated runs, by the position of the test and the key of the breach, or the reason why one is missing.
+    repeated: BTreeMap<(usize, String), Result<FinishedRun, &'static str>>,
     spent: Duration,
     error: Option<io::Error>,
 }
@@ -48,20 +52,36 @@ impl<'a> Evidence<'a> {
         Evidence { session, handed_in, suites, repeated: BTreeMap::new(), spent: Duration::ZERO, error: None }
     }
 
-    /// Repeats the examples of the causes that are new, as long as there is time.
+    /// Repeats the examples of the causes that are new, as long as there is time. Then repeats the failures under
+    /// secret seeds that lack a place in the student's code, because the student cannot do that.
     pub(super) fn gather(&mut self, results: &Results) {
-        for (place, breach) in results.examples() {
+        let lacks_place = |test: &GradedTest, breach: &Breach| {
+            test.failed_by(&breach.key)
+                && test.visibility != Visibility::Hidden
+                && !results.is_published(breach.example.seed)
+                && test.places.get(&breach.key).is_none_or(|place| !is_student_file(&place.at))
+        };
+        let secret = results.tests.iter().enumerate().filter_map(|(place, test)| {
+            Some((place, test.breaches.iter().find(|breach| lacks_place(test, breach))?))
+        });
+        for (place, breach) in results.examples().into_iter().chain(secret) {
             let (test, key) = (&results.tests[place], (place, breach.key.clone()));
-            let is_slow = test.cpu_s > SLOW_S * f64::from(test.known);
             let has_time = self.spent < BUDGET && !self.session.is_over(Duration::ZERO);
-            if has_time && !is_slow && !self.repeated.contains_key(&key) {
-                let begun = Instant::now();
-                match self.repeat(place, test, breach) {
-                    Ok(run) => drop(self.repeated.insert(key, run)),
-                    Err(error) => self.error = Some(error),
-                }
-                self.spent += begun.elapsed();
+            if !has_time || self.repeated.contains_key(&key) {
+                continue;
             }
+            let begun = Instant::now();
+            let is_quick = test.cpu_s <= SLOW_S * f64::from(test.known);
+            let run = match is_quick.then(|| self.repeat(place, test, breach)) {
+                None => Err("its test is too slow for the grader to run it again"),
+                Some(Ok(run)) => run.ok_or("its run ended in another way when the grader recorded it"),
+                Some(Err(error)) => {
+                    self.error = Some(error);
+                    Err("the grader could not run it again")
+                }
+            };
+            self.repeated.insert(key, run);
+            self.spent += begun.elapsed();
         }
     }
 
@@ -104,11 +124,25 @@ impl<'a> Evidence<'a> {
         tree
     }
 
-    /// Stores the causes in the results.
+    /// Stores the places and the causes in the results.
     pub(super) fn store(mut self, results: &mut Results) {
+        for ((place, key), run) in &mut self.repeated {
+            let Ok(run) = run else { continue };
+            let events = run.log.as_deref().and_then(unpacked);
+            run.log.take_if(|_| events.is_none());
+            let of_panic = run.objection.place.clone().filter(|at| is_student_file(at)).map(|at| (at, true));
+            if let Some((at, is_certain)) = of_panic.or_else(|| first_place(&events?)) {
+                results.tests[*place]
+                    .places
+                    .insert(key.clone(), Place { at: score::headline(&at), is_certain });
+            }
+        }
         results.choose_causes(|place, breach| {
-            let run = self.repeated.remove(&(place, breach.key.clone()))??;
-            Some((score::report(&run.text), run.log.filter(|log| is_harmless(log))))
+            let run = self.repeated.remove(&(place, breach.key.clone()));
+            match run.unwrap_or(Err("the grader had no time left to record its run")) {
+                Ok(run) => (score::report(&run.text), run.log.ok_or(NO_LOG.to_owned())),
+                Err(why) => (String::new(), Err(why.to_owned())),
+            }
         });
         results
             .staff_notes
@@ -116,11 +150,11 @@ impl<'a> Evidence<'a> {
     }
 }
 
-/// Whether a packed log unpacks to a size that a browser can take. The code under test may have written it.
-fn is_harmless(packed: &str) -> bool {
-    let Ok(compressed) = BASE64_STANDARD.decode(packed) else { return false };
-    let mut log = ZlibDecoder::new(&compressed[..]).take(UNPACKED_MAX);
-    io::copy(&mut log, &mut io::sink()).is_ok_and(|bytes| bytes < UNPACKED_MAX)
+/// The events of a packed log, unless it is damaged or too large for a browser. The code under test may have written it.
+fn unpacked(packed: &str) -> Option<String> {
+    let compressed = BASE64_STANDARD.decode(packed).ok()?;
+    let events = io::read_to_string(ZlibDecoder::new(&compressed[..]).take(UNPACKED_MAX)).ok()?;
+    ((events.len() as u64) < UNPACKED_MAX).then_some(events)
 }
 
 #[cfg(test)]
@@ -139,6 +173,7 @@ mod tests {
                 .unwrap();
             BASE64_STANDARD.encode(compressed)
         };
+        let is_harmless = |log: &str| unpacked(log).is_some();
         assert!(is_harmless(&packed(1000)));
         assert!(!is_harmless(&packed(UNPACKED_MAX)) && !is_harmless("</script>") && !is_harmless("AAAA"));
     }

@@ -31,7 +31,8 @@
 //!    no process. Such a run is tried again. If it stays inconclusive, the test is *not judged*. This is not
 //!    a zero but a separate state, and makes the result incomplete.
 //! 7. [`causes`] groups the failures, and [`evidence`] repeats one run of each cause for its report and its page.
-//! 8. [`formats`] writes the results, each file atomically. The first result says that grading did not finish. So if
+//! 8. [`view`] takes from the results what the student may see, and [`formats`] renders that.
+//! 9. [`folder`] writes the files, each atomically. The first result says that grading did not finish. So if
 //!    the grader is killed, there is a result, and it does not count.
 //!
 //! # States of a result
@@ -72,6 +73,7 @@ mod submission;
 mod table;
 pub(crate) mod text;
 pub(crate) mod unpack;
+mod view;
 
 use std::env;
 use std::fs;
@@ -84,11 +86,12 @@ use formats::Format;
 use host_time::Host;
 use lab::course::staff_file;
 use lab::grading::policy::names_of_staff;
-use policy::Policy;
+use policy::{Policy, Visibility};
 use policy_check::Checked;
-use results::{Results, State, number};
+use results::{GradedTest, Results, State, number};
 use session::{Session, Watch};
 use unpack::SubmissionSource;
+use view::StudentView;
 
 use crate::labs::Lab;
 use crate::progress::ProgressLine;
@@ -125,6 +128,10 @@ pub(crate) struct Args {
     /// Build what all submissions share, and grade nothing
     #[arg(long, conflicts_with = "submission")]
     prepare: bool,
+    /// Also print secret seeds, hidden tests and the staff's notes. Leave this out if the host shows the grader's
+    /// output to students, as Autolab and GitHub do
+    #[arg(long)]
+    print_secrets: bool,
     #[command(flatten)]
     rules: Rules,
 }
@@ -289,8 +296,11 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let mut session = args.rules.open()?;
     let Some(submission) = &args.submission else { return Ok(ExitCode::SUCCESS) };
     args.rules.check_secrets(&session)?;
-    let results = grade_and_print(&mut session, submission, &write)?;
-    println!("{}", results.printable().summary());
+    let results = grade_and_print(&mut session, submission, args.print_secrets, &write)?;
+    println!("{}", StudentView::of(&results).summary());
+    if args.print_secrets {
+        print_secrets(&results);
+    }
     Ok(if matches!(results.state, State::Incomplete | State::Unread(_)) {
         ExitCode::from(INCOMPLETE)
     } else {
@@ -307,15 +317,36 @@ fn see(path: &Path) -> io::Result<()> {
 fn grade_and_print(
     session: &mut Session,
     submission: &Path,
+    with_secrets: bool,
     write: &dyn Fn(&Results) -> io::Result<()>,
 ) -> io::Result<Results> {
     let progress = ProgressLine::new(session.tests.len());
-    let watch = Watch {
-        doing: &|what| progress.doing(what),
-        done: &|test| progress.done(&format!("{:<32} {}", test.short_name(), test.line())),
-        write,
+    let published = Some(session.policy.seeds.published);
+    let line = |test: &GradedTest| match with_secrets {
+        true => format!("{:<32} {}", test.short_name(), test.line()),
+        false if test.visibility != Visibility::Visible => "a test that is not shown".to_owned(),
+        false => {
+            let view =
+                StudentView::of(&Results { published, tests: vec![test.clone()], ..Results::default() });
+            view.rows.iter().map(|row| format!("{:<32} {}", row.name, row.line())).collect()
+        }
     };
+    let watch =
+        Watch { doing: &|what| progress.doing(what), done: &|test| progress.done(&line(test)), write };
     session.grade(&SubmissionSource::at(submission), &watch)
+}
+
+/// Prints the notes and the reports that a student's view leaves out.
+fn print_secrets(results: &Results) {
+    let is_secret = |test: &&GradedTest| {
+        test.seed.is_some_and(|seed| test.visibility == Visibility::Hidden || !results.is_published(seed))
+    };
+    let reports =
+        results.tests.iter().filter(is_secret).map(|it| format!("{}: {}\n{}", it.name, it.line(), it.report));
+    for text in results.staff_notes.iter().cloned().chain(reports) {
+        println!("\nFor the staff only:");
+        text.lines().for_each(|line| println!("{}", text::printable(line)));
+    }
 }
 
 /// Runs `labgrade policy`.
@@ -384,7 +415,7 @@ fn check(file: &Path, solutions: &[PathBuf], variants: bool, place: &Place) -> i
     }
     let mut worst = 0;
     for (solution, labs) in correct {
-        let mut results = grade_and_print(&mut session, &solution, &|_| Ok(()))?;
+        let mut results = grade_and_print(&mut session, &solution, true, &|_| Ok(()))?;
         results.tests.retain(|test| labs.contains(&test.lab));
         // The results are kept by name, and one solution must not replace the failure of another.
         if solutions.iter().filter(|other| other.file_name() == solution.file_name()).count() > 1 {

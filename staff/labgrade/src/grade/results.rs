@@ -1,24 +1,21 @@
-//! The stored results of grading, from which all formats are made.
+//! The stored results of grading, which only the staff may see. Students get a [view](super::view) of them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) use lab::grading::policy::points_text as number;
-use lab::grading::scoring::{Deduction, ScoredTest, Scoring};
+use lab::grading::scoring::{Deduction, DeductionPolicy, ScoredTest, Scoring};
 use lab::outcome::breach::Breach;
-use lab::outcome::warnings::{RelaxedCheck, WarningKind, Warnings};
+use lab::outcome::warnings::{RelaxedCheck, Warnings};
+use labrecord::rules;
 use serde::{Deserialize, Serialize};
 
-use super::causes::Cause;
 use super::jail::Strength;
 use super::policy::{Published, Visibility};
-use super::text::printable;
 use crate::labs::Lab;
 use crate::workspace::short_name;
 
-/// The number of relaxed checks that a summary quotes.
-const RELAXED_MAX: usize = 8;
-/// The number of different warnings that a summary quotes.
-const QUOTED_MAX: usize = 3;
+/// The beginning of the headline of a test whose runs had no verdict. The rest is for the staff: it may name a seed.
+pub(super) const NOT_RUNNABLE: &str = "the grader could not run it";
 
 /// The results for one submission. `--format json` writes them as plain JSON, for staff only.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -72,6 +69,9 @@ pub(crate) struct Results {
     pub(crate) memory_mib: Option<u64>,
     #[serde(default)]
     pub(crate) scoring: Scoring,
+    /// The rates of the deductions, if the tests are scored by rule.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) deduction: Option<DeductionPolicy>,
     pub(crate) tests: Vec<GradedTest>,
     /// They are subtracted from the points of the tests.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -81,9 +81,6 @@ pub(crate) struct Results {
     /// The staff's corrections. [`Results::points`] does not include them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) adjustments: Vec<Adjustment>,
-    /// Whether these results are handed back, and so must not tell a seed that is not published.
-    #[serde(skip)]
-    pub(crate) hides_secret_seeds: bool,
     /// The CPU time of the builds, in seconds.
     #[serde(default)]
     pub(crate) build_cpu_s: f64,
@@ -143,6 +140,9 @@ pub(crate) struct GradedTest {
     /// Everything that went wrong in its runs, including slips after which they passed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) breaches: Vec<Breach>,
+    /// The known places of these breaches, by their keys.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) places: BTreeMap<String, Place>,
     /// A digest of the runs that passed. If it is equal in two grades, they made the same runs.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) traces: String,
@@ -153,6 +153,33 @@ pub(crate) struct GradedTest {
     /// The checks that were off, or less strict than usual, in a run that passed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) relaxed_checks: Vec<RelaxedCheck>,
+    /// Those of them that a run with a published seed has reported.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) published_relaxed_checks: Vec<RelaxedCheck>,
+}
+
+/// The place of a breach: in the student's code if that is known, and otherwise in the test.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Place {
+    /// File, line and column.
+    pub(crate) at: String,
+    pub(crate) is_certain: bool,
+}
+
+/// A broken rule, or a failure without a rule, with the one run that stands for all.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Cause {
+    /// The full name of the test of that run.
+    pub(crate) test: String,
+    pub(crate) breach: Breach,
+    /// The harness's report. The code under test may have written parts of it.
+    pub(crate) report: String,
+    /// The packed event log, for the page.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) log: Option<String>,
+    /// The reason if it has no log, for the student.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) why_no_page: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -199,23 +226,33 @@ impl Results {
         total(earned.chain(self.deductions.iter().filter(|it| it.lab == lab).map(|it| -it.points)))
     }
 
-    /// The tests as the policy's deductions need them.
-    pub(super) fn scored_tests(&self) -> Vec<ScoredTest<'_>> {
-        let tests = self.tests.iter();
-        tests
-            .map(|it| ScoredTest {
-                lab: it.lab,
-                points: it.points,
-                points_max: it.points_max,
-                breaches: &it.breaches,
-                is_untested: it.is_untested(),
-            })
-            .collect()
+    /// Computes the deductions for broken rules. `policy` is `None` if the tests are not scored by rule.
+    pub(super) fn deduct(&mut self, policy: Option<DeductionPolicy>) {
+        let tests = Vec::from_iter(self.tests.iter().map(GradedTest::scored));
+        (self.deductions, self.deduction) = (policy.map(|it| it.apply(&tests)).unwrap_or_default(), policy);
     }
 
-    /// Whether the points count. Otherwise the grader has not finished, through no known fault of the student.
+    /// Whether release 2026.12.1 has scored these results by rule. Its formula could lower the points for a repair.
+    pub(crate) fn has_earlier_formula(&self) -> bool {
+        self.scoring == Scoring::ByRule && self.deduction.is_none()
+    }
+
+    /// The share of one test in the deductions.
+    pub(super) fn deductions_of(&self, test: &GradedTest) -> Vec<Deduction> {
+        self.deduction.map(|policy| policy.apply(&[test.scored()])).unwrap_or_default()
+    }
+
+    /// The points of a test after its deductions.
+    pub(super) fn points_left(&self, test: &GradedTest) -> f64 {
+        self.deductions_of(test).iter().fold(test.points, |left, it| total([left, -it.points].into_iter()))
+    }
+
+    pub(crate) fn is_published(&self, seed: u64) -> bool {
+        self.published.is_some_and(|it| seed.checked_sub(it.first).is_some_and(|nth| nth < it.count.into()))
+    }
+
     pub(crate) fn is_final(&self) -> bool {
-        matches!(self.state, State::Graded | State::Refused(_))
+        self.state.is_final()
     }
 
     pub(crate) fn points_max(&self) -> f64 {
@@ -226,126 +263,13 @@ impl Results {
     pub(crate) fn final_points(&self) -> f64 {
         if self.state == State::Unfinished { 0.0 } else { self.points() }
     }
-
-    /// A summary in one paragraph, for the student.
-    pub(crate) fn summary(&self) -> String {
-        self.summary_with(&format!("{} of {} points", number(self.final_points()), number(self.points_max())))
-    }
-
-    /// The summary with another text in place of the points.
-    pub(crate) fn summary_with(&self, points: &str) -> String {
-        let not_judged = match self.tests.iter().filter(|test| test.status == Status::NotJudged).count() {
-            1 => "1 test".to_owned(),
-            count => format!("{count} tests"),
-        };
-        let mut text = match &self.state {
-            State::Unfinished => {
-                "The grader did not finish, so this result does not count. Hand in again, or tell the staff."
-                    .to_owned()
-            }
-            State::Refused(why) => format!("The submission was not graded.\n\n{why}"),
-            State::Unread(why) => format!(
-                "The submission could not be read. You do not get a zero for that. Hand in again, or tell the staff.\n\n{why}"
-            ),
-            State::Graded => points.to_owned(),
-            State::Incomplete => format!(
-                "{points} so far. {not_judged} could not be judged, so this is not your grade. Hand in again, or tell \
-                 the staff."
-            ),
-        };
-        for note in self.remarks_and_release() {
-            text = format!("{text}\n{note}");
-        }
-        text
-    }
-
-    /// The lines below the points.
-    pub(crate) fn remarks_and_release(&self) -> Vec<String> {
-        let release = self.release.iter().map(|name| format!("Tests: release {name} of the Raft labs"));
-        self.remarks().into_iter().chain(release).collect()
-    }
-
-    /// What the student should know beside the points: the notes, the warnings of visible tests, and what it takes
-    /// to replay a failure.
-    pub(crate) fn remarks(&self) -> Vec<String> {
-        let visible = || self.tests.iter().filter(|test| test.visibility == Visibility::Visible);
-        let mut remarks = self.notes.clone();
-        let warnings = visible().flat_map(|test| &test.warnings.list);
-        let of_code: BTreeSet<_> =
-            warnings.filter(|it| it.kind == WarningKind::Suspicious).map(|it| &it.text).collect();
-        remarks.extend(
-            of_code.iter().take(QUOTED_MAX).map(|text| format!("Warning, which costs no points: {text}")),
-        );
-        let relaxed = BTreeSet::from_iter(visible().flat_map(|test| &test.relaxed_checks));
-        remarks.extend(
-            relaxed.iter().take(RELAXED_MAX).map(|check| format!("Note, which costs no points: {check}")),
-        );
-        let untested: Vec<_> =
-            visible().filter(|test| test.is_untested()).map(GradedTest::short_name).collect();
-        if !untested.is_empty() {
-            remarks.push(format!(
-                "Passed, but skipped or without reaching the situation to test: {}",
-                untested.join(", ")
-            ));
-        }
-        if !self.built_with.is_empty() && visible().any(|test| test.seed.is_some()) {
-            remarks.push(format!(
-                "To replay a seed, you need {}: see \"Seeds\" in docs/running.md",
-                self.built_with
-            ));
-        }
-        remarks
-    }
-
-    /// The results without control characters in the texts that may contain the names of a student's files.
-    pub(crate) fn printable(&self) -> Results {
-        let lines = |text: &mut String| {
-            *text = text.replace('\t', "    ").lines().map(printable).collect::<Vec<_>>().join("\n")
-        };
-        let mut results = Results { submission: printable(&self.submission), ..self.clone() };
-        results.notes.iter_mut().chain(&mut results.staff_notes).for_each(lines);
-        if let State::Refused(why) | State::Unread(why) = &mut results.state {
-            lines(why);
-        }
-        results
-    }
-
-    /// The results that students may see. The tests of a lab that are not visible yet are combined into one,
-    /// without names, warnings or reports.
-    pub(crate) fn for_students(&self) -> Results {
-        let mut theirs = self.clone();
-        theirs.staff_notes.clear();
-        theirs.policy_warning = None;
-        let (shown, kept): (Vec<_>, Vec<_>) =
-            theirs.tests.into_iter().partition(|test| test.visibility == Visibility::Visible);
-        theirs.tests = shown;
-        theirs.forget_causes_of_absent_tests();
-        for lab in labs_of(&kept) {
-            theirs.tests.push(combined(lab, &kept.iter().filter(|test| test.lab == lab).collect::<Vec<_>>()));
-        }
-        theirs
-    }
 }
 
-fn combined(lab: Lab, tests: &[&GradedTest]) -> GradedTest {
-    let count = |status| tests.iter().filter(|test| test.status == status).count();
-    let mut all = GradedTest::waiting("tests_that_are_not_shown", lab, Visibility::Visible, 0.0, 0);
-    all.headline.clear();
-    all.status = match tests.len() {
-        n if n == count(Status::Passed) => Status::Passed,
-        _ if count(Status::NotRun) > 0 => Status::NotRun,
-        _ if count(Status::NotJudged) > 0 => Status::NotJudged,
-        _ => Status::Failed,
-    };
-    for test in tests {
-        all.points += test.points;
-        all.points_max += test.points_max;
-        all.passed += test.passed;
-        all.known += test.known;
-        all.wanted += test.wanted;
-        all.cpu_s += test.cpu_s;
+impl State {
+    /// Whether the points count. Otherwise the grader has not finished, through no known fault of the student.
+    pub(crate) fn is_final(&self) -> bool {
+        matches!(self, State::Graded | State::Refused(_))
     }
-    all
 }
 
 impl GradedTest {
@@ -373,10 +297,12 @@ impl GradedTest {
             report: String::new(),
             cause: None,
             breaches: Vec::new(),
+            places: BTreeMap::new(),
             traces: String::new(),
             cpu_s: 0.0,
             warnings: Warnings::default(),
             relaxed_checks: Vec::new(),
+            published_relaxed_checks: Vec::new(),
         }
     }
 
@@ -389,10 +315,13 @@ impl GradedTest {
         short_name(&self.name)
     }
 
-    /// Its points, such as `0 of 2`. The row of a cause has only its deduction.
-    pub(crate) fn points_text(&self) -> String {
-        let points = number(self.points);
-        if self.wanted == 0 { points } else { format!("{points} of {}", number(self.points_max)) }
+    fn scored(&self) -> ScoredTest<'_> {
+        let GradedTest { lab, points, points_max, ref breaches, .. } = *self;
+        ScoredTest { lab, points, points_max, breaches, is_untested: self.is_untested() }
+    }
+
+    pub(super) fn broken_rules(&self) -> Vec<&'static str> {
+        self.breaches.iter().filter_map(|it| Some(rules::named(it.example.rule.as_ref()?)?.id)).collect()
     }
 
     /// Whether it has failed by the breach with this key.
@@ -427,11 +356,12 @@ impl GradedTest {
         format!("{} of {} runs passed{tried}", self.passed, self.wanted)
     }
 
+    /// Its result for the staff, with a seed that may be secret.
     pub(crate) fn line(&self) -> String {
         match (self.headline.as_str(), self.seed) {
             ("", _) => {
-                let slip =
-                    self.breaches.first().map(|breach| format!("its points count despite {}", breach.key));
+                let rules = self.broken_rules();
+                let slip = (!rules.is_empty()).then(|| format!("they broke {}", rules.join(", ")));
                 let remarks = self.warnings.remark(self.passed.into()).into_iter().chain(slip);
                 remarks.fold(self.runs(), |line, remark| format!("{line}; {remark}"))
             }
@@ -442,20 +372,8 @@ impl GradedTest {
         }
     }
 
-    fn is_untested(&self) -> bool {
+    pub(super) fn is_untested(&self) -> bool {
         self.status == Status::Passed && self.warnings.is_untested(self.passed.into())
-    }
-
-    /// The warnings and the report. Empty if there is neither.
-    pub(crate) fn details(&self) -> String {
-        let warnings = self.warnings.list.iter();
-        let warnings =
-            warnings.map(|it| format!("warning: {} (in {} of {} runs)\n", it.text, it.runs, self.passed));
-        format!("{}\n{}", warnings.collect::<String>(), self.report).trim().to_owned()
-    }
-
-    pub(crate) fn text(&self) -> String {
-        format!("{}\n\n{}", self.line(), self.details()).trim_end().to_owned()
     }
 }
 
@@ -489,30 +407,9 @@ pub(crate) mod tests {
         results.tests = vec![test("lab_2b::basic_agree_2B", Status::Passed, 30), failed, unknown, hidden];
         results.notes = vec!["raft/Cargo.toml was ignored".into()];
         results.staff_notes = vec!["for staff only".into()];
+        results.published = Some(Published { first: 1, count: 20 });
         results.seconds = 61.25;
         results
-    }
-
-    #[test]
-    fn unfinished_results_have_no_points() {
-        let mut results = example();
-        assert_eq!((results.points(), results.points_max(), results.final_points()), (2.0, 8.0, 2.0));
-        assert!(results.summary().starts_with("2 of 8 points so far. 1 test could not be judged"));
-        results.state = State::Unfinished;
-        assert_eq!(results.final_points(), 0.0);
-        assert!(results.summary().starts_with("The grader did not finish"));
-    }
-
-    #[test]
-    fn students_see_only_the_points_of_hidden_tests() {
-        let theirs = example().for_students();
-        let text = serde_json::to_string(&theirs).unwrap();
-        assert!(
-            !text.contains("secret_2B") && !text.contains("confidential") && !text.contains("staff only")
-        );
-        assert_eq!((theirs.points(), theirs.points_max()), (2.0, 8.0));
-        let last = theirs.tests.last().unwrap();
-        assert_eq!((last.status, last.points_max), (Status::Failed, 2.0));
     }
 
     #[test]
@@ -527,15 +424,5 @@ pub(crate) mod tests {
         assert!(hopeless.line().contains("0 of 30 runs passed (27 not tried, as none had passed)"));
         (hopeless.known, hopeless.seed, hopeless.headline) = (0, None, "it does not compile".into());
         assert_eq!(hopeless.line(), "it does not compile");
-    }
-
-    /// Regression test: all hidden points counted for one lab, and Autolab has a score for each lab.
-    #[test]
-    fn hidden_points_stay_with_their_lab() {
-        let mut results = example();
-        let lab = "3A".parse().unwrap();
-        results.tests.push(GradedTest { lab, points: 2.0, ..results.tests[3].clone() });
-        let of_lab = results.for_students().tests.into_iter().filter(|test| test.lab == lab);
-        assert_eq!(of_lab.map(|test| test.points).collect::<Vec<_>>(), [2.0]);
     }
 }

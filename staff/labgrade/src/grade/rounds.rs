@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use super::build::BuiltSuite;
 use super::evidence::Evidence;
+use super::policy::Visibility;
 use super::results::{GradedTest, Results, Status};
 use super::score::Trial;
 use super::session::{Session, Watch};
@@ -32,7 +33,7 @@ pub(super) fn judge(
     results: &mut Results,
     watch: &Watch<'_>,
 ) -> io::Result<()> {
-    let published = session.policy.seeds.published.count as usize;
+    let published = session.policy.seeds.published;
     let mut open = Vec::new();
     for (suite, place) in suites.iter().flat_map(|(suite, places)| places.iter().map(move |it| (suite, *it)))
     {
@@ -72,7 +73,11 @@ impl Open<'_> {
         reserve: Duration,
         watch: &Watch<'_>,
     ) -> io::Result<()> {
-        (watch.doing)(test.short_name());
+        (watch.doing)(if test.visibility == Visibility::Visible {
+            test.short_name()
+        } else {
+            "hidden tests"
+        });
         // A finding of the preflight fails every run. So once a run has passed, later batches need no preflight.
         let known =
             self.trial.has_passed_a_run().then(|| (PASSED_PREFLIGHT.0, PASSED_PREFLIGHT.1.to_owned()));

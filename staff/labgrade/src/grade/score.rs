@@ -6,6 +6,7 @@
 
 use std::io;
 use std::mem;
+use std::ops::Range;
 use std::time::Duration;
 
 use lab::engine::batches::Batches;
@@ -13,13 +14,15 @@ use lab::outcome::breach::Breach;
 use lab::outcome::cause::Cause;
 use lab::outcome::run::FinishedRun;
 use lab::outcome::tally::{Outcome, Tally};
+use lab::outcome::warnings::RelaxedCheck;
 
-use super::results::{GradedTest, Status};
+use super::policy::Published;
+use super::results::{GradedTest, NOT_RUNNABLE, Place, Status};
 use super::text::shortened;
 use crate::protocol::{ATTEMPTS, Answer, retry};
 
 /// The maximum length of a report and of a headline, in bytes.
-const REPORT_MAX: usize = 8 << 10;
+pub(super) const REPORT_MAX: usize = 8 << 10;
 const HEADLINE_MAX: usize = 200;
 
 /// The runs of one process of a suite.
@@ -38,16 +41,18 @@ pub(super) struct Trial {
     waiting: Vec<u64>,
     /// The number of seeds without which the test cannot pass.
     required: usize,
+    published: Range<u64>,
     /// The CPU time of all attempts.
     cpu: Duration,
 }
 
 impl Trial {
-    /// The first `published` seeds are required, and at least one.
-    pub(super) fn new(mut batches: Batches, published: usize) -> Trial {
+    /// The published seeds are required, and at least one seed.
+    pub(super) fn new(mut batches: Batches, Published { first, count }: Published) -> Trial {
         let mut tally = batches.tally();
         let waiting = batches.next(&mut tally).unwrap_or_default();
-        Trial { batches, tally, waiting, required: published.max(1), cpu: Duration::ZERO }
+        let published = first..first.saturating_add(count.into());
+        Trial { batches, tally, waiting, required: count.max(1) as usize, published, cpu: Duration::ZERO }
     }
 
     pub(super) fn is_over(&self) -> bool {
@@ -108,6 +113,8 @@ impl Trial {
             Outcome::Failed(first) => {
                 (test.seed, test.report) = (Some(first.failure.seed), report(&first.report));
                 test.cause = Some(headline(&first.key));
+                let place = first.place.as_ref().map(|at| Place { at: headline(at), is_certain: true });
+                test.places.extend(test.cause.clone().zip(place));
                 if let Cause::Diagnosis { name, .. } = &first.cause {
                     test.diagnosis = Some(headline(name));
                 }
@@ -115,12 +122,15 @@ impl Trial {
             }
             Outcome::TooSlow(why) => (Status::Failed, why),
             Outcome::Inconclusive { why, .. } => {
-                (Status::NotJudged, format!("the grader could not run it: {}", report(&why)))
+                (Status::NotJudged, format!("{NOT_RUNNABLE}: {}", report(&why)))
             }
             Outcome::Unfinished => (Status::NotJudged, too_late.to_owned()),
         };
         test.points = if test.status == Status::Passed { test.points_max } else { 0.0 };
         test.traces = format!("{:016x}", self.tally.traces);
+        let of_published = self.tally.warnings.list.iter().filter(|it| self.published.contains(&it.seed));
+        test.published_relaxed_checks =
+            of_published.filter_map(|it| RelaxedCheck::decode(&it.text)).collect();
         test.relaxed_checks = self.tally.warnings.take_relaxed();
         test.warnings = mem::take(&mut self.tally.warnings);
     }
@@ -155,6 +165,8 @@ mod tests {
     use super::super::policy::Visibility;
     use super::*;
 
+    const FOUR: Published = Published { first: 1, count: 4 };
+
     /// Judges a test with ten seeds, of which four are published. `became` gives the result of each seed at
     /// each attempt.
     fn judged(became: impl Fn(u64, usize) -> Option<RunResult>) -> (GradedTest, Vec<Vec<u64>>) {
@@ -168,7 +180,7 @@ mod tests {
         let mut test = GradedTest::waiting("lab::a_2B", "2B".parse().unwrap(), Visibility::Visible, 2.0, 10);
         let seeds: Vec<u64> = (1..=10).collect();
         let mut asked: Vec<Vec<u64>> = Vec::new();
-        let mut trial = Trial::new(Batches::graded(&seeds, 4, cpu_max), 4);
+        let mut trial = Trial::new(Batches::graded(&seeds, 4, cpu_max), FOUR);
         let mut run = |seeds: &[u64]| {
             asked.push(seeds.to_vec());
             let one = |seed: &u64| {
@@ -258,7 +270,7 @@ mod tests {
     /// The time ends when the runs of the first `finished` seeds have ended. Four of ten seeds are published.
     fn judged_until(finished: u64, fails: u64) -> GradedTest {
         let mut test = GradedTest::waiting("lab::a_2B", "2B".parse().unwrap(), Visibility::Visible, 2.0, 10);
-        let mut trial = Trial::new(Batches::graded(&Vec::from_iter(1..=10), 4, Duration::MAX), 4);
+        let mut trial = Trial::new(Batches::graded(&Vec::from_iter(1..=10), 4, Duration::MAX), FOUR);
         let run = |seeds: &[u64]| {
             let became = |seed| if seed == fails { RunResult::Failed } else { RunResult::Passed };
             let ended = seeds.iter().filter(|seed| **seed <= finished);

@@ -205,7 +205,7 @@ impl Session {
             test.points_max = self.policy.points_of(&test.name);
             test.points = if test.status == Status::Passed { test.points_max } else { 0.0 };
         }
-        results.deductions = self.policy.deductions(&results.scored_tests());
+        results.deduct(self.policy.deduction_policy());
         results.renew_causes();
         self.remind(results);
     }
@@ -398,6 +398,7 @@ impl Session {
         let compiler = self.builder.compiler.lines().next().unwrap_or_default();
         results.built_with = format!("{compiler} on {} Linux", std::env::consts::ARCH);
         (results.scoring, results.memory_mib) = (self.policy.scoring, Some(self.policy.limits.memory_mib));
+        results.deduction = self.policy.deduction_policy();
         results.graded_with.clone_from(&self.graded_with);
         results.staff_notes.extend(self.weakness.as_ref().map(|why| {
             let files = if self.strength == Strength::Limits { "files, " } else { "" };
@@ -424,7 +425,7 @@ impl Session {
         let Builds { suites, reasons } = self.build_all(handed_in, results, watch)?;
         results.build_cpu_s = suites.iter().map(|(suite, _)| suite.cpu.as_secs_f64()).sum();
         rounds::judge(self, &suites, Evidence::new(self, handed_in, &suites), results, watch)?;
-        results.deductions = self.policy.deductions(&results.scored_tests());
+        results.deduct(self.policy.deduction_policy());
         let not_judged = results.tests.iter().any(|test| test.status == Status::NotJudged);
         if suites.is_empty() && !not_judged {
             results.state = State::Refused(reasons.join("\n"));

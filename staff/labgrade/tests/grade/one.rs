@@ -78,7 +78,7 @@ fn a_submission_becomes_a_score() {
     let ignored = ["raft/tests/suite.rs was", "raft/build.rs was", ".cargo/config.toml was ignored"];
     assert_says(&results["notes"].to_string(), &ignored);
     let shown = json_in(place, "out/results.json");
-    assert_eq!((&shown["score"], &shown["tests"][2]["visibility"]), (&json!(5.0), &json!("hidden")));
+    assert_eq!((&shown["score"], &shown["tests"][3]["visibility"]), (&json!(5.0), &json!("hidden")));
 
     // No correct solution was tried with this policy. Only the staff gets a warning.
     let caution = "policy not checked: no correct solution was graded in 2A, 2B, 3A with this policy";

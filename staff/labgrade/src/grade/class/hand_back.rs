@@ -39,8 +39,7 @@ impl Class {
                 remove(&folder)?;
                 continue;
             };
-            let mut results = results.for_students();
-            results.hide_secret_seeds();
+            let mut results = results.clone();
             if let late @ Lateness::Days(_) = member.lateness() {
                 results.notes.push(format!(
                     "Handed in {late} late: {} of {} points count.",
@@ -152,7 +151,7 @@ mod tests {
             ]
         );
         for (name, text) in &found {
-            assert!(text.contains("lost entry 3") && text.contains("backup_2B"), "{name}: {text}");
+            assert!(text.contains("a secret seed") && text.contains("backup_2B"), "{name}: {text}");
             for secret in ["7319", "secret_2B", "confidential", "staff only"] {
                 assert!(!text.contains(secret), "{name} contains {secret}: {text}");
             }

@@ -2,25 +2,26 @@
 //! <https://docs.autolabproject.com/features/formatted-feedback/>.
 //!
 //! The scores have one problem for each lab, so the problems of the assessment must be called `2A`, `2B` and
-//! so on. The line before the scores shows the tests as feedback in stages.
+//! so on. The line before the scores shows the tests as feedback in stages. The staff's adjustments count for the first lab.
 //!
 //! A result that is not final has no scores. Autolab then reports an error of the autograder above the feedback
 //! (`saveAutograde` in its `assessment_autograde_core.rb`).
 
 use serde_json::{Map, Value, json};
 
-use super::super::results::{Results, Status};
+use super::super::results::{Status, total};
+use super::super::view::StudentView;
 
-pub(super) fn render(results: &Results) -> String {
-    let labs = results.labs();
+pub(super) fn render(view: &StudentView) -> String {
+    let labs = &view.labs;
     let mut scores = Map::new();
     let mut feedback = Map::new();
     feedback.insert("_presentation".into(), json!("semantic"));
     feedback.insert("stages".into(), json!(labs.iter().map(|lab| lab.name()).collect::<Vec<_>>()));
-    for lab in labs {
-        let tests = || results.tests.iter().filter(|test| test.lab == lab);
-        if results.is_final() {
-            scores.insert(lab.name().into(), json!(results.points_of(lab)));
+    for &lab in labs {
+        let tests = || view.rows.iter().filter(|test| test.lab.unwrap_or(labs[0]) == lab);
+        if view.state.is_final() {
+            scores.insert(lab.name().into(), json!(total(tests().map(|test| test.points))));
         }
         let stage = tests().map(|test| {
             let passed = test.status == Status::Passed;
@@ -29,25 +30,30 @@ pub(super) fn render(results: &Results) -> String {
                 (true, false) => json!({ "passed": true, "hint": test.text() }),
                 (false, _) => json!({ "passed": false, "hint": test.line() }),
             };
-            (test.short_name().to_owned(), verdict)
+            (test.name.clone(), verdict)
         });
         feedback.insert(lab.name().into(), Value::Object(stage.collect()));
     }
     // The summary may be about a submission without tests. Each of its lines gets a `#`, so that none is read
     // as JSON.
-    let summary = results.summary();
+    let summary = view.summary();
     let text: Vec<_> = summary.lines().map(|line| format!("# {line}")).collect();
     format!("{}\n{}\n{}\n", text.join("\n"), Value::Object(feedback), json!({ "scores": scores }))
 }
 
 #[cfg(test)]
 mod tests {
+    use super::super::super::results::Results;
     use super::super::super::results::{State, tests::example};
     use super::*;
 
+    fn render(results: &Results) -> String {
+        super::render(&StudentView::of(results))
+    }
+
     #[test]
     fn the_last_two_lines_are_feedback_and_scores() {
-        let text = render(&Results { state: State::Graded, ..example().for_students() });
+        let text = render(&Results { state: State::Graded, ..example() });
         let lines: Vec<&str> = text.lines().rev().take(2).collect();
         let scores: Value = serde_json::from_str(lines[0]).unwrap();
         assert_eq!(scores, json!({ "scores": { "2B": 2.0 } }));

@@ -2,30 +2,31 @@
 //! `schemas/result-v1.schema.json` in <https://github.com/foundation50/classroom50>.
 //!
 //! Scores are whole numbers from 0. So points are given in hundredths if the policy can lead to fractions, and
-//! a deduction is missing only from the total. The runner takes a result without `score` for an error of the
+//! the staff's adjustments change only the total, up to the maximum.
+//!
+//! The runner takes a result without `score` for an error of the
 //! autograder, and publishes no grade. We use that if the result is not final.
 
 use std::time::SystemTime;
 
 use chrono::{DateTime, Utc};
-use lab::grading::scoring::Scoring;
 use serde_json::{Value, json};
 
-use super::super::results::{GradedTest, Results, Status};
+use super::super::results::Status;
+use super::super::view::{Row, StudentView};
 use super::json::pretty;
 
 /// `variable` reads the runner's environment, which identifies the submission.
-pub(super) fn render(results: &Results, variable: impl Fn(&str) -> Option<String>) -> String {
+pub(super) fn render(view: &StudentView, variable: impl Fn(&str) -> Option<String>) -> String {
     let given =
         |name, otherwise: &str| variable(name).filter(|it| !it.is_empty()).unwrap_or(otherwise.into());
-    let is_whole =
-        results.scoring != Scoring::ByRule && results.tests.iter().all(|it| it.points_max.fract() == 0.0);
+    let is_whole = !view.has_fractions;
     let score = |points: f64| (points.max(0.0) * if is_whole { 1.0 } else { 100.0 }).round() as u64;
-    let test = |test: &GradedTest| {
+    let test = |test: &Row| {
         json!({
-            "test-name": test.short_name(),
+            "test-name": test.name,
             "passed": test.status == Status::Passed,
-            "score": score(test.points),
+            "score": score(test.points.min(test.points_max)),
             "max-score": score(test.points_max),
             "output": test.text(),
         })
@@ -33,10 +34,10 @@ pub(super) fn render(results: &Results, variable: impl Fn(&str) -> Option<String
     // Without any test, the runner would report a success.
     let summary = json!({
         "test-name": if is_whole { "submission" } else { "submission (scores are hundredths of points)" },
-        "passed": !results.tests.is_empty() && results.tests.iter().all(|it| it.status == Status::Passed),
+        "passed": !view.rows.is_empty() && view.rows.iter().all(|it| it.status == Status::Passed),
         "score": 0,
         "max-score": 0,
-        "output": results.summary(),
+        "output": view.summary(),
     });
     let commit = given("COMMIT_URL", "unknown");
     let mut value = json!({
@@ -51,23 +52,27 @@ pub(super) fn render(results: &Results, variable: impl Fn(&str) -> Option<String
         "owner": given("OWNER", "unknown"),
         "assignment_type": given("ASSIGNMENT_TYPE", "individual"),
         "datetime": DateTime::<Utc>::from(SystemTime::now()).format("%FT%TZ").to_string(),
-        "max-score": score(results.points_max()),
-        "tests": Value::from_iter([summary].into_iter().chain(results.tests.iter().map(test))),
+        "max-score": score(view.points_max),
+        "tests": Value::from_iter([summary].into_iter().chain(view.rows.iter().map(test))),
     });
-    if results.is_final() {
-        value["score"] = json!(score(results.points()));
+    if view.state.is_final() {
+        value["score"] = json!(score(view.points.min(view.points_max)));
     }
     pretty(&value)
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::super::results::State;
+    use super::super::super::results::Results;
     use super::super::super::results::tests::example;
+    use super::super::super::results::{Adjustment, State};
     use super::*;
 
     fn parsed(results: &Results) -> Value {
-        serde_json::from_str(&render(results, |name| (name == "CLASSROOM").then(|| "ds".into()))).unwrap()
+        serde_json::from_str(&render(&StudentView::of(results), |name| {
+            (name == "CLASSROOM").then(|| "ds".into())
+        }))
+        .unwrap()
     }
 
     #[test]
@@ -76,11 +81,10 @@ mod tests {
         let mut results = Results { state: State::Graded, ..example() };
         let totals = |value: &Value| ["score", "max-score"].map(|key| value[key].as_u64().unwrap());
         assert_eq!((totals(&parsed(&results)), &parsed(&results)["classroom"]), ([2, 8], &json!("ds")));
-        // A deduction is a row with negative points.
-        (results.scoring, results.tests[1].points, results.tests[1].points_max) =
-            (Scoring::ByRule, -0.25, 0.0);
+        results.scoring = lab::grading::scoring::Scoring::ByRule;
+        results.adjustments = vec![Adjustment { points: -0.25, reason: "style".into() }];
         let value = parsed(&results);
-        assert_eq!((totals(&value), totals(&value["tests"][2])), ([175, 600], [0, 0]));
+        assert_eq!((totals(&value), totals(&value["tests"][5])), ([175, 800], [0, 0]));
     }
 
     #[test]

@@ -4,20 +4,26 @@
 
 use serde_json::json;
 
-use super::super::results::{Results, State, number};
+use super::super::results::{State, number};
+use super::super::view::StudentView;
 
-pub(super) fn render(results: &Results) -> String {
-    let (points, max) = (results.final_points(), results.points_max());
+pub(super) fn render(view: &StudentView) -> String {
+    let (points, max) = (view.points.min(view.points_max), view.points_max);
     // 0 of 0 points is not a valid share.
     let share = if max > 0.0 { format!("{}/{}", number(points), number(max)) } else { "0/1".to_owned() };
-    let share = if results.state == State::Unfinished { "0/1".to_owned() } else { share };
+    let share = if view.state == State::Unfinished { "0/1".to_owned() } else { share };
     format!("{}\n", json!({ "tag": "points", "points": share }))
 }
 
 #[cfg(test)]
 mod tests {
+    use super::super::super::results::Results;
     use super::super::super::results::tests::example;
     use super::*;
+
+    fn render(results: &Results) -> String {
+        super::render(&StudentView::of(results))
+    }
 
     #[test]
     fn the_output_is_one_line_with_a_share() {

@@ -2,8 +2,8 @@
 //! <https://gradescope-autograders.readthedocs.io/en/latest/specs/>.
 //!
 //! Gradescope shows each test to students according to its `visibility`: `visible`, `after_due_date`,
-//! `after_published` or `hidden`. So this format leaves nothing out. Gradescope hides the total score while
-//! any test is hidden, and our summary does the same.
+//! `after_published` or `hidden`. So this format also has the tests that students see later. Gradescope hides the
+//! total score while any test is hidden, and our summary does the same.
 //!
 //! The format cannot mark a score as provisional: any score becomes the grade. So a result that is not final has
 //! none, neither for the whole nor for a test. The format requires one, so Gradescope cannot take it for a grade.
@@ -11,44 +11,42 @@
 use serde_json::{Value, json};
 
 use super::super::policy::Visibility;
-use super::super::results::{GradedTest, Results, Status};
+use super::super::results::Status;
+use super::super::view::{Row, StudentView};
 use super::json::pretty;
 
 /// Replaces the points if some tests are hidden. Students could otherwise compute the points of the hidden
 /// tests from the sum.
 const NOT_YET: &str = "Some tests are not shown, and so neither are the points";
 
-pub(super) fn render(results: &Results) -> String {
-    let is_final = results.is_final();
-    let all_visible = results.tests.iter().all(|test| test.visibility == Visibility::Visible);
+pub(super) fn render(view: &StudentView) -> String {
+    let is_final = view.state.is_final();
+    let all_visible = view.rows.iter().all(|test| test.visibility == Visibility::Visible);
     let tests: Vec<Value> =
-        results.tests.iter().enumerate().map(|(place, test)| test_of(test, place + 1, is_final)).collect();
+        view.rows.iter().enumerate().map(|(place, test)| test_of(test, place + 1, is_final)).collect();
     let mut value = json!({
-        "execution_time": results.seconds.ceil(),
-        "output": if all_visible { results.summary() } else { results.summary_with(NOT_YET) },
+        "execution_time": view.seconds.ceil(),
+        "output": if all_visible { view.summary() } else { view.summary_with(NOT_YET) },
         "output_format": "text",
         "test_output_format": "text",
         "test_name_format": "text",
         "visibility": "visible",
-        // Standard output comes from the grader itself and may name hidden tests.
+        // The staff read the output of `--print-secrets` there.
         "stdout_visibility": "hidden",
         "tests": tests,
     });
     if is_final {
-        value["score"] = json!(results.points());
-    }
-    if !results.staff_notes.is_empty() {
-        value["extra_data"] = json!({ "staff_notes": results.staff_notes });
+        value["score"] = json!(view.points);
     }
     pretty(&value)
 }
 
-fn test_of(test: &GradedTest, number: usize, is_final: bool) -> Value {
+fn test_of(test: &Row, number: usize, is_final: bool) -> Value {
     let mut value = json!({
-        "name": test.short_name(),
+        "name": test.name,
         "number": number.to_string(),
         "output": test.text(),
-        "tags": [test.lab.name()],
+        "tags": [test.lab_name()],
         "visibility": test.visibility,
     });
     let status = match test.status {
@@ -68,8 +66,13 @@ fn test_of(test: &GradedTest, number: usize, is_final: bool) -> Value {
 mod tests {
     use serde::Deserialize;
 
+    use super::super::super::results::Results;
     use super::super::super::results::{State, tests::example};
     use super::*;
+
+    fn render(results: &Results) -> String {
+        super::render(&StudentView::of(results))
+    }
 
     /// The documented keys. Unknown ones and values of other types are errors.
     #[derive(Deserialize)]
@@ -84,7 +87,6 @@ mod tests {
         test_name_format: TextFormat,
         visibility: Visibility,
         stdout_visibility: Visibility,
-        extra_data: Option<Value>,
         tests: Vec<Test>,
     }
 

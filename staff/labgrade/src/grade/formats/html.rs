@@ -2,8 +2,8 @@
 
 use std::fmt::Write as _;
 
-use super::super::results::{Results, Status};
-use super::markdown::link;
+use super::super::results::Status;
+use super::super::view::{Page, StudentView};
 
 const HEAD: &str = r#"<!DOCTYPE html>
 <html lang="en">
@@ -21,24 +21,27 @@ pre { white-space: pre-wrap; overflow-wrap: anywhere; background: #8882; padding
 </style>
 "#;
 
-/// `pages` are the names and titles of the timeline pages beside this file.
-pub(super) fn render(results: &Results, pages: &[(String, String)]) -> String {
+pub(super) fn render(view: &StudentView) -> String {
     let mut page = HEAD.to_owned();
-    let title = escaped(&results.assignment);
-    let summary = escaped(&results.summary());
+    let title = escaped(&view.assignment);
+    let summary = escaped(&view.summary());
     // Writing to a string cannot fail.
     let _ = write!(page, "<title>{title}</title>\n<h1>{title}</h1>\n<pre>{summary}</pre>\n");
-    if !pages.is_empty() {
+    if !view.pages.is_empty() {
         page += "<p>These pages show what happened:\n<ul>\n";
-        for (name, title) in pages {
-            let _ =
-                writeln!(page, "<li><a href=\"{}\">{}</a>: {}", link(name), escaped(name), escaped(title));
+        for Page { file, title, log } in &view.pages {
+            let _ = match log {
+                Ok(_) => {
+                    writeln!(page, "<li><a href=\"{}\">{}</a>: {}", link(file), escaped(file), escaped(title))
+                }
+                Err(why) => writeln!(page, "<li>{}: no page, because {}", escaped(title), escaped(why)),
+            };
         }
         page += "</ul>\n";
     }
-    if !results.tests.is_empty() {
+    if !view.rows.is_empty() {
         page += "<table>\n<tr><th>lab<th>test<th>points<th>result<th>\n";
-        for test in &results.tests {
+        for test in &view.rows {
             let class = match test.status {
                 Status::Passed => "passed",
                 Status::Failed => "failed",
@@ -48,19 +51,27 @@ pub(super) fn render(results: &Results, pages: &[(String, String)]) -> String {
             let _ = writeln!(
                 page,
                 "<tr><td>{}<td>{}<td>{}<td class={class}><td>{}",
-                test.lab,
-                escaped(test.short_name()),
+                test.lab_name(),
+                escaped(&test.name),
                 test.points_text(),
                 escaped(&test.line())
             );
         }
         page += "</table>\n";
     }
-    for test in results.tests.iter().filter(|test| !test.details().is_empty()) {
-        let (name, report) = (escaped(test.short_name()), escaped(&test.details()));
+    for test in view.rows.iter().filter(|test| !test.details().is_empty()) {
+        let (name, report) = (escaped(&test.name), escaped(&test.details()));
         let _ = writeln!(page, "<h2>{name}</h2>\n<pre>{report}</pre>");
     }
     page
+}
+
+/// The relative address of a file. Its name may contain a student's.
+fn link(name: &str) -> String {
+    let is_plain = |byte: &u8| byte.is_ascii_alphanumeric() || b"-._".contains(byte);
+    name.bytes()
+        .map(|byte| if is_plain(&byte) { char::from(byte).into() } else { format!("%{byte:02X}") })
+        .collect()
 }
 
 /// Escapes a text for use in HTML, also inside a quoted attribute.
@@ -86,12 +97,13 @@ mod tests {
 
     #[test]
     fn hostile_text_stays_text() {
-        let page = render(&example().for_students(), &[]);
+        let page = render(&StudentView::of(&example()));
         assert!(
             page.contains("<td>2B<td>backup_2B<td>0 of 2<td class=failed><td>29 of 30 runs passed; seed 17")
         );
         assert!(page.contains("&lt;/script&gt;]]&gt;&lt;b&gt;hostile"), "{page}");
         assert!(!page.contains("<b>") && !page.contains("<script"), "{page}");
+        assert_eq!(link("javascript:a b_1.html"), "javascript%3Aa%20b_1.html");
         assert!(page.contains("default-src 'none'"));
     }
 }

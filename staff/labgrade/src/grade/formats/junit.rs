@@ -5,23 +5,24 @@ use std::time::Duration;
 
 use quick_junit::{NonSuccessKind, Report, SerializeError, TestCase, TestCaseStatus, TestSuite};
 
-use super::super::results::{GradedTest, Results, State, Status};
+use super::super::results::{State, Status};
+use super::super::view::{Row, StudentView};
 
-pub(super) fn render(results: &Results) -> Result<String, SerializeError> {
-    let mut report = Report::new(results.assignment.as_str());
-    if let State::Unfinished | State::Refused(_) | State::Unread(_) = results.state {
+pub(super) fn render(view: &StudentView) -> Result<String, SerializeError> {
+    let mut report = Report::new(view.assignment.as_str());
+    if let State::Unfinished | State::Refused(_) | State::Unread(_) = view.state {
         let mut suite = TestSuite::new("submission");
-        let kind = match results.state {
+        let kind = match view.state {
             State::Refused(_) => NonSuccessKind::Failure,
             _ => NonSuccessKind::Error,
         };
-        suite.add_test_case(case("accepted", "submission", Some((kind, &results.summary(), "")), 0.0));
+        suite.add_test_case(case("accepted", "submission", Some((kind, &view.summary(), "")), 0.0));
         report.add_test_suite(suite);
     }
-    let remarks = results.remarks_and_release();
-    for lab in results.labs() {
+    let remarks = view.remarks_and_release();
+    for &lab in &view.labs {
         let mut suite = TestSuite::new(lab.name());
-        suite.add_test_cases(results.tests.iter().filter(|test| test.lab == lab).map(case_of));
+        suite.add_test_cases(view.rows.iter().filter(|test| test.lab == Some(lab)).map(case_of));
         // The format has no place for text about the whole report.
         if report.test_suites.is_empty() && !remarks.is_empty() {
             suite.set_system_out(remarks.join("\n"));
@@ -31,12 +32,12 @@ pub(super) fn render(results: &Results) -> Result<String, SerializeError> {
     report.to_string()
 }
 
-fn case_of(test: &GradedTest) -> TestCase {
-    let line = test.line();
-    let (name, class) = (test.short_name(), test.lab.name());
+fn case_of(test: &Row) -> TestCase {
+    let (line, details) = (test.line(), test.details());
+    let (name, class) = (test.name.as_str(), test.lab_name());
     let objection = match test.status {
         Status::Passed => None,
-        Status::Failed => Some((NonSuccessKind::Failure, line.as_str(), test.report.as_str())),
+        Status::Failed => Some((NonSuccessKind::Failure, line.as_str(), details.as_str())),
         Status::NotJudged => Some((NonSuccessKind::Error, line.as_str(), "")),
         Status::NotRun => {
             let mut status = TestCaseStatus::skipped();
@@ -64,12 +65,17 @@ fn case(name: &str, class: &str, objection: Option<(NonSuccessKind, &str, &str)>
 
 #[cfg(test)]
 mod tests {
+    use super::super::super::results::Results;
     use super::super::super::results::tests::example;
     use super::*;
 
+    fn render(results: &Results) -> Result<String, SerializeError> {
+        super::render(&StudentView::of(results))
+    }
+
     #[test]
     fn junit_readers_accept_the_file() {
-        let text = render(&example().for_students()).unwrap();
+        let text = render(&example()).unwrap();
         let report = Report::deserialize_from_str(&text).unwrap();
         assert_eq!((report.tests, report.failures, report.errors), (4, 2, 1));
         let cases = &report.test_suites[0].test_cases;

@@ -1,22 +1,23 @@
 //! A summary in Markdown, for a comment or a job's summary page.
 
-use super::super::results::{Results, Status};
+use super::super::results::Status;
+use super::super::view::{Page, StudentView};
 
-/// `pages` are the names and titles of the timeline pages beside this file.
-pub(super) fn render(results: &Results, pages: &[(String, String)]) -> String {
-    let mut text = format!("# {}\n\n{}\n", plain(&results.assignment), quoted(&results.summary()));
-    if !pages.is_empty() {
-        text += "\nThese pages show what happened, in any browser:\n\n";
-        text.extend(
-            pages
-                .iter()
-                .map(|(name, title)| format!("- [{}]({}): {}\n", plain(name), link(name), plain(title))),
-        );
+pub(super) fn render(view: &StudentView) -> String {
+    let mut text = format!("# {}\n\n{}\n", plain(&view.assignment), quoted(&view.summary()));
+    if !view.pages.is_empty() {
+        text += "\nTimeline pages show what happened, in any browser. If they did not come with this report, ask the \
+                 staff.\n\n";
     }
-    if !results.tests.is_empty() {
+    for Page { file, title, log } in &view.pages {
+        // No link, because hosts show this text away from its folder.
+        let page = log.as_ref().map_or_else(|why| format!("no page, because {why}"), |_| file.clone());
+        text += &format!("- {}: {}\n", plain(title), plain(&page));
+    }
+    if !view.rows.is_empty() {
         text += "\n| lab | test | points | |\n|---|---|---|---|\n";
     }
-    for test in &results.tests {
+    for test in &view.rows {
         let points = test.points_text();
         let mark = match test.status {
             Status::Passed => "passed",
@@ -25,10 +26,10 @@ pub(super) fn render(results: &Results, pages: &[(String, String)]) -> String {
             Status::NotRun => "not run",
         };
         let line = plain(&test.line());
-        text += &format!("| {} | {} | {points} | {mark}: {line} |\n", test.lab, plain(test.short_name()));
+        text += &format!("| {} | {} | {points} | {mark}: {line} |\n", test.lab_name(), plain(&test.name));
     }
-    for test in results.tests.iter().filter(|test| !test.details().is_empty()) {
-        text += &format!("\n## {}\n\n{}\n", plain(test.short_name()), quoted(&test.details()));
+    for test in view.rows.iter().filter(|test| !test.details().is_empty()) {
+        text += &format!("\n## {}\n\n{}\n", plain(&test.name), quoted(&test.details()));
     }
     text
 }
@@ -52,14 +53,6 @@ pub(in super::super) fn plain(text: &str) -> String {
     escaped
 }
 
-/// The relative address of a file. Its name may contain a student's.
-pub(super) fn link(name: &str) -> String {
-    let is_plain = |byte: &u8| byte.is_ascii_alphanumeric() || b"-._".contains(byte);
-    name.bytes()
-        .map(|byte| if is_plain(&byte) { char::from(byte).into() } else { format!("%{byte:02X}") })
-        .collect()
-}
-
 /// A code block that shows a text unchanged. Its fence has more backticks than the text has in a row.
 fn quoted(text: &str) -> String {
     let longest = text.split(|c| c != '`').map(str::len).max().unwrap_or(0);
@@ -74,7 +67,7 @@ mod tests {
 
     #[test]
     fn hostile_text_stays_text() {
-        let text = render(&example().for_students(), &[]);
+        let text = render(&StudentView::of(&example()));
         assert!(text.starts_with("# lab &lt;2B>\n"), "{text}");
         let row = text.lines().find(|line| line.contains("backup_2B")).unwrap();
         assert!(
@@ -83,7 +76,6 @@ mod tests {
         );
         assert!(row.contains("\\`&lt;b>&amp;") && row.matches(" | ").count() == 3, "{row}");
         assert_eq!(quoted("a ``` b"), "````text\na ``` b\n````");
-        assert_eq!(link("javascript:a b_1.html"), "javascript%3Aa%20b_1.html");
         assert_eq!(quoted("a"), "```text\na\n```");
         assert_eq!(plain("a|b\n# c"), "a\\|b \\# c");
     }

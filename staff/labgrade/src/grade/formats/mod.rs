@@ -1,6 +1,6 @@
 //! The output formats for results. Each is for a program with a documented input format.
 //!
-//! A format is a pure function from [`Results`] to the contents of files, so that each format can be written
+//! A format is a pure function from a [`StudentView`] to the contents of files, so that each format can be written
 //! at any time. All strings may come from the code under test, so each format escapes them by its own rules.
 
 mod autolab;
@@ -18,8 +18,11 @@ use std::{env, io};
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
+use labrecord::page::with_log;
 
 use super::results::Results;
+use super::score::REPORT_MAX;
+use super::view::StudentView;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Format {
@@ -51,32 +54,52 @@ impl Format {
         matches!(self, Format::Markdown | Format::Html)
     }
 
-    /// The names and contents of the files in this format. `pages` are the names and titles of the pages beside them.
-    fn render(
-        self,
-        results: &Results,
-        pages: &[(String, String)],
-    ) -> io::Result<Vec<(&'static str, String)>> {
-        // The staff's JSON is read again, so it keeps each name as it is, in JSON's own escapes.
-        let (stored, results) = (results, &results.printable());
-        let theirs = results.for_students().with_causes();
+    /// The limit for each of its files, in bytes. It leaves room for the text that a host adds.
+    fn size_max(self) -> usize {
+        match self {
+            // A variable of a step may have 128 KiB, and the text of a release on GitHub 125,000 characters.
+            Format::Classroom | Format::Markdown => 120_000,
+            // PrairieLearn takes 1 MB, and Autolab 1,000 KiB with the grader's output. We know no limit of the others.
+            _ => 900_000,
+        }
+    }
+
+    /// The names and contents of the student's files in this format. It must not be given the [`Results`].
+    fn render(self, view: &StudentView) -> io::Result<Vec<(&'static str, String)>> {
         Ok(match self {
-            Format::Gradescope => vec![("results.json", gradescope::render(&results.with_causes()))],
+            Format::Gradescope => vec![("results.json", gradescope::render(view))],
             Format::Classroom => {
-                let json = classroom::render(&theirs);
+                let json = classroom::render(view);
                 vec![("classroom.base64", BASE64_STANDARD.encode(&json)), ("classroom.json", json)]
             }
-            Format::Classroom50 => {
-                vec![("result.json", classroom50::render(&theirs, |it| env::var(it).ok()))]
-            }
-            Format::Prairielearn => vec![("prairielearn.json", prairielearn::render(&theirs))],
-            Format::Autolab => vec![("autolab.txt", autolab::render(&theirs))],
-            Format::Codegrade => vec![("codegrade.jsonl", codegrade::render(&theirs))],
-            Format::Junit => vec![("junit.xml", junit::render(&theirs).map_err(io::Error::other)?)],
-            Format::Json => vec![("grade.json", serde_json::to_string_pretty(stored)?)],
-            Format::Markdown => vec![("grade.md", markdown::render(&theirs, pages))],
-            Format::Html => vec![("grade.html", html::render(&theirs, pages))],
+            Format::Classroom50 => vec![("result.json", classroom50::render(view, |it| env::var(it).ok()))],
+            Format::Prairielearn => vec![("prairielearn.json", prairielearn::render(view))],
+            Format::Autolab => vec![("autolab.txt", autolab::render(view))],
+            Format::Codegrade => vec![("codegrade.jsonl", codegrade::render(view))],
+            Format::Junit => vec![("junit.xml", junit::render(view).map_err(io::Error::other)?)],
+            Format::Json => Vec::new(),
+            Format::Markdown => vec![("grade.md", markdown::render(view))],
+            Format::Html => vec![("grade.html", html::render(view))],
         })
+    }
+
+    /// Renders the view, and cuts its longest texts until each file fits the host.
+    fn render_to_fit(self, mut view: StudentView) -> io::Result<Vec<(&'static str, String)>> {
+        let mut text_max = REPORT_MAX;
+        loop {
+            let files = self.render(&view)?;
+            let Some((name, _)) = files.iter().find(|(_, it)| it.len() > self.size_max()) else {
+                return Ok(files);
+            };
+            if text_max == 0 {
+                eprintln!(
+                    "warning: {name} may be too large for its host even without reports: grade fewer tests"
+                );
+                return Ok(files);
+            }
+            text_max = text_max * 3 / 4;
+            view.shorten(text_max);
+        }
     }
 }
 
@@ -87,56 +110,66 @@ pub(super) fn files(
     formats: &[Format],
     prefix: &str,
 ) -> io::Result<Vec<(String, String)>> {
-    let (mut files, mut pages) = (Vec::new(), Vec::new());
-    if formats.iter().any(|format| format.has_pages()) {
-        for (name, title, log) in results.for_students().pages() {
-            files.push((format!("{prefix}{name}"), labrecord::page::with_log(&title, log)));
-            pages.push((format!("{prefix}{name}"), title));
-        }
-    }
-    for format in formats {
-        let rendered = format.render(results, &pages)?.into_iter();
-        files.extend(rendered.map(|(name, contents)| (format!("{prefix}{name}"), contents)));
+    let view_for = |format: Format| {
+        let mut view = match format {
+            Format::Gradescope => StudentView::with_later_tests(results),
+            _ => StudentView::of(results),
+        };
+        view.pages.iter_mut().for_each(|page| page.file.insert_str(0, prefix));
+        view
+    };
+    let pages =
+        formats.iter().find(|format| format.has_pages()).into_iter().flat_map(|it| view_for(*it).pages);
+    let mut files =
+        Vec::from_iter(pages.filter_map(|it| Some((it.file, with_log(&it.title, &it.log.ok()?)))));
+    for &format in formats {
+        let rendered = match format {
+            Format::Json => vec![("grade.json", serde_json::to_string_pretty(results)?)],
+            _ => format.render_to_fit(view_for(format))?,
+        };
+        files.extend(rendered.into_iter().map(|(name, contents)| (format!("{prefix}{name}"), contents)));
     }
     Ok(files)
 }
 
 #[cfg(test)]
 mod tests {
-    use std::fs;
-
     use clap::ValueEnum;
 
     use super::super::policy::Visibility;
-    use super::super::results::State;
     use super::super::results::tests::example;
+    use super::super::results::{Adjustment, State};
     use super::*;
 
-    #[test]
-    fn only_formats_for_staff_contain_hidden_tests() {
-        let place = tempfile::tempdir().unwrap();
-        super::super::folder::write(&example(), Format::value_variants(), place.path()).unwrap();
-        let mut names = Vec::new();
-        for entry in fs::read_dir(place.path()).unwrap() {
-            let entry = entry.unwrap();
-            let name = entry.file_name().into_string().unwrap();
-            let text = fs::read_to_string(entry.path()).unwrap();
-            assert!(text.len() > 10, "{name}");
-            // Gradescope itself hides the hidden tests.
-            if !["grade.json", "results.json"].contains(&name.as_str()) {
-                for secret in ["secret_2B", "confidential", "staff only"] {
-                    assert!(!text.contains(secret), "{name}: {secret}");
-                }
-            }
-            names.push(name);
-        }
-        assert_eq!(names.len(), 11, "{names:?}");
+    fn texts(results: &Results) -> impl Iterator<Item = (String, String)> {
+        let files = files(results, Format::value_variants(), "").unwrap().into_iter();
+        // These two are another file in Base64, and a number.
+        files.filter(|(name, _)| !["classroom.base64", "codegrade.jsonl"].contains(&name.as_str()))
     }
 
-    fn texts(results: &Results) -> impl Iterator<Item = (&'static str, String)> {
-        let files = Format::value_variants().iter().flat_map(|format| format.render(results, &[]).unwrap());
-        // These two are another file in Base64, and a number.
-        files.filter(|(name, _)| !["classroom.base64", "codegrade.jsonl"].contains(name))
+    /// Regression test: `grade.md` had no limit, so GitHub could refuse the release with a weak submission's score.
+    #[test]
+    fn each_file_fits_its_host_if_all_tests_fail_with_long_reports() {
+        let mut results = Results { state: State::Graded, notes: vec!["ä".repeat(64 << 10)], ..example() };
+        let mut test = results.tests[1].clone();
+        test.report = "ä\n\"<".repeat(REPORT_MAX / 5);
+        results.tests = vec![test; 350];
+        for format in Format::value_variants().iter().filter(|it| **it != Format::Json) {
+            for (name, text) in files(&results, &[*format], "").unwrap() {
+                assert!(text.len() <= format.size_max(), "{name}: {}", text.len());
+                assert!(name != "grade.md" || text.matches("29 of 30 runs passed; seed 17").count() == 350);
+            }
+        }
+    }
+
+    #[test]
+    fn an_adjustment_is_in_every_format() {
+        for state in [State::Graded, State::Refused("no".into())] {
+            let adjustments = vec![Adjustment { points: 3.0, reason: "one underflow".into() }];
+            for (name, text) in texts(&Results { state, adjustments, ..example() }) {
+                assert!(text.contains("one underflow"), "{name}: {text}");
+            }
+        }
     }
 
     /// Regression test: if all tests passed, some formats left out the notes, and none had the warnings.
@@ -145,26 +178,23 @@ mod tests {
         use lab::outcome::warnings::{CountedWarning, RelaxedCheck, WarningKind, Warnings};
         let mut results = Results { state: State::Graded, ..example() };
         results.tests.truncate(1);
-        let warning = |kind, text: &str| CountedWarning { kind, text: text.into(), runs: 30, seed: 424_242 };
+        let warning = |kind, text: &str| CountedWarning { kind, text: text.into(), runs: 30, seed: 1 };
         let list = vec![
             warning(WarningKind::Suspicious, "it is odd"),
             warning(WarningKind::NotExercised, "no luck"),
         ];
         results.tests[0].warnings = Warnings { untested_runs: 30, list };
-        results.tests[0].relaxed_checks = vec![RelaxedCheck { rule: "a".into(), why: "too dark".into() }];
+        results.tests[0].published_relaxed_checks =
+            vec![RelaxedCheck { rule: "a".into(), why: "too dark".into() }];
         for (name, text) in texts(&results).filter(|(name, _)| *name != "grade.json") {
             for part in
                 ["Cargo.toml was ignored", "it is odd", "too dark", "no luck", "no run reached the situation"]
             {
                 assert!(text.contains(part), "{part:?} is missing in {name}: {text}");
             }
-            assert!(!text.contains("424242"), "{name} has a seed that may be secret");
         }
         results.tests[0].visibility = Visibility::Hidden;
-        assert!(
-            !results.summary().contains("it is odd")
-                && !results.for_students().tests[0].text().contains("odd")
-        );
+        assert!(texts(&results).all(|(name, text)| text.contains("it is odd") == (name == "grade.json")));
     }
 
     #[test]

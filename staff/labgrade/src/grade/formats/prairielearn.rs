@@ -6,20 +6,19 @@
 
 use serde_json::{Value, json};
 
-use super::super::results::{GradedTest, Results, State};
+use super::super::results::State;
+use super::super::view::{Row, StudentView};
 use super::json::pretty;
 
-/// The maximum size of the file, in bytes. Reports are left out if it would be larger.
-const SIZE_MAX: usize = 1_000_000;
-
-pub(super) fn render(results: &Results) -> String {
-    let whole = pretty(&value(results, true));
-    if whole.len() <= SIZE_MAX { whole } else { pretty(&value(results, false)) }
+pub(super) fn render(view: &StudentView) -> String {
+    pretty(&value(view))
 }
 
-fn value(results: &Results, with_reports: bool) -> Value {
-    let message = results.summary();
-    match results.state {
+fn value(view: &StudentView) -> Value {
+    let message = view.summary();
+    match view.state {
+        // The staff have given points.
+        State::Refused(_) if view.points > 0.0 => {}
         State::Refused(_) | State::Unread(_) => {
             return json!({ "gradable": false, "format_errors": [message] });
         }
@@ -29,31 +28,37 @@ fn value(results: &Results, with_reports: bool) -> Value {
         }
         State::Graded | State::Incomplete => {}
     }
-    let max = results.points_max();
-    let score = if max > 0.0 { (results.final_points() / max).clamp(0.0, 1.0) } else { 0.0 };
-    let tests: Vec<Value> = results.tests.iter().map(|test| test_of(test, with_reports)).collect();
-    let mut value = json!({ "gradable": results.state == State::Graded, "score": score, "message": message, "tests": tests });
-    if results.state == State::Incomplete {
+    let max = view.points_max;
+    let score = if max > 0.0 { (view.points / max).clamp(0.0, 1.0) } else { 0.0 };
+    let tests: Vec<Value> = view.rows.iter().map(test_of).collect();
+    let mut value =
+        json!({ "gradable": view.state.is_final(), "score": score, "message": message, "tests": tests });
+    if view.state == State::Incomplete {
         value["format_errors"] = json!([message]);
     }
     value
 }
 
-fn test_of(test: &GradedTest, with_report: bool) -> Value {
+fn test_of(test: &Row) -> Value {
     json!({
-        "name": test.short_name(),
-        "description": format!("Lab {}", test.lab),
+        "name": test.name,
+        "description": test.lab.map(|lab| format!("Lab {lab}")).unwrap_or_default(),
         "points": test.points,
         "max_points": test.points_max,
         "message": test.line(),
-        "output": if with_report { test.details() } else { String::new() },
+        "output": test.details(),
     })
 }
 
 #[cfg(test)]
 mod tests {
+    use super::super::super::results::Results;
     use super::super::super::results::tests::example;
     use super::*;
+
+    fn render(results: &Results) -> String {
+        super::render(&StudentView::of(results))
+    }
 
     fn parsed(results: &Results) -> Value {
         serde_json::from_str(&render(results)).unwrap()
@@ -61,7 +66,7 @@ mod tests {
 
     #[test]
     fn the_format_is_as_documented() {
-        let mut results = example().for_students();
+        let mut results = example();
         results.state = State::Graded;
         let value = parsed(&results);
         assert_eq!((&value["gradable"], &value["score"]), (&json!(true), &json!(0.25)));
@@ -69,22 +74,12 @@ mod tests {
             assert!(["name", "description", "message", "output"].iter().all(|key| test[key].is_string()));
             assert!(["points", "max_points"].iter().all(|key| test[key].is_number()));
         }
-        results.state = State::Refused("it does not compile".into());
+        (results.state, results.tests[0].points) = (State::Refused("it does not compile".into()), 0.0);
         let value = parsed(&results);
         assert_eq!(value["gradable"], false);
         assert!(value["format_errors"][0].as_str().unwrap().contains("does not compile"));
         results.state = State::Incomplete;
         assert_eq!(parsed(&results)["gradable"], false);
         assert_eq!(parsed(&Results::unfinished("a", "b"))["gradable"], false);
-    }
-
-    #[test]
-    fn reports_are_left_out_of_large_results() {
-        let mut results = example();
-        results.state = State::Graded;
-        let mut test = results.tests[1].clone();
-        test.report = "x".repeat(8 << 10);
-        results.tests = vec![test; 200];
-        assert!(render(&results).len() <= SIZE_MAX);
     }
 }
