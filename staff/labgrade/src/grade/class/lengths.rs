@@ -58,8 +58,11 @@ pub(super) fn length(cell: &str, of_column: Option<Unit>) -> Option<TimeDelta> {
     let number: f64 = parts[1].replace(',', ".").parse().ok()?;
     let unit = match parts[2].trim().to_lowercase().as_str() {
         "" if number == 0.0 => Unit::Days,
-        // 28.12 may be a date.
-        "" => of_column.filter(|unit| *unit != Unit::Days || number.fract() == 0.0)?,
+        // 28.12 may be a date, and 1,500 has two meanings.
+        "" if of_column == Some(Unit::Days) && number.fract() != 0.0 => {
+            matches!(parts[1].rsplit(['.', ',']).next()?, "25" | "5" | "50" | "75").then_some(Unit::Days)?
+        }
+        "" => of_column?,
         word => UNITS.iter().find(|(_, words)| words.split(' ').any(|known| known == word))?.0,
     };
     // Minutes are whole, so that `1,440` is not read as 1.44. Elsewhere, four digits are a year or an ID.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-use chrono::{NaiveDateTime, NaiveTime, Timelike as _};
+use chrono::{Datelike as _, NaiveDateTime, NaiveTime, Timelike as _};
 
 use super::columns::{EXTENSION_WORDS, mentions};
 use super::dates::{self, Time};
@@ -53,6 +53,12 @@ impl Reader<'_> {
 
     fn lengths_or_ends(&self, column: usize, due: NaiveDateTime) -> io::Result<Times> {
         let unit = self.roster.options.extension_unit.or(Unit::of_title(&self.roster.header()[column]));
+        // In spring, 1.5 may be the first of May.
+        let may_be_date = |cell: &str| {
+            let day = cell.strip_suffix(".5").and_then(|day| day.parse().ok());
+            unit == Some(Unit::Days) && matches!((day, due.month()), (Some(1..=31), 3..=5))
+        };
+        let length = |cell, unit| length(cell, unit).filter(|_| !may_be_date(cell));
         let others: Vec<_> = self.cells(column).filter(|(_, cell)| length(cell, unit).is_none()).collect();
         let is_unknown = |(student, cell): &&(usize, &str)| {
             self.graded.contains(student) && !dates::is_time(cell, self.deadline.map(Deadline::due))
@@ -225,12 +231,17 @@ mod tests {
         for cell in ["2", "2.0", "+2 Days", "48h", "2026-12-03", "3.12.2026 23:59", "46359"] {
             assert_eq!(of(cell).unwrap(), "0: 2026-12-03 23:59:00", "{cell}");
         }
-        assert_eq!(of("1,5 days").unwrap(), "0: 2026-12-03 11:59:00");
+        for cell in ["1,5 days", "1.5", "1,50"] {
+            assert_eq!(of(cell).unwrap(), "0: 2026-12-03 11:59:00", "{cell}");
+        }
+        let april = deadline(1.0, None).extended("2027-04-28T23:59:00".parse().ok());
+        let roster = &roster(&["Name|Extension", "Amy|1.5"]);
+        assert!(Reader { roster, deadline: Some(&april), graded: [0].into() }.extensions().is_err());
         assert_eq!(of("0").unwrap(), "");
         let hours =
             roster_with(&["Name|Extra (hours)", "Amy|24"], |it| it.extensions = Some("Extra (hours)".into()));
         assert_eq!(extensions(&hours.unwrap()).unwrap(), "0: 2026-12-02 23:59:00");
-        for cell in ["yes", "3.12", "4711", "-1", "03/12/2026"] {
+        for cell in ["yes", "3.12", "1,500", "4711", "-1", "03/12/2026"] {
             let error = of(cell).unwrap_err();
             assert!(error.contains(&format!("row 2, column \"Extension\": {cell:?} ")), "{error}");
         }
