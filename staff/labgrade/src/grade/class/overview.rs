@@ -12,6 +12,7 @@ use super::lists::{listed, part};
 use super::warnings::MISREAD;
 use super::{Class, Member};
 use crate::labs::Lab;
+use crate::workspace::short_name;
 
 impl Class {
     /// A summary of a few lines.
@@ -38,7 +39,7 @@ impl Class {
     fn tests(&self) -> Vec<(Lab, String)> {
         let mut tests: Vec<(Lab, String)> = Vec::new();
         for test in self.members.iter().flat_map(|it| &it.results).flat_map(|it| &it.tests) {
-            let test = (test.lab, test.short_name().to_owned());
+            let test = (test.lab, test.name.clone());
             if !tests.contains(&test) {
                 tests.push(test);
             }
@@ -58,7 +59,8 @@ impl Class {
         let mut header: Vec<String> =
             ["submission", "state", "points", "points_max", "seconds"].map(str::to_owned).into();
         header.extend(labs.iter().map(ToString::to_string));
-        header.extend(tests.iter().map(|(_, test)| test.clone()));
+        let is_unique = |test| tests.iter().filter(|(_, it)| short_name(it) == short_name(test)).count() == 1;
+        header.extend(tests.iter().map(|(_, it)| if is_unique(it) { short_name(it) } else { it }.to_owned()));
         header.push("why".to_owned());
         let more = ["handed_in", "late", "counts"].map(str::to_owned);
         header.extend(more.into_iter().filter(|_| has_times));
@@ -73,7 +75,7 @@ impl Class {
             line.extend([number(results.points_max()), number(results.seconds)]);
             line.extend(labs.iter().map(|lab| member.of_lab(*lab)));
             for (_, name) in &tests {
-                let test = results.tests.iter().find(|test| test.short_name() == name);
+                let test = results.tests.iter().find(|test| test.name == *name);
                 line.push(test.map_or(String::new(), |test| match test.status {
                     Status::Passed => format!("{0} of {0}", test.passed),
                     Status::Failed => format!("{} of {}", test.passed, test.wanted),
@@ -121,7 +123,6 @@ impl Class {
             text += &format!("\n## {heading}\n\n");
             text.extend(lines.iter().map(|line| format!("- {}\n", plain(line))));
         }
-        text += &self.broken_rules();
         text += &self.late_work();
         text += &self.extensions();
         text += &self.notes();
@@ -131,19 +132,6 @@ impl Class {
         text += &self.pairs();
         text += &self.statics();
         text.lines().map(|line| printable(line) + "\n").collect()
-    }
-
-    fn broken_rules(&self) -> String {
-        let mut of: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-        for member in &self.members {
-            for rule in member.results.iter().flat_map(|it| &it.deductions).flat_map(|it| &it.rule) {
-                of.entry(rule).or_default().push(&member.name);
-            }
-        }
-        let lines = of
-            .iter()
-            .map(|(rule, names)| format!("| {} | {} |\n", plain(rule), listed(names.iter().copied())));
-        part("Deductions for broken rules", "| rule | submissions |\n|---|---|\n", lines)
     }
 
     fn late_work(&self) -> String {
@@ -240,6 +228,16 @@ mod tests {
         assert_eq!(lines.len(), 3);
         assert!(!class.is_complete());
         assert_eq!(class.summary(), "2 submissions: 1 incomplete, 1 missing. Median: 1 points.");
+    }
+
+    /// Regression test: of the two tests called `figure8_2C`, only the first had a column.
+    #[test]
+    fn tests_with_one_short_name_have_a_column_each() {
+        let csv = class([member("amy", |it| it.tests[0].name = "a::backup_2B".into())], None).csv().unwrap();
+        assert!(
+            csv.contains(",a::backup_2B,lab_2b::backup_2B,") && csv.contains("30 of 30,29 of 30"),
+            "{csv}"
+        );
     }
 
     #[test]

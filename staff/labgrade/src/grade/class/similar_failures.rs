@@ -14,6 +14,7 @@ type Cause = (String, Reason);
 
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Reason {
+    Rule(String),
     /// The name of a mistake that the harness has recognised, whatever its symptom.
     Diagnosis(String),
     /// The message without numbers. Two runs that go wrong in the same way seldom do so at the same index.
@@ -36,6 +37,9 @@ struct Group<'a> {
     tests: BTreeSet<&'a str>,
     /// The names of the submissions.
     names: BTreeSet<&'a str>,
+    students: BTreeSet<usize>,
+    /// The submissions without a student in the roster. Each counts as one student.
+    unmatched: BTreeSet<&'a str>,
 }
 
 /// The minimum share of common causes for a pair of submissions to be listed.
@@ -52,9 +56,21 @@ impl Member {
         tests.filter(|test| test.status == Status::Failed && test.known > 0)
     }
 
+    /// Each broken rule with its test, and each failure without a rule. Early releases stored no rules.
+    fn reasons(&self) -> impl Iterator<Item = (&GradedTest, Reason)> {
+        let tests = self.results.iter().flat_map(|results| &results.tests);
+        let rules = tests.flat_map(|test| {
+            test.breaches.iter().filter_map(move |it| Some((test, Reason::Rule(it.example.rule.clone()?))))
+        });
+        let lacks_rule = |test: &&GradedTest| {
+            !test.breaches.iter().any(|it| test.failed_by(&it.key) && it.example.rule.is_some())
+        };
+        rules.chain(self.failures().filter(lacks_rule).map(|test| (test, Reason::of(test))))
+    }
+
     /// The causes of all failures, each with the seed that showed it.
     fn causes(&self) -> BTreeMap<Cause, Option<u64>> {
-        self.failures().map(|test| ((test.short_name().to_owned(), Reason::of(test)), test.seed)).collect()
+        self.failures().map(|test| ((test.name.clone(), Reason::of(test)), test.seed)).collect()
     }
 
     /// The causes without unwritten code, because two students who have come equally far are not alike for
@@ -95,22 +111,28 @@ impl Class {
         // One mistake can fail many tests, so list them in one line.
         let mut of: BTreeMap<Reason, Group<'_>> = BTreeMap::new();
         for member in &self.members {
-            for test in member.failures() {
-                let first = || Group { message: without_numbers(&test.headline), ..Group::default() };
-                let group = of.entry(Reason::of(test)).or_insert_with(first);
+            for (test, reason) in member.reasons() {
+                let message = match &reason {
+                    Reason::Rule(rule) => format!("rule {rule}"),
+                    _ => without_numbers(&test.headline),
+                };
+                let group = of.entry(reason).or_insert(Group { message, ..Group::default() });
+                group.students.extend(&member.students);
+                group.unmatched.extend(member.students.is_empty().then_some(&*member.name));
                 group.tests.insert(test.short_name());
                 group.names.insert(&member.name);
             }
         }
         let mut groups: Vec<_> = of.into_values().collect();
-        groups.sort_by_key(|group| std::cmp::Reverse((group.names.len(), group.tests.len())));
+        let students = |group: &Group<'_>| group.students.len() + group.unmatched.len();
+        groups.sort_by_key(|group| std::cmp::Reverse((students(group), group.tests.len())));
         part(
             "What failed, and for whom",
             "N stands for any number. Consider a word in class about causes that many share.\n\n\
-             | submissions | cause | tests | of |\n|---|---|---|---|\n",
-            groups.iter().map(|Group { message, tests, names }| {
+             | students | rule, or failure without one | tests | submissions |\n|---|---|---|---|\n",
+            groups.iter().map(|group @ Group { message, tests, names, .. }| {
                 let (tests, of) = (listed(tests.iter().copied()), listed(names.iter().copied()));
-                format!("| {} | {} | {tests} | {of} |\n", names.len(), plain(message))
+                format!("| {} | {} | {tests} | {of} |\n", students(group), plain(message))
             }),
         )
     }
@@ -179,6 +201,18 @@ mod tests {
             !text.contains("\n- amy.zip, amy-2.zip\n") && text.contains("\n- bob.zip, eve.zip\n"),
             "{text}"
         );
+    }
+
+    /// Regression test: each wording of a rule's failure had its own row.
+    #[test]
+    fn a_rule_has_one_row_with_its_number_of_students() {
+        let breach = r#"[{"key": "k", "seed": 1, "headline": "", "rule": "one-vote", "is_deducted": false}]"#;
+        let mut members = ["amy-1", "amy-2", "bob"].map(|name| failing(name, name, 3));
+        for test in members.iter_mut().flat_map(|it| &mut it.results).flat_map(|it| &mut it.tests) {
+            (test.cause, test.breaches) = (Some("k".into()), serde_json::from_str(breach).unwrap());
+        }
+        let text = class(members, Some(roster::tests::roster(&["amy", "bob"]))).common_causes();
+        assert!(text.contains("| 2 | rule one-vote |") && !text.contains("at index"), "{text}");
     }
 
     #[test]
