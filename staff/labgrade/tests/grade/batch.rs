@@ -97,7 +97,8 @@ fn a_class_becomes_a_table() {
     // points.
     put(place, "policy.toml", &file(place, "policy.toml").replace("points = 2.0", "points = 2.5"));
     let said = batch(place, 0, &["--out", "out"]);
-    assert!(said.matches("(as before)").count() == 5 && !said.contains(caution), "{said}");
+    assert!(said.matches("(as before)").count() == 3 && !said.contains(caution), "{said}");
+    assert_says(&said, &[" 5 -> 5.5 of 5.5 points (the maximum changed)"]);
     assert_says(&file(place, "out/class.csv"), &["\namy,graded,5.5,5.5,"]);
     // After a change of the seeds, earlier results are no longer valid.
     put(place, "policy.toml", &file(place, "policy.toml").replace("derived = 2", "derived = 3"));
@@ -216,6 +217,8 @@ fn merge_combines_the_shards_of_a_class_and_names_gaps() {
     let names: Vec<&str> = csv.lines().skip(1).filter_map(|line| line.split(',').next()).collect();
     assert_eq!(names, ["amy", "bob", "cat", "dan", "eve"]);
     assert!(place.join("all/bob/grade.md").exists());
+    assert!(!run(place, 0, &["merge", "all", "--out", "again"]).contains("missing"));
+    assert_eq!(file(place, "again/class.csv"), csv);
     // Merge into one of the directories, as if all shards had shared it.
     fs::remove_dir_all(place.join("all")).unwrap();
     fs::rename(place.join("one"), place.join("all")).unwrap();
@@ -230,6 +233,46 @@ fn merge_combines_the_shards_of_a_class_and_names_gaps() {
     assert_says(&merge(2, &["class"]), &["there is nothing to merge", " in class\n"]);
     // The error must name an output directory that cannot be created.
     assert_says(&batch(place, 2, &["--out", "policy.toml/out"]), &["policy.toml/out: "]);
+}
+
+/// Regression test: after a resubmission, `result.json` and `gradebook.csv` kept the old grade without a word.
+#[test]
+fn earlier_files_are_renewed_or_named_and_the_staffs_are_kept() {
+    let place = tempfile::tempdir().unwrap();
+    let place = place.path();
+    let _alone = shared_course(place);
+    let with = |more: &str| {
+        batch(place, 0, &Vec::from_iter("--labs 2A --out out".split(' ').chain(more.split(' '))))
+    };
+    put(place, "class/amy/raft/src/lib.rs", WRONG);
+    put(place, "class/bob.pdf", "%PDF");
+    put(place, "roster.csv", "Login\namy\nbob\n");
+    put(place, "ours.csv", "student,points,reason\namy,2,clear design\n");
+    with("--format classroom50,markdown --roster roster.csv --hand-back back --adjustments ours.csv");
+    for name in ["out/amy/grade.md", "out/amy/junit.xml", "back/amy/notes.txt"] {
+        put(place, name, "ours");
+    }
+    put(place, "class/amy/raft/src/lib.rs", GOOD);
+    fs::remove_file(place.join("class/bob.pdf")).unwrap();
+    let said = with("--format html");
+    assert_says(&said, &[" 2 -> 3 of 1 points (the submission changed)", "junit.xml may be stale"]);
+    assert_says(&said, &["out/gradebook.csv is stale", "/back is stale", "out/bob.pdf is stale"]);
+    assert!(!file(place, "out/amy/result.json").contains("stuck at"));
+    put(place, "roster.csv", "Login\nbob\n");
+    let said = with("--regrade amy --roster roster.csv --hand-back back");
+    assert_says(&said, &[" 3 -> 3 of 1 points (graded again)"]);
+    assert!(!place.join("back/amy/grade.md").exists());
+    for name in ["out/amy/grade.md.1.stale", "out/amy/junit.xml", "back/amy/notes.txt"] {
+        assert_eq!(file(place, name), "ours");
+    }
+    // A forced regrade must not use the stored verdicts.
+    let failed = file(place, "out/amy/grade.json").replace(": \"passed\"", ": \"failed\"");
+    put(place, "out/amy/grade.json", &failed);
+    assert_says(&with("--regrade amy"), &[" -> 3 of 1 points"]);
+    // The reports of earlier releases contain secret seeds.
+    put(place, "out/amy/grade.md", "seed 204728801");
+    run(place, 0, &["merge", "out", "--out", "all"]);
+    assert_says(&file(place, "all/amy/grade.md"), &["| a_2A |"]);
 }
 
 /// Commits all files in a directory with this time.
@@ -272,7 +315,7 @@ fn clones_are_graded_as_of_a_time_or_late_and_reports_are_handed_back() {
     let names = fs::read_dir(place.join("reports/raft-labs-bo")).unwrap();
     let mut names: Vec<_> = names.map(|entry| entry.unwrap().file_name()).collect();
     names.sort();
-    assert_eq!(names, ["cause-1.timeline.html", "grade.html", "grade.md"]);
+    assert_eq!(names, [".written.json", "cause-1.timeline.html", "grade.html", "grade.md"]);
 
     let said = batch(place, 0, &[&arguments[..], &["--as-of", "2026-12-01T23:59:00+01:00"]].concat());
     assert_says(&said, &["Not graded, because there is no commit before --as-of: raft-labs-bo\n"]);

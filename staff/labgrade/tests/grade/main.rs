@@ -1,5 +1,6 @@
 //! Runs the staff's commands on small courses.
 
+mod adjustments;
 mod batch;
 mod course;
 mod mutants;

@@ -24,9 +24,9 @@ fn an_added_test_counts_only_once_the_policy_has_points_for_its_lab() {
     };
     assert_says(&batch(""), &[" 2 of 2 points\n"]);
     // The stored results lack the added test, so the tests run again.
-    assert_says(&batch("lab_points.3A = 30"), &[" 20 of 30 points\n"]);
+    assert_says(&batch("lab_points.3A = 30"), &[" 2 -> 20 of 30 points (course, policy"]);
     let said = batch("lab_points.3A = 60\n[deadline]\ndue = 2026-12-01T23:59:00Z\npercent_per_day = 10");
-    assert_says(&said, &["40 of 60 points (as before)", "a day costs 10 % of 60 points"]);
+    assert_says(&said, &["20 -> 40 of 60 points (the maximum changed)", "a day costs 10 % of 60 points"]);
     assert_says(&file(place, "out/class.md"), &["## Deductions\n\n- amy keeps 28 of 40 points"]);
     assert_says(&file(place, "to/amy/grade.md"), &["In the gradebook: 46.67 of 100."]);
     run(place, 0, &["merge", "out", "--out", "merged", "--roster", "roster.csv"]);

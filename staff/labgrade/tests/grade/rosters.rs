@@ -3,7 +3,7 @@
 
 use crate::course::{assert_says, file, put, run};
 
-const STORED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/grade/stored");
+pub(crate) const STORED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/grade/stored");
 const TIMES: [&str; 2] = ["--times", "Handed in"];
 
 /// Merges the stored results with a roster. Returns the gradebook, or the message if the exit code is not 0.
@@ -29,7 +29,7 @@ fn with_times(amy: &str, bob: &str) -> String {
     format!("Name,Login,Handed in\nAmy Lee,amy,{amy}\nBob Ray,bob,{bob}\n")
 }
 
-fn grades(gradebook: &str) -> Vec<&str> {
+pub(crate) fn grades(gradebook: &str) -> Vec<&str> {
     gradebook.lines().skip(1).map(|row| row.rsplit(',').next().unwrap()).collect()
 }
 

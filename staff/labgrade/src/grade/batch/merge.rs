@@ -1,17 +1,19 @@
 //! `labgrade merge` combines the results of the machines that shared a class.
 
-use std::path::{Path, PathBuf};
+use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::process::ExitCode;
 use std::{fs, io};
 
 use super::super::class::Member;
 use super::super::class::roster::RosterArgs;
-use super::super::results::State;
-use super::super::text::naming;
-use super::plan::Plan;
+use super::super::folder;
+use super::super::formats::Format;
+use super::super::results::{Results, State};
+use super::super::text::{naming, printable};
+use super::plan::{Plan, Shard};
 use super::stored;
 use super::summary::{class_of, conclude, without_controls};
-use crate::files::write_whole;
 
 /// Combines the results of a batch's shards
 ///
@@ -58,25 +60,20 @@ fn merge(args: &Args) -> io::Result<ExitCode> {
             other.display()
         )));
     }
-    for number in 1..=first.shard.of {
-        if !plans.iter().any(|(_, plan)| plan.shard.number == number) {
-            println!("Part {number}/{} is missing.", first.shard.of);
+    let mut plan = first.clone();
+    fs::create_dir_all(&args.out).map_err(|error| naming(&args.out, error))?;
+    let mut of_output = Plan::read(&args.out)?;
+    plan.inherit(&args.roster, &[&of_output[..], &plans].concat())?;
+    let chosen = BTreeMap::from_iter(plan.class.iter().map(|it| (it.clone(), choose(args, &plan, it))));
+    let mut class = class_of(&mut plan, args.roster.read()?, |name| stored::read(&chosen[name]))?;
+    for shard in (1..=plan.shard.of).map(|number| Shard { number, ..plan.shard }) {
+        let has_gap = class.members.iter().enumerate().any(|(at, it)| shard.has(at) && it.results.is_none());
+        if has_gap && plans.iter().all(|(_, it)| it.shard != shard) {
+            println!("Part {shard} is missing.");
         }
     }
-    for name in &first.class {
-        let graded = |from: &&PathBuf| {
-            let results =
-                stored::read(&from.join(name)).filter(|results| results.graded_with == first.graded_with);
-            results.map(|results| (results.is_final(), results.state == State::Incomplete))
-        };
-        let best = args.from.iter().filter(|from| graded(from).is_some()).max_by_key(|from| graded(from));
-        if let Some(best) = best {
-            copy(&best.join(name), &args.out.join(name))?;
-        }
-    }
-    let class = class_of(first, &args.out, args.roster.read()?)?;
     let has_other_deadline = |member: &&Member| {
-        first.late_clones.get(&member.name).is_some_and(|it| Some(*it) != member.deadline_for_commits())
+        plan.late_clones.get(&member.name).is_some_and(|it| Some(*it) != member.deadline_for_commits())
     };
     if let Some(member) = class.members.iter().find(has_other_deadline) {
         return Err(io::Error::other(format!(
@@ -85,20 +82,32 @@ fn merge(args: &Args) -> io::Result<ExitCode> {
             member.name
         )));
     }
-    conclude(&class, &args.out, args.roster.hand_back.as_deref())
+    // With a plan, the output can be merged again. A shard's directory gets no plan of another shard, because its
+    // next batch would not renew that.
+    of_output.retain(|(_, it)| it.shard.of == plan.shard.of);
+    for shard in of_output.iter().map(|(_, it)| it.shard).chain(of_output.is_empty().then_some(plan.shard)) {
+        Plan { shard, ..plan.clone() }.write(&args.out)?;
+    }
+    for member in &mut class.members {
+        let Some(results) = member.results.take() else { continue };
+        let (results, to) = (member.adjusted(results), args.out.join(&member.name));
+        let formats = [folder::copy_others(&chosen[&member.name], &to)?, vec![Format::Json]].concat();
+        folder::write(&results, &formats, &to)?;
+        member.results = Some(results);
+    }
+    conclude(class, &plan, &args.out, &args.roster)
 }
 
-/// Copies the files of a directory, unless source and target are the same.
-fn copy(from: &Path, to: &Path) -> io::Result<()> {
-    fs::create_dir_all(to).map_err(|error| naming(to, error))?;
-    if from.canonicalize()? == to.canonicalize()? {
-        return Ok(());
+/// The folder with the most complete results of a submission. Of equally complete ones, that is the last.
+fn choose(args: &Args, plan: &Plan, name: &str) -> PathBuf {
+    let read = |at: PathBuf| Some((stored::read(&at).filter(|it| it.graded_with == plan.graded_with)?, at));
+    let mut all = Vec::from_iter(args.from.iter().filter_map(|from| read(from.join(name))));
+    all.sort_by_key(|(it, _)| (it.is_final(), it.state == State::Incomplete));
+    let Some((best, at)) = all.pop() else { return args.out.join(name) };
+    let differs = |it: &Results| it.handed_in != best.handed_in || it.points() != best.points();
+    for (_, other) in all.iter().filter(|(it, _)| it.is_final() && differs(it)) {
+        let [at, other] = [&at, other].map(|it| printable(&it.to_string_lossy()));
+        println!("{other} and {at} differ. The latter counts, because its directory was named last.");
     }
-    for entry in fs::read_dir(from)? {
-        let entry = entry?;
-        if entry.file_type()?.is_file() {
-            write_whole(&to.join(entry.file_name()), fs::read(entry.path())?)?;
-        }
-    }
-    Ok(())
+    at
 }

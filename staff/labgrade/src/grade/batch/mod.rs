@@ -28,11 +28,11 @@ use rustix::io::Errno;
 use summary::{class_of, conclude, exit_code, without_controls};
 
 use super::Rules;
-use super::class::Member;
 use super::class::clones::{Clone, Clones};
 use super::class::late::Deadline;
 use super::class::roster::RosterArgs;
 use super::class::submissions::{outside, submissions};
+use super::class::{Class, Member};
 use super::folder;
 use super::formats::Format;
 use super::results::{Results, State, number};
@@ -70,6 +70,10 @@ pub(crate) struct Args {
     /// Grade only part I of N of the class, to share it among N machines
     #[arg(long, value_name = "I/N", default_value = "1/1")]
     shard: Shard,
+    /// Grade this student, team or submission again although nothing has changed, and show the points before and
+    /// after; may be given several times
+    #[arg(long, value_name = "STUDENT")]
+    regrade: Vec<String>,
     #[command(flatten)]
     roster: RosterArgs,
     #[command(flatten)]
@@ -99,13 +103,17 @@ fn batch(args: &Args) -> io::Result<ExitCode> {
         deadline: session.policy.deadline.as_ref().map(Deadline::try_from).transpose()?,
         class: submissions.keys().cloned().collect(),
         late_clones: [].into(),
+        adjustments: None,
+        hand_back: None,
     };
+    plan.inherit(&args.roster, &Plan::read(&args.out)?)?;
     // Find mistakes in the roster now, and not after hours of grading.
     if let Some(roster) = &roster {
         roster.column_for_grades(&session.policy.assignment)?;
         roster.scale(&session.policy.assignment)?;
     }
-    let mut class = class_of(&plan, &args.out, roster)?;
+    let mut class = class_of(&mut plan, roster, |name| stored::read(&args.out.join(name)))?;
+    let forced = forced(args, &class)?;
     class.members.iter_mut().flat_map(|it| &mut it.results).for_each(|results| session.renew(results));
     let late = |member: &Member| {
         let (clone, deadline) = (clones.get(&member.name)?, member.deadline_for_commits()?);
@@ -118,12 +126,12 @@ fn batch(args: &Args) -> io::Result<ExitCode> {
     formats.retain(|format| *format != Format::Json);
     // A later batch needs this format to find what is already graded.
     formats.push(Format::Json);
-    let mut grader = Grader { session, formats, progress: ProgressLine::new(mine.len()) };
+    let mut grader = Grader { session, formats, forced, progress: ProgressLine::new(mine.len()) };
     let mut complete = true;
     for place in mine {
         let name = &plan.class[place];
         let (to, late) = (args.out.join(name), clones.get(name).zip(plan.late_clones.get(name)));
-        let (results, line) = match grader.grade(&submissions[name], late, &to) {
+        let (results, line) = match grader.grade(&class.members[place], &submissions[name], late, &to) {
             Ok((results, line)) => (Some(results), line),
             Err(error) => {
                 (stored::read(&to).filter(|it| !it.is_final()), format!("the grader failed: {error}"))
@@ -140,14 +148,32 @@ fn batch(args: &Args) -> io::Result<ExitCode> {
     drop(grader.progress);
     if args.shard.of > 1 {
         println!("Part {} is done. When all are: cargo lab merge DIR... --out DIR", args.shard);
+        if args.out.join("class.csv").exists() {
+            println!("Until then, the class's tables and any gradebook in {} are stale.", args.out.display());
+        }
         return Ok(exit_code(complete));
     }
-    conclude(&class, &args.out, args.roster.hand_back.as_deref())
+    conclude(class, &plan, &args.out, &args.roster)
+}
+
+/// The names of the submissions that `--regrade` means.
+fn forced(args: &Args, class: &Class) -> io::Result<Vec<String>> {
+    let mut forced = Vec::new();
+    for name in &args.regrade {
+        let refused = |why| io::Error::other(format!("--regrade: {why}"));
+        let theirs = class.find(name).map_err(refused)?.submissions;
+        if theirs.is_empty() {
+            return Err(refused(format!("{name:?} has no submission")));
+        }
+        forced.extend(theirs.into_keys());
+    }
+    Ok(forced)
 }
 
 struct Grader {
     session: Session,
     formats: Vec<Format>,
+    forced: Vec<String>,
     progress: ProgressLine,
 }
 
@@ -156,12 +182,14 @@ impl Grader {
     /// are the results of its best commit. Returns them with a line that describes them.
     fn grade(
         &mut self,
+        member: &Member,
         from: &SubmissionSource,
         late: Option<(&Clone, &Deadline)>,
         to: &Path,
     ) -> io::Result<(Results, String)> {
-        let Grader { session, formats, progress } = self;
-        let mut known = stored::finished(to, &session.graded_with);
+        let Grader { session, formats, forced, progress } = self;
+        let (before, is_forced) = (stored::read(to).filter(Results::is_final), forced.contains(&member.name));
+        let mut known = if is_forced { Vec::new() } else { stored::finished(to, &session.graded_with) };
         if late.is_some() {
             stored::write_commits(to, &known)?;
         }
@@ -170,7 +198,7 @@ impl Grader {
         // The results of one commit must not look final while another commit may count.
         let write = |results: &Results| match late.is_some() && results.is_final() {
             true => Ok(()),
-            false => folder::write(results, formats, to),
+            false => folder::write(&member.adjusted(results.clone()), formats, to),
         };
         let mut grade = |from: &SubmissionSource| {
             let digest = (!known.is_empty()).then(|| session.handed_in(from));
@@ -192,8 +220,12 @@ impl Grader {
             Some((clone, deadline)) => commits::best(clone, from, deadline, grade)?,
             None => grade(from)?,
         };
+        let results = member.adjusted(results);
         folder::write(&results, formats, to)?;
-        let line = line(&results) + if is_new { "" } else { " (as before)" };
+        let line = match before.filter(|it| is_forced || points(it) != points(&results)) {
+            Some(it) => format!("{} -> {} ({})", points(&it), line(&results), why(&it, &results, is_forced)),
+            None => line(&results) + if is_new { "" } else { " (as before)" },
+        };
         Ok((results, line))
     }
 }
@@ -216,8 +248,26 @@ fn lock(out: &Path, shard: Shard) -> io::Result<File> {
     }
 }
 
+/// The reasons why a grade may differ from the stored one.
+fn why(before: &Results, after: &Results, is_forced: bool) -> String {
+    let reasons = [
+        (is_forced, "graded again"),
+        (before.handed_in != after.handed_in, "the submission changed"),
+        (before.graded_with != after.graded_with, "course, policy or compiler changed"),
+        (before.points_max() != after.points_max(), "the maximum changed"),
+        (before.adjustments != after.adjustments, "the adjustments changed"),
+    ];
+    let reasons = Vec::from_iter(reasons.into_iter().filter_map(|(holds, why)| holds.then_some(why)));
+    if reasons.is_empty() { "the policy's points changed".to_owned() } else { reasons.join("; ") }
+}
+
+/// The points as the student's report shows them.
+fn points(results: &Results) -> String {
+    number((results.final_points() + results.adjustments.iter().map(|it| it.points).sum::<f64>()).max(0.0))
+}
+
 fn line(results: &Results) -> String {
-    let points = format!("{} of {} points", number(results.final_points()), number(results.points_max()));
+    let points = format!("{} of {} points", points(results), number(results.points_max()));
     match &results.state {
         State::Graded => points,
         State::Refused(why) => format!("refused: {}", first_line(why)),

@@ -8,7 +8,9 @@ use std::{fmt, fs, io};
 
 use serde::{Deserialize, Serialize};
 
+use super::super::class::adjustments::Adjustments;
 use super::super::class::late::Deadline;
+use super::super::class::roster::RosterArgs;
 use super::super::text::naming;
 use crate::files::write_whole;
 
@@ -21,7 +23,7 @@ pub(super) struct Shard {
 }
 
 /// The task of a shard, written before the first submission is graded.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Plan {
     pub(super) shard: Shard,
     pub(super) graded_with: String,
@@ -35,6 +37,11 @@ pub(super) struct Plan {
     /// The clones of which an earlier commit may count, each with the deadline by which that was decided.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) late_clones: BTreeMap<String, Deadline>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) adjustments: Option<Adjustments>,
+    /// The directory into which reports were last handed back.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) hand_back: Option<PathBuf>,
 }
 
 impl FromStr for Shard {
@@ -62,10 +69,36 @@ impl Shard {
 }
 
 impl Plan {
+    /// Takes the adjustments and the directory for reports from the options, or else from earlier plans. Returns an
+    /// error if those have different adjustments.
+    pub(super) fn inherit(&mut self, options: &RosterArgs, earlier: &[(PathBuf, Plan)]) -> io::Result<()> {
+        let hand_back = options.hand_back.as_ref().map(std::path::absolute).transpose()?;
+        self.hand_back = hand_back.or_else(|| earlier.iter().find_map(|(_, plan)| plan.hand_back.clone()));
+        self.adjustments = options.adjustments.as_deref().map(Adjustments::read).transpose()?;
+        let mut kept =
+            earlier.iter().filter_map(|(at, plan)| Some((at.display(), plan.adjustments.as_ref()?)));
+        let (None, Some((at, first))) = (&self.adjustments, kept.next()) else { return Ok(()) };
+        if let Some((other, _)) = kept.find(|(_, it)| it.differs_from(first)) {
+            return Err(io::Error::other(format!(
+                "{at} and {other} have different adjustments: name the table that counts with --adjustments"
+            )));
+        }
+        println!(
+            "{} counts as it was last read. After a change, give --adjustments again.",
+            first.file.display()
+        );
+        self.adjustments = Some(first.clone());
+        Ok(())
+    }
+
+    fn path(&self, out: &Path) -> PathBuf {
+        out.join(format!("shard-{}-of-{}.json", self.shard.number, self.shard.of))
+    }
+
     /// Writes the plan in place of an earlier one. Returns an error if the earlier plan is for another class,
     /// because the results would be mixed up.
     pub(super) fn replace(&self, out: &Path) -> io::Result<()> {
-        let at = out.join(format!("shard-{}-of-{}.json", self.shard.number, self.shard.of));
+        let at = self.path(out);
         let before = fs::read(&at).ok().and_then(|text| serde_json::from_slice::<Plan>(&text).ok());
         let is_other = |before: &Plan| !before.class.iter().any(|name| self.class.contains(name));
         if before.as_ref().is_some_and(is_other) {
@@ -75,7 +108,17 @@ impl Plan {
                 at.display()
             )));
         }
-        write_whole(&at, serde_json::to_string_pretty(self)?)
+        self.write(out)
+    }
+
+    /// Writes the plan, and removes those for another number of parts, with which it could not be merged.
+    pub(super) fn write(&self, out: &Path) -> io::Result<()> {
+        write_whole(&self.path(out), serde_json::to_string_pretty(self)?)?;
+        for (at, _) in Plan::read(out)?.iter().filter(|(_, plan)| plan.shard.of != self.shard.of) {
+            // Another shard may have just removed it.
+            let _ = fs::remove_file(at);
+        }
+        Ok(())
     }
 
     /// The first difference that shows that two plans do not belong together, if there is one.
@@ -108,7 +151,10 @@ impl Plan {
             let path = entry?.path();
             let name = path.file_name().unwrap_or_default().to_string_lossy();
             if name.starts_with("shard-") && name.ends_with(".json") {
-                let text = fs::read(&path).map_err(|error| naming(&path, error))?;
+                let text = match fs::read(&path) {
+                    Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
+                    text => text.map_err(|error| naming(&path, error))?,
+                };
                 let plan = serde_json::from_slice(&text).map_err(|error| naming(&path, error.into()))?;
                 plans.push((path, plan));
             }

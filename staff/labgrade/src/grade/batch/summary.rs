@@ -1,39 +1,78 @@
 //! The files and the summary about a whole class, with which `batch` and `merge` end.
 
-use std::io;
 use std::path::Path;
 use std::process::ExitCode;
+use std::{fs, io};
 
 use super::super::INCOMPLETE;
-use super::super::class::roster::Roster;
+use super::super::class::roster::{Roster, RosterArgs};
 use super::super::class::warnings::MISREAD;
 use super::super::class::{Class, Member};
+use super::super::folder::Folder;
+use super::super::results::Results;
 use super::super::text::printable;
 use super::plan::Plan;
-use super::stored::read;
-use crate::files::write_whole;
 
-/// The class of a plan, with the results that were graded by the plan's rules.
-pub(super) fn class_of(plan: &Plan, out: &Path, roster: Option<Roster>) -> io::Result<Class> {
-    let results =
-        |name: &String| read(&out.join(name)).filter(|results| results.graded_with == plan.graded_with);
+/// The class of a plan, with its adjustments, and the results that were graded by the plan's rules.
+pub(super) fn class_of(
+    plan: &mut Plan,
+    roster: Option<Roster>,
+    read: impl Fn(&str) -> Option<Results>,
+) -> io::Result<Class> {
+    let results = |name| read(name).filter(|results| results.graded_with == plan.graded_with);
     let members = plan.class.iter().map(|name| Member::new(name, results(name)));
-    Class::new(members.collect(), roster, plan.deadline)
+    let mut class = Class::new(members.collect(), roster, plan.deadline)?;
+    plan.adjustments.iter_mut().try_for_each(|table| class.adjust(table))?;
+    Ok(class)
 }
 
 impl Class {
     pub(super) fn write(&self, out: &Path) -> io::Result<()> {
-        write_whole(&out.join("class.csv"), self.csv()?)?;
-        write_whole(&out.join("class.md"), self.markdown())
+        let mut folder = Folder::open(out);
+        folder.put("class.csv", self.csv()?)?;
+        folder.put("class.md", self.markdown())?;
+        self.gradebook()?.iter().try_for_each(|gradebook| folder.put("gradebook.csv", &gradebook.table))
+    }
+
+    /// Lists the files of earlier commands that this one cannot renew.
+    fn find_stale(&mut self, plan: &Plan, out: &Path, options: &RosterArgs) -> io::Result<()> {
+        let mut stale = Vec::new();
+        if self.gradebook()?.is_none() {
+            stale.push((out.join("gradebook.csv"), "give --roster to renew it"));
+        }
+        if options.hand_back.is_none() {
+            stale.extend(plan.hand_back.clone().map(|to| (to, "give --hand-back to renew it")));
+        }
+        let graded = self.members.iter().filter(|it| it.results.is_some());
+        let current = Vec::from_iter(graded.flat_map(|it| [&it.name, it.folder()]));
+        let is_grade = |name: &String| name.ends_with("grade.md") || name == "grade.json";
+        for entry in options.hand_back.as_deref().into_iter().chain([out]).flat_map(fs::read_dir).flatten() {
+            let path = entry?.path();
+            if !current.iter().any(|it| path.ends_with(it))
+                && Folder::open(&path).names()?.iter().any(is_grade)
+            {
+                stale.push((path, "its submission is gone, or was graded by other rules"));
+            }
+        }
+        stale.retain(|(path, _)| path.exists());
+        stale.sort();
+        self.stale = stale.iter().map(|(path, why)| format!("{} is stale: {why}", path.display())).collect();
+        Ok(())
     }
 }
 
 /// Writes the files about the whole class and prints a summary.
-pub(super) fn conclude(class: &Class, out: &Path, hand_back: Option<&Path>) -> io::Result<ExitCode> {
+pub(super) fn conclude(
+    mut class: Class,
+    plan: &Plan,
+    out: &Path,
+    options: &RosterArgs,
+) -> io::Result<ExitCode> {
     // The files come first, because the command ends if its output is closed.
+    let hand_back = options.hand_back.as_deref();
+    class.find_stale(plan, out, options)?;
     class.write(out)?;
     let gradebook = class.gradebook()?;
-    gradebook.iter().try_for_each(|gradebook| write_whole(&out.join("gradebook.csv"), &gradebook.table))?;
     let handed_back = hand_back.map(|to| class.hand_back(to)).transpose()?;
     println!("{}", class.summary());
     for (heading, lines) in class.account() {

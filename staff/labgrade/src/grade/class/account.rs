@@ -14,6 +14,10 @@ impl Class {
         // A roster that gives no gradebook is reported when the gradebook is written.
         let (changes, zeros) =
             self.gradebook().ok().flatten().map(|it| (it.changes, it.zeros)).unwrap_or_default();
+        let adjustments = self
+            .members
+            .iter()
+            .flat_map(|it| it.adjustment_lines().map(|line| format!("In {}, {line}", it.name)));
         let parts = [
             ("Columns of the roster", columns.unwrap_or_default()),
             (
@@ -25,7 +29,9 @@ impl Class {
                 self.proposals.clone(),
             ),
             ("Deductions", self.deductions()),
+            ("Adjustments", adjustments.collect()),
             ("Changed grades", changes),
+            ("Stale files", self.stale.clone()),
             ("Grades of 0 to enter by hand, because Moodle's newest importer skips them", zeros),
         ];
         parts.into_iter().filter(|(_, lines)| !lines.is_empty()).collect()

@@ -6,6 +6,7 @@ use std::io;
 
 use super::super::formats::markdown::plain as escaped;
 use super::super::results::number;
+use super::adjustments::Row;
 use super::columns::POINTS_GRADE;
 use super::lists::part;
 use super::member::Member;
@@ -151,7 +152,8 @@ impl<'a> ByStudent<'a> {
         let mut why = vec![format!("{} has {points} of {most} points", counted.name)];
         why.extend(counted.reason().map(str::to_owned));
         why.extend(counted.deduction());
-        why.extend((new != number(counted.points_that_count())).then(|| "scaled".to_owned()));
+        why.extend(counted.adjustments_of(Some(student)).map(Row::text));
+        why.extend((new != number(counted.adjusted_points(Some(student)))).then(|| "scaled".to_owned()));
         Some(format!("{}: {old} becomes {new}, because {}", self.name(student), why.join("; ")))
     }
 
@@ -182,7 +184,7 @@ impl<'a> ByStudent<'a> {
             if cell.trim().eq_ignore_ascii_case("EX") {
                 excused += 1;
             } else if let Some(counted) = self.counted(submissions) {
-                let grade = number(counted.grade(scale));
+                let grade = number(counted.grade(Some(*student), scale));
                 changes.extend(self.change(*student, cell.trim(), &grade, counted));
                 // `mod/assign/feedback/offline/locallib.php` takes every spelling of 0 for an empty cell.
                 if grade == "0" && decimal(cell) != Some(0.0) && self.roster.is_moodles_worksheet() {

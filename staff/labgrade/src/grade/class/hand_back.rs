@@ -6,13 +6,12 @@
 //! beginning of a file name.
 
 use std::collections::BTreeSet;
+use std::io;
 use std::path::Path;
-use std::{fs, io};
 
 use super::super::folder;
 use super::super::formats::Format;
 use super::super::results::number;
-use super::super::text::naming;
 use super::entry::Sender;
 use super::late::Lateness;
 use super::{Class, Member};
@@ -20,7 +19,7 @@ use super::{Class, Member};
 const FORMATS: [Format; 2] = [Format::Markdown, Format::Html];
 
 impl Class {
-    /// Writes the reports into `to` and returns their number. Removes folders of submissions that no longer
+    /// Writes the reports into `to` and returns their number. Removes those of submissions that no longer
     /// count.
     pub(in super::super) fn hand_back(&self, to: &Path) -> io::Result<usize> {
         let counted: Option<BTreeSet<&str>> = self
@@ -32,11 +31,11 @@ impl Class {
             let folder = to.join(member.folder());
             // Earlier releases gave every folder the name of its submission, which Moodle may refuse.
             if member.folder() != member.name {
-                remove(&to.join(&member.name))?;
+                folder::remove(&to.join(&member.name), "")?;
             }
             let counts = counted.as_ref().is_none_or(|counted| counted.contains(member.name.as_str()));
             let Some(results) = member.results.as_ref().filter(|_| counts) else {
-                remove(&folder)?;
+                folder::remove(&folder, member.prefix())?;
                 continue;
             };
             let mut results = results.clone();
@@ -48,8 +47,14 @@ impl Class {
                 ));
             }
             results.notes.extend(member.deduction().map(|why| format!("Deduction: {why}.")));
+            if member.deduction().is_some() && !results.adjustments.is_empty() {
+                let points = number(member.adjusted_points(None));
+                results
+                    .notes
+                    .push(format!("After the deduction and the adjustments, {points} points count."));
+            }
             results.notes.extend(scale.map(|maximum| {
-                format!("In the gradebook: {} of {}.", number(member.grade(scale)), number(maximum))
+                format!("In the gradebook: {} of {}.", number(member.grade(None, scale)), number(maximum))
             }));
             folder::write_as(&results, &FORMATS, &folder, member.prefix())?;
             written += 1;
@@ -58,18 +63,11 @@ impl Class {
     }
 }
 
-fn remove(folder: &Path) -> io::Result<()> {
-    match fs::remove_dir_all(folder) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(naming(folder, error)),
-        _ => Ok(()),
-    }
-}
-
 impl Member {
     /// The name of the folder for the reports. Moodle takes whatever follows `_assignsubmission_file_` for the
     /// beginning of a path, and refuses a path that does not begin with `/`
     /// (`mod/assign/feedback/file/importziplib.php`).
-    fn folder(&self) -> &str {
+    pub(in super::super) fn folder(&self) -> &str {
         let file = self.entry.file.as_deref().filter(|_| matches!(self.entry.sender, Sender::Moodle { .. }));
         file.and_then(|file| self.name.strip_suffix(file)).unwrap_or(&self.name)
     }
@@ -84,13 +82,15 @@ impl Member {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::super::super::policy::Published;
     use super::super::super::results::{State, tests::example};
     use super::super::roster::tests::canvas;
     use super::super::tests::class;
     use super::*;
 
-    /// All files in a directory, by name.
+    /// All visible files in a directory, by name.
     fn files(at: &Path) -> Vec<(String, String)> {
         let mut files = Vec::new();
         for entry in fs::read_dir(at).unwrap() {
@@ -100,7 +100,7 @@ mod tests {
                 files.extend(
                     self::files(&path).into_iter().map(|(file, text)| (format!("{name}/{file}"), text)),
                 );
-            } else {
+            } else if !name.starts_with('.') {
                 files.push((name, fs::read_to_string(path).unwrap()));
             }
         }

@@ -14,6 +14,7 @@ use super::member::Member;
 use super::owners::Owners;
 use super::resemblance::Resemblance;
 use super::roster::{Roster, plain};
+use super::settled::{ByName, by_name};
 
 /// The students of each submission.
 type Found = Vec<Vec<usize>>;
@@ -32,6 +33,7 @@ pub(super) struct Matching {
     pub(super) excluded: BTreeSet<usize>,
     /// Weaker matches, which are not used.
     pub(super) proposals: Vec<String>,
+    pub(super) by_name: ByName,
     pub(super) warnings: Vec<String>,
 }
 
@@ -78,7 +80,8 @@ impl Matching {
         matching.senders = matcher.senders(&keys, &mut matching.columns);
         let namesakes = matching.separate_namesakes(members);
         let names = Vec::from_iter(members.iter().map(|member| member.name.as_str()));
-        for (member, students) in roster.matches.settle(roster, &names, &keys)? {
+        matching.by_name = by_name(roster, &keys);
+        for (member, students) in roster.matches.settle(roster, &names, &matching.by_name)? {
             matching.excluded.extend(students.is_empty().then_some(member));
             matching.senders[member] = (students.into_iter().collect(), "--matches".to_owned());
         }

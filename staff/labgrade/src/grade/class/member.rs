@@ -4,6 +4,7 @@ use chrono::{DateTime, NaiveDateTime};
 
 use super::super::results::{Results, State};
 use super::super::text::first_line;
+use super::adjustments::Row;
 use super::entry::Entry;
 use super::late::{Deadline, Lateness};
 
@@ -23,6 +24,7 @@ pub(in super::super) struct Member {
     pub(super) listed: Option<NaiveDateTime>,
     /// The deadline for this submission, with the longest extension of its students.
     pub(super) deadline: Option<Deadline>,
+    pub(super) adjustments: Vec<Row>,
 }
 
 impl Member {
@@ -38,6 +40,7 @@ impl Member {
             is_excluded: false,
             listed: None,
             deadline: None,
+            adjustments: Vec::new(),
         }
     }
 

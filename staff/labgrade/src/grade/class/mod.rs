@@ -1,6 +1,7 @@
 //! A class: its submissions, the roster, and the staff's tables about them.
 
 mod account;
+pub(super) mod adjustments;
 pub(super) mod clones;
 mod columns;
 mod dates;
@@ -40,6 +41,7 @@ use matching::Matching;
 pub(super) use member::Member;
 use roster::Roster;
 
+#[derive(Default)]
 pub(super) struct Class {
     pub(super) members: Vec<Member>,
     roster: Option<Roster>,
@@ -50,6 +52,9 @@ pub(super) struct Class {
     proposals: Vec<String>,
     /// How the roster's columns with students, times and extensions were read.
     columns: BTreeMap<usize, String>,
+    by_name: settled::ByName,
+    /// A line for each file or folder that this command does not renew.
+    pub(super) stale: Vec<String>,
 }
 
 impl Class {
@@ -62,16 +67,9 @@ impl Class {
     ) -> io::Result<Class> {
         members.iter_mut().for_each(|member| member.deadline = deadline);
         let Some(roster) = roster else {
-            return Ok(Class {
-                members,
-                roster,
-                deadline,
-                doubts: Vec::new(),
-                proposals: Vec::new(),
-                columns: BTreeMap::new(),
-            });
+            return Ok(Class { members, deadline, ..Class::default() });
         };
-        let Matching { senders, mut columns, excluded, proposals, warnings: mut doubts } =
+        let Matching { senders, mut columns, excluded, proposals, by_name, warnings: mut doubts } =
             Matching::of(&roster, &members)?;
         for (place, (member, sender)) in members.iter_mut().zip(senders).enumerate() {
             (member.senders, member.found_by) = sender;
@@ -101,7 +99,16 @@ impl Class {
         }
         reader.check_unread(&members)?;
         columns.extend(roster.times.map(|at| (at, reader.describe(at, "times of submissions", &times))));
-        Ok(Class { members, roster: Some(roster), deadline, doubts, proposals, columns })
+        Ok(Class {
+            members,
+            roster: Some(roster),
+            deadline,
+            doubts,
+            proposals,
+            columns,
+            by_name,
+            stale: Vec::new(),
+        })
     }
 
     pub(super) fn is_complete(&self) -> bool {

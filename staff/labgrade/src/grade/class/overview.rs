@@ -12,7 +12,7 @@ use super::lists::{listed, part};
 use super::warnings::MISREAD;
 use super::{Class, Member};
 use crate::labs::Lab;
-use crate::workspace::short_name;
+use crate::workspace::unique_name;
 
 impl Class {
     /// A summary of a few lines.
@@ -51,7 +51,7 @@ impl Class {
 
     /// A table with a line for each submission: the total points, the points of each lab, the number of
     /// passed runs of each test, and the reason if there are no points. If any time is known, three more
-    /// columns describe late work.
+    /// columns describe late work. Two more follow if there are adjustments.
     pub(in super::super) fn csv(&self) -> io::Result<String> {
         let has_times = self.deadline.is_some()
             || self.members.iter().any(|it| it.handed_in().is_some() || it.lateness() != Lateness::Unknown);
@@ -59,11 +59,13 @@ impl Class {
         let mut header: Vec<String> =
             ["submission", "state", "points", "points_max", "seconds"].map(str::to_owned).into();
         header.extend(labs.iter().map(ToString::to_string));
-        let is_unique = |test| tests.iter().filter(|(_, it)| short_name(it) == short_name(test)).count() == 1;
-        header.extend(tests.iter().map(|(_, it)| if is_unique(it) { short_name(it) } else { it }.to_owned()));
+        let names = tests.iter().map(|(_, test)| test.as_str());
+        header.extend(names.clone().map(|test| unique_name(test, names.clone()).to_owned()));
         header.push("why".to_owned());
         let more = ["handed_in", "late", "counts"].map(str::to_owned);
         header.extend(more.into_iter().filter(|_| has_times));
+        let is_adjusted = self.members.iter().any(|it| !it.adjustments.is_empty());
+        header.extend(["adjusted", "adjustments"].into_iter().filter(|_| is_adjusted).map(str::to_owned));
         let mut lines = vec![header];
         for member in &self.members {
             let mut line = vec![member.name.clone(), member.state().to_owned(), number(member.points())];
@@ -91,6 +93,10 @@ impl Class {
                     number(member.points_that_count()),
                 ]);
             }
+            if is_adjusted {
+                line.push(number(member.adjusted_points(None)));
+                line.push(Vec::from_iter(member.adjustment_lines()).join("; "));
+            }
             lines.push(line);
         }
         table::to_look_at(&lines)
@@ -109,7 +115,10 @@ impl Class {
         text += &format!("|---|---|---|{}\n", "---|".repeat(labs.len()));
         for member in &self.members {
             let of_labs: Vec<_> = labs.iter().map(|lab| member.of_lab(*lab)).collect();
-            let points = format!("{} of {}", number(member.points()), number(member.points_max()));
+            let mut points = format!("{} of {}", number(member.points()), number(member.points_max()));
+            if member.is_judged() && member.adjustments_of(None).next().is_some() {
+                points += &format!(", adjusted to {}", number(member.adjusted_points(None)));
+            }
             let state = match member.reason() {
                 Some(why) if member.is_judged() => format!("refused: {why}"),
                 Some(why) => format!("could not be read: {why}"),

@@ -62,6 +62,10 @@ pub(crate) struct RosterArgs {
     /// Which submission counts if a student has several
     #[arg(long, value_name = "RULE", default_value = "best", requires = "roster")]
     pub(super) counts: Rule,
+    /// A table with the columns student, points and reason. The points are added to the grade, after any
+    /// deduction for late work [default: the table that these results had last]
+    #[arg(long, value_name = "FILE")]
+    pub(in super::super) adjustments: Option<PathBuf>,
     /// The directory for reports to students: a folder for each submission that counts, without hidden tests
     /// and secret seeds
     #[arg(long, value_name = "DIR")]
@@ -105,10 +109,10 @@ pub(super) struct Student {
 }
 
 impl RosterArgs {
-    /// Whether this is the roster or the file of matches.
+    /// Whether this is one of the staff's tables.
     pub(in super::super) fn is_at(&self, path: &Path) -> bool {
-        let mut own = self.roster.iter().chain(&self.matches).filter_map(|file| file.canonicalize().ok());
-        own.any(|own| path.canonicalize().is_ok_and(|path| path == own))
+        let own = self.roster.iter().chain(&self.matches).chain(&self.adjustments);
+        own.flat_map(|file| file.canonicalize()).any(|own| path.canonicalize().is_ok_and(|path| path == own))
     }
 
     /// Returns an error if the reports for students would be among the staff's files in `out`.

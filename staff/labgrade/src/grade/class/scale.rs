@@ -43,11 +43,12 @@ impl Roster {
 }
 
 impl Member {
-    /// The points after the deduction for late work, scaled so that full marks give `scale`.
-    pub(super) fn grade(&self, scale: Option<f64>) -> f64 {
+    /// The [adjusted points](Member::adjusted_points), scaled so that full marks give `scale`.
+    pub(super) fn grade(&self, student: Option<usize>, scale: Option<f64>) -> f64 {
+        let points = self.adjusted_points(student);
         match scale {
-            Some(scale) if self.points_max() > 0.0 => self.points_that_count() / self.points_max() * scale,
-            _ => self.points_that_count(),
+            Some(scale) if self.points_max() > 0.0 => points / self.points_max() * scale,
+            _ => points,
         }
     }
 }

@@ -13,6 +13,19 @@ use super::roster::{Roster, plain};
 /// The students by the index of their submission. An excluded submission has none.
 pub(super) type Settled = BTreeMap<usize, BTreeSet<usize>>;
 
+/// The students by each text that identifies them, normalised by [`plain`].
+pub(super) type ByName = BTreeMap<String, BTreeSet<usize>>;
+
+pub(super) fn by_name(roster: &Roster, keys: &[Key]) -> ByName {
+    let mut students = ByName::new();
+    for (place, student) in roster.students.iter().enumerate() {
+        for text in keys.iter().flat_map(|key| key.texts(roster, place)).chain([plain(&student.called)]) {
+            students.entry(text).or_default().insert(place);
+        }
+    }
+    students
+}
+
 /// The rows of the file: the number, the submission, the student, and the other cells.
 #[derive(Default)]
 pub(super) struct Matches(Vec<(usize, String, String, Vec<String>)>);
@@ -38,15 +51,9 @@ impl Matches {
         Ok(Matches((0..table.rows.len()).filter(is_match).map(row).collect()))
     }
 
-    /// Finds each row's submission among `names`, and its student by `keys` or by the displayed name. Returns an
+    /// Finds each row's submission among `names`, and its student among `students`. Returns an
     /// error unless there is exactly one of each.
-    pub(super) fn settle(&self, roster: &Roster, names: &[&str], keys: &[Key]) -> io::Result<Settled> {
-        let mut students: BTreeMap<String, BTreeSet<usize>> = BTreeMap::new();
-        for (place, student) in roster.students.iter().enumerate() {
-            for text in keys.iter().flat_map(|key| key.texts(roster, place)).chain([plain(&student.called)]) {
-                students.entry(text).or_default().insert(place);
-            }
-        }
+    pub(super) fn settle(&self, roster: &Roster, names: &[&str], students: &ByName) -> io::Result<Settled> {
         let mut settled = Settled::new();
         for (row, submission, student, others) in &self.0 {
             let path = roster.options.matches.as_deref().unwrap_or(Path::new(""));
@@ -83,7 +90,7 @@ impl Matches {
 }
 
 /// The submissions with this name, or else with this name in another case or without its ending.
-fn find(names: &[&str], name: &str) -> Vec<usize> {
+pub(super) fn find(names: &[&str], name: &str) -> Vec<usize> {
     let fitting =
         |fits: &dyn Fn(&str) -> bool| Vec::from_iter((0..names.len()).filter(|at| fits(names[*at])));
     let (exact, loose) = (fitting(&|it| it == name), plain(name));

@@ -9,10 +9,10 @@ use super::super::text::naming;
 use super::super::unpack::{Part, SubmissionSource};
 use super::entry::{Entry, Sender};
 
-/// Files of operating systems; the output of a batch, which may have been copied there; and the lists in the
+/// Files of operating systems; the tables of a batch, which may have been copied there; and the lists in the
 /// downloads of Brightspace, Gradescope and Classroom 50.
 const NO_SUBMISSIONS: &str = "__MACOSX Thumbs.db desktop.ini class.csv class.md gradebook.csv index.html \
-    submission_metadata.yml submission_metadata.csv scores.csv";
+    submission_metadata.yml submission_metadata.csv scores.csv adjustments.csv";
 
 /// The submissions by name. Every visible entry counts, in any packing, except those for which `is_other`
 /// returns true.

@@ -1,0 +1,210 @@
+//! The staff's table for `--adjustments`: in each row a student, the points to add, and the reason.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+
+use super::super::results::{Adjustment, Results, number};
+use super::super::table;
+use super::entry::Sender;
+use super::identity::without_point;
+use super::roster::plain;
+use super::scale::decimal;
+use super::{Class, Member, settled};
+
+/// The titles of the three columns, the preferred one first.
+const TITLES: [&str; 3] = ["student login name submission team", "adjustment points", "reason comment"];
+/// The beginning of a note about an adjustment that the team's total cannot include.
+const FOR_ONE_MEMBER: &str = "Adjustment outside the team's total: ";
+
+/// The table as it was last read. The results keep it, so that no later command needs the option.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(in super::super) struct Adjustments {
+    pub(in super::super) file: PathBuf,
+    rows: Vec<Row>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Row {
+    number: usize,
+    student: String,
+    adjustment: Adjustment,
+    /// Kept for a later command without the roster.
+    found: Found,
+}
+
+/// The meaning of a name that the staff have written.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(in super::super) struct Found {
+    /// For each submission, whether all its students are meant.
+    pub(in super::super) submissions: BTreeMap<String, bool>,
+    is_by_roster: bool,
+    #[serde(skip)]
+    students: BTreeSet<usize>,
+}
+
+fn error(file: &Path, row: usize, why: &str) -> io::Error {
+    io::Error::other(format!("{}: row {row}: {why}", file.display()))
+}
+
+/// Reads points with any minus sign. `1.500` has two meanings, and gives `None`.
+fn points(cell: &str) -> Option<f64> {
+    let is_plain = cell.split_once(['.', ',']).is_none_or(|(_, decimals)| decimals.len() != 3);
+    decimal(&cell.trim_start_matches('\'').replace(['−', '–'], "-")).filter(|it| is_plain && it.abs() < 1e6)
+}
+
+impl Adjustments {
+    pub(in super::super) fn read(file: &Path) -> io::Result<Adjustments> {
+        let table = table::read(file)?;
+        let header = table.rows.iter().enumerate().find_map(|(at, row)| {
+            let only = |title| {
+                let mut columns = (0..row.len()).filter(|it| plain(&row[*it]) == title);
+                columns.next().filter(|_| columns.next().is_none())
+            };
+            let [student, points, reason] = TITLES.map(|titles| titles.split(' ').find_map(only));
+            Some((at, [student?, points?, reason?]))
+        });
+        let why = "begin the table with the titles student, points and reason, each once";
+        let (header, columns) = header.ok_or_else(|| error(file, table.number_of(0), why))?;
+        let mut rows: Vec<Row> = Vec::new();
+        for (at, cells) in table.rows.iter().enumerate() {
+            let words = |column| cells.get(column).map_or("", String::as_str).split_whitespace();
+            let [student, amount, reason] = columns.map(|it| Vec::from_iter(words(it)).join(" "));
+            // There may be a title above the table.
+            if *cells == table.rows[header] || at < header && points(&amount).is_none() {
+                continue;
+            }
+            let number = table.number_of(at);
+            let refused = |why: &str| Err(error(file, number, why));
+            if cells.iter().skip(table.rows[header].len()).any(|it| !it.trim().is_empty()) {
+                return refused(
+                    "there are more cells than titles: put a cell with a comma in quotation marks",
+                );
+            }
+            let Some(points) = points(&amount) else {
+                return refused(&format!("{amount:?} is no clear number of points: write it as +2 or -1.25"));
+            };
+            if !reason.contains(char::is_alphabetic) {
+                return refused("the reason is missing: write one for the student's report");
+            }
+            let adjustment = Adjustment { points, reason };
+            if let Some(same) = rows.iter().find(|it| it.student == student && it.adjustment == adjustment) {
+                return refused(&format!(
+                    "this repeats row {}: delete it, or add up the points",
+                    same.number
+                ));
+            }
+            rows.push(Row { number, student, adjustment, found: Found::default() });
+        }
+        Ok(Adjustments { file: file.to_owned(), rows })
+    }
+
+    pub(in super::super) fn differs_from(&self, other: &Adjustments) -> bool {
+        let [one, other] = [self, other].map(|it| it.rows.iter().map(|row| (&row.student, &row.adjustment)));
+        one.ne(other)
+    }
+}
+
+impl Row {
+    pub(super) fn text(&self) -> String {
+        let Adjustment { points, reason } = &self.adjustment;
+        format!("{} gets {}{}: {reason}", self.student, if *points < 0.0 { "" } else { "+" }, number(*points))
+    }
+}
+
+impl Class {
+    /// Finds a student or a team of the roster, or else a submission. Returns an error unless exactly one fits.
+    pub(in super::super) fn find(&self, name: &str) -> Result<Found, String> {
+        let key = plain(without_point(name));
+        if key.is_empty() {
+            return Err("the student is missing".to_owned());
+        }
+        let several =
+            || Err(format!("several students fit {name:?}: write a login or a submission's whole name"));
+        let mut students = self.by_name.get(&key).cloned().unwrap_or_default();
+        let all = self.roster.iter().flat_map(|roster| roster.students.iter().enumerate());
+        let team = BTreeSet::from_iter(all.filter(|(_, it)| it.teams.contains(&key)).map(|(at, _)| at));
+        if students.len() > 1 || !students.is_empty() && !team.is_empty() && students != team {
+            return several();
+        }
+        students.extend(team);
+        let named = if students.is_empty() { self.submissions_called(name, &key) } else { Vec::new() };
+        if named.iter().any(|it| it.entry.sender != named[0].entry.sender) {
+            return several();
+        }
+        if students.is_empty() && named.is_empty() {
+            return Err(match self.roster {
+                Some(_) => format!("no student, team or submission is called {name:?}"),
+                None => format!("no submission is called {name:?}: write its name, or add --roster"),
+            });
+        }
+        students.extend(named.iter().flat_map(|it| &it.students));
+        let is_meant = |student| students.contains(student);
+        let theirs = self.members.iter().filter(|it| it.students.iter().any(is_meant)).chain(named);
+        let submissions = theirs.map(|it| (it.name.clone(), it.students.iter().all(is_meant))).collect();
+        Ok(Found { submissions, is_by_roster: self.roster.is_some(), students })
+    }
+
+    /// The submissions with this name, or else those in whose names a course system has put this sender.
+    fn submissions_called(&self, name: &str, key: &str) -> Vec<&Member> {
+        let named = settled::find(&Vec::from_iter(self.members.iter().map(|it| &*it.name)), name);
+        let fits = |sender: &Sender| match named[..] {
+            [] => plain(sender.name()) == key,
+            _ => named.iter().any(|at| self.members[*at].entry.sender == *sender),
+        };
+        self.members.iter().filter(|it| fits(&it.entry.sender)).collect()
+    }
+
+    /// Gives each row to its submissions. Returns an error if its student is unknown or ambiguous.
+    pub(in super::super) fn adjust(&mut self, table: &mut Adjustments) -> io::Result<()> {
+        for row in &mut table.rows {
+            let is_there = |name: &String| self.members.iter().any(|it| it.name == *name);
+            if self.roster.is_some() || !row.found.is_by_roster || !row.found.submissions.keys().all(is_there)
+            {
+                row.found = self.find(&row.student).map_err(|why| error(&table.file, row.number, &why))?;
+            }
+            for member in self.members.iter_mut().filter(|it| row.found.submissions.contains_key(&it.name)) {
+                member.adjustments.push(row.clone());
+            }
+            if row.found.submissions.is_empty() {
+                self.doubts
+                    .push(format!("the adjustment of {} has no effect without a submission", row.student));
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Member {
+    /// Puts its adjustments into results, in place of earlier ones.
+    pub(in super::super) fn adjusted(&self, mut results: Results) -> Results {
+        let (shared, others): (Vec<_>, _) = self.adjustments.iter().partition(|row| self.shares(row));
+        results.adjustments = shared.iter().map(|row| row.adjustment.clone()).collect();
+        results.notes.retain(|note| !note.starts_with(FOR_ONE_MEMBER));
+        results.notes.extend(others.iter().map(|row| format!("{FOR_ONE_MEMBER}{}", row.text())));
+        results
+    }
+
+    fn shares(&self, row: &Row) -> bool {
+        row.found.submissions[&self.name]
+    }
+
+    /// The adjustments of one of its students, or those that all of them get.
+    pub(super) fn adjustments_of(&self, student: Option<usize>) -> impl Iterator<Item = &Row> {
+        let is_own = move |row: &Row| student.is_some_and(|it| row.found.students.contains(&it));
+        self.adjustments.iter().filter(move |row| self.shares(row) || is_own(row))
+    }
+
+    /// The points after the deduction for late work and then those adjustments.
+    pub(super) fn adjusted_points(&self, student: Option<usize>) -> f64 {
+        let added: f64 = self.adjustments_of(student).map(|row| row.adjustment.points).sum();
+        (self.points_that_count() + added).max(0.0)
+    }
+
+    pub(super) fn adjustment_lines(&self) -> impl Iterator<Item = String> {
+        let scope = |row| if self.shares(row) { "" } else { " (not for the rest of the team)" };
+        self.adjustments.iter().map(move |row| row.text() + scope(row))
+    }
+}
