@@ -22,7 +22,7 @@ fn adjustments_follow_the_late_deduction_and_outlast_their_options() {
     let place = place.path();
     let rows = "red,+1,neat\nal,−2,absent\nBob Ray,\"1,5\",appeal\ncat,-3,copied\njo,1,talk\n";
     assert_says(&adjust(place, 0, "a", rows), &["the adjustment of jo has no effect"]);
-    assert_says(&file(place, "back/amy/grade.md"), &["al gets -2: absent"]);
+    assert_says(&file(place, "back/amy/grade.md"), &["5 of 4 points", "neat", "al gets -2: absent"]);
     assert_says(&file(place, "back/bob/grade.md"), &["adjustments, 1.5 points count"]);
     run(place, 0, &["merge", STORED, "--out", "a"]);
     run(place, 0, &["merge", "a", "--out", "b"]);

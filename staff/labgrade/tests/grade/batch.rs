@@ -269,10 +269,14 @@ fn earlier_files_are_renewed_or_named_and_the_staffs_are_kept() {
     let failed = file(place, "out/amy/grade.json").replace(": \"passed\"", ": \"failed\"");
     put(place, "out/amy/grade.json", &failed);
     assert_says(&with("--regrade amy"), &[" -> 3 of 1 points"]);
-    // The reports of earlier releases contain secret seeds.
+    // The reports of earlier releases contain secret seeds, and their points come from another formula.
     put(place, "out/amy/grade.md", "seed 204728801");
-    run(place, 0, &["merge", "out", "--out", "all"]);
-    assert_says(&file(place, "all/amy/grade.md"), &["| a_2A |"]);
+    let mut old: serde_json::Value = serde_json::from_str(&file(place, "out/amy/grade.json")).unwrap();
+    (old["scoring"], old["deduction"], old["tests"][0]["points"]) = ("by-rule".into(), ().into(), 0.5.into());
+    put(place, "out/amy/grade.json", &old.to_string());
+    assert_says(&run(place, 0, &["merge", "out", "--out", "all"]), &["to correct them:\n- amy\n"]);
+    assert_says(&file(place, "all/amy/grade.md"), &["2.5 of 1 points", "clear design"]);
+    assert_says(&with("--format html"), &[" 2.5 -> 3 of 1 points (the formula for scoring by rule was"]);
 }
 
 /// Commits all files in a directory with this time.

@@ -252,6 +252,10 @@ fn lock(out: &Path, shard: Shard) -> io::Result<File> {
 fn why(before: &Results, after: &Results, is_forced: bool) -> String {
     let reasons = [
         (is_forced, "graded again"),
+        (
+            before.has_earlier_formula() && before.points() != after.points(),
+            "the formula for scoring by rule was corrected",
+        ),
         (before.handed_in != after.handed_in, "the submission changed"),
         (before.graded_with != after.graded_with, "course, policy or compiler changed"),
         (before.points_max() != after.points_max(), "the maximum changed"),

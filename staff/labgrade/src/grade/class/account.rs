@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::super::results::number;
+use super::super::results::{Results, number};
 use super::Class;
 use super::roster::Roster;
 
@@ -18,6 +18,8 @@ impl Class {
             .members
             .iter()
             .flat_map(|it| it.adjustment_lines().map(|line| format!("In {}, {line}", it.name)));
+        let uncorrected =
+            self.members.iter().filter(|it| it.results.iter().any(Results::has_earlier_formula));
         let parts = [
             ("Columns of the roster", columns.unwrap_or_default()),
             (
@@ -31,6 +33,10 @@ impl Class {
             ("Deductions", self.deductions()),
             ("Adjustments", adjustments.collect()),
             ("Changed grades", changes),
+            (
+                "Grades that keep the points of an earlier formula. Run `cargo lab batch` with the policy to correct them",
+                uncorrected.map(|it| it.name.clone()).collect(),
+            ),
             ("Stale files", self.stale.clone()),
             ("Grades of 0 to enter by hand, because Moodle's newest importer skips them", zeros),
         ];
