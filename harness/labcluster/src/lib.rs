@@ -1,9 +1,9 @@
 //! Servers on a simulated network, the events of a run as one stream, and the rules of Raft that are checked on it.
 //!
-//! This code runs at every message, unlike the reports of `labtest`. As a crate of its own, it is optimised more, and
+//! This code runs at every message, unlike that of `labreport`. As a crate of its own, it is optimised more, and
 //! compiled while other crates still are.
 //!
-//! Suites use `labtest` and `labkit`, which re-export what suites need of this crate. The rest is public for those two
+//! Suites use `labtest` and `labkit`, which re-export what suites need of this crate. The rest is public for the harness
 //! alone, and may change in any release. Log lines name `labtest`, because users filter them by that name.
 //!
 //! The folders are layers. Each uses only those below it, and the files beside the folders:

@@ -3,13 +3,13 @@
 use std::env;
 use std::path::Path;
 
+use labcluster::run::threads;
 use labsim::{Frame, RunFailure, ThreadDump};
-
-use crate::run::threads;
 
 /// Source folders of the harness. In a backtrace, everything below the harness function that calls the code under test
 /// belongs to the harness.
-const HARNESS: [&str; 3] = ["labrpc/src/", "harness/labtest/src/", "harness/labcluster/src/"];
+const HARNESS: [&str; 4] =
+    ["labrpc/src/", "harness/labreport/src/", "harness/labtest/src/", "harness/labcluster/src/"];
 
 fn is_harness(place: &str) -> bool {
     let place = place.replace('\\', "/");
@@ -290,12 +290,12 @@ mod tests {
     #[test]
     fn a_real_backtrace_is_trimmed() {
         let thread = std::thread::spawn(|| Backtrace::force_capture().to_string());
-        let (whole, here) = (thread.join().unwrap(), "report/backtrace.rs:");
+        let (whole, here) = (thread.join().unwrap(), "src/backtrace.rs:");
         assert!(whole.contains("__rust_begin_short_backtrace") && whole.contains(here), "{whole}");
         let shown = trimmed(&whole);
         // This test is itself part of the harness, so its frames may have been removed as the harness's.
         let shown = if shown.is_empty() {
-            trimmed(&whole.replace("harness/labtest/src/", "raft/src/"))
+            trimmed(&whole.replace("harness/labreport/src/", "raft/src/"))
         } else {
             shown
         };

@@ -4,10 +4,9 @@
 
 use std::collections::BTreeSet;
 
+use labcluster::events::{AppendEntries, Content, Event, EventKind, Events, Number, Party};
 use labrpc::Step;
 use litemap::LiteMap;
-
-use crate::events::{AppendEntries, Content, Event, EventKind, Events, Number, Party};
 
 /// The subject of a failure, and the events that are already `known` to show it.
 pub(super) struct Subject<'a> {
@@ -145,8 +144,9 @@ pub(super) fn damage(server: usize, index: u64, events: &Events) -> Option<Numbe
 
 #[cfg(test)]
 mod tests {
+    use labcluster::events::script::{self, value};
+
     use super::*;
-    use crate::events::script::{self, value};
 
     #[test]
     fn the_message_that_cost_an_entry_is_found_if_there_is_only_one() {

@@ -3,11 +3,12 @@
 
 use std::path::Path;
 
+use labcluster::events::{EventKind, Events, Number, Party};
+use labcluster::oracles::rules;
+use labcluster::rule::Objection;
+use labcluster::run::Failure;
+
 use super::history::{History, Operation};
-use crate::events::{EventKind, Events, Number, Party};
-use crate::oracles::rules;
-use crate::rule::Objection;
-use crate::run::Failure;
 
 /// The subject of a failure.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -4,14 +4,13 @@
 use std::fmt;
 use std::time::Duration;
 
-use labrpc::{CallId, Reason, Step};
-use litemap::LiteMap;
-
-use crate::events::cluster_state::{Changes, ClusterState};
-use crate::events::{
+use labcluster::events::cluster_state::{Changes, ClusterState};
+use labcluster::events::{
     AppendEntries, AppendEntriesReply, Content, Event, EventKind, Groups, Number, Party, RequestVote,
 };
-use crate::text::show;
+use labcluster::text::show;
+use labrpc::{CallId, Reason, Step};
+use litemap::LiteMap;
 
 pub(super) struct History<'a> {
     /// The state of the servers before the first event.

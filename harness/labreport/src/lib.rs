@@ -5,37 +5,42 @@
 //! and names the places in the student's code. The first parts are made during the run, while the servers can
 //! still answer; the rest is made when the run is over. The short form fits on one screen, and is printed if
 //! the full one goes to a file.
+//!
+//! Event logs, pages and log lines are also made here. The public items are for `labtest` alone, and may change in any
+//! release.
+#![forbid(unsafe_code)]
 
 mod backtrace;
 mod causal_messages;
-pub(crate) mod eventlog;
+mod eventlog;
 mod failure_scope;
 mod guide_step;
 mod hints;
 mod history;
-pub(crate) mod logger;
+pub mod logger;
 mod message_text;
-pub(crate) mod places;
+pub mod places;
+pub mod post_run;
 mod relevant_events;
 mod required_faults;
 mod short_form;
-pub(crate) mod stuck;
-pub(crate) mod style;
-pub(crate) mod timeline_page;
+pub mod stuck;
+pub mod style;
+mod timeline_page;
 mod trail;
 mod unasked_entry;
 
 use std::fmt::{self, Write};
 use std::time::Duration;
 
+use labcluster::cluster::table;
+use labcluster::events::{Endpoint, Events, Number};
+use labcluster::oracles::rules;
+use labcluster::rule::{Objection, Rule};
+use labcluster::run::{Call, Failure, Phase, Run};
+use labcluster::text::seconds;
 use labsim::{Preemption, ThreadDump};
 
-use crate::cluster::table;
-use crate::events::{Endpoint, Events, Number};
-use crate::oracles::rules;
-use crate::rule::{Objection, Rule};
-use crate::run::{Call, Failure, Phase, Run};
-use crate::text::seconds;
 use causal_messages::{Subject, carriers, damage};
 use failure_scope::{About, is_of_raft};
 use guide_step::GuideStep;
@@ -45,6 +50,7 @@ use places::Places;
 use short_form::{Room, clip, drop_picture};
 use stuck::{Stuck, threads};
 use style::Style;
+pub use timeline_page::timeline_page;
 use trail::Trail;
 
 /// How many phases are shown. In a long test the last ones are the most informative.
@@ -54,13 +60,13 @@ const PHASES: usize = 4;
 const DETAIL_LINES: usize = 12;
 
 /// The summary of a run that passed: `3 peers, 84 RPCs, 9,120 bytes, index 3`.
-pub(crate) fn summary(run: &Run) -> String {
+pub fn summary(run: &Run) -> String {
     run.attached(|attached| attached.summary.join(", "))
 }
 
 /// The parts of a report, in the order in which they are shown. Each part ends with a line feed unless it is empty.
 #[derive(Clone, Default)]
-pub(crate) struct Report {
+pub struct Report {
     /// The test and its phase.
     title: String,
     /// The failure.
@@ -245,7 +251,7 @@ fn with_history<T>(events: &Events, ask: impl FnOnce(&History<'_>) -> T) -> T {
 }
 
 /// Adds the cause to the run's failure, if the history shows it.
-pub(crate) fn explain(run: &Run) {
+pub fn explain(run: &Run) {
     labsim::observe(|| {
         let busy = run.busiest();
         let mut progress = run.shared.progress.lock();
@@ -281,7 +287,7 @@ pub(crate) fn explain(run: &Run) {
 
 /// Makes the report of a failed run during the run: the failure, the state of the servers, and the events that led to
 /// it.
-pub(crate) fn failure(run: &Run, style: Style) -> Box<Report> {
+pub fn failure(run: &Run, style: Style) -> Box<Report> {
     let rule = run.progress(|progress| progress.failure.as_ref().and_then(|failure| failure.objection.rule));
     let subjects = run.attached(|attached| attached.subjects.clone());
     // No lock is held while the subjects are asked, because a subject may use the run.
@@ -549,118 +555,10 @@ fn calls(out: &mut String, calls: &[Call]) {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Arc;
-
-    use linearizability::models::{KvInput, KvRecorder, KvStore};
-    use linearizability::{Options, Verdict, check};
+    use labcluster::name::TestName;
+    use labcluster::run::{Limits, TimelineSetting};
 
     use super::*;
-    use crate::events::script::{self, Script, value};
-    use crate::events::{Event, EventKind};
-    use crate::name::TestName;
-    use crate::run::{Limits, Subject, TimelineSetting};
-    use crate::runner::tests::{alone, report_of};
-
-    /// Height of a terminal, in lines.
-    const LINES: usize = 46;
-
-    /// Reports the state of the servers as the events show it.
-    struct Servers(Run);
-
-    impl Subject for Servers {
-        fn report(&self, _broken: Option<&'static Rule>) -> String {
-            self.0.events(|events| table::table(&events.picture(), &[]))
-        }
-
-        fn summary(&self) -> String {
-            String::new()
-        }
-
-        fn shut_down(&self) {}
-    }
-
-    /// Repeats the events in a run, at the same times.
-    fn play(events: Vec<Event>, run: &Run) {
-        for Event { at, what, .. } in events {
-            run.sleep(at.saturating_sub(run.elapsed()));
-            match what {
-                EventKind::Phase { title } => run.phase(title),
-                what => _ = run.note(|events, at| events.beside(at, what)),
-            }
-        }
-        run.check_on();
-    }
-
-    /// The verdict on the answers that clients got, as the tests of a service make it.
-    fn judge(events: &[Event]) -> Result<(), Objection> {
-        let (recorder, mut numbers) = (KvRecorder::new(), Vec::new());
-        for event in events {
-            let EventKind::Call { id, client, op, key, value } = &event.what else { continue };
-            let (key, value) = (key.as_str(), value.clone().unwrap_or_default());
-            let input = match *op {
-                "get" => KvInput::get(key),
-                "put" => KvInput::put(key, value),
-                _ => KvInput::append(key, value),
-            };
-            let log = recorder.client(Endpoint::of(client).clerk().expect("a clerk") as u64);
-            let call = log.call(input).note(format!("from {}", seconds(event.at)));
-            // The clients in these histories take turns.
-            let returned = events.iter().find_map(|event| match &event.what {
-                EventKind::Return { id: its, value } if its == id => Some(value.as_deref()),
-                _ => None,
-            });
-            match returned.expect("it returns") {
-                Some(value) => call.returned_value(value),
-                None => call.returned(),
-            }
-            numbers.push(*id);
-        }
-        let history = recorder.finish().of("clerk");
-        let verdict = check(&KvStore, &history, &Options::default());
-        let Verdict::Violation(violation) = &verdict else { return Ok(()) };
-        let text = linearizability::report(&KvStore, &history, &verdict);
-        let core = violation.core.iter().map(|&id| numbers[id]).collect();
-        let file = Some("all operations, on another: none".to_string());
-        Err(Objection { text, rule: Some(&rules::LINEARIZABLE), core, file, ..Objection::default() })
-    }
-
-    /// The question is `? COLUMNS [RULE TEXT]`: the width of the screen, and the failure if no oracle objects. The text
-    /// may name a server and an index.
-    fn report(script: &Script, question: &str) -> String {
-        let (columns, failure) = question.split_once(' ').unwrap_or((question, ""));
-        let columns = columns.parse().expect("a width");
-        let (rule, text) = failure.split_once(' ').unwrap_or_default();
-        let objection = Objection {
-            rule: rules::named(rule),
-            text: text.to_owned(),
-            servers: value(text, "server").into_iter().map(|server| server as usize).collect(),
-            index: value(text, "index"),
-            ..Objection::default()
-        };
-        let events = script.events.clone();
-        let report = report_of(Style { colour: false, width: Some(columns) }, move |run| {
-            run.judge_events(3, Default::default());
-            run.attach(Arc::new(Servers(run.clone())));
-            let judged = events.clone();
-            run.judge_afterwards(move || judge(&judged));
-            play(events, run);
-            run.object(objection);
-        });
-        let (_, report) = report.split_once("FAILED with seed 7\n").expect("a title");
-        let (report, _) = report.split_once("\nto see it again:\n").expect("a command");
-        assert!(report.lines().count() <= LINES || columns < 80, "it does not fit on a screen: {report}");
-        let too_long = report.lines().find(|line| line.chars().count() > columns);
-        assert_eq!(too_long, None, "in {report}");
-        report.split("\nthe rule's usual causes: ").next().unwrap_or(report).to_owned()
-    }
-
-    /// Regression test: lines of pictures, tables and message counts were not broken.
-    #[test]
-    fn the_first_screen_shows_the_failure() {
-        if labsim::unsupported().is_none() {
-            alone(|| script::check("reports.txt", report));
-        }
-    }
 
     #[test]
     fn phases_after_the_failure_are_not_shown() {

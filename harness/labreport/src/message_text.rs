@@ -4,10 +4,9 @@
 use std::iter::Peekable;
 use std::str::Chars;
 
+use labcluster::events::{Event, EventKind, Events, MessageStep, Payload, is_of_the_paper};
+use labcluster::run::panic_message;
 use labrpc::Step;
-
-use crate::events::{Event, EventKind, Events, MessageStep, Payload, is_of_the_paper};
-use crate::run::panic_message;
 
 /// How many characters of a string are shown: half from its beginning, and half from its end.
 const STRING_MAX: usize = 40;

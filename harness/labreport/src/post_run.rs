@@ -1,24 +1,24 @@
 //! The work after a run: the final checks, the event log, and the rest of the report.
 
+use labcluster::rule::Objection;
+use labcluster::run::{Failure, Run};
 use labsim::{Finding, ThreadDump};
 
-use crate::report::eventlog::explain_command;
-use crate::report::places::Places;
-use crate::report::style::Style;
-use crate::report::{self, Report, eventlog, stuck};
-use crate::rule::Objection;
-use crate::run::{Failure, Run};
+use crate::eventlog::explain_command;
+use crate::places::Places;
+use crate::style::Style;
+use crate::{Report, eventlog, stuck};
 
 /// The form in which a failure is reported.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Length {
+pub enum Length {
     /// One screen, if the full report can be written to a file.
     Short,
     Full,
 }
 
 /// Completes the result of a run, outside of the run. Returns the facts that distinguish its failure from others.
-pub(super) fn complete(
+pub fn complete(
     run: &Run,
     made: Option<Box<Report>>,
     style: Style,
@@ -27,13 +27,13 @@ pub(super) fn complete(
 ) -> Option<Finding> {
     // Read the cause of a run that was ended from outside now, because the report will replace it.
     let ended = !matches!(report.result, Ok(_) | Err(labsim::RunFailure::Reported(_)));
-    let cause = ended.then(|| report::record(run, report)).flatten();
+    let cause = ended.then(|| crate::record(run, report)).flatten();
     // Such a run may have left the harness's locks held.
     if !ended {
         stuck::nested_reads::warnings(&report.nested_reads).into_iter().for_each(|warning| run.warn(warning));
     }
     let (places, log) = write_output(run, made, style, length, report);
-    let objection = cause.or_else(|| report::record(run, report))?;
+    let objection = cause.or_else(|| crate::record(run, report))?;
     let named = run.preemptions(report);
     // Preemptions without a name here came after the failure, so they are not counted.
     let preemptions = report.preemptions - (report.preempted.len() - named.len()) as u64;
@@ -66,7 +66,7 @@ fn finding(run: &Run, objection: &Objection, places: Places, is_simulated: bool)
 
 /// The warnings and measurements of a run, and the diagnosis of its failure. A thread that was stopped for good may
 /// hold a lock, so this waits for none.
-pub(super) fn notes(run: &Run) -> labsim::Notes {
+pub fn notes(run: &Run) -> labsim::Notes {
     let notes = run.shared.notes.try_lock().map(|notes| notes.clone()).unwrap_or_default();
     let diagnosis = run.shared.progress.try_lock().and_then(|progress| progress.failure.as_ref()?.diagnosis);
     labsim::Notes { diagnosis: diagnosis.map(str::to_owned), ..notes }
@@ -93,7 +93,7 @@ fn write_output(
     };
     let stuck = stuck::stuck(report, &overdue);
     if deadlock {
-        made = report::deadlock(run, &stuck.deadlock(), report.elapsed, style);
+        made = crate::deadlock(run, &stuck.deadlock(), report.elapsed, style);
     }
     let places = Places::of(run, report, &stuck.suspects());
     let log = eventlog::attachment(run, report, &stuck.all(), &places);
@@ -120,8 +120,7 @@ fn write_output(
             made.map_or_else(|| Report::of_text(std::mem::take(text)), |boxed| *boxed)
         }
         Err(_) => {
-            match (made.map(|boxed| *boxed).or_else(|| report::of_ended(run, report, style)), &report.result)
-            {
+            match (made.map(|boxed| *boxed).or_else(|| crate::of_ended(run, report, style)), &report.result) {
                 (Some(failure_report), _) => failure_report,
                 (None, Err(ended)) if !written.is_empty() => {
                     Report::of_text(format!("{}\n", ended.to_string().trim_end()))
@@ -131,7 +130,7 @@ fn write_output(
             }
         }
     };
-    let forms = report::afterwards(failure_report, run, &run.preemptions(report), &stuck, &places, style);
+    let forms = crate::afterwards(failure_report, run, &run.preemptions(report), &stuck, &places, style);
     let mut failure_report = forms.full;
     if length == Length::Short {
         if let Some(Ok(path)) = run.write_report(".report.txt", || forms.for_file) {

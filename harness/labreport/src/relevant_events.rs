@@ -5,17 +5,17 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use labcluster::events::cluster_state::{Changes, ClusterState, Role, Standing};
+use labcluster::events::seen_log::Cell;
+use labcluster::events::{Content, Event, EventKind, Events, MessageStep, Number, Party, Place, Request};
+use labcluster::run::Failure;
+use labcluster::text::{count, seconds, servers};
 use labrpc::{Reason, Step};
 use litemap::LiteMap;
 
 use super::failure_scope::About;
 use super::history::{Call, History, Moment};
 use super::message_text;
-use crate::events::cluster_state::{Changes, ClusterState, Role, Standing};
-use crate::events::seen_log::Cell;
-use crate::events::{Content, Event, EventKind, Events, MessageStep, Number, Party, Place, Request};
-use crate::run::Failure;
-use crate::text::{count, seconds, servers};
 
 /// A server and a term in which it is leader or candidate.
 type Reign = (usize, u64);
@@ -485,9 +485,10 @@ pub(super) fn traffic(failure: &Failure, events: &Events) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
+    use labcluster::events::script::{self, Script};
+    use labcluster::rule::Objection;
+
     use super::*;
-    use crate::events::script::{self, Script};
-    use crate::rule::Objection;
 
     /// Regression test: a report about a wrong snapshot from server 1 did not show which snapshot the server had been
     /// sent.

@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 use std::iter;
 use std::time::Duration;
 
+use labcluster::events::{Event, EventKind, MessageStep};
+use labcluster::text::{seconds, servers};
 use labrecord::{Part, Trim};
 use labrpc::{Reason, Step};
 use labsim::Preemption;
 
 use super::backtrace;
-use crate::events::{Event, EventKind, MessageStep};
-use crate::text::{seconds, servers};
 
 /// How many faults are described. Further ones are only counted.
 const MAX_LISTED: usize = 6;
@@ -119,10 +119,10 @@ fn network_fault(message: &MessageStep) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use labcluster::events::script::{self, Script};
     use labsim::ThreadDump;
 
     use super::*;
-    use crate::events::script::{self, Script};
 
     /// The question is `? TRIM`, or `? -` for a run that leaves nothing out.
     #[test]

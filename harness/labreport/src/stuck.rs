@@ -1,17 +1,17 @@
 //! Finds threads that hang, and shows where they wait.
 
-pub(crate) mod blocking_holds;
+pub mod blocking_holds;
 pub(crate) mod nested_reads;
 mod shared_threads;
 
+use labcluster::events::Endpoint;
+use labcluster::oracles::rules;
+use labcluster::rule::Objection;
+use labcluster::text::{self, count};
 use labsim::ThreadDump;
 
 use super::backtrace;
 use super::style::Style;
-use crate::events::Endpoint;
-use crate::oracles::rules;
-use crate::rule::Objection;
-use crate::text::{self, count};
 
 /// How many threads are shown, and how many frames of each stack. More would not help.
 const THREADS: usize = 5;
@@ -21,7 +21,7 @@ const OWN: &str = "report";
 
 /// Finds the threads that hang at the end of a run. `overdue` names further threads, by node and thread; the result
 /// also shows what these wait for.
-pub(crate) fn stuck(report: &labsim::RunReport<String>, overdue: &[(String, String)]) -> Stuck {
+pub fn stuck(report: &labsim::RunReport<String>, overdue: &[(String, String)]) -> Stuck {
     let hanging = hanging(&report.stuck, &report.waiting);
     let is_overdue = |thread: &ThreadDump| {
         overdue.iter().any(|(node, name)| (node, name) == (&thread.node, &thread.name))
@@ -72,7 +72,7 @@ fn hanging(at_lock: &[ThreadDump], waiting: &[ThreadDump]) -> Stuck {
 }
 
 /// Threads that hang.
-pub(crate) struct Stuck {
+pub struct Stuck {
     /// Threads that wait for a lock.
     pub(super) at_lock: Vec<ThreadDump>,
     /// Threads that hold a lock others wait for, and wait for something else.
@@ -88,7 +88,7 @@ pub(crate) struct Stuck {
 }
 
 impl Stuck {
-    pub(crate) fn all(&self) -> Vec<ThreadDump> {
+    pub fn all(&self) -> Vec<ThreadDump> {
         [&self.at_lock[..], &self.holders, &self.in_calls, &self.overdue].concat()
     }
 
@@ -232,10 +232,6 @@ fn is_within_a_call(thread: &ThreadDump) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
-    use labsim::node::Node;
-
     use super::*;
 
     /// A thread of server 1 that waits at `place` for a lock that `holder` holds.
@@ -313,40 +309,6 @@ mod tests {
         let said = "threads `worker`, `worker` and `worker` of server 1 each wait for a lock that the next one holds: wait at \
                     src/a.rs:1:1, wait at src/a.rs:3:1 and wait at src/a.rs:2:1. Take several locks in the same order everywhere.";
         assert_eq!((deadlock.text.as_str(), deadlock.servers), (said, vec![1]));
-    }
-
-    /// Of the three threads, one waits for ever, one waits again and again, and one belongs to a living server and may
-    /// wait.
-    #[test]
-    fn threads_of_killed_servers_are_shown_with_the_place_where_they_wait() {
-        crate::runner::tests::alone(|| {
-            let report = labsim::run(labsim::Options::new(1), || -> String {
-                let (sends, receives) = std::sync::mpsc::channel::<()>();
-                let killed = Node::new("server 1");
-                let _reads = killed.spawn("reads".to_string(), move || receives.recv());
-                let _loops = killed.spawn("loops".to_string(), || {
-                    loop {
-                        std::thread::sleep(Duration::from_millis(100));
-                    }
-                });
-                let other = Node::new("server 2");
-                let _sleeps =
-                    other.spawn("loops".to_string(), || std::thread::sleep(Duration::from_secs(60)));
-                std::thread::sleep(Duration::from_secs(10));
-                std::mem::forget(sends);
-                panic!("threads are still there")
-            });
-            let overdue = ["reads", "loops"].map(|thread| ("server 1".to_string(), thread.to_string()));
-            let shown = stuck(&report, &overdue).all();
-            let [reads, loops] = &shown[..] else { panic!("{shown:?}") };
-            assert!(
-                reads.name == "reads" && reads.stack.iter().any(|frame| frame.contains("recv")),
-                "{reads:?}"
-            );
-            assert!(loops.name == "loops" && loops.node == "server 1", "{loops:?}");
-            assert!(loops.state.starts_with("sleeps since 9.9"), "{loops:?}");
-            assert!(stuck(&report, &[]).all().is_empty());
-        });
     }
 
     #[test]

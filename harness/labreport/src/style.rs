@@ -5,15 +5,15 @@ use std::io::IsTerminal;
 
 /// The layout and colours of text.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Style {
-    pub(crate) colour: bool,
+pub struct Style {
+    pub colour: bool,
     /// Width in characters; `None` if lines are not to be broken.
-    pub(crate) width: Option<usize>,
+    pub width: Option<usize>,
 }
 
 /// The environment variable that passes the style to the process that runs the test, whose own output is never a
 /// terminal.
-pub(crate) const VARIABLE: &str = "LABTEST_STYLE";
+pub const VARIABLE: &str = "LABTEST_STYLE";
 
 /// The width assumed for terminals that are narrower than this, in characters.
 const WIDTH_MIN: usize = 40;
@@ -28,7 +28,7 @@ impl Style {
     /// The style for standard output, according to `NO_COLOR`, `CLICOLOR_FORCE` and `COLUMNS`. We do not use
     /// `anstream`: it would add seven crates to a student's first build, and could not decide for the processes of the
     /// runs, whose output is never a terminal.
-    pub(crate) fn of_output() -> Style {
+    pub fn of_output() -> Style {
         if let Ok(encoded) = env::var(VARIABLE) {
             return Style::decode(&encoded);
         }
@@ -46,7 +46,7 @@ impl Style {
     }
 
     /// The value for [`VARIABLE`].
-    pub(crate) fn encode(self) -> String {
+    pub fn encode(self) -> String {
         format!("{} {}", u8::from(self.colour), self.width.unwrap_or(0))
     }
 

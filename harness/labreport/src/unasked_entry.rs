@@ -5,10 +5,10 @@
 
 use std::collections::HashSet;
 
-use crate::events::{Content, EventKind, Events};
-use crate::oracles::rules::START_AND_STATE;
-use crate::rule::Objection;
-use crate::run::Failure;
+use labcluster::events::{Content, EventKind, Events};
+use labcluster::oracles::rules::START_AND_STATE;
+use labcluster::rule::Objection;
+use labcluster::run::Failure;
 
 const DIAGNOSIS: &str = "log::unasked_entry";
 
@@ -60,9 +60,10 @@ fn find(events: &Events) -> Option<Objection> {
 mod tests {
     use std::time::Duration;
 
+    use labcluster::events::script::Script;
+    use labcluster::oracles::rules::COMMIT;
+
     use super::*;
-    use crate::events::script::Script;
-    use crate::oracles::rules::COMMIT;
 
     fn text_after(history: &str, place: Option<&str>) -> String {
         let objection = Objection { place: place.map(str::to_owned), ..COMMIT.broken("too early".into()) };

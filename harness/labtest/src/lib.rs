@@ -56,13 +56,12 @@
 //! ```
 //!
 //! The upper layers are here. Each uses only those below it. The lower ones, `cluster`, `run`, `oracles` and `events`,
-//! are the crate `labcluster`.
+//! are the crate `labcluster`. Reports, event logs, pages and log lines come from `labreport`.
 //!
 //! | layer | what it is |
 //! |---|---|
 //! | `runner` | the entry point of a test: runs its body for each seed, and reports the result |
 //! | `probe` | experiments that find state outside messages and disks |
-//! | `report` | everything that users see: reports, event logs, pages, log lines |
 //!
 //! No file here depends on a particular solution: the `tests/` folder of each lab tells the cluster how to make its
 //! servers, and what their messages mean.
@@ -74,7 +73,9 @@
 mod clusters;
 mod compat;
 mod probe;
-mod report;
+#[cfg(test)]
+#[path = "../tests/unit/reports.rs"]
+mod reports;
 mod runner;
 
 pub use labcluster::events;
@@ -86,6 +87,7 @@ pub use cluster::{
 };
 pub use compat::*;
 pub use labrecord::is_in_harness;
+pub use labreport::timeline_page;
 /// The allocator that a suite installs, so that in virtual time addresses are the same in every run of a seed.
 pub use labsim::Alloc;
 /// The reason why [`what_if`] has no answer.
@@ -111,7 +113,6 @@ pub use name::TestName;
 pub use oracles::evidence::Review;
 pub use oracles::{RULES, rules};
 pub use probe::{Probe, ProbeCluster, ProbeServer};
-pub use report::timeline_page::timeline_page;
 pub use rule::{Judged, Objection, Rule};
 pub use run::threads::shielded;
 pub use run::{ClientHost, Incarnation, RepliesSoFar, Run, Speed, Subject, Task, panic_message};

@@ -70,6 +70,7 @@ const KEPT_BACK: &[&str] = &[
     "harness/labsim/tests/",
     "harness/labcluster/tests/",
     "harness/labkit/tests/",
+    "harness/labreport/tests/",
     "harness/labswarm/tests/",
     "harness/labtest/tests/",
     "linearizability/tests/",

@@ -1,4 +1,4 @@
-//! Test histories, written as text. The folders `tests/histories` of `labtest` and `labcluster` hold them, each with the
+//! Test histories, written as text. The folders `tests/histories` of the harness's crates hold them, each with the
 //! expected verdicts.
 //!
 //! | line | what happens |

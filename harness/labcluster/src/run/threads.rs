@@ -175,13 +175,14 @@ pub fn current_number() -> Option<u64> {
 /// The lab whose solution contains a frame of a [`ThreadDump`], by the name of its folder: `raft` for `start at
 /// /labs/raft/src/raft.rs:1:2`. `None` for frames of libraries, of suites and of the harness.
 pub fn lab_of(frame: &str) -> Option<&str> {
-    const HARNESS: [&str; 7] = [
+    const HARNESS: [&str; 8] = [
         "/labcodec",
         "/labnode",
         "/labrpc",
         "/labtest",
         "/harness/labcluster",
         "/harness/labkit",
+        "/harness/labreport",
         "/harness/labswarm",
     ];
     // The paths of libraries have been shortened.

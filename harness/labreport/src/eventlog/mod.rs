@@ -28,15 +28,13 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 use std::{fs, io};
 
+use labcluster::run::Run;
 use labrecord::play::Order;
 use labsim::ThreadDump;
 
+use crate::places::Places;
+use crate::timeline_page::{pack, timeline_page};
 use writer::Header;
-
-use crate::report;
-use crate::report::places::Places;
-use crate::report::timeline_page::{pack, timeline_page};
-use crate::run::Run;
 
 /// The maximum size of an attached log, in bytes. A message drops a record of more than 4 MiB as a whole.
 const ATTACHMENT_MAX: usize = 3 << 20;
@@ -132,7 +130,7 @@ fn render(
     events.close();
     let lines = run.shared.lines.try_lock()?;
     // A run that was ended from outside has not recorded a failure.
-    let ended = report.result.as_ref().err().map(|why| report::of_end(why, report.elapsed));
+    let ended = report.result.as_ref().err().map(|why| crate::of_end(why, report.elapsed));
     let failure = progress.failure.as_ref().or(ended.as_ref());
     let (name, seed, simulated) = (run.shared.name.full(), run.seed(), report.simulated);
     let written = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).map_or(0, |time| time.as_secs());

@@ -1,8 +1,9 @@
 //! The fields of the event log's failure that say where in the code it comes from.
 
+use labcluster::events::Saved;
+
 use super::json::{Object, array, number};
-use crate::events::Saved;
-use crate::report::places::{Call, Places};
+use crate::places::{Call, Places};
 
 pub(super) fn places<'a>(object: Object<'a>, places: &Places) -> Object<'a> {
     if places.all.is_empty() {

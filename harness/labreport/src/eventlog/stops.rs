@@ -11,18 +11,18 @@
 //! | `stop` | how to find the code: see `travel.py` of `cargo lab debug` |
 //! | `table` | the table of servers, if it has changed |
 
+use labcluster::cluster::table::table;
+use labcluster::events::cluster_state::Changes;
+use labcluster::events::{Event, EventKind, Events, MessageStep, Number, Party};
+use labcluster::run::Failure;
 use labrpc::{CallId, Step};
 use labsim::debugger::Mark;
 use litemap::LiteMap;
 
 use super::json::{Object, number};
-use crate::cluster::table::table;
-use crate::events::cluster_state::Changes;
-use crate::events::{Event, EventKind, Events, MessageStep, Number, Party};
-use crate::report::failure_scope::About;
-use crate::report::history::History;
-use crate::report::relevant_events::{ANSWERS, EVIDENCE};
-use crate::run::Failure;
+use crate::failure_scope::About;
+use crate::history::History;
+use crate::relevant_events::{ANSWERS, EVIDENCE};
 
 /// Changes with the meaning of this file, or with that of the facts which `labsim` gives a debugger.
 const VERSION: u32 = 1;

@@ -3,25 +3,25 @@
 use std::fmt::Write;
 use std::time::Duration;
 
+use labcluster::events::cluster_state::{Changes, ClusterState, FollowerProgress, Peer, Standing};
+use labcluster::events::seen_log::Cell;
+use labcluster::events::{
+    Activity, Command, Content, Endpoint, Entry, Event, EventKind, Events, MessageStep, Number, Party,
+    Request, Save, ServerSet,
+};
+use labcluster::rule::Objection;
+use labcluster::run::Failure;
+use labcluster::run::log_buffer::{Line, LogBuffer};
 use labrpc::{MessageId, Step};
 use labsim::ThreadDump;
 use litemap::LiteMap;
 
 use super::json::{Object, array, number, quote};
-use crate::events::cluster_state::{Changes, ClusterState, FollowerProgress, Peer, Standing};
-use crate::events::seen_log::Cell;
-use crate::events::{
-    Activity, Command, Content, Endpoint, Entry, Event, EventKind, Events, MessageStep, Number, Party,
-    Request, Save, ServerSet,
-};
-use crate::report::failure_scope::{About, is_of_raft};
-use crate::report::message_text::{shortened, whole};
-use crate::report::places::Places;
-use crate::report::relevant_events::line_of;
-use crate::report::trail::{self, Trail};
-use crate::rule::Objection;
-use crate::run::Failure;
-use crate::run::log_buffer::{Line, LogBuffer};
+use crate::failure_scope::{About, is_of_raft};
+use crate::message_text::{shortened, whole};
+use crate::places::Places;
+use crate::relevant_events::line_of;
+use crate::trail::{self, Trail};
 
 const SCHEMA: &str = "raft-labs-event-log";
 const VERSION: u32 = 1;
@@ -604,8 +604,9 @@ fn fields<'a>(object: Object<'a>, content: &Content) -> Object<'a> {
 
 #[cfg(test)]
 mod tests {
+    use labcluster::events::script;
+
     use super::*;
-    use crate::events::script;
 
     /// A question names the kinds of lines that it wants to see.
     #[test]

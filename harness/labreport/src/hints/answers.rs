@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use labcluster::events::cluster_state::{Changes, ClusterState, Role, Standing};
+use labcluster::events::{EventKind, MessageStep, Party};
+use labcluster::oracles::rules;
+use labcluster::text::count;
 use labrpc::Step;
 
 use super::case::Case;
-use crate::events::cluster_state::{Changes, ClusterState, Role, Standing};
-use crate::events::{EventKind, MessageStep, Party};
-use crate::oracles::rules;
-use crate::report::history::{History, Operation, Request};
-use crate::text::count;
+use crate::history::{History, Operation, Request};
 
 /// How many contradictory operations we examine. If there are more, the last ones show the contradiction.
 const JUDGED: usize = 8;

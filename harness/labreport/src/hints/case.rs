@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use crate::events::Event;
-use crate::events::cluster_state::{Changes, ClusterState};
-use crate::report::history::{Call, Election, History, Operation};
-use crate::rule::Objection;
-use crate::run::{Busy, Failure, SlowCall};
+use labcluster::events::Event;
+use labcluster::events::cluster_state::{Changes, ClusterState};
+use labcluster::rule::Objection;
+use labcluster::run::{Busy, Failure, SlowCall};
+
+use crate::history::{Call, Election, History, Operation};
 
 /// How far back a hint looks for the reason why a run makes no progress.
 pub(super) const RECENT: Duration = Duration::from_secs(10);
@@ -18,21 +19,21 @@ pub(super) const ELECTIONS: usize = 2;
 pub(super) const SETTLED: Duration = Duration::from_secs(1);
 
 /// A failure whose cause we look for.
-pub(in crate::report) struct Case<'a> {
-    pub(in crate::report) objection: &'a Objection,
+pub(crate) struct Case<'a> {
+    pub(crate) objection: &'a Objection,
     /// Whether a thread failed, rather than a time limit being exceeded.
-    pub(in crate::report) is_of_thread: bool,
-    pub(in crate::report) at: Duration,
-    pub(in crate::report) history: &'a History<'a>,
-    pub(in crate::report) slow: &'a [SlowCall],
-    pub(in crate::report) busy: Option<Busy>,
+    pub(crate) is_of_thread: bool,
+    pub(crate) at: Duration,
+    pub(crate) history: &'a History<'a>,
+    pub(crate) slow: &'a [SlowCall],
+    pub(crate) busy: Option<Busy>,
     /// Whether the test makes threads stall. Requests that belong together may then be sent far apart.
-    pub(in crate::report) stalls: bool,
+    pub(crate) stalls: bool,
 }
 
 impl<'a> Case<'a> {
     /// A failure of which only the history is known.
-    pub(in crate::report) fn of(failure: &'a Failure, history: &'a History<'a>) -> Case<'a> {
+    pub(crate) fn of(failure: &'a Failure, history: &'a History<'a>) -> Case<'a> {
         Case {
             objection: &failure.objection,
             is_of_thread: failure.thread.is_some(),

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use labcluster::events::cluster_state::Role;
+use labcluster::text::{count, seconds, servers};
+
 use super::case::{Case, OFTEN, SETTLED};
-use crate::events::cluster_state::Role;
-use crate::report::history::{Operation, Request};
-use crate::text::{count, seconds, servers};
+use crate::history::{Operation, Request};
 
 /// The operation that has waited longest, with the latest leader and its term.
 fn longest<'a>(case: &Case<'a>) -> Option<(&'a Operation<'a>, usize, u64)> {

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use labcluster::events::{Content, Death, Event, EventKind};
+use labcluster::text::seconds;
+
 use super::case::Case;
-use crate::events::{Content, Death, Event, EventKind};
-use crate::report::history::gets_snapshot;
-use crate::text::seconds;
+use crate::history::gets_snapshot;
 
 /// A crash within this time of a new snapshot may have interrupted its save.
 const WRITE: Duration = Duration::from_millis(20);

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use labcluster::events::cluster_state::Role;
+use labcluster::events::{Content, EventKind};
+use labcluster::text::{count, seconds, servers};
 use litemap::LiteMap;
 
 use super::case::{Case, ELECTIONS, OFTEN};
-use crate::events::cluster_state::Role;
-use crate::events::{Content, EventKind};
-use crate::report::history::Election;
-use crate::text::{count, seconds, servers};
+use crate::history::Election;
 
 /// Elections that begin within this time of each other split the votes.
 const TOGETHER: Duration = Duration::from_millis(5);

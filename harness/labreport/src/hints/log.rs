@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
+use labcluster::events::cluster_state::{Changes, ClusterState};
+use labcluster::events::seen_log::Cell;
+use labcluster::events::{AppendEntries, Command, Content, Event, EventKind, Party};
+use labcluster::text::seconds;
 use labrpc::Step;
 use litemap::LiteMap;
 
 use super::case::Case;
-use crate::events::cluster_state::{Changes, ClusterState};
-use crate::events::seen_log::Cell;
-use crate::events::{AppendEntries, Command, Content, Event, EventKind, Party};
-use crate::report::history::Call;
-use crate::text::seconds;
+use crate::history::Call;
 
 /// Explains how a server came to apply the wrong command.
 pub(super) fn wrong_command(case: &Case<'_>) -> Option<String> {

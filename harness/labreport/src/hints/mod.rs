@@ -3,7 +3,7 @@
 //! A hint is a function that is called only for runs that have failed. It returns what the events prove, and the rule
 //! that then applies. It never guesses: the usual causes are on the rule's page. Finding the responsible code is the
 //! job of `places`. A hint must explain several known bugs, or a classic mistake. Add it to [`HINTS`], and give it test
-//! histories in `harness/labtest/tests/histories`.
+//! histories in `harness/labreport/tests/histories`.
 
 mod answers;
 mod case;
@@ -18,9 +18,9 @@ mod slow_code;
 mod snapshots;
 mod writes;
 
-use crate::oracles::rules;
-use crate::rule::Rule;
 pub(super) use case::Case;
+use labcluster::oracles::rules;
+use labcluster::rule::Rule;
 
 /// The kind of failure that a hint may explain.
 #[derive(Clone, Copy)]
@@ -147,12 +147,13 @@ impl Of {
 mod tests {
     use std::time::Duration;
 
+    use labcluster::events::Groups;
+    use labcluster::events::cluster_state::ClusterState;
+    use labcluster::events::script::{self, Script};
+    use labcluster::run::Failure;
+
     use super::*;
-    use crate::events::Groups;
-    use crate::events::cluster_state::ClusterState;
-    use crate::events::script::{self, Script};
-    use crate::report::history::History;
-    use crate::run::Failure;
+    use crate::history::History;
 
     /// The question has the form `? RULE [server 1] [peer 0] [index 2] [term 3] [since 9] [until 12] [core [last 2]]
     /// [stalls] [groups]`, and the answer is the cause of a failure under this rule. `panic` and `limit` stand for failures without

@@ -5,11 +5,11 @@
 
 use std::time::Duration;
 
+use labcluster::events::{Content, Event, EventKind, Party};
+use labcluster::text::seconds;
 use labrpc::Step;
 
 use super::case::Case;
-use crate::events::{Content, Event, EventKind, Party};
-use crate::text::seconds;
 
 /// A former leader that says it leads a term in which it was no candidate. The hint says whether the call can have
 /// overlapped the change of term.

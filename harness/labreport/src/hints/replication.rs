@@ -4,13 +4,13 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use labcluster::events::cluster_state::{Peer, Role};
+use labcluster::events::{AppendEntries, Content, EventKind};
+use labcluster::text::{count, seconds};
 use litemap::LiteMap;
 
 use super::case::{Case, OFTEN, SETTLED};
-use crate::events::cluster_state::{Peer, Role};
-use crate::events::{AppendEntries, Content, EventKind};
-use crate::report::history::Call;
-use crate::text::{count, seconds};
+use crate::history::Call;
 
 /// Messages that did not fit a follower's log, each with its call.
 ///

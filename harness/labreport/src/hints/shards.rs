@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use labcluster::events::EventKind;
+use labcluster::text::{count, seconds};
+
 use super::case::{Case, OFTEN, RECENT};
-use crate::events::EventKind;
-use crate::report::history::Call;
-use crate::text::{count, seconds};
+use crate::history::Call;
 
 /// A group whose servers keep asking each other for votes, and in which none has led recently.
 pub(super) fn no_leader(case: &Case<'_>) -> Option<String> {
@@ -63,13 +64,13 @@ pub(super) fn not_repeated(case: &Case<'_>) -> Option<String> {
 mod tests {
     use std::time::Duration;
 
+    use labcluster::events::cluster_state::ClusterState;
+    use labcluster::events::{Content, Groups};
+    use labcluster::run::Failure;
     use labrpc::Reason;
 
     use super::*;
-    use crate::events::cluster_state::ClusterState;
-    use crate::events::{Content, Groups};
-    use crate::report::history::{Call, History, Moment, Operation, Request};
-    use crate::run::Failure;
+    use crate::history::{Call, History, Moment, Operation, Request};
 
     /// The hint for a run with these calls, each with its time in seconds, and whether they were answered.
     fn hint_for(calls: &[(usize, usize, &'static str, u64)], answered: bool) -> String {

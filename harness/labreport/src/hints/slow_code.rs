@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use labcluster::run::{Busy, SlowCall};
+use labcluster::text::seconds;
+
 use super::case::Case;
-use crate::run::{Busy, SlowCall};
-use crate::text::seconds;
 
 /// How long a thread may look at the clock without waiting. Libraries do so for a moment before they wait.
 const BUSY: Duration = Duration::from_millis(500);
@@ -30,10 +31,11 @@ pub(super) fn busy_loop(case: &Case<'_>) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use labcluster::events::cluster_state::ClusterState;
+    use labcluster::run::Failure;
+
     use super::*;
-    use crate::events::cluster_state::ClusterState;
-    use crate::report::history::History;
-    use crate::run::Failure;
+    use crate::history::History;
 
     #[test]
     fn calls_that_took_long_of_late_and_busy_threads_are_named() {

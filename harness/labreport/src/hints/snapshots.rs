@@ -1,9 +1,10 @@
 //! Hints for snapshots that are sent, installed or applied wrongly.
 
+use labcluster::events::{Content, Event, EventKind};
+use labcluster::text::seconds;
+
 use super::case::Case;
-use crate::events::{Content, Event, EventKind};
-use crate::report::history::{gets_snapshot, snapshot_for};
-use crate::text::seconds;
+use crate::history::{gets_snapshot, snapshot_for};
 
 /// A server that applied an index too early: it was sent a snapshot, but did not pass it to its service.
 pub(super) fn snapshot_not_applied(case: &Case<'_>) -> Option<String> {

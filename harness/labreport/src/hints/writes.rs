@@ -2,11 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use labcluster::events::{Content, Event, EventKind, Number};
+use labcluster::oracles::rules;
+use labcluster::text::{count, is_shortened, seconds, servers};
+
 use super::case::Case;
-use crate::events::{Content, Event, EventKind, Number};
-use crate::oracles::rules;
-use crate::report::history::{History, Operation};
-use crate::text::{count, is_shortened, seconds, servers};
+use crate::history::{History, Operation};
 
 /// The rule that makes a repeated request harmless.
 const ONCE: &str = "The clerk must give each repetition the same number. Every server must execute a write only if \

@@ -2,7 +2,7 @@
 
 use log::{Level, LevelFilter};
 
-pub(crate) const VARIABLE: &str = "LAB_LOG";
+pub const VARIABLE: &str = "LAB_LOG";
 
 /// Selects lines by level and server. The level may differ between topics.
 #[derive(Clone, Debug, PartialEq, Eq)]

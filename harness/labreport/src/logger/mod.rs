@@ -10,13 +10,13 @@ mod live;
 use std::env;
 use std::sync::OnceLock;
 
+use labcluster::run::log_buffer::{self, Line};
+use labcluster::run::{self, threads};
 use log::{LevelFilter, Log, Metadata, Record};
 
-use crate::report::style::Style;
-use crate::run::log_buffer::{self, Line};
-use crate::run::{self, threads};
+use crate::style::Style;
 use filter::Filter;
-pub(crate) use filter::VARIABLE;
+pub use filter::VARIABLE;
 use live::Live;
 
 static SHOWN: OnceLock<(Filter, Style)> = OnceLock::new();
@@ -25,7 +25,7 @@ struct Logger;
 
 /// Installs the logger, which shows the records that the environment selects. Returns an error that lists the valid
 /// values if the selection is malformed.
-pub(crate) fn install(style: Style) -> Result<(), String> {
+pub fn install(style: Style) -> Result<(), String> {
     let value = env::var_os(VARIABLE).map(|value| value.to_string_lossy().into_owned());
     let filter = value.map_or(Ok(Filter::OFF), |value| Filter::parse(&value))?;
     SHOWN.get_or_init(|| (filter, style));

@@ -1,5 +1,7 @@
 //! [`Call`]: one execution of a suspected function, compared with its other executions.
 
+use labcluster::events::{Content, Event, EventKind, Number, Party};
+use labcluster::text::seconds;
 use labrpc::Step;
 use labsim::coverage::Line;
 
@@ -7,34 +9,32 @@ use super::execution::{Reaction, name_of};
 use super::scene::Scene;
 use super::sources::Function;
 use super::vocabulary::Terms;
-use crate::events::{Content, Event, EventKind, Number, Party};
-use crate::text::seconds;
 
-pub(in crate::report) struct Call {
+pub(crate) struct Call {
     /// The machine, the time and the trigger.
-    pub(in crate::report) occasion: String,
+    pub(crate) occasion: String,
     /// The first and the last line of the function.
-    pub(in crate::report) extent: [u32; 2],
+    pub(crate) extent: [u32; 2],
     /// The lines of which we know whether they ran.
-    pub(in crate::report) lines: Vec<LineInCall>,
+    pub(crate) lines: Vec<LineInCall>,
     /// The number of other calls for the same kind of trigger, none of which made an event that shows the failure.
-    pub(in crate::report) others: usize,
+    pub(crate) others: usize,
     /// Where a debugger finds the values. `None` in a copy of the run.
-    pub(in crate::report) stop: Option<Stop>,
+    pub(crate) stop: Option<Stop>,
 }
 
-pub(in crate::report) struct LineInCall {
-    pub(in crate::report) number: u32,
-    pub(in crate::report) has_run: bool,
+pub(crate) struct LineInCall {
+    pub(crate) number: u32,
+    pub(crate) has_run: bool,
     /// The number of the other calls in which it ran.
-    pub(in crate::report) in_others: usize,
+    pub(crate) in_others: usize,
 }
 
 /// A thread reaches this line directly before this event.
-pub(in crate::report) struct Stop {
-    pub(in crate::report) event: Number,
-    pub(in crate::report) thread: u32,
-    pub(in crate::report) line: u32,
+pub(crate) struct Stop {
+    pub(crate) event: Number,
+    pub(crate) thread: u32,
+    pub(crate) line: u32,
 }
 
 /// The reaction in which a function had its greatest part in the failure. It prefers those that ran `line`.

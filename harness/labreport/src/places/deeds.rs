@@ -2,10 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use labcluster::events::cluster_state::{Changes, Standing};
+use labcluster::events::{Content, Event, EventKind, Number, Party};
+
 use super::scene::Scene;
 use super::variables::Variable;
-use crate::events::cluster_state::{Changes, Standing};
-use crate::events::{Content, Event, EventKind, Number, Party};
 
 /// Something that a server did, as its messages show.
 #[derive(Clone, Copy, PartialEq, Eq)]

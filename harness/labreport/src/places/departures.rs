@@ -3,6 +3,9 @@
 //! Figure 2 says which variables a server writes on which occasion, and which it leaves alone. The record shows the lines
 //! that ran, but no values. Each departure is a fact, and is looked for only if it can break the failure's rule.
 
+use labcluster::events::{Endpoint, Number};
+use labcluster::oracles::rules::*;
+use labcluster::rule::Rule;
 use labsim::coverage::Line;
 
 use super::deeds::{Deed, Occasion, occasions};
@@ -11,9 +14,6 @@ use super::scene::Scene;
 use super::sources::words;
 use super::variables::{Variable, Variables};
 use super::vocabulary::Terms;
-use crate::events::{Endpoint, Number};
-use crate::oracles::rules::*;
-use crate::rule::Rule;
 
 pub(super) struct Departure<'a> {
     pub(super) line: Line,
@@ -259,14 +259,14 @@ impl<'a> Search<'a> {
 mod tests {
     use std::time::Duration;
 
+    use labcluster::events::script::Script;
+    use labcluster::run::Failure;
     use labsim::coverage::{Coverage, RARE, Stretch};
 
     use super::super::execution::Execution;
     use super::super::leads::Leads;
     use super::super::sources::Sources;
     use super::*;
-    use crate::events::script::Script;
-    use crate::run::Failure;
 
     const SOURCE: &str = "fn on_vote(s: &mut State) {
     if s.voted_for.is_none() {

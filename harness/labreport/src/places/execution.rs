@@ -4,10 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
+use labcluster::events::{Endpoint, Event, EventKind, Events, MessageStep, Number, Party};
 use labrpc::Step;
 use labsim::coverage::{self, Coverage, Line, Stretch};
-
-use crate::events::{Endpoint, Event, EventKind, Events, MessageStep, Number, Party};
 
 /// Code takes almost no virtual time. After such a pause, a machine reacts to something else, such as a timer.
 const PAUSE: Duration = Duration::from_micros(100);

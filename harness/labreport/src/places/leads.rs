@@ -3,14 +3,14 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use labcluster::events::{Endpoint, Event, EventKind, Events, MessageStep, Number};
+use labcluster::run::Failure;
 use labrpc::Step;
 
 use super::execution::name_of;
-use crate::events::{Endpoint, Event, EventKind, Events, MessageStep, Number};
-use crate::report::failure_scope::About;
-use crate::report::history::{History, Operation};
-use crate::report::trail::Trail;
-use crate::run::Failure;
+use crate::failure_scope::About;
+use crate::history::{History, Operation};
+use crate::trail::Trail;
 
 /// How many operations of clients are followed. The last ones show the contradiction.
 const OPERATIONS: usize = 4;
@@ -38,11 +38,11 @@ pub(super) struct Leads {
 
 /// A request from its arrival to its reply.
 #[derive(Clone, Copy)]
-pub(in crate::report) struct Handled {
-    pub(in crate::report) server: usize,
-    pub(in crate::report) method: &'static str,
-    pub(in crate::report) arrived: Number,
-    pub(in crate::report) answered: Number,
+pub(crate) struct Handled {
+    pub(crate) server: usize,
+    pub(crate) method: &'static str,
+    pub(crate) arrived: Number,
+    pub(crate) answered: Number,
 }
 
 impl Leads {

@@ -11,8 +11,8 @@ use super::scene::Scene;
 use super::sources::Function;
 use super::variables::{Variable, Variables};
 use super::vocabulary::{Terms, Vocabulary};
-use crate::report::failure_scope::is_of_raft;
-use crate::report::guide_step::GuideStep;
+use crate::failure_scope::is_of_raft;
+use crate::guide_step::GuideStep;
 
 /// The marked line is the middle of the likeliest lines, as far as they are this close.
 const NEAR: u32 = 4;

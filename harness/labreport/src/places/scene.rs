@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 
+use labcluster::events::{Endpoint, Event, Events, Number};
+use labcluster::oracles::rules;
+use labcluster::rule::Rule;
+use labcluster::run::Failure;
 use labsim::coverage::{self, Line};
 
 use super::execution::{Execution, Reaction};
 use super::leads::Leads;
 use super::sources::Sources;
-use crate::events::{Endpoint, Event, Events, Number};
-use crate::oracles::rules;
-use crate::rule::Rule;
-use crate::run::Failure;
 
 /// The suspicion of a server that the failure is about, but does not blame.
 const BYSTANDER: f64 = 0.6;

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use labcluster::oracles::rules;
+use labcluster::rule::Rule;
 use labsim::coverage::Line;
 
 use super::sources::Sources;
-use crate::oracles::rules;
-use crate::rule::Rule;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Variable {

@@ -6,14 +6,14 @@
 
 use std::time::Duration;
 
+use labcluster::events::Endpoint;
+use labcluster::oracles::rules;
+use labcluster::rule::Objection;
+use labcluster::run::Run;
 use labsim::{Awaited, BlockingHold, RunFailure, RunReport};
 
 use super::is_within_a_call;
-use crate::events::Endpoint;
-use crate::oracles::rules;
-use crate::report::backtrace;
-use crate::rule::Objection;
-use crate::run::Run;
+use crate::backtrace;
 
 /// The rule is broken if a call of the harness is delayed for this long: half of the usual time between two
 /// heartbeats.
@@ -21,7 +21,7 @@ const CALL_DELAY_MAX: Duration = Duration::from_millis(50);
 
 /// Warns of each place at which a thread has kept others waiting, or lets a run that passed fail. Must be called
 /// before the run's checks are made.
-pub(crate) fn judge(run: &Run, report: &RunReport<String>) {
+pub fn judge(run: &Run, report: &RunReport<String>) {
     // A run that was ended from outside may have left the harness's locks held.
     if !matches!(report.result, Ok(_) | Err(RunFailure::Reported(_))) {
         return;

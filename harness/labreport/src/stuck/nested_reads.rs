@@ -1,9 +1,9 @@
 //! Warns of threads that take a read lock which they already hold.
 
+use labcluster::oracles::rules;
 use labsim::ThreadDump;
 
-use crate::oracles::rules;
-use crate::report::backtrace;
+use crate::backtrace;
 
 /// One warning for each place in the solution. It names two callers, which may hold the first guard.
 pub(crate) fn warnings(stacks: &[Vec<String>]) -> Vec<String> {

@@ -5,7 +5,7 @@
 
 use labsim::ForeignWake;
 
-use crate::report::backtrace;
+use crate::backtrace;
 
 /// Names the first place at which the solution has woken a thread of another server.
 pub(super) fn cause(wakes: &[ForeignWake]) -> Option<String> {

@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
+use labcluster::events::{Event, EventKind, Events, MessageStep, Number, Party, Payload};
+use labcluster::text::{count, seconds};
 use labrpc::{CallId, Reason, Step};
 use litemap::LiteMap;
 
-use crate::events::{Event, EventKind, Events, MessageStep, Number, Party, Payload};
-use crate::report::history::Moment;
-use crate::report::message_text::{cut, shortened, whole};
-use crate::report::places::Handled;
-use crate::text::{count, seconds};
+use crate::history::Moment;
+use crate::message_text::{cut, shortened, whole};
+use crate::places::Handled;
 
 /// A request that takes this long to arrive is late. The usual latency is much lower on every network.
 pub(super) const LATE: Duration = Duration::from_millis(100);

@@ -10,15 +10,15 @@ mod topic;
 
 use std::time::Duration;
 
+use labcluster::events::cluster_state::ClusterState;
+use labcluster::events::{Activity, Endpoint, Events, Number};
+use labcluster::run::Failure;
+use labcluster::text::{self, list, seconds};
 use labrpc::CallId;
 
 use super::history::{History, Moment};
 use super::places::Handled;
 use super::relevant_events;
-use crate::events::cluster_state::ClusterState;
-use crate::events::{Activity, Endpoint, Events, Number};
-use crate::run::Failure;
-use crate::text::{self, list, seconds};
 use exchange::{Exchange, exchanges};
 use topic::Topic;
 

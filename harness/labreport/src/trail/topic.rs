@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use crate::events::{Cast, Number};
-use crate::oracles::rules;
-use crate::report::history::Operation;
-use crate::run::Failure;
-use crate::text::is_shortened;
+use labcluster::events::{Cast, Number};
+use labcluster::oracles::rules;
+use labcluster::run::Failure;
+use labcluster::text::is_shortened;
+
+use crate::history::Operation;
 
 /// An operation that has waited this long hangs.
 const HANGS: Duration = Duration::from_secs(1);

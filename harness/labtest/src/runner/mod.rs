@@ -4,7 +4,6 @@
 mod filter;
 #[cfg(unix)]
 mod no_match;
-mod post_run;
 mod single_run;
 
 use std::cell::Cell;
@@ -15,6 +14,10 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use labrecord::{Part, Trim};
+use labreport::post_run::{self, Length};
+use labreport::stuck::blocking_holds;
+use labreport::style::{self, Style};
+use labreport::{Report, logger};
 use labsim::Schedule;
 use parking_lot::Mutex;
 
@@ -22,12 +25,8 @@ use crate::name::TestName;
 use crate::oracles;
 use crate::oracles::evidence::{self, Review};
 use crate::probe::{self, Probe};
-use crate::report::stuck::blocking_holds;
-use crate::report::style::{self, Style};
-use crate::report::{Report, logger};
 use crate::run::{Limits, Run, TimelineSetting, install_hook, timeline_setting};
 pub use filter::skips_optional;
-use post_run::Length;
 use single_run::run_once;
 
 /// The limits of the labs for one test and for one call. The limit for a call is so long that a thread that still holds
@@ -184,7 +183,7 @@ fn prepare(
         _ => None,
     };
     install_hook();
-    crate::report::places::begin();
+    labreport::places::begin();
     let options = labsim::Options {
         wall_max: WALL_MAX,
         // A killed server may have threads that hang. The harness itself notices when a living server hangs.

@@ -4,9 +4,10 @@ use std::mem::take;
 use std::panic::{self, AssertUnwindSafe};
 use std::time::{Duration, Instant};
 
+use labreport::Report;
+use labreport::style::Style;
+
 use crate::oracles::rules;
-use crate::report::style::Style;
-use crate::report::{self, Report};
 use crate::rule::Objection;
 use crate::run::{Call, Failure, Limits, Over, Run, set_active, text_of, threads};
 
@@ -23,11 +24,11 @@ pub(super) fn run_once(
     let the_run = run.clone();
     threads::spawn("test".to_string(), run.clone(), None, move || run_body(&the_run, body));
     let outcome = if wait_for_end(run) {
-        Ok(report::summary(run))
+        Ok(labreport::summary(run))
     } else {
         // Collect the state of the servers and their threads before anything is ended.
-        report::explain(run);
-        let report = report::failure(run, style);
+        labreport::explain(run);
+        let report = labreport::failure(run, style);
         labsim::diagnose();
         abandon(run);
         Err(report)
