@@ -35,6 +35,9 @@ struct Declaration {
     begun_by: Option<String>,
     #[serde(default)]
     pages: Vec<String>,
+    /// For each rule, the short names of the tests that exist for it.
+    #[serde(default)]
+    own_rules: BTreeMap<String, Vec<String>>,
     /// By the name of the course. [`Declaration::parse`] adds the default course.
     #[serde(default, rename = "course")]
     places: BTreeMap<String, Place>,
@@ -272,6 +275,12 @@ impl Lab {
     }
 }
 
+/// The rules that the test with this short name exists for. Breaking one fails the test in any scoring.
+pub fn own_rules(test: &str) -> Vec<String> {
+    let declared = DECLARATIONS.iter().flat_map(|it| &it.own_rules);
+    declared.filter(|(_, tests)| tests.iter().any(|it| it == test)).map(|(rule, _)| rule.clone()).collect()
+}
+
 impl fmt::Display for Lab {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.name())
@@ -365,6 +374,13 @@ mod tests {
                 mistakes.push(format!("{part} contains the name of another lab"));
             }
         }
+        let sources = labindex::Sources::read(&Path::new("..").join(declaration.directory));
+        let known = Vec::from_iter(sources.tests());
+        for (rule, tests) in &declaration.own_rules {
+            mistakes.extend(labrecord::rules::named(rule).is_none().then(|| format!("{rule} is no rule")));
+            let unknown = tests.iter().filter(|test| !known.contains(&test.as_str()));
+            mistakes.extend(unknown.map(|test| format!("{test} is no test of this crate")));
+        }
         mistakes
     }
 
@@ -378,6 +394,11 @@ mod tests {
         let wrong = "number = 5\nseeds = 1\nparts = [\"5a\", \"X2A\"]\nbuilds_on = [\"rft\"]";
         let wrong = Declaration::parse("new/store", wrong).unwrap();
         assert_eq!(mistakes(&wrong, &manifest("kvraft")).len(), 5);
+        let wrong = "number = 2\nseeds = 1\nparts = []\nown_rules.comit-rule = ['backup_2B', 'basic_3A']";
+        assert_eq!(
+            mistakes(&Declaration::parse("raft", wrong).unwrap(), &manifest("raft")),
+            ["comit-rule is no rule", "basic_3A is no test of this crate"]
+        );
         let error =
             |more| Declaration::parse("a", &format!("seeds = 1\nparts = [\"X\"]\n{more}")).unwrap_err();
         assert!(error("").contains("in no course"));

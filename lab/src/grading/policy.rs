@@ -17,8 +17,8 @@ use toml::value::Datetime;
 use super::added_tests::{is_added, is_advice};
 use super::named_tests::with_suggestion;
 use super::our_names;
-use super::scoring::{self, Deduction, DeductionPolicy, ScoredTest, Scoring};
-use crate::course::labs::Lab;
+use super::scoring::{Deduction, DeductionPolicy, ScoredTest, Scoring};
+use crate::course::labs::{Lab, own_rules};
 use crate::course::names::Names;
 use crate::course::syllabus::Syllabus;
 use crate::course::{staff_file, test_names};
@@ -69,9 +69,6 @@ pub struct Policy {
     pub scoring: Scoring,
     #[serde(skip_serializing_if = "Option::is_none")]
     deduction: Option<DeductionPolicy>,
-    /// The rules that each test exists for, as the guides name them. See [`Policy::read_own_rules`].
-    #[serde(skip)]
-    own_rules: BTreeMap<String, Vec<String>>,
     pub seeds: SeedPolicy,
     pub limits: LimitPolicy,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -129,7 +126,7 @@ struct TestPolicy {
     points: Option<f64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     visibility: Option<Visibility>,
-    /// The rules that the test exists for, in place of those that the guide names.
+    /// The rules that the test exists for, in place of those that its lab declares.
     #[serde(skip_serializing_if = "Option::is_none")]
     rules: Option<Vec<String>>,
 }
@@ -163,7 +160,6 @@ impl Default for Policy {
             shares: BTreeMap::new(),
             scoring: Scoring::default(),
             deduction: None,
-            own_rules: BTreeMap::new(),
             seeds: SeedPolicy::default(),
             limits: LimitPolicy::default(),
             deadline: None,
@@ -273,15 +269,11 @@ impl Policy {
         let packages: BTreeSet<_> = policy.labs.iter().map(|lab| lab.package()).collect();
         let tests = Vec::from_iter(packages.into_iter().flat_map(|package| test_names::tests(root, package)));
         policy.share_points(tests.iter().map(String::as_str));
-        policy.read_own_rules(root)?;
         Ok(policy)
     }
 
-    /// Takes the rules that each test exists for from the guides of the tree at `root`, if the policy scores by rule.
-    pub fn read_own_rules(&mut self, root: &Path) -> io::Result<()> {
-        if self.scoring == Scoring::ByRule {
-            self.own_rules = scoring::own_rules(root, &self.labs)?;
-        }
+    /// Does nothing, and remains for callers from earlier releases. The [`own_rules`] of tests are built in.
+    pub fn read_own_rules(&mut self, _root: &Path) -> io::Result<()> {
         Ok(())
     }
 
@@ -534,7 +526,7 @@ impl Policy {
         let cpu_max = Duration::from_secs(self.limits.test_s);
         let mut batches = Batches::graded(&self.seeds_of(test), self.seeds.published.count as usize, cpu_max);
         let named = self.test.get(short_name(test)).and_then(|test| test.rules.as_ref());
-        let own = named.or(self.own_rules.get(short_name(test))).cloned().unwrap_or_default();
+        let own = named.cloned().unwrap_or_else(|| own_rules(short_name(test)));
         batches.own_rules = (self.scoring == Scoring::ByRule).then_some(own);
         batches
     }

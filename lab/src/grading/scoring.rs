@@ -6,14 +6,10 @@
 //! reveals the rule only in a test that had no points. `docs/staff/scoring.md` has the calibration.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io;
-use std::path::Path;
 
-use labrecord::rules;
 use serde::{Deserialize, Serialize};
 
 use crate::course::labs::Lab;
-use crate::course::steps::{LabSteps, Language};
 use crate::outcome::breach::Breach;
 
 /// The reason for a [`Deduction`] without a rule, which only grades of earlier releases have.
@@ -89,21 +85,6 @@ impl DeductionPolicy {
     }
 }
 
-/// The rules that each test exists for, by its short name. A test exists for a rule if its row in the guide's table links
-/// to that rule and to no other, so students can see it. Returns an error if the steps of a lab in the tree at `root` cannot be read.
-pub(super) fn own_rules(root: &Path, labs: &[Lab]) -> io::Result<BTreeMap<String, Vec<String>>> {
-    let mut all = BTreeMap::new();
-    for lab in labs {
-        for test in LabSteps::read(root, *lab)?.map(|steps| steps.tests).unwrap_or_default() {
-            let links = test.cells(Language::English)[1].split("](rules/").skip(1);
-            let linked = links.filter_map(|link| rules::named(link.split_once(".md")?.0));
-            let linked = Vec::from_iter(linked.map(|rule| rule.id.to_owned()));
-            all.insert(test.name.clone(), if linked.len() == 1 { linked } else { Vec::new() });
-        }
-    }
-    Ok(all)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -135,12 +116,5 @@ mod tests {
     fn a_rule_costs_in_each_test_that_passes_up_to_the_limit() {
         let tests = [("2B", 50.0, "a b"), ("2A", 90.0, "a"), ("2B", 0.0, "e"), ("2B", 100.0, "a b c d")];
         assert_eq!(deducted(&tests), "2A a 9, 2B a 12.5, 2B b 12.5, 2B c 7.5, 2B d 7.5");
-    }
-
-    #[test]
-    fn a_test_exists_for_the_one_rule_that_its_guide_links_to() {
-        let own = own_rules(Path::new(".."), &["2B".parse().unwrap()]).unwrap();
-        assert_eq!(own["late_append_2B"], ["acknowledged-entries-stay"]);
-        assert!(own["basic_agree_2B"].is_empty() && own["stalled_threads_2B"].is_empty());
     }
 }

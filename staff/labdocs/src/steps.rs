@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use lab::course::labs::Lab;
+use lab::course::labs::{Lab, own_rules};
 use lab::course::steps::{LabSteps, Language};
 
 use crate::workspace::{self, root};
@@ -103,13 +103,16 @@ fn where_it_stands(place: &str, language: Language) -> String {
 }
 
 fn table_of_tests(lab: &LabSteps, language: Language) -> String {
-    let header = if language == Language::Chinese {
-        "测试 | 做什么 | 如果失败"
-    } else {
-        "test | what happens | if it fails"
+    let (header, own, comma) = match language {
+        Language::Chinese => ("测试 | 做什么 | 如果失败", "。专属规则：", CHINESE.comma),
+        Language::English => ("test | what happens | if it fails", ". Own rule: ", ENGLISH.comma),
     };
-    let rows =
-        lab.tests.iter().map(|test| format!("| `{}` | {} |\n", test.name, test.cells(language).join(" | ")));
+    let rows = lab.tests.iter().map(|test| {
+        let [story, causes] = test.cells(language);
+        let rules = Vec::from_iter(own_rules(&test.name).iter().map(|rule| format!("`{rule}`")));
+        let own = if rules.is_empty() { "" } else { own };
+        format!("| `{}` | {story}{own}{} | {causes} |\n", test.name, rules.join(comma))
+    });
     format!("| {header} |\n|---|---|---|\n{}\n", String::from_iter(rows))
 }
 
