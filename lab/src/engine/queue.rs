@@ -11,7 +11,7 @@ use crossbeam_channel::never;
 use crate::engine::batches::Batches;
 use crate::engine::suite::{RunOptions, Seeds, Suite, TestResult};
 use crate::engine::time::Time;
-use crate::engine::workspace::{Selection, short_name};
+use crate::engine::workspace::Selection;
 use crate::engine::{Engine, Plan, Unit, unit_size};
 use crate::outcome::run::{FinishedRun, RunResult};
 use crate::outcome::tally::{FirstFailure, Outcome, Tally};
@@ -79,7 +79,8 @@ impl Queue {
         let test = |(test, mut batches): (&crate::engine::workspace::Test, Batches)| {
             let mut tally = batches.tally();
             let waiting = batches.next(&mut tally).unwrap_or_default().into();
-            let (name, doubtful, symptoms) = (test.name.clone(), BTreeMap::new(), BTreeMap::new());
+            let (name, doubtful, symptoms) =
+                (selection.name_of(test).to_owned(), BTreeMap::new(), BTreeMap::new());
             QueuedTest {
                 name,
                 tally,
@@ -98,10 +99,10 @@ impl Queue {
     }
 
     /// Starts with the tests that failed when they last ran, because they are the most likely to fail now.
-    /// `failed_before` gets the short name of a test.
+    /// `failed_before` gets the unique name of a test.
     pub(crate) fn failed_first(mut self, failed_before: impl Fn(&str) -> bool) -> Queue {
         for test in &mut self.tests {
-            test.failed_before = failed_before(short_name(&test.name));
+            test.failed_before = failed_before(&test.name);
         }
         self
     }
@@ -132,7 +133,7 @@ impl Queue {
         let QueuedTest { name, tally, .. } = &self.tests[test];
         let (Some(board), Some(first)) = (&mut self.board, &tally.first) else { return };
         if self.announced.insert(first.symptom.clone()) && tally.tried() < tally.wanted {
-            let (name, FailedSeed { seed, headline, .. }) = (short_name(name), &first.failure);
+            let FailedSeed { seed, headline, .. } = &first.failure;
             board.print(&one_line(&format!("failing {name} with seed {seed}: {headline}")));
         }
     }
@@ -141,7 +142,7 @@ impl Queue {
     fn show(&mut self, test: usize) {
         let Some(board) = &mut self.board else { return };
         let test = &mut self.tests[test];
-        let name = short_name(&test.name).to_owned();
+        let name = test.name.clone();
         if test.is_over() && !test.is_reported {
             test.is_reported = true;
             board.idle(&name);
@@ -218,8 +219,7 @@ impl Plan for Queue {
             None if is_doubtful => drop(queued.doubtful.insert(seed, run)),
             earlier => {
                 if let (Some(earlier), Some(board)) = (earlier, &mut self.board) {
-                    let (name, headline) =
-                        (short_name(&queued.name), FailedSeed::new(seed, &earlier.objection).headline);
+                    let (name, headline) = (&queued.name, FailedSeed::new(seed, &earlier.objection).headline);
                     let alone = match run.became {
                         RunResult::Passed => "passed alone",
                         RunResult::Failed => "failed alone too",

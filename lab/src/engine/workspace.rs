@@ -180,7 +180,7 @@ impl Workspace {
         labs.iter().copied().filter(has).collect()
     }
 
-    /// The short name of the only test that matches a text. Builds nothing.
+    /// The [`unique_name`] of the only test that matches a text. Builds nothing.
     pub(crate) fn test(&self, text: &str) -> io::Result<String> {
         let words = [text.to_owned()];
         let filters = self.filters(&words)?;
@@ -189,7 +189,7 @@ impl Workspace {
             packages.into_iter().flat_map(|package| test_names::tests(&self.root, package)).collect();
         let meant: Vec<&str> =
             names.iter().map(String::as_str).filter(|name| filters[0].1.selects(name)).collect();
-        one(text, &meant).map(|place| short_name(meant[place]).to_owned())
+        one(text, &meant).map(|place| unique_name(meant[place], names.iter().map(String::as_str)).to_owned())
     }
 }
 
@@ -200,7 +200,7 @@ fn one(name: &str, tests: &[&str]) -> io::Result<usize> {
     let names: Vec<&str> = match exact[..] {
         [place] => return Ok(place),
         [] if tests.len() == 1 => return Ok(0),
-        [] => tests.iter().map(|test| short_name(test)).collect(),
+        [] => tests.iter().map(|test| unique_name(test, tests.iter().copied())).collect(),
         _ => exact.iter().map(|place| tests[*place]).collect(),
     };
     Err(io::Error::other(format!("{name:?} matches several tests: {}", names.join(", "))))
@@ -215,6 +215,12 @@ pub fn short_name(test: &str) -> &str {
 pub fn unique_name<'a>(test: &'a str, all: impl IntoIterator<Item = &'a str>) -> &'a str {
     let is_shared = all.into_iter().any(|other| other != test && short_name(other) == short_name(test));
     if is_shared { test } else { short_name(test) }
+}
+
+/// Whether two names are equal, or one is the other without leading modules.
+pub(crate) fn may_be_same_test(one: &str, other: &str) -> bool {
+    let modules = one.strip_suffix(other).or_else(|| other.strip_suffix(one));
+    modules.is_some_and(|it| it.is_empty() || it.ends_with("::"))
 }
 
 impl Selection {
@@ -232,6 +238,11 @@ impl Selection {
             suites: vec![suite.clone()],
             tests: vec![Test { name: test.to_owned(), lab, suite: 0 }],
         })
+    }
+
+    /// The [`unique_name`] of a test among all tests of its suite, selected or not.
+    pub(crate) fn name_of<'a>(&'a self, test: &'a Test) -> &'a str {
+        unique_name(&test.name, self.suites.iter().flat_map(|suite| suite.of(test.lab)))
     }
 
     pub fn suite(&self, test: &Test) -> &Suite {

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::course::labs::{Lab, Package};
 use crate::engine::seed::Seed;
-use crate::engine::workspace::{Selection, Workspace};
+use crate::engine::workspace::{Selection, Workspace, may_be_same_test, short_name};
 use crate::outcome::tally::Tally;
 use crate::outcome::verdict::FailedSeed;
 use crate::outcome::warnings::Warnings;
@@ -69,7 +69,8 @@ pub(crate) fn collect(directory: &Path, files: &mut Vec<(String, Vec<u8>)>) {
     }
 }
 
-/// The stored results of all tests.
+/// The stored results of all tests, by their [unique names](crate::engine::workspace::unique_name). A short name, as in
+/// a step, asks for the results of all tests that share it.
 #[derive(Debug, Default)]
 pub struct Progress {
     path: PathBuf,
@@ -117,9 +118,13 @@ impl Progress {
         write_whole(&self.path, serde_json::to_string_pretty(&self.tests)?)
     }
 
-    /// Adds the result of a test, given by its short name, with these `sources`. A failure stays until the
+    /// Adds the result of a test, given by its unique name, with these `sources`. A failure stays until the
     /// sources change, even if other seeds pass.
     pub fn note(&mut self, test: &str, sources: u64, passed: u32, failure: Option<FailedSeed>) {
+        if test != short_name(test) {
+            // Earlier releases mixed the results of the tests that share this name.
+            self.tests.remove(short_name(test));
+        }
         let before = self.tests.remove(test);
         let had_passed = before.as_ref().is_some_and(|known| {
             known.had_passed || known.sources != sources && known.passed > 0 && known.failure.is_none()
@@ -143,10 +148,21 @@ impl Progress {
         self.tests.entry(test.to_owned()).and_modify(|known| known.warnings.merge(&tally.warnings));
     }
 
+    fn known(&self, test: &str) -> impl Iterator<Item = &Known> {
+        // Only a shared name needs a search.
+        let exact = self.tests.get(test);
+        let others = exact.is_none().then_some(&self.tests).into_iter().flatten();
+        others.filter(move |(name, _)| may_be_same_test(name, test)).map(|(_, known)| known).chain(exact)
+    }
+
     /// The warnings of a test with these `sources`, and the number of its runs that passed.
     pub(crate) fn warnings(&self, test: &str, sources: u64) -> (Warnings, u64) {
-        let known = self.tests.get(test).filter(|known| known.sources == sources);
-        known.map(|known| (known.warnings.clone(), known.passed.into())).unwrap_or_default()
+        let (mut warnings, mut passed) = (Warnings::default(), 0);
+        for known in self.known(test).filter(|known| known.sources == sources) {
+            warnings.merge(&known.warnings);
+            passed += u64::from(known.passed);
+        }
+        (warnings, passed)
     }
 
     /// Removes the failure of a test because its seed has now passed with the same sources, which can happen
@@ -159,28 +175,26 @@ impl Progress {
 
     /// Whether a test fails now but passed with earlier sources, so that a change must have broken it.
     pub fn had_passed(&self, test: &str) -> bool {
-        self.tests.get(test).is_some_and(|known| known.had_passed)
+        self.known(test).any(|known| known.had_passed)
     }
 
     /// The seed of the latest failure of a test, with any sources.
     pub fn failed_seed(&self, test: &str) -> Option<u64> {
-        Some(self.tests.get(test)?.failure.as_ref()?.seed)
+        self.known(test).find_map(|known| Some(known.failure.as_ref()?.seed))
     }
 
     /// The state of a test with these `sources`.
     pub fn of(&self, test: &str, sources: u64) -> State {
-        match self.tests.get(test) {
-            Some(Known { sources: its, failure: Some(failure), .. }) if *its == sources => {
-                State::Failed(failure.clone())
-            }
-            Some(Known { failure: None, sources: its, passed, .. }) if *passed > 0 => {
-                if *its == sources {
-                    State::Passed { seeds: *passed }
-                } else {
-                    State::Stale
-                }
-            }
-            _ => State::Open,
+        let all = Vec::from_iter(self.known(test));
+        if let Some(failure) = all.iter().filter(|it| it.sources == sources).find_map(|it| it.failure.clone())
+        {
+            State::Failed(failure)
+        } else if all.is_empty() || all.iter().any(|it| it.failure.is_some() || it.passed == 0) {
+            State::Open
+        } else if all.iter().any(|it| it.sources != sources) {
+            State::Stale
+        } else {
+            State::Passed { seeds: all.iter().map(|it| it.passed).fold(0, u32::saturating_add) }
         }
     }
 }
@@ -194,7 +208,7 @@ pub(crate) fn run_to_repeat(test: &str, seed: Option<&Seed>) -> io::Result<(Sele
         seed.map_or_else(|| last_failing_seed(workspace.root(), &name), |seed| Ok(seed.clone()))?;
     seed.check_platform(workspace.root()).iter().for_each(|note| eprintln!("{note}"));
     let mut selection = workspace.select(std::slice::from_ref(&name))?;
-    selection.tests.retain(|test| test.short_name() == name);
+    selection.tests.retain(|test| may_be_same_test(&test.name, &name));
     selection.tests = vec![selection.one(test)?.clone()];
     Ok((selection, seed))
 }

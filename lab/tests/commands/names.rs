@@ -103,3 +103,36 @@ fn a_tree_of_2026_begins_with_its_first_lab_and_names_nothing_that_it_lacks() {
         "{said}"
     );
 }
+
+/// Regression test: two tests are called `figure8_2C`. The printed commands were refused, `watch` ran only the first,
+/// and the seed of one was replayed with the other.
+#[cfg(target_os = "linux")]
+#[test]
+fn tests_that_share_a_short_name_are_told_apart() {
+    let place = tree(
+        r#"pub fn behave(test: &str, _: u64) -> (u64, &'static str) {
+        if test == "y::a_2A" { (1, "it is wrong") } else { (0, "warns 0 it is odd") }
+    }"#,
+    );
+    let (root, function) = (place.path(), "fn a_2A() {}");
+    let suite = lab::stand_in::suite("raft", &["x::a_2A", "y::a_2A"]);
+    put(root, "raft/tests/suite.rs", &suite.replace(function, "const _: () = ();"));
+    put(root, "raft/tests/x/mod.rs", function);
+    put(root, "raft/tests/y/mod.rs", function);
+    let earlier = r#"{"a_2A": {"sources": 1, "passed": 0, "failure": {"seed": 9, "headline": ""}}}"#;
+    put(root, "target/lab-reports/progress.json", earlier);
+    for (command, code, part) in [
+        ("replay y::a_2A", 1, "failed last with seed 9"),
+        ("watch --once", 1, "FAILED  y::a_2A with seed 9"),
+        ("run y::a_2A --first-seed 5", 1, "cargo lab replay y::a_2A 5"),
+        ("run x::a_2A --first-seed 7", 0, "cargo lab replay x::a_2A 7"),
+        ("status", 0, "a_2A, seed 5: it is wrong"),
+        ("replay y::a_2A", 1, "failed last with seed 5"),
+        ("replay x::a_2A", 2, "no failure of x::a_2A is known"),
+        ("explain y::a_2A 5", 0, "cargo lab debug y::a_2A 5"),
+        ("stress y::a_2A --seeds 1", 1, "cargo lab replay y::a_2A "),
+    ] {
+        let (said, exit) = lab(root, &Vec::from_iter(command.split(' ')));
+        assert!(exit == Some(code) && said.contains(part), "{command}: {exit:?}\n{said}");
+    }
+}

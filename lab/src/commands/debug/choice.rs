@@ -149,7 +149,7 @@ impl Search<'_> {
             return Err(io::Error::other(format!(
                 "no build with variables repeats this run. Does your code depend on something outside the run? \
                  `LAB_CHECK=1 cargo test {}` tells. Otherwise try another seed that fails",
-                self.selection.tests[0].short_name()
+                self.selection.name_of(&self.selection.tests[0])
             )));
         }
         Ok(binary)

@@ -95,7 +95,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
         (false, true) => Job::Editor,
         (false, false) => Job::Interactive,
     };
-    let command = format!("cargo lab debug {} {}", selection.tests[0].short_name(), run.seed);
+    let command = format!("cargo lab debug {} {}", selection.name_of(&selection.tests[0]), run.seed);
     let session = Session { root, printers: &printers, command, job, at: args.at, server: args.server };
     session.write(place.path(), &run.binary)?;
     if !args.prepare {

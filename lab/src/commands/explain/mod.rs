@@ -16,7 +16,7 @@ use crate::engine::recorded_run::Recording;
 use crate::engine::seed::Seed;
 use crate::engine::suite::reports_of;
 use crate::engine::time::Time;
-use crate::engine::workspace::{Selection, Workspace};
+use crate::engine::workspace::{Selection, Workspace, may_be_same_test};
 use crate::outcome::verdict::TestVerdict;
 use crate::terminal::text::folded;
 use crate::tracking::saved_results::run_to_repeat;
@@ -60,7 +60,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
         variables: Vec::new(),
     };
     let recorded = recording.make_with_notice()?;
-    let name = format!("{} {}", test.short_name(), Seed { build: None, ..seed.clone() });
+    let name = format!("{} {}", selection.name_of(test), Seed { build: None, ..seed.clone() });
     if seed.build.is_some() && seed.build != recorded.build {
         eprintln!("note: your code has changed since this seed failed, so the run may differ");
     }
@@ -68,7 +68,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
         TestVerdict::Failed(failure) => failure,
         TestVerdict::Unknown(why) => return Err(io::Error::other(why.clone())),
         TestVerdict::Passed => {
-            let next = format!("`cargo lab run {}` looks for a seed that fails.", test.short_name());
+            let next = format!("`cargo lab run {}` looks for a seed that fails.", selection.name_of(test));
             println!("{}", folded(&format!("{name} passes. {next}"), 0));
             return Ok(ExitCode::SUCCESS);
         }
@@ -98,7 +98,9 @@ fn chosen_run(args: &Args, workspace: &Workspace) -> io::Result<(Selection, Seed
             "no failure is known: run your tests first, or name a test and a seed, as in `cargo lab explain backup_2B 7`",
         )),
         (None, Some((test, seed))) => run_to_repeat(test, Some(&seed)),
-        (Some(test), Some((its, seed))) if args.seed.is_none() && workspace.test(test)? == its => {
+        (Some(test), Some((its, seed)))
+            if args.seed.is_none() && may_be_same_test(&workspace.test(test)?, its) =>
+        {
             run_to_repeat(test, Some(&seed))
         }
         (Some(test), _) => run_to_repeat(test, args.seed.as_ref()),

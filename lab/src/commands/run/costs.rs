@@ -52,7 +52,7 @@ pub(super) fn tables(root: &Path, engine: &Engine<'_>, tallies: &[Tally]) -> io:
     let runs = measure(engine, references.keys().copied().collect())?;
     Ok(runs
         .iter()
-        .map(|(number, run)| table(tests[*number].short_name(), run, &references[number]))
+        .map(|(number, run)| table(engine.selection.name_of(&tests[*number]), run, &references[number]))
         .collect())
 }
 

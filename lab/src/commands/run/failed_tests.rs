@@ -12,6 +12,8 @@ const ENTRIES_MAX: usize = 6;
 
 pub(super) struct FailedTest<'a> {
     pub(super) test: &'a Test,
+    /// Its name in commands.
+    pub(super) name: &'a str,
     pub(super) first: &'a FirstFailure,
     /// The guide and its step, unless the test belongs to no step.
     pub(super) guide: Option<String>,
@@ -30,7 +32,10 @@ pub(super) fn in_order<'a>(
             course.and_then(|it| it.names.syllabus().labs_then_others().position(|lab| lab == test.lab));
         let step = course.and_then(|it| it.find(test.short_name()));
         let guide = course.zip(step).map(|(course, (at, _))| course.citation(at, Language::of_user()));
-        failed.push(((lab, step.is_none(), step), FailedTest { test, first, guide }));
+        failed.push((
+            (lab, step.is_none(), step),
+            FailedTest { test, name: selection.name_of(test), first, guide },
+        ));
     }
     failed.sort_by_key(|(order, _)| *order);
     failed.into_iter().map(|(_, failed)| failed).collect()
@@ -38,17 +43,17 @@ pub(super) fn in_order<'a>(
 
 /// One entry for each rule and line of the student's code, with the number of its tests and the earliest one.
 pub(super) fn overview(failed: &[FailedTest<'_>]) -> String {
-    let mut entries: Vec<(String, &Test, usize)> = Vec::new();
-    for FailedTest { test, first, .. } in failed {
+    let mut entries: Vec<(String, &str, usize)> = Vec::new();
+    for FailedTest { name, first, .. } in failed {
         let title = title(first);
         match entries.iter_mut().find(|(known, ..)| *known == title) {
             Some((.., count)) => *count += 1,
-            None => entries.push((title, test, 1)),
+            None => entries.push((title, name, 1)),
         }
     }
     let mut text = format!("{} failed:\n", counted(failed.len(), "test"));
     for (title, test, count) in entries.iter().take(ENTRIES_MAX) {
-        text += &(one_line(&format!("{count:>4} x  {title}, first in {}", test.short_name())) + "\n");
+        text += &(one_line(&format!("{count:>4} x  {title}, first in {test}")) + "\n");
     }
     match entries.iter().skip(ENTRIES_MAX).map(|(.., count)| count).sum::<usize>() {
         0 => text,
@@ -84,7 +89,12 @@ mod tests {
             let name = format!("t{number}_2A");
             (Test { lab: Lab::of_test(&name).unwrap(), name, suite: 0 }, FirstFailure::of(1, run))
         }));
-        overview(&Vec::from_iter(tests.iter().map(|(test, first)| FailedTest { test, first, guide: None })))
+        overview(&Vec::from_iter(tests.iter().map(|(test, first)| FailedTest {
+            test,
+            name: &test.name,
+            first,
+            guide: None,
+        })))
     }
 
     /// Regression test: each number of milliseconds made another entry.

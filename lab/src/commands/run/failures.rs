@@ -104,7 +104,7 @@ fn shortened(text: &str, output_lines: usize) -> String {
 /// `text` with a heading and the replay command. Adds the guide's step and the run's files where `text` lacks
 /// them, because it was cut or comes from the harness of an earlier release.
 fn describe(failed: &FailedTest<'_>, text: &str, recorded: Option<&Recorded>) -> String {
-    let (name, seed) = (failed.test.short_name(), failed.first.failure.seed);
+    let (name, seed) = (failed.name, failed.first.failure.seed);
     let mut text = format!("\n---- {name} with seed {seed} ----\n{text}\n\n");
     match recorded.map(|recorded| &recorded.verdict) {
         Some(TestVerdict::Passed) => {
@@ -144,7 +144,7 @@ mod tests {
     fn an_inconclusive_second_run_is_not_reported_as_a_pass() {
         let test = Test { name: "a_2B".into(), lab: Lab::of_test("a_2B").unwrap(), suite: 0 };
         let first = FirstFailure::of(2, FinishedRun::unknown("it fails"));
-        let failed = FailedTest { test: &test, first: &first, guide: None };
+        let failed = FailedTest { test: &test, name: "a_2B", first: &first, guide: None };
         let after = |verdict| {
             let (shown, report, log, page, build, stuck, located, output_lines) = Default::default();
             let recorded =
@@ -160,7 +160,8 @@ mod tests {
     fn only_what_the_report_lacks_is_added() {
         let test = Test { name: "a_2B".into(), lab: Lab::of_test("a_2B").unwrap(), suite: 0 };
         let first = FirstFailure::of(2, FinishedRun::unknown("it fails"));
-        let failed = FailedTest { test: &test, first: &first, guide: Some("docs/lab-2b.md".into()) };
+        let failed =
+            FailedTest { test: &test, name: "a_2B", first: &first, guide: Some("docs/lab-2b.md".into()) };
         let [report, log, page] = ["a.txt", "a.ndjson", "a.html"].map(|path| Some(path.into()));
         let (verdict, shown) = (TestVerdict::Failed(first.failure.clone()), "docs/lab-2b.md a.html".into());
         let (build, stuck, located, output_lines) = Default::default();

@@ -230,7 +230,7 @@ fn save_results(
 ) -> io::Result<()> {
     let mut progress = Progress::read(workspace.root())?;
     for (test, tally) in selection.tests.iter().zip(tallies).filter(|(_, tally)| !has_slips(tally)) {
-        progress.note_tally(test.short_name(), sources.of(test.lab.package()), tally);
+        progress.note_tally(selection.name_of(test), sources.of(test.lab.package()), tally);
     }
     progress.write()
 }

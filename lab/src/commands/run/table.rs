@@ -45,7 +45,7 @@ pub(super) fn by_lab(selection: &Selection, tallies: &[Tally], names: &Names) ->
     }
     let untested =
         selection.tests.iter().zip(tallies).filter(|(_, it)| matches!(it.outcome(), Outcome::Untested));
-    let untested: Vec<&str> = untested.map(|(test, _)| test.short_name()).collect();
+    let untested: Vec<&str> = untested.map(|(test, _)| selection.name_of(test)).collect();
     if !untested.is_empty() {
         let said =
             format!("passed, but skipped or without reaching the situation to test: {}", untested.join(", "));
@@ -97,7 +97,7 @@ fn deductions(selection: &Selection, tallies: &[Tally], policy: &Policy) -> (f64
         let of_rule = all.filter(|(_, breach)| breach.example.rule.as_ref() == Some(rule));
         if let Some((test, Breach { example, after, .. })) = of_rule.min_by_key(|(_, it)| it.after.len()) {
             let said = format!("-{} points, rule {rule}: {}", points_text(*points), example.headline);
-            let command = replay_command(test.short_name(), &example.seed.to_string(), after);
+            let command = replay_command(selection.name_of(test), &example.seed.to_string(), after);
             lines += &format!("{}\n  {command}\n", folded(&said, 2));
         }
     }

@@ -22,14 +22,14 @@ pub(super) fn report(selection: &Selection, tallies: &[Tally]) -> String {
     for tests in by_text.values() {
         let (test, CountedWarning { text, seed, .. }, _) = tests[0];
         let named = tests.iter().take(TESTS_MAX);
-        let named =
-            named.map(|(test, it, passed)| format!("{} ({} of {passed} runs)", test.short_name(), it.runs));
+        let named = named
+            .map(|(test, it, passed)| format!("{} ({} of {passed} runs)", selection.name_of(test), it.runs));
         let more = (tests.len() > TESTS_MAX).then(|| format!("and {} more", tests.len() - TESTS_MAX));
         report += &format!(
             "\nwarning: {}\n  in      {}\n  replay  cargo lab replay {} {seed}\n",
             folded(text, 9),
             folded(&named.chain(more).collect::<Vec<_>>().join(", "), 10),
-            test.short_name()
+            selection.name_of(test)
         );
     }
     for check in BTreeSet::from_iter(tallies.iter().flat_map(|tally| tally.warnings.relaxed())) {

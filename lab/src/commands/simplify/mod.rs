@@ -78,7 +78,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let simplest = match simplify(&selection, test, &seed, [time, Duration::MAX], &interrupts)? {
         Ok(simplest) => simplest,
         Err(NotSimplified::Passes) => {
-            println!("{} passes with seed {seed}: there is nothing to simplify", test.short_name());
+            println!("{} passes with seed {seed}: there is nothing to simplify", selection.name_of(test));
             return Ok(ExitCode::SUCCESS);
         }
         Err(NotSimplified::Unknown(why)) => {
@@ -163,7 +163,10 @@ pub(crate) fn first_of_each_symptom<'a>(
         };
         let mut interrupted = simplest.interrupted;
         if simplest.is_simpler() {
-            println!("\n---- the simplest run that fails as {} with seed {seed} ----", test.short_name());
+            println!(
+                "\n---- the simplest run that fails as {} with seed {seed} ----",
+                selection.name_of(test)
+            );
             interrupted = simplest.show(selection, test, for_neighbours, interrupts)?;
         }
         if interrupted {
@@ -190,7 +193,7 @@ pub(crate) fn in_one_line(
         "fewer faults".to_owned()
     };
     let seed = Seed { number: best.seed, trim: Some(best.trim), build };
-    println!("  simpler cargo lab replay {} {seed}   # {gain}", test.short_name());
+    println!("  simpler cargo lab replay {} {seed}   # {gain}", selection.name_of(test));
     Ok(())
 }
 
@@ -220,7 +223,7 @@ impl Simplest {
             interrupted = over == Over::Interrupted;
         }
         let recorded = self.record(selection, test)?;
-        println!("{}\n\n{}", recorded.shown, self.describe(test, &recorded, &neighbours));
+        println!("{}\n\n{}", recorded.shown, self.describe(selection.name_of(test), &recorded, &neighbours));
         Ok(interrupted)
     }
 
@@ -238,7 +241,7 @@ impl Simplest {
     }
 
     /// Compares the simplest run with the first one, and tells how to replay it.
-    fn describe(&self, test: &Test, recorded: &Recorded, neighbours: &Neighbours) -> String {
+    fn describe(&self, test: &str, recorded: &Recorded, neighbours: &Neighbours) -> String {
         let Simplest { first, best, runs, found, took, .. } = self;
         let row = |what: &str, of: fn(&TrimmedRun) -> u64| {
             format!("  {what:<28}{:>10}{:>10}\n", of(&first.course), of(&best.course))
@@ -252,15 +255,14 @@ impl Simplest {
             row("threads preempted", |course| course.preemptions),
         ];
         format!(
-            "{}found after {:.1} s, among {} in {:.1} s\n{}\n{}  replay  cargo lab replay {} {seed}{}",
+            "{}found after {:.1} s, among {} in {:.1} s\n{}\n{}  replay  cargo lab replay {test} {seed}{}",
             table.concat(),
             found.as_secs_f64(),
             counted(runs, "run"),
             took.as_secs_f64(),
             neighbours.describe(),
             recorded.places(),
-            test.short_name(),
-            neighbours.proof(test.short_name()),
+            neighbours.proof(test),
         )
     }
 }

@@ -103,7 +103,7 @@ impl<'a> StressPlan<'a> {
             record.fail(seed, format!("{symptom}{diagnosis}"), headline.clone());
             if record.causes() > known {
                 self.session.new.push((test, seed, symptom));
-                let short = self.selection.tests[test].short_name();
+                let short = self.selection.name_of(&self.selection.tests[test]);
                 let said = folded(&format!("{short} with seed {seed}: {headline}"), 8);
                 self.board.print(&format!("FAILED  {said}"));
             }
@@ -111,7 +111,7 @@ impl<'a> StressPlan<'a> {
     }
 
     fn show(&mut self, test: usize) {
-        let name = self.selection.tests[test].short_name();
+        let name = self.selection.name_of(&self.selection.tests[test]);
         if self.tests[test].units == 0 {
             self.board.idle(name);
         } else {

@@ -11,9 +11,10 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
+use crate::course::labs::Lab;
 use crate::engine::suite::Suite;
 use crate::engine::time::Time;
-use crate::engine::workspace::{Selection, short_name};
+use crate::engine::workspace::{Selection, unique_name};
 use crate::outcome::warnings::Warnings;
 use crate::system::files::{fingerprint, read_results, write_whole};
 use crate::terminal::text::folded;
@@ -32,6 +33,8 @@ pub(crate) struct State {
     path: PathBuf,
     /// The names of the selected tests, in the order in which they are tried.
     names: Vec<String>,
+    /// The full names of all tests in their suites.
+    all: Vec<String>,
     found: BTreeMap<String, TestRecord>,
 }
 
@@ -91,7 +94,8 @@ impl State {
         let names = selection.tests.iter().map(|test| test.name.clone()).collect();
         let state = State::read(directory.join(format!("{builds:016x}-{time}.json")), names, fresh)?;
         prune(&directory, &state.path)?;
-        Ok(state)
+        let all = selection.suites.iter().flat_map(|suite| Lab::all().flat_map(|lab| suite.of(lab)));
+        Ok(State { all: all.map(str::to_owned).collect(), ..state })
     }
 
     fn read(path: PathBuf, names: Vec<String>, fresh: bool) -> io::Result<State> {
@@ -99,7 +103,7 @@ impl State {
         if fresh {
             found.retain(|name, _| !names.contains(name));
         }
-        Ok(State { path, names, found })
+        Ok(State { path, names, all: Vec::new(), found })
     }
 
     pub(crate) fn write(&self) -> io::Result<()> {
@@ -129,28 +133,29 @@ impl State {
         for (name, found) in self.tests() {
             tried += found.tried.count();
             failed += found.failed;
-            let (short, passed) = (short_name(name), found.tried.count().saturating_sub(found.failed));
+            let name = unique_name(name, self.all.iter().map(String::as_str));
+            let passed = found.tried.count().saturating_sub(found.failed);
             if let Some(remark) = found.warnings.remark(passed) {
-                text += &format!("\nwarning {short}: {remark}\n");
+                text += &format!("\nwarning {name}: {remark}\n");
                 found.warnings.lines(passed).for_each(|line| text += &format!("  {}\n", folded(&line, 4)));
             }
             if found.failed == 0 {
                 continue;
             }
-            text += &format!("\nFAILED  {short}: {} of {} seeds\n", found.failed, found.tried.count());
+            text += &format!("\nFAILED  {name}: {} of {} seeds\n", found.failed, found.tried.count());
             let mut causes: Vec<_> = found.causes.iter().collect();
             causes.sort_by_key(|(name, cause)| (std::cmp::Reverse(cause.count), *name));
-            for (name, cause) in causes {
+            for (symptom, cause) in causes {
                 let seeds: Vec<_> = cause.seeds.iter().map(u64::to_string).collect();
                 let more = if cause.count > cause.seeds.len() as u64 { ", .." } else { "" };
                 text += &format!(
-                    "  {:>6} x  {name}\n            seeds {}{more}\n",
+                    "  {:>6} x  {symptom}\n            seeds {}{more}\n",
                     cause.count,
                     seeds.join(", ")
                 );
                 if let Some(seed) = cause.seeds.first() {
                     text += &format!(
-                        "            {}\n            cargo lab replay {short} {seed}\n",
+                        "            {}\n            cargo lab replay {name} {seed}\n",
                         folded(&cause.headline, 12)
                     );
                 }

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use crate::course::labs::{Lab, Package};
 use crate::course::steps::Language;
+use crate::engine::workspace::short_name;
 use crate::grading::preview::Preview;
 use crate::outcome::tally::FirstFailure;
 use crate::outcome::verdict::FailedSeed;
@@ -307,7 +308,8 @@ impl App {
 
     /// The failure of a step, if there is one.
     pub(crate) fn report(&self, at: At) -> Option<&FailedTest> {
-        self.course.step(at).tests.iter().find_map(|test| self.reports.get(test))
+        let of = |test: &String| self.reports.values().find(|report| short_name(&report.test) == test);
+        self.course.step(at).tests.iter().find_map(of)
     }
 
     /// Whether the key `l` has something to show.
@@ -349,7 +351,8 @@ impl App {
 
     /// A hint with the user's changes since a test passed.
     fn change_since(&self, test: &str) -> String {
-        let changes = self.passed_with.get(test).map(|before| self.snapshot.changes_since(before));
+        let changes =
+            self.passed_with.get(short_name(test)).map(|before| self.snapshot.changes_since(before));
         match (changes.filter(|changes| !changes.is_empty()), self.language) {
             (Some(changes), Language::English) => {
                 format!("{test} had passed before you changed these lines. What do they do to it?\n{changes}")

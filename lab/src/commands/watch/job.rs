@@ -67,7 +67,7 @@ pub(crate) enum News {
 /// A failure to show to the user.
 #[derive(Clone, Debug)]
 pub(crate) struct FailedTest {
-    /// The name of the test, without its modules.
+    /// The name of the test in commands.
     pub(crate) test: String,
     pub(crate) first: FirstFailure,
     /// The full recording of the failed run, once the run has been repeated.
@@ -243,17 +243,16 @@ impl Work {
     fn try_tests(&mut self, lab: Lab, names: &[String], depth: Depth) -> io::Result<bool> {
         let package = lab.package();
         let Some(suite) = self.suite(package)? else { return Ok(false) };
-        let full = |name: &String| suite.of(lab).into_iter().find(|it| short_name(it) == name);
-        let tests: Vec<Test> = names
-            .iter()
-            .filter_map(|name| Some(Test { name: full(name)?.to_owned(), lab, suite: 0 }))
-            .collect();
-        if tests.len() < names.len() {
+        let all = suite.of(lab);
+        let full = names.iter().flat_map(|name| all.iter().filter(move |it| short_name(it) == name));
+        let tests = Vec::from_iter(full.map(|name| Test { name: (*name).to_owned(), lab, suite: 0 }));
+        if !names.iter().all(|name| tests.iter().any(|test| test.short_name() == name)) {
             return Err(io::Error::other(format!(
                 "the steps of {lab} name tests that its suite does not have"
             )));
         }
         let selection = Selection { suites: vec![suite], tests };
+        let names = &Vec::from_iter(selection.tests.iter().map(|test| selection.name_of(test).to_owned()));
         let time = Time::choose(None);
         let progress = Progress::read(&self.course.root)?;
         let first = fresh_seed()?;
