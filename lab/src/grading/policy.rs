@@ -25,6 +25,7 @@ use crate::course::{staff_file, test_names};
 use crate::engine::batches::Batches;
 use crate::engine::workspace::short_name;
 use crate::system::files::{digest, naming, read_text};
+use crate::system::typed_toml;
 
 /// The limit of real time for a run, as a multiple of its limit of CPU time. A run that reaches it was slowed
 /// down by the machine.
@@ -303,15 +304,17 @@ impl Policy {
         struct Choice {
             course: Option<Syllabus>,
         }
-        let Choice { course } = toml::from_str(text).map_err(|error| error.to_string())?;
+        let Choice { course } = typed_toml::parse(text)?;
         let names = of_staff.filter(|names| course.is_none_or(|course| course == names.syllabus()));
         let names = names.or(course.map(Names::of));
-        let written: toml::Table = toml::from_str(text).map_err(|error| error.to_string())?;
+        let written: toml::Table = typed_toml::parse(text)?;
         let mut table = written.clone();
         our_names::translate(&mut table, names.as_ref())?;
         // Only errors from the text have the number of their line.
-        let policy = if table == written { toml::from_str(text) } else { table.try_into() };
-        let mut policy: Policy = policy.map_err(|error| error.to_string())?;
+        let mut policy: Policy = match table == written {
+            true => typed_toml::parse(text)?,
+            false => table.try_into().map_err(|error| error.to_string())?,
+        };
         policy.course = names.as_ref().map(Names::syllabus);
         if let Some(course) = policy.course.filter(|_| !written.contains_key("labs")) {
             policy.labs = course.graded().collect();
@@ -626,6 +629,8 @@ mod tests {
             ("labs = [\"2z\"]", "`2z` is not a lab; labs are L0, 2A"),
             ("course = 2062", "`2062` is not a course; courses are 2023, 2026"),
             ("assigment = \"x\"", "unknown field `assigment`"),
+            ("assignment =\u{a0}\"Lab 2\"", "a no-break space"),
+            ("scoring = 'by\u{2011}rule'", "a typographic dash"),
             ("points = -1.0", "points are 0 or more"),
             ("scoring = 'by_rule'", "expected `by-test` or `by-rule`"),
             ("deduction.percent_max = 20", "need `scoring = \"by-rule\"`"),

@@ -5,6 +5,7 @@ pub mod files;
 pub(crate) mod git;
 pub mod output;
 pub mod signals;
+pub mod typed_toml;
 
 use std::io;
 use std::process::{Command, ExitCode};

@@ -10,6 +10,7 @@ use crate::course::labs::Lab;
 use crate::course::names::Names;
 use crate::course::syllabus::Syllabus;
 use crate::starter::{Release, listed};
+use crate::system::typed_toml;
 
 /// The beginnings of the addresses that both git and `cargo install --git` take.
 const SCHEMES: [&str; 5] = ["https://", "http://", "ssh://", "git://", "file://"];
@@ -28,7 +29,7 @@ pub(super) struct Choices {
 
 impl Choices {
     pub(super) fn parse(text: &str) -> Result<Choices, String> {
-        toml::from_str(text).map_err(|error| error.to_string())
+        typed_toml::parse(text)
     }
 
     pub(super) fn release(&self) -> Result<Release, String> {
