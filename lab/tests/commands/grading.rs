@@ -63,12 +63,18 @@ fn a_policy_that_scores_by_rule_gives_the_graders_points() {
     let (said, code) = lab(root, &["run", "--policy", "student.toml"]);
     assert_says(
         &said,
-        &["-0.1 points, rule terms-never-go-back", "cargo lab replay a_2A 1\n", "1.9 of 2 points"],
+        &[
+            "-0.1 points, rule commit-rule\n  1 test passed: 10 % of 1 points\n",
+            "-0.2 points, rule terms-never-go-back\n  2 tests passed: 10 % of 2 points\n",
+            "cargo lab replay a_2A 1\n",
+            "1.7 of 2 points",
+        ],
     );
     assert_eq!(code, Some(1), "{said}");
     put(root, "student.toml", &(policy + "[test.b_2B]\nrules = [\"commit-rule\"]\n"));
     let said = lab(root, &["run", "--policy", "student.toml"]).0;
     assert_says(&said, &["LAB_WITHOUT=terms-never-go-back cargo lab replay b_2B 1", "0.9 of 2 points"]);
+    assert_says(&said, &["-1 points, rule commit-rule\n  1 test failed: all of 1 points\n"]);
     assert!(!said.contains("The second run did not fail"), "{said}");
 }
 

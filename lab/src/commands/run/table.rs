@@ -1,15 +1,16 @@
 //! The tables at the end of a run.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::course::names::Names;
 use crate::engine::workspace::Selection;
 use crate::grading::policy::{Policy, points_text};
 use crate::grading::preview::Preview;
-use crate::grading::scoring::{Deduction, ScoredTest, UNTESTED};
+use crate::grading::scoring::{Deduction, ScoredTest};
 use crate::outcome::breach::{Breach, replay_command};
 use crate::outcome::tally::{Outcome, Tally};
-use crate::terminal::text::folded;
+use crate::terminal::text::{counted, folded};
 
 /// A table with one row for each lab.
 pub(super) fn by_lab(selection: &Selection, tallies: &[Tally], names: &Names) -> String {
@@ -74,32 +75,63 @@ pub(super) fn points(selection: &Selection, tallies: &[Tally], policy: &Policy, 
     format!("{lines}{}{doubt}{open}\n", line(won - deducted))
 }
 
-/// The sum of the deductions for broken rules, and two lines about each.
+/// The sum of the deductions, and an entry for each rule with all that it costs. Empty unless the policy scores by rule.
 fn deductions(selection: &Selection, tallies: &[Tally], policy: &Policy) -> (f64, String) {
-    let order = Vec::from_iter(policy.syllabus().labs_then_others());
-    let mut tests =
-        Vec::from_iter(selection.tests.iter().zip(tallies).map(|(test, it)| (test, it, it.breaches.list())));
-    tests.sort_by_key(|(test, ..)| order.iter().position(|lab| *lab == test.lab));
-    let scored = Vec::from_iter(tests.iter().map(|(test, tally, breaches)| {
-        let points_max = policy.points_of(&test.name);
-        let points = if tally.outcome().is_pass() { points_max } else { 0.0 };
-        let is_untested = matches!(tally.outcome(), Outcome::Untested);
-        ScoredTest { lab: test.lab, points, points_max, breaches, is_untested }
-    }));
-    let (deductions, mut lines) = (policy.deductions(&scored), String::new());
-    for Deduction { rule, lab, points } in &deductions {
-        let Some(rule) = rule else {
-            lines +=
-                &(folded(&format!("-{} points in lab {lab}. {UNTESTED}", points_text(*points)), 2) + "\n");
-            continue;
+    let (mut deducted, mut lines) = (0.0, String::new());
+    let Some(formula) = policy.deduction_policy() else { return (deducted, lines) };
+    let mut losses: BTreeMap<Option<String>, Vec<Loss<'_>>> = BTreeMap::new();
+    for (test, tally) in selection.tests.iter().zip(tallies) {
+        let (points, breaches) = (policy.points_of(&test.name), &tally.breaches.list());
+        let mut add = |rule: Option<String>, lost: f64, share: String| {
+            let breach = breaches.iter().find(|it| it.example.rule == rule).cloned();
+            losses.entry(rule).or_default().push(Loss {
+                test: selection.name_of(test),
+                points,
+                lost,
+                share,
+                breach,
+            });
         };
-        let all = tests.iter().flat_map(|(test, _, breaches)| breaches.iter().map(move |it| (test, it)));
-        let of_rule = all.filter(|(_, breach)| breach.example.rule.as_ref() == Some(rule));
-        if let Some((test, Breach { example, after, .. })) = of_rule.min_by_key(|(_, it)| it.after.len()) {
-            let said = format!("-{} points, rule {rule}: {}", points_text(*points), example.headline);
-            let command = replay_command(selection.name_of(test), &example.seed.to_string(), after);
-            lines += &format!("{}\n  {command}\n", folded(&said, 2));
+        if tally.outcome().is_failure() {
+            add(tally.first.as_ref().and_then(|it| it.failure.rule.clone()), points, "failed: all".into());
+        } else if tally.outcome().is_pass() {
+            // With 100 points, each deduction is a percentage.
+            let scored =
+                ScoredTest { lab: test.lab, points: 100.0, points_max: 100.0, breaches, is_untested: false };
+            for Deduction { rule, points: percent, .. } in formula.apply(&[scored]) {
+                let lost = points * percent / 100.0;
+                deducted += lost;
+                add(rule, lost, format!("passed: {} %", points_text(percent)));
+            }
         }
     }
-    (deductions.iter().map(|deduction| deduction.points).sum(), lines)
+    lines.extend(losses.iter_mut().map(|(rule, losses)| entry(rule.as_deref(), losses)));
+    (deducted, lines)
+}
+
+/// The part of its `points` that one test has `lost` for one rule.
+struct Loss<'a> {
+    test: &'a str,
+    points: f64,
+    lost: f64,
+    /// The test's result and that part, in words.
+    share: String,
+    breach: Option<Breach>,
+}
+
+/// The cost of a rule, the terms of that sum, and a run that shows it.
+fn entry(rule: Option<&str>, losses: &mut [Loss<'_>]) -> String {
+    let title = rule.map_or("failures without a rule".to_owned(), |rule| format!("rule {rule}"));
+    let mut text = format!("-{} points, {title}\n", points_text(losses.iter().map(|it| it.lost).sum()));
+    losses.sort_by(|one, other| one.share.cmp(&other.share));
+    for alike in losses.chunk_by(|one, other| one.share == other.share) {
+        let points = points_text(alike.iter().map(|it| it.points).sum());
+        text += &format!("  {} {} of {points} points\n", counted(alike.len(), "test"), alike[0].share);
+    }
+    let breaches = losses.iter().filter_map(|it| Some((it.test, it.breach.as_ref()?)));
+    if let Some((test, Breach { example, after, .. })) = breaches.min_by_key(|(_, it)| it.after.len()) {
+        let command = replay_command(test, &example.seed.to_string(), after);
+        text += &format!("  {}\n  {command}\n", folded(&example.headline, 2));
+    }
+    text
 }
