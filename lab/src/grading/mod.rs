@@ -8,4 +8,6 @@ mod our_names;
 pub mod policy;
 pub(crate) mod preview;
 pub mod scoring;
+#[cfg(test)]
+mod scoring_properties;
 pub mod submission;
