@@ -158,7 +158,7 @@ check_replay: ## grades known bugs in the image, and repeats each failure in a s
 replay_from_image:
 	staff/labgrade/check_replay
 
-calibrate: ## LABS="2A 2B": scores known bugs, partial solutions and lazy submissions by rule, against the targets: about an hour
+calibrate: ## LABS="2A 2B": scores known bugs, pairs of them, partial solutions and lazy submissions in both scorings: takes hours
 	$(CARGO) build --quiet --profile tools --package labgrade
 	staff/calibration/calibrate $(or $(LABS),--csv docs/staff/calibration.csv)
 
