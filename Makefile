@@ -3,7 +3,7 @@ CARGO ?= cargo
 # These crates build only on Linux: the grader's jail needs it, and the checks of the documentation need the grader.
 LINUX_ONLY := labgrade labdocs
 # The tests of the other crates here need virtual time or signals.
-TESTED_ON_LINUX := $(LINUX_ONLY) labsim labcluster labkit labreport labswarm labtest raft-labs
+TESTED_ON_LINUX := $(LINUX_ONLY) labsim labcluster labkit labraft labreport labswarm labtest raft-labs
 RUN = $(CARGO) run --quiet --profile tools --package
 CHROMIUM ?= chromium
 PYTHON_FILES = $(shell git ls-files '*.py'; git grep -l '^.!/usr/bin/env python' -- ':!*.py' ':!*.md')

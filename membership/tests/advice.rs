@@ -4,8 +4,6 @@ use labnode::membership::MemberChange::{Add, Remove};
 use labnode::membership::Refused::{NotLeader, NotReady};
 
 use crate::config::{Config, ELECTIONS, HEARTBEATS, members_test};
-#[allow(unused_imports, reason = "a solution with all four functions needs no stand-in")]
-use crate::contract::NotWritten;
 
 const REAL_TIME: &str = "skipped in real time: a loaded machine would cause its warnings";
 
@@ -52,7 +50,8 @@ fn advice_on_calls_2E() {
         cfg.heal();
         let leader = cfg.agree("after the change");
         cfg.phase("the leader is killed");
-        let Some(raft) = cfg.kill(leader) else { return };
+        let Some(peer) = cfg.kill_peer(leader) else { return };
+        let raft = peer.membership();
         let answers = [raft.change(Add(4)).err(), raft.transfer((leader + 1) % 3).err()];
         cfg.warn_if(
             answers != [Some(NotLeader); 2],

@@ -2,9 +2,9 @@
 //!
 //! The tests choose their leaders with [`Config::elect`], so each server has the same part in every run.
 
+mod adapter;
 mod agreement;
 mod links;
-mod probe;
 mod requests;
 mod tenure;
 
@@ -13,15 +13,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use labnode::membership::Members;
+use labraft::Peer;
+pub(crate) use labraft::Server;
 use labrpc::{Faults, Network, NetworkOptions};
 use labswarm::{Fault, Swarm};
-use labtest::events::raft_decoder;
-use labtest::{Applier, Cluster, Node, NodeContext, Run, TestName};
+use labtest::{Cluster, Probe, Run, TestName};
 use parking_lot::Mutex;
-use raft::{Raft, RaftClient, RaftService, State};
 
-#[allow(unused_imports, reason = "a solution with all four functions needs no stand-in")]
-use crate::contract::{self, NotWritten};
+use crate::contract;
 use links::Links;
 use tenure::Tenures;
 
@@ -39,10 +38,20 @@ pub(crate) fn members_test<F: Fn(&Config) + Send + Sync + 'static>(members: usiz
 /// The body is boxed so that this function is compiled once, and not for each test.
 fn run(name: TestName, initial: Members, peers: usize, body: Box<dyn Fn(&Config) + Send + Sync>) {
     if !labtest::skips_optional(name, contract::is_begun()) {
-        labtest::run_probed(name, labtest::DEFAULT_SEEDS, None, vec![probe::probe()], move |run| {
+        labtest::run_probed(name, labtest::DEFAULT_SEEDS, None, vec![probe()], move |run| {
             body(&Config::new(run, initial.clone(), peers))
         });
     }
+}
+
+/// The check that machines share no state. All its servers are members.
+fn probe() -> Probe {
+    Probe::of_replicas(|context, _| {
+        labraft::probe::start(context, None, |peers, me, disk, apply| {
+            let members = (0..peers.len()).collect();
+            adapter::new_peer(peers, me, members, disk, apply)
+        })
+    })
 }
 
 /// A cluster under test.
@@ -65,39 +74,6 @@ impl Deref for Config {
     }
 }
 
-/// A living server: the peer, and the service that takes the peer's applied commands.
-#[derive(Clone)]
-pub(crate) struct Server {
-    raft: Raft,
-    applier: Arc<Applier>,
-}
-
-impl Node for Server {
-    fn services(&self) -> Vec<labrpc::Service> {
-        vec![self.raft.clone().into_service()]
-    }
-
-    fn state(&self) -> State {
-        self.raft.state()
-    }
-
-    fn kill(&self) {
-        self.raft.kill();
-        self.applier.stop();
-    }
-}
-
-impl Server {
-    fn new(context: NodeContext, initial: Members) -> Server {
-        let NodeContext { me, peers, disk, incarnation, applied } = context;
-        let (apply, messages) = crossbeam_channel::bounded(0);
-        let snapshot = disk.snapshot();
-        let raft =
-            Raft::with_members(peers.into_iter().map(RaftClient::new).collect(), me, initial, disk, apply);
-        Server { raft, applier: Arc::new(Applier::start(&incarnation, applied, &snapshot, messages, |_| ())) }
-    }
-}
-
 impl Config {
     fn new(run: &Run, initial: Members, peers: usize) -> Config {
         let options = NetworkOptions {
@@ -107,9 +83,14 @@ impl Config {
         };
         let first = initial.clone();
         let cluster = Cluster::new(run, Network::new(options), peers, move |context| {
-            Server::new(context, first.clone())
+            let members = first.clone();
+            Server::new(
+                context,
+                |peers, me, disk, apply| adapter::new_peer(peers, me, members, disk, apply),
+                |_, _| (),
+            )
         });
-        cluster.watch(raft_decoder!(raft));
+        cluster.watch(adapter::decode);
         cluster.set_initial_members(&initial);
         let links = Links::of(cluster.network());
         let tenures = Arc::new(Tenures::default());
@@ -153,7 +134,7 @@ impl Config {
     }
 
     /// Kills a running server, and returns its handle.
-    pub(crate) fn kill(&self, server: usize) -> Option<Raft> {
+    pub(crate) fn kill_peer(&self, server: usize) -> Option<Peer> {
         let (node, _) = self.cluster.node(server)?;
         self.cluster.kill(server);
         Some(node.raft)

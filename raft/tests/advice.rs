@@ -3,10 +3,11 @@
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
+use labnode::Persister;
+use labraft::Peer;
 use labrpc::{Fate, Notice, Priority};
 use labtest::events::Endpoint;
 use labtest::{NoAnswer, Rule, panic_message, rules};
-use raft::{Persister, Raft};
 
 use crate::config::{Config, ELECTION, SNAPSHOT_INTERVAL, advice_test};
 use crate::misuse::{MAX_COMMAND_BYTES, names, panic_of_new};
@@ -79,9 +80,9 @@ fn advice_2A() {
 }
 
 /// Kills all servers, and then asks one. It need not answer any more.
-fn holds_after_kill(cfg: &Config, server: usize, ask: fn(&Raft) -> bool) -> bool {
+fn holds_after_kill(cfg: &Config, server: usize, ask: fn(&Peer) -> bool) -> bool {
     cfg.phase("all servers are killed");
-    let raft = cfg.raft(server);
+    let raft = cfg.peer(server);
     cfg.all().for_each(|server| cfg.kill(server));
     cfg.sleep(ELECTION);
     let answer = cfg.spawn("a call after `kill`", move |_| {
@@ -204,7 +205,7 @@ fn advice_2B() {
         let leader = cfg.check_one_leader();
         cfg.phase("a command that is not text, and the longest one");
         for command in [vec![0xff, 0, 0x80], vec![b'x'; MAX_COMMAND_BYTES]] {
-            let raft = cfg.raft(leader);
+            let raft = cfg.peer(leader);
             let panic = panic_in_copy(cfg, || panic_message(|| _ = raft.start(command.clone())));
             let limits = "a command is any sequence of bytes, up to 1 MiB";
             cfg.warn_if(matches!(panic, Some(Some(_))), format!("`start` panics, but {limits}"));
@@ -287,7 +288,7 @@ fn advice_2D() {
         cfg.sleep(2 * SOON);
 
         cfg.phase("a snapshot for an index that was not applied");
-        let raft = cfg.raft(0);
+        let raft = cfg.peer(0);
         let panic = panic_in_copy(cfg, || panic_message(|| raft.snapshot(999, b"too new".to_vec())));
         cfg.warn_if(panic == Some(None), "`snapshot` does not panic for an index that was not applied yet");
     });

@@ -3,16 +3,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use labnode::{NotLeader, Persister};
+use labraft::Solution;
 use labrpc::{
-    Client, Event, Kind, Message, Method, Network, NetworkOptions, Observer, RpcError, Server, Service, Step,
-    Threads,
+    Client, Event, Kind, Method, Network, NetworkOptions, Observer, RpcError, Server, Step, Threads,
 };
 use labtest::events::Endpoint;
 use labtest::{panic_message, rules, show};
 use parking_lot::Mutex;
-use raft::{AppendEntriesArgs, InstallSnapshotArgs, NotLeader, Persister, Raft, RaftClient, RequestVoteArgs};
 
-use crate::config::{Config, ELECTION, Net, raft_test};
+use crate::config::{Adapter, Config, ELECTION, Net, adapter, raft_test};
 
 /// The longest command that `start` must accept, in bytes.
 pub(crate) const MAX_COMMAND_BYTES: usize = 1 << 20;
@@ -69,18 +69,17 @@ fn a_number_is_named_only_as_a_whole() {
 /// The message with which `Raft::new` panics, if it does.
 pub(crate) fn panic_of_new(peers: usize, me: usize, disk: Persister) -> Option<String> {
     let network = Network::new(NetworkOptions::default());
-    let client =
-        |to| RaftClient::new(network.client("new", &Endpoint::Server(to).to_string(), Arc::new(Threads)));
-    let peers: Vec<RaftClient> = (0..peers).map(client).collect();
+    let client = |to| network.client("new", &Endpoint::Server(to).to_string(), Arc::new(Threads));
+    let peers = (0..peers).map(client).collect();
     let (apply, _messages) = crossbeam_channel::bounded(0);
-    panic_message(|| Raft::new(peers, me, disk, apply).kill())
+    panic_message(|| Adapter.new_peer(peers, me, disk, apply).kill())
 }
 
 #[test]
 fn a_killed_server_is_no_leader_and_ignores_snapshots() {
     raft_test(1, Net::Reliable, |cfg| {
         cfg.one(100, 1);
-        let raft = cfg.raft(0);
+        let raft = cfg.peer(0);
         let disk = cfg.disk(0);
         raft.kill();
         raft.kill();
@@ -158,7 +157,7 @@ fn a_snapshot_beyond_the_last_applied_entry_panics_and_an_old_one_is_ignored() {
         for index in 1..=3 {
             cfg.one_at(index, 100 * index, 3);
         }
-        let (raft, disk) = (cfg.raft(0), cfg.disk(0));
+        let (raft, disk) = (cfg.peer(0), cfg.disk(0));
         let message = panic_message(|| raft.snapshot(4, b"too new".to_vec()));
         cfg.check(message.as_ref().is_some_and(|text| names(text, 4) && names(text, 3)), || {
             format!("snapshot(4) after index 3 must panic and name both, but: {message:?}")
@@ -180,7 +179,7 @@ fn a_snapshot_beyond_the_last_applied_entry_panics_and_an_old_one_is_ignored() {
 fn a_command_above_the_limit_panics_and_one_at_the_limit_does_not() {
     raft_test(3, Net::Reliable, |cfg| {
         let leader = cfg.check_one_leader();
-        let raft = cfg.raft(leader);
+        let raft = cfg.peer(leader);
         let message = panic_message(|| {
             let _ = raft.start(vec![b'x'; MAX_COMMAND_BYTES + 1]);
         });
@@ -223,12 +222,8 @@ fn garbage_replies_do_no_harm() {
     raft_test(3, Net::Reliable, |cfg| {
         cfg.phase("server 2 is replaced by one that answers nonsense");
         cfg.crash(2);
-        let nonsense = Service::new("raft")
-            .plain("request_vote", |_: RequestVoteArgs| Ok(()))
-            .plain("append_entries", |_: AppendEntriesArgs| Ok([u64::MAX; 8]))
-            .plain("install_snapshot", |_: InstallSnapshotArgs| Ok(()));
         let mut impostor = Server::new("server 2", Arc::new(Threads));
-        impostor.add(nonsense);
+        impostor.add(adapter::nonsense());
         cfg.network().add_server(impostor);
         cfg.connect(2);
         let leader = cfg.check_one_leader();
@@ -259,24 +254,25 @@ fn absurd_fields_do_no_harm() {
         let leader = cfg.check_one_leader();
         for server in cfg.all() {
             cfg.phase(format!("absurd requests to server {server}"));
-            let stranger = RaftClient::new(cfg.stranger(server));
-            let mut votes: RequestVoteArgs = overheard.last("request_vote");
-            for (candidate, index) in [(99, u64::MAX), (usize::MAX, 0)] {
-                (votes.candidate_id, votes.last_log_index) = (candidate, index);
-                let _ = stranger.request_vote(&votes).wait();
+            let (stranger, vote) = (cfg.stranger(server), overheard.last("request_vote"));
+            for absurd in [(99, u64::MAX), (usize::MAX, 0)] {
+                Adapter.resend_vote(&stranger, &vote, &|args| {
+                    (*args.candidate_id, *args.last_log_index) = absurd
+                });
             }
             // The leader is not sent these: a second leader in one term is no absurd field, but a broken
             // promise.
             if server != leader {
-                let mut entries: AppendEntriesArgs = overheard.last("append_entries");
+                let append = overheard.last("append_entries");
                 for (leader_id, prev_log_index, leader_commit) in [
-                    (99, entries.prev_log_index, u64::MAX),
-                    (usize::MAX, u64::MAX, u64::MAX),
-                    (99, u64::MAX - 1, 0),
+                    (99, None, u64::MAX),
+                    (usize::MAX, Some(u64::MAX), u64::MAX),
+                    (99, Some(u64::MAX - 1), 0),
                 ] {
-                    (entries.leader_id, entries.leader_commit) = (leader_id, leader_commit);
-                    entries.prev_log_index = prev_log_index;
-                    let _ = stranger.append_entries(&entries).wait();
+                    Adapter.resend_append(&stranger, &append, &|args| {
+                        (*args.leader_id, *args.leader_commit) = (leader_id, leader_commit);
+                        *args.prev_log_index = prev_log_index.unwrap_or(*args.prev_log_index);
+                    });
                 }
             }
         }
@@ -304,11 +300,11 @@ impl Overheard {
         self.requests.lock().clone()
     }
 
-    fn last<T: Message>(&self, method: &str) -> T {
+    fn last(&self, method: &str) -> Vec<u8> {
         let requests = self.requests.lock();
         let (_, bytes) =
             requests.iter().find(|(its, _)| its.method == method).expect("no such request was sent");
-        labcodec::decode(bytes).expect("the request was sent by a stub")
+        bytes.clone()
     }
 }
 

@@ -4,10 +4,10 @@
 
 use std::time::{Duration, Instant};
 
+use labnode::State;
 use labrpc::{Fate, Faults, Notice, Priority};
 use labtest::events::Endpoint;
 use labtest::{Objection, rules};
-use raft::State;
 
 use crate::config::{Config, ELECTION, Net, SNAPSHOT_INTERVAL, targeted_test};
 use crate::scene::message::Kind;
@@ -660,7 +660,7 @@ fn memory_freed_2D() {
                 let command = format!("{}{}", cfg.random_command(), ".".repeat(COMMAND_BYTES));
                 let index = cfg.one_retry(command, 3);
                 if index % SNAPSHOT_INTERVAL == 0 {
-                    cfg.all().for_each(|server| cfg.raft(server).snapshot(index, b"small".to_vec()));
+                    cfg.all().for_each(|server| cfg.peer(server).snapshot(index, b"small".to_vec()));
                 }
             }
         };

@@ -12,15 +12,16 @@
 //! | `stalls`, `slow`, `torn` | threads that stall; slow disks and services; a crash between two writes |
 //! | `mixed_faults`, `misuse` | random mixes of faults; wrong use and hostile input |
 //! | `advice`, `speed` | tests that only warn or measure |
-//! | `watched` | checks that observing a run does not change it |
+//! | `watched`, `wire` | check that observing a run does not change it, and how messages are decoded |
 //! | `play` | your own scenarios, which no grade counts |
 //!
 //! | harness | content |
 //! |---|---|
-//! | `config` | the cluster, and the checks that tests share |
+//! | `config` | the cluster that a test gets, with a list of its main functions |
 //! | `contract` | all that the tests use of the `raft` crate |
-//! | `scene` | parses and runs scenarios |
-//! | `shadow`, `wire` | asks a copy of a restarted server for its promises; decodes messages for the oracles |
+//! | `scene` | makes a test of a scenario |
+//!
+//! The machinery behind them is in `harness/labraft`.
 #![forbid(unsafe_code)]
 // Names of test functions end in the name of their lab, which has a capital letter.
 #![allow(non_snake_case)]

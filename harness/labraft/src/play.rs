@@ -1,6 +1,4 @@
 //! Runs a student's own scenarios: those in `raft/scenarios`, and the moves of `cargo lab play`.
-//!
-//! The test's name ends in no lab, so it never counts for a grade.
 
 use std::fs::{self, File};
 use std::io::Write as _;
@@ -10,19 +8,11 @@ use std::process::{Command, Stdio};
 use labrecord::play::{Beginning, Note, OWN_SCENARIOS, Order};
 use labtest::observe;
 
-use crate::config::{Config, own_test};
 use crate::scene::language::{Author, Line, Scenario};
 use crate::scene::{NotSo, Scene};
+use crate::testbed::Testbed;
 
-#[test]
-fn own_scenarios() {
-    let Some(order) = Order::received() else { return run_each_file() };
-    let scenario = parse(&order, None).unwrap_or_else(|why| panic!("{why}"));
-    let (servers, snapshots) = (scenario.servers, scenario.snapshots);
-    own_test(servers, snapshots, move |cfg| play(cfg, Scene::new(cfg, &scenario), &order));
-}
-
-impl Config {
+impl Testbed {
     /// Lets a scenario take over this test, if the process has such an order. This does not affect the run until then.
     pub(crate) fn await_take_over(&self) {
         observe(|| {
@@ -39,12 +29,12 @@ impl Config {
 }
 
 /// Parses the scenario of an order, and leaves a note if it is wrong.
-fn parse(order: &Order, servers: Option<usize>) -> Result<Scenario, String> {
+pub(crate) fn parse(order: &Order, servers: Option<usize>) -> Result<Scenario, String> {
     let scenario = Scenario::parse(&order.file, &order.text, Author::Student, servers);
     scenario.inspect_err(|why| Notes::begin(order).add(|| Note::Refused(why.clone())))
 }
 
-fn play(cfg: &Config, mut scene: Scene<'_>, order: &Order) {
+pub(crate) fn play(cfg: &Testbed, mut scene: Scene<'_>, order: &Order) {
     let notes = Notes::begin(order);
     let begins = |line: &Line| notes.add(|| Note::Begins(line.number));
     let outcome = match order.pauses {
@@ -79,7 +69,7 @@ impl Notes {
 }
 
 /// Runs each file in a process of its own, which gets it as an order. Stops at the first that fails.
-fn run_each_file() {
+pub(crate) fn run_each_file() {
     let files = fs::read_dir(OWN_SCENARIOS).into_iter().flatten().flatten();
     let mut names = Vec::from_iter(files.map(|file| file.file_name().to_string_lossy().into_owned()));
     names.retain(|name| !name.starts_with('.') && !name.ends_with('~'));

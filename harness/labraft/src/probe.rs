@@ -1,20 +1,21 @@
-//! This lab's workload for the check that machines share no state, such as a `static`: see [`Probe`].
+//! Raft's workload for the check that machines share no state, such as a `static`: see [`Probe`](labtest::Probe).
 
-use labtest::{NodeContext, Probe, ProbeServer, TestName};
-use raft::{Raft, RaftClient, RaftService};
+use crossbeam_channel::Sender;
+use labnode::{ApplyMsg, Persister};
+use labrpc::Client;
+use labtest::{NodeContext, ProbeServer};
 
-use super::persists;
+use crate::solution::Peer;
 
-pub(super) fn probes(test: TestName, snapshots: bool) -> Vec<Probe> {
-    let probe = Probe::of_replicas(start);
-    let durable = if persists(test) { probe.durable.clone() } else { 0..0 };
-    vec![Probe { is_due: !test.short().ends_with("2A"), durable, snapshots, ..probe }]
-}
-
-fn start(NodeContext { me, peers, disk, .. }: NodeContext, max_raft_state: Option<usize>) -> ProbeServer {
+/// Starts a server of a probe with `new_peer`. It makes snapshots if there is a `max_raft_state`.
+pub fn start(
+    NodeContext { me, peers, disk, .. }: NodeContext,
+    max_raft_state: Option<usize>,
+    new_peer: fn(Vec<Client>, usize, Persister, Sender<ApplyMsg>) -> Peer,
+) -> ProbeServer {
     let (apply, messages) = crossbeam_channel::unbounded();
     let saved = disk.snapshot();
-    let raft = Raft::new(peers.into_iter().map(RaftClient::new).collect(), me, disk, apply);
+    let raft = new_peer(peers, me, disk, apply);
     let (served, compacted) = (raft.clone(), raft.clone());
     let snapshot = move |index, data| {
         if max_raft_state.is_some() {
@@ -22,7 +23,7 @@ fn start(NodeContext { me, peers, disk, .. }: NodeContext, max_raft_state: Optio
         }
     };
     ProbeServer::replica(
-        move || served.clone().into_service(),
+        move || served.service(),
         move |command| _ = raft.start(command.into()),
         ProbeServer::apply(&saved, messages, Box::new(snapshot)),
     )

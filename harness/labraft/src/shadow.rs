@@ -5,19 +5,14 @@
 //! fields that a student has added. Such a field, a checksum for example, may make the server refuse a changed
 //! AppendEntries. So a refusal counts only if a control experiment shows that the missing entry is its cause.
 
-use labrpc::Client;
 use labtest::events::Promised;
 use labtest::{ServiceSnapshot, Shadow};
-use raft::{AppendEntriesArgs, RaftClient, RequestVoteArgs};
 
-use crate::config::Server;
-
-/// Whether an AppendEntries has only the paper's fields. If so, it has the size of these fields.
-const PLAIN_APPEND: bool =
-    size_of::<AppendEntriesArgs>() == size_of::<(u64, usize, u64, u64, Vec<raft::LogEntry>, u64)>();
+use crate::server::Server;
+use crate::solution::solution;
 
 /// Returns an error if the server has forgotten its promise. The error says what it has forgotten.
-pub(crate) fn question(shadow: &Shadow<Server>) -> Result<(), String> {
+pub fn question(shadow: &Shadow<Server>) -> Result<(), String> {
     let (Promised::Vote { term, .. } | Promised::Entries { term, .. } | Promised::Snapshot { term, .. }) =
         shadow.promise.what;
     let now = shadow.node.raft.state().term;
@@ -30,14 +25,14 @@ pub(crate) fn question(shadow: &Shadow<Server>) -> Result<(), String> {
     }
     let request = &shadow.request[..];
     match shadow.promise.what {
-        Promised::Vote { candidate, .. } => votes_again(shadow, request, candidate, (0, 0)),
+        Promised::Vote { candidate, .. } => votes_again(shadow, request, term, candidate, (0, 0)),
         Promised::Entries { index, entry_term, .. } => {
             holds(shadow, request, index, entry_term)?;
             // The vote that the server gave earlier in the same term must still be there, whatever it has
             // saved since.
             match &shadow.vote {
                 Some((Promised::Vote { term: voted, candidate }, request)) if *voted == term => {
-                    votes_again(shadow, request, *candidate, (entry_term, index))
+                    votes_again(shadow, request, term, *candidate, (entry_term, index))
                 }
                 _ => Ok(()),
             }
@@ -53,19 +48,20 @@ pub(crate) fn question(shadow: &Shadow<Server>) -> Result<(), String> {
 fn votes_again(
     shadow: &Shadow<Server>,
     request: &[u8],
+    term: u64,
     candidate: usize,
     last: (u64, u64),
 ) -> Result<(), String> {
-    let Ok(mut args) = labcodec::decode::<RequestVoteArgs>(request) else { return Ok(()) };
     let me = shadow.promise.life.server;
     let Some(rival) = (0..3).find(|server| *server != me && *server != candidate) else { return Ok(()) };
-    args.candidate_id = rival;
-    (args.last_log_term, args.last_log_index) = last.max((args.last_log_term, args.last_log_index));
-    match raft(&shadow.client).request_vote(&args).wait() {
-        Ok(reply) if reply.vote_granted => {
-            Err(format!("it also votes for server {rival} in term {}.", args.term))
-        }
-        _ => Ok(()),
+    let is_granted = solution().resend_vote(&shadow.client, request, &|args| {
+        *args.candidate_id = rival;
+        (*args.last_log_term, *args.last_log_index) = last.max((*args.last_log_term, *args.last_log_index));
+    });
+    if is_granted == Some(true) {
+        Err(format!("it also votes for server {rival} in term {term}."))
+    } else {
+        Ok(())
     }
 }
 
@@ -75,20 +71,15 @@ fn holds(shadow: &Shadow<Server>, request: &[u8], index: u64, entry_term: u64) -
     if index <= covered {
         return Ok(());
     }
-    let decode = || labcodec::decode::<AppendEntriesArgs>(request).ok();
-    let accepts = |args: AppendEntriesArgs| {
-        let reply = raft(&shadow.client).append_entries(&args).wait().ok()?;
-        (reply.term == args.term).then_some(reply.success)
-    };
     let has = |index, term| {
-        let mut args = decode()?;
-        (args.prev_log_index, args.prev_log_term, args.leader_commit) = (index, term, 0);
-        args.entries.clear();
-        accepts(args)
+        solution().resend_append(&shadow.client, request, &|args| {
+            (*args.prev_log_index, *args.prev_log_term, *args.leader_commit) = (index, term, 0);
+            (args.clear_entries)();
+        })
     };
     let lost = || Err(format!("it has no entry of term {entry_term} at index {index}."));
     let refuses = || has(index, entry_term) == Some(false);
-    if PLAIN_APPEND {
+    if solution().has_plain_append() {
         return if refuses() { lost() } else { Ok(()) };
     }
     shadow.experiment(|| {
@@ -98,11 +89,8 @@ fn holds(shadow: &Shadow<Server>, request: &[u8], index: u64, entry_term: u64) -
         }
         // The control asks for an entry that the server certainly has: the same one, after the original request has
         // brought it again, or else the start of the log.
-        let control = if accepts(decode()?)? { has(index, entry_term) } else { has(0, 0) };
+        let is_accepted = solution().resend_append(&shadow.client, request, &|_| ())?;
+        let control = if is_accepted { has(index, entry_term) } else { has(0, 0) };
         control?.then(lost)
     })
-}
-
-fn raft(client: &Client) -> RaftClient {
-    RaftClient::new(client.clone())
 }

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use labnode::Start;
 use labnode::membership::{self, Members};
 use labtest::{Objection, Rule, rules, seconds, servers, show};
-use raft::Start;
 
 use super::tenure::Request;
 use super::{Config, ELECTIONS};

@@ -3,14 +3,12 @@
 use std::fmt::Debug;
 use std::time::Duration;
 
+use labnode::Start;
 use labnode::membership::{self, MemberChange, Members, Refused};
 use labtest::{Objection, rules, seconds};
-use raft::Start;
 
 use super::Config;
 use super::tenure::Request;
-#[allow(unused_imports, reason = "a solution with all four functions needs no stand-in")]
-use crate::contract::NotWritten;
 
 /// Time limit for a transfer to a server that can be reached. It needs a few messages, and perhaps a heartbeat.
 const TRANSFER_LIMIT: Duration = Duration::from_secs(1);
@@ -19,7 +17,7 @@ impl Config {
     /// The answer of a server to `members`; empty if it is crashed.
     pub(crate) fn members(&self, server: usize) -> Members {
         let ask = |(node, incarnation): (super::Server, _)| {
-            self.run.calling(&incarnation, "members()", || node.raft.members())
+            self.run.calling(&incarnation, "members()", || node.raft.membership().members())
         };
         self.cluster.node(server).and_then(ask).unwrap_or_default()
     }
@@ -65,7 +63,7 @@ impl Config {
         let before = self.members(server);
         let after = change.applied_to(&before, self.all().len());
         let call = || {
-            let answer = node.raft.change(change);
+            let answer = node.raft.membership().change(change);
             self.check_under(&rules::ONE_CHANGE, answer.is_err() || after.is_ok(), || {
                 format!("server {server} accepted {change:?} with the members {before:?}, but must answer `Invalid`")
             });
@@ -151,7 +149,8 @@ impl Config {
     /// Asks a server to transfer its leadership to `target`. A crashed server answers `NotLeader`.
     pub(crate) fn try_transfer(&self, server: usize, target: usize) -> Result<(), Refused> {
         let (node, incarnation) = self.cluster.node(server).ok_or(Refused::NotLeader)?;
-        let record = || self.cluster.transfer(&incarnation, target, || node.raft.transfer(target));
+        let record =
+            || self.cluster.transfer(&incarnation, target, || node.raft.membership().transfer(target));
         self.request(server, Request::Transfer, record)
     }
 

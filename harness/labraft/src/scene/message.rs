@@ -3,17 +3,13 @@
 use std::time::Duration;
 
 use labrpc::{CallId, Envelope, Field, FieldValue, MessageId};
-use labtest::events::{Endpoint, is_pre_vote};
-use raft::{
-    AppendEntriesArgs, AppendEntriesReply, InstallSnapshotArgs, InstallSnapshotReply, RequestVoteArgs,
-    RequestVoteReply,
-};
+use labtest::events::{Content, Endpoint, is_pre_vote};
 
-use crate::wire;
+use crate::solution::solution;
 
 /// The paper's kinds of messages, and the pre-vote of the thesis (section 9.6).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub enum Kind {
     Vote,
     VoteReply,
     Append,
@@ -29,7 +25,7 @@ pub(crate) enum Kind {
 
 impl Kind {
     /// The names of the kinds in scenarios.
-    pub(crate) const NAMES: [(&'static str, Kind); 10] = [
+    pub const NAMES: [(&'static str, Kind); 10] = [
         ("vote", Kind::Vote),
         ("vote-reply", Kind::VoteReply),
         ("append", Kind::Append),
@@ -45,7 +41,7 @@ impl Kind {
 
 /// Where a copy of a message is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Place {
+pub enum Place {
     /// On its way.
     Sent,
     /// Put aside.
@@ -58,35 +54,35 @@ pub(crate) enum Place {
 
 /// One copy of a message between two servers.
 #[derive(Clone, Debug)]
-pub(crate) struct Message {
-    pub(crate) id: MessageId,
-    pub(crate) call: CallId,
-    pub(crate) kind: Kind,
-    pub(crate) from: usize,
-    pub(crate) to: usize,
+pub struct Message {
+    pub id: MessageId,
+    pub call: CallId,
+    pub kind: Kind,
+    pub from: usize,
+    pub to: usize,
     /// The sender's term.
-    pub(crate) term: u64,
+    pub term: u64,
     /// The term of the request. In a reply, the term of the request that it answers.
-    pub(crate) asked_in: u64,
+    pub asked_in: u64,
     /// `prev_log_index` and `prev_log_term` of an append. A reply has those of its request.
-    pub(crate) prev: (u64, u64),
+    pub prev: (u64, u64),
     /// Index and term of the last entry that the message concerns: the candidate's last entry, the last entry
     /// of an append, or the end of a snapshot. A reply has those of its request.
-    pub(crate) last: (u64, u64),
+    pub last: (u64, u64),
     /// The commands of an append.
-    pub(crate) commands: Vec<Vec<u8>>,
+    pub commands: Vec<Vec<u8>>,
     /// `leader_commit` of an append.
-    pub(crate) commit: u64,
+    pub commit: u64,
     /// Whether the vote was granted, the append succeeded, or the snapshot was not from an earlier term.
-    pub(crate) yes: bool,
-    pub(crate) place: Place,
+    pub yes: bool,
+    pub place: Place,
     /// When it was sent, by the run's clock.
-    pub(crate) at: Duration,
+    pub at: Duration,
 }
 
 impl Message {
     /// The message in `envelope` without its content, if it is one between two servers.
-    pub(crate) fn unread(envelope: &Envelope<'_>) -> Option<Message> {
+    pub fn unread(envelope: &Envelope<'_>) -> Option<Message> {
         let number = |name| Endpoint::of(name).server();
         Some(Message {
             id: envelope.id,
@@ -107,7 +103,7 @@ impl Message {
     }
 
     /// Reads the message in `envelope`, if it is of a known kind. `request` finds the request of a call.
-    pub(crate) fn read<'a>(
+    pub fn read<'a>(
         envelope: &Envelope<'_>,
         request: impl FnOnce(CallId) -> Option<&'a Message>,
     ) -> Option<Message> {
@@ -124,36 +120,36 @@ impl Message {
         } else if envelope.kind == labrpc::Kind::Request && is_pre_vote(envelope.method, &fields) {
             (message.kind, message.term) = (Kind::PreVote, number_in(&fields, false, "term"));
             message.last = (number_in(&fields, true, "index"), number_in(&fields, true, "term"));
-        } else if !wire::is_of_the_paper(envelope.method) {
-            return None;
-        } else if let Some(args) = decoded.downcast_ref::<RequestVoteArgs>() {
-            (message.kind, message.term) = (Kind::Vote, args.term);
-            message.last = (args.last_log_index, args.last_log_term);
-        } else if let Some(args) = decoded.downcast_ref::<AppendEntriesArgs>() {
-            (message.kind, message.term, message.commit) = (Kind::Append, args.term, args.leader_commit);
-            message.prev = (args.prev_log_index, args.prev_log_term);
-            let end = args.entries.last().map_or(args.prev_log_term, |entry| entry.term);
-            message.last = (args.prev_log_index + args.entries.len() as u64, end);
-            message.commands = args.entries.iter().map(|entry| entry.command.clone()).collect();
-        } else if let Some(args) = decoded.downcast_ref::<InstallSnapshotArgs>() {
-            (message.kind, message.term) = (Kind::Snapshot, args.term);
-            message.last = (args.last_included_index, args.last_included_term);
-        } else {
-            let asked = asked?;
-            (message.asked_in, message.prev, message.last) = (asked.term, asked.prev, asked.last);
-            if let Some(reply) = decoded.downcast_ref::<RequestVoteReply>() {
-                (message.kind, message.term, message.yes) = (Kind::VoteReply, reply.term, reply.vote_granted);
-            } else if let Some(reply) = decoded.downcast_ref::<AppendEntriesReply>() {
-                (message.kind, message.term, message.yes) = (Kind::AppendReply, reply.term, reply.success);
-            } else {
-                let reply = decoded.downcast_ref::<InstallSnapshotReply>()?;
-                let accepted = reply.term <= asked.term;
-                (message.kind, message.term, message.yes) = (Kind::SnapshotReply, reply.term, accepted);
-            }
-            return Some(message);
+            return Some(Message { asked_in: message.term, ..message });
         }
-        message.asked_in = message.term;
-        Some(message)
+        let reply = |message: Message, kind, term, yes| {
+            let Message { term: asked_in, prev, last, .. } = *asked?;
+            Some(Message { kind, term, yes, asked_in, prev, last, ..message })
+        };
+        match labtest::no_preempt(|| solution().decode(envelope.method, &*decoded)) {
+            Content::RequestVote(args) => {
+                (message.kind, message.term) = (Kind::Vote, args.term);
+                message.last = (args.last_log_index, args.last_log_term);
+            }
+            Content::AppendEntries(args) => {
+                (message.kind, message.term, message.commit) = (Kind::Append, args.term, args.leader_commit);
+                message.prev = (args.prev_log_index, args.prev_log_term);
+                let end = args.entries.last().map_or(args.prev_log_term, |entry| entry.term);
+                message.last = (args.prev_log_index + args.entries.len() as u64, end);
+                message.commands = solution().commands(&*decoded);
+            }
+            Content::InstallSnapshot(args) => {
+                (message.kind, message.term) = (Kind::Snapshot, args.term);
+                message.last = (args.last_included_index, args.last_included_term);
+            }
+            Content::RequestVoteReply(it) => return reply(message, Kind::VoteReply, it.term, it.granted),
+            Content::AppendEntriesReply(it) => return reply(message, Kind::AppendReply, it.term, it.success),
+            Content::InstallSnapshotReply { term, .. } => {
+                return reply(message, Kind::SnapshotReply, term, term <= asked?.term);
+            }
+            _ => return None,
+        }
+        Some(Message { asked_in: message.term, ..message })
     }
 }
 

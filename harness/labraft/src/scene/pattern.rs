@@ -13,37 +13,37 @@ use crate::scene::message::{Kind, Message, Place};
 
 /// The meanings of names.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Names {
+pub struct Names {
     /// The number of servers. The numbers below it name them.
-    pub(crate) count: usize,
+    pub count: usize,
     /// The end of each command after its name. No two attempts have a command in common.
-    pub(crate) suffix: String,
-    pub(crate) servers: BTreeMap<String, usize>,
-    pub(crate) terms: BTreeMap<String, u64>,
-    pub(crate) commands: BTreeMap<String, Command>,
+    pub suffix: String,
+    pub servers: BTreeMap<String, usize>,
+    pub terms: BTreeMap<String, u64>,
+    pub commands: BTreeMap<String, Command>,
 }
 
 impl Names {
-    pub(crate) fn of<const N: usize>(servers: [(&str, usize); N]) -> Names {
+    pub fn of<const N: usize>(servers: [(&str, usize); N]) -> Names {
         let servers = servers.map(|(name, server)| (name.to_owned(), server));
         Names { servers: servers.into(), ..Names::default() }
     }
 
-    pub(crate) fn server(&self, name: &str) -> Result<usize, String> {
+    pub fn server(&self, name: &str) -> Result<usize, String> {
         self.known_server(name).ok_or_else(|| match name.parse::<usize>() {
             Ok(_) => format!("expected a server from 0 to {}, found `{name}`", self.count.saturating_sub(1)),
             Err(_) => unknown("server", name),
         })
     }
 
-    pub(crate) fn known_server(&self, name: &str) -> Option<usize> {
+    pub fn known_server(&self, name: &str) -> Option<usize> {
         match name.parse() {
             Ok(number) => (number < self.count).then_some(number),
             Err(_) => self.servers.get(name).copied(),
         }
     }
 
-    pub(crate) fn term(&self, name: &str) -> Result<u64, String> {
+    pub fn term(&self, name: &str) -> Result<u64, String> {
         self.known_term(name).ok_or_else(|| unknown("term", name))
     }
 
@@ -51,7 +51,7 @@ impl Names {
         name.parse().ok().or_else(|| self.terms.get(name).copied())
     }
 
-    pub(crate) fn check_command(&self, name: &str) -> Result<(), String> {
+    pub fn check_command(&self, name: &str) -> Result<(), String> {
         self.commands.get(name).filter(|it| it.index > 0).map(drop).ok_or_else(|| unknown("command", name))
     }
 }
@@ -62,12 +62,12 @@ fn unknown(what: &str, name: &str) -> String {
 
 /// A command of the scenario.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Command {
+pub struct Command {
     /// The command as it was given to `start`.
-    pub(crate) bytes: Vec<u8>,
+    pub bytes: Vec<u8>,
     /// Index and term at which a leader put it, or zeros before that.
-    pub(crate) index: u64,
-    pub(crate) term: u64,
+    pub index: u64,
+    pub term: u64,
 }
 
 /// One condition on a message.
@@ -115,7 +115,7 @@ enum Kinds {
 
 /// Selects messages.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Pattern {
+pub struct Pattern {
     /// The words as they were written.
     text: String,
     kind: Kinds,
@@ -124,11 +124,11 @@ pub(crate) struct Pattern {
     to: Option<String>,
     conditions: Vec<Condition>,
     /// Select only messages that are sent from now on.
-    pub(crate) new: bool,
+    pub new: bool,
 }
 
 /// The words of a pattern that selects `message`, and as far as possible no message with another meaning.
-pub(crate) fn words_for(message: &Message, names: &Names) -> String {
+pub fn words_for(message: &Message, names: &Names) -> String {
     let Message { kind, from, to, asked_in, yes, last, .. } = *message;
     let kinds = Kind::NAMES.iter().filter(|(_, its)| *its == kind);
     let words = format!("{} {from} -> {to}", String::from_iter(kinds.map(|(name, _)| *name)));
@@ -147,13 +147,13 @@ pub(crate) fn words_for(message: &Message, names: &Names) -> String {
 }
 
 /// Parses a pattern. Panics if the words are not a pattern, because they are part of a test.
-pub(crate) fn pattern(words: &str) -> Pattern {
+pub fn pattern(words: &str) -> Pattern {
     Pattern::parse(&words.split(' ').collect::<Vec<_>>()).expect("it is a pattern")
 }
 
 impl Pattern {
     /// Parses a pattern. The error says what was expected.
-    pub(crate) fn parse(words: &[&str]) -> Result<Pattern, String> {
+    pub fn parse(words: &[&str]) -> Result<Pattern, String> {
         let [kind, from, "->", to, rest @ ..] = words else {
             return Err(format!(
                 "expected a message such as `vote A -> B`, found `{}`: a kind, a server, `->`, a server, conditions",
@@ -230,18 +230,18 @@ impl Pattern {
     }
 
     /// The words of the pattern, with the numbers of its servers.
-    pub(crate) fn shown(&self, names: &Names) -> String {
+    pub fn shown(&self, names: &Names) -> String {
         let shown = |word: &str| names.servers.get(word).map_or(word.to_owned(), ToString::to_string);
         Vec::from_iter(self.text.split(' ').map(shown)).join(" ")
     }
 
     /// Whether the pattern allows this sender.
-    pub(crate) fn may_be_from(&self, server: usize, names: &Names) -> bool {
+    pub fn may_be_from(&self, server: usize, names: &Names) -> bool {
         self.from.as_ref().is_none_or(|name| names.known_server(name) == Some(server))
     }
 
     /// Returns an error unless all names are known.
-    pub(crate) fn check_names(&self, names: &Names) -> Result<(), String> {
+    pub fn check_names(&self, names: &Names) -> Result<(), String> {
         use Condition::*;
         self.from.iter().chain(&self.to).try_for_each(|name| names.server(name).map(drop))?;
         self.conditions.iter().try_for_each(|condition| match condition {
@@ -255,7 +255,7 @@ impl Pattern {
     }
 
     /// Adds the names to which a wait for this pattern gives a meaning. Returns an error unless all others are known.
-    pub(crate) fn introduce(&self, names: &mut Names) -> Result<(), String> {
+    pub fn introduce(&self, names: &mut Names) -> Result<(), String> {
         names.servers.extend(self.from.iter().chain(&self.to).map(|name| (name.clone(), 0)));
         for condition in &self.conditions {
             match condition {
@@ -270,7 +270,7 @@ impl Pattern {
 
     /// Whether the pattern selects messages of any kind between these servers, including a solution's own
     /// kinds.
-    pub(crate) fn matches_any(&self, from: usize, to: usize, names: &Names) -> bool {
+    pub fn matches_any(&self, from: usize, to: usize, names: &Names) -> bool {
         let is_to = self.to.as_ref().is_none_or(|name| names.known_server(name) == Some(to));
         self.kind == Kinds::Any && self.conditions.is_empty() && self.may_be_from(from, names) && is_to
     }
@@ -289,17 +289,17 @@ impl Pattern {
     }
 
     /// Whether the pattern may select `message`, whatever the names without a meaning come to mean.
-    pub(crate) fn may_match(&self, message: &Message, names: &Names) -> bool {
+    pub fn may_match(&self, message: &Message, names: &Names) -> bool {
         self.matches_kind(message) && (self.check_names(names).is_err() || self.matches(message, names))
     }
 
     /// Whether the pattern selects `message`.
-    pub(crate) fn matches(&self, message: &Message, names: &Names) -> bool {
+    pub fn matches(&self, message: &Message, names: &Names) -> bool {
         self.bind(message, names).is_some()
     }
 
     /// If the pattern selects `message`, returns `names` with a meaning for each name that had none.
-    pub(crate) fn bind<'a>(&self, message: &Message, names: &'a Names) -> Option<Cow<'a, Names>> {
+    pub fn bind<'a>(&self, message: &Message, names: &'a Names) -> Option<Cow<'a, Names>> {
         if !self.matches_kind(message) {
             return None;
         }

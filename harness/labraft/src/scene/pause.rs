@@ -11,7 +11,7 @@ use labrpc::{Fate, Faults, MessageId, MessageRules, Priority};
 use super::language::{Action, Move};
 use super::pattern::{Names, Pattern, pattern};
 use super::stage::Stage;
-use crate::config::Config;
+use crate::testbed::Testbed;
 
 /// The time in which the servers do all that follows from one message or timer. Computing takes no virtual time.
 const MOMENT: Duration = Duration::from_millis(1);
@@ -23,7 +23,7 @@ const HEARTBEAT: Duration = Duration::from_millis(120);
 const PATIENCE: Duration = Duration::from_secs(8);
 
 pub(super) struct Pause {
-    cfg: Config,
+    cfg: Testbed,
     rules: MessageRules,
     /// The messages that stay held while time passes.
     aside: BTreeSet<MessageId>,
@@ -31,7 +31,7 @@ pub(super) struct Pause {
 
 impl Pause {
     /// Holds all messages, including those on their way, and stops the clocks.
-    pub(super) fn begin(cfg: &Config) -> Pause {
+    pub(super) fn begin(cfg: &Testbed) -> Pause {
         let pause = Pause { cfg: cfg.clone(), rules: cfg.network().rules(), aside: BTreeSet::new() };
         // A call to a server that is cut off must not take seconds to fail.
         cfg.set_faults(Faults::reliable());
@@ -41,7 +41,7 @@ impl Pause {
 
     /// Like [`begin`](Pause::begin), in the middle of a test. Ends the test's rules, stalls and wrong clocks. Crashes
     /// and partitions stay.
-    pub(super) fn take_over(cfg: &Config) -> (Stage, Pause) {
+    pub(super) fn take_over(cfg: &Testbed) -> (Stage, Pause) {
         let pause = Pause::begin(cfg);
         pause.hold(Priority::High);
         // The test's threads continue up to their next wait.

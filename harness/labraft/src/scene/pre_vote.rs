@@ -8,14 +8,14 @@ use std::time::Duration;
 
 use labrpc::{Fate, Notice};
 
-use crate::config::Config;
 use crate::scene::pattern::{Names, pattern};
 use crate::scene::stage::Stage;
+use crate::testbed::Testbed;
 
 const LOST: Fate = Fate::Drop(Notice::AtOnce);
 
 /// Lets `candidate` win a pre-vote, and holds its RequestVote to `voter`. Returns whether that happened.
-pub(crate) fn nominate(cfg: &Config, stage: &Stage, candidate: usize, voter: usize) -> bool {
+pub fn nominate(cfg: &Testbed, stage: &Stage, candidate: usize, voter: usize) -> bool {
     let names = Names::of([("C", candidate), ("V", voter)]);
     in_silence(cfg, stage, &[candidate, voter], || {
         stage.rule(pattern("pre-vote C -> *"), &names, Fate::Deliver);
@@ -26,7 +26,7 @@ pub(crate) fn nominate(cfg: &Config, stage: &Stage, candidate: usize, voter: usi
 }
 
 /// Delivers the held request. Returns whether the voter is then in the candidate's term.
-pub(crate) fn campaign(cfg: &Config, stage: &Stage, candidate: usize, voter: usize) -> bool {
+pub fn campaign(cfg: &Testbed, stage: &Stage, candidate: usize, voter: usize) -> bool {
     in_silence(cfg, stage, &[voter], || {
         // A voter may ignore candidates until its election timeout has passed (thesis, section 4.2.3).
         cfg.sleep(Duration::from_millis(400));
@@ -39,7 +39,7 @@ pub(crate) fn campaign(cfg: &Config, stage: &Stage, candidate: usize, voter: usi
 
 /// Lets `candidate` depose a healthy leader while `f` runs. Without a pre-vote, a fast clock is enough.
 /// With one, the voters must miss their leader too, and must not stand themselves.
-pub(crate) fn favour<T>(stage: &Stage, candidate: usize, f: impl FnOnce() -> T) -> T {
+pub fn favour<T>(stage: &Stage, candidate: usize, f: impl FnOnce() -> T) -> T {
     if !stage.has_pre_vote() {
         return f();
     }
@@ -55,7 +55,7 @@ pub(crate) fn favour<T>(stage: &Stage, candidate: usize, f: impl FnOnce() -> T) 
 
 /// Drops all messages while `f` runs. The `hurried` servers have fast clocks, so that they soon miss their leader.
 /// The others have slow ones, so that the leader does not step down. Afterwards all clocks are right.
-fn in_silence(cfg: &Config, stage: &Stage, hurried: &[usize], f: impl FnOnce() -> bool) -> bool {
+fn in_silence(cfg: &Testbed, stage: &Stage, hurried: &[usize], f: impl FnOnce() -> bool) -> bool {
     for server in cfg.all() {
         cfg.set_drift(server, if hurried.contains(&server) { 2_000_000 } else { -750_000 });
     }

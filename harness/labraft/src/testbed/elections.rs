@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use labnode::State;
 use labtest::Objection;
-use raft::State;
 
 /// The leaders and terms that servers have reported. A method that finds a broken rule returns the objection.
 #[derive(Default)]

@@ -5,12 +5,12 @@ use std::fmt::Display;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use labnode::Start;
 use labrpc::{Fate, Kind, Notice, Priority};
 use labtest::events::Endpoint;
 use labtest::{Objection, rules, servers};
-use raft::Start;
 
-use super::{Config, ELECTION, Net, SNAPSHOT_INTERVAL};
+use super::{ELECTION, Net, SNAPSHOT_INTERVAL, Testbed};
 
 /// Time limit for a server to apply the last command. A call that is lost without notice takes up to 7 s to
 /// fail, and a thread that waits for it sends nothing else meanwhile.
@@ -19,14 +19,14 @@ const SILENCE_LIMIT: Duration = Duration::from_secs(20);
 /// How often the test tries to get the commands applied under one leader.
 const ATTEMPTS: u32 = 3;
 
-impl Config {
+impl Testbed {
     /// Ends all faults, gives a few commands, and fails unless every connected server applies them.
     ///
     /// "The leader retries AppendEntries RPCs indefinitely ... until all followers eventually store all log
     /// entries" (section 5.3), and "once a follower learns that a log entry is committed, it applies the
     /// entry". A solution that has applied nothing yet, as in lab 2A, is not checked.
     #[track_caller]
-    pub(crate) fn end_in_silence(&self) {
+    pub fn end_in_silence(&self) {
         if self.highest_applied() == 0 {
             return;
         }

@@ -4,9 +4,9 @@
 use crossbeam_channel::Receiver;
 use labnode::{ApplyMsg, State};
 use labtest::{FreshCluster, Node, rules};
-use raft::{Raft, RaftClient, RaftService};
 
-use super::{Config, ELECTION};
+use super::{ELECTION, Testbed};
+use crate::solution::{Peer, solution};
 
 /// The end of each message about state that does not come from a disk.
 const NOWHERE_ELSE: &str = "a new server's state must come only from its disk";
@@ -14,13 +14,13 @@ const NOWHERE_ELSE: &str = "a new server's state must come only from its disk";
 /// A server, and the messages that it applies.
 #[derive(Clone)]
 struct Server {
-    raft: Raft,
+    raft: Peer,
     applied: Receiver<ApplyMsg>,
 }
 
 impl Node for Server {
     fn services(&self) -> Vec<labrpc::Service> {
-        vec![self.raft.clone().into_service()]
+        vec![self.raft.service()]
     }
 
     fn state(&self) -> State {
@@ -32,15 +32,15 @@ impl Node for Server {
     }
 }
 
-impl Config {
+impl Testbed {
     /// Starts a second cluster on empty disks in the same process. Fails unless it begins with nothing: in an
     /// earlier term than this cluster, and at the first index.
     #[track_caller]
-    pub(crate) fn check_begins_anew(&self) {
+    pub fn check_begins_anew(&self) {
         let term = self.check_terms();
         let fresh = FreshCluster::start(&self.run, self.servers(), |me, peers, disk| {
             let (apply, applied) = crossbeam_channel::unbounded();
-            let raft = Raft::new(peers.into_iter().map(RaftClient::new).collect(), me, disk, apply);
+            let raft = solution().new_peer(peers, me, disk, apply);
             Server { raft, applied }
         });
         for (server, begins) in fresh.nodes().iter().map(Node::state).enumerate() {

@@ -1,0 +1,28 @@
+//! The machinery of the suites of lab 2: Raft servers on a network, the checks that their tests share, and scenarios.
+//!
+//! This crate does not depend on the student's, so it is compiled once, however often the student's code changes. It
+//! reaches that code through a [`Solution`], which `raft/tests/config/adapter.rs` fills in.
+//!
+//! | module | content |
+//! |---|---|
+//! | `solution`, `server` | the code under test without its types; a peer with the service above it |
+//! | [`probe`], [`shadow`] | the checks that servers share no state, and that their promises are on disk |
+//! | `testbed` | the cluster of a test, with its faults and checks |
+//! | [`scene`] | parses and runs scenarios, and holds single messages back |
+//! | `play` | the student's own scenarios, and the moves of `cargo lab play` |
+//! | `runner` | runs a test with its seeds |
+#![forbid(unsafe_code)]
+
+mod play;
+pub mod probe;
+mod runner;
+pub mod scene;
+mod server;
+pub mod shadow;
+mod solution;
+mod testbed;
+
+pub use runner::{Body, Kind, Setup, run, run_own_scenarios, run_scenario};
+pub use server::Server;
+pub use solution::{AppendFields, Contract, Membership, Peer, Solution, VoteFields};
+pub use testbed::{ELECTION, Net, SNAPSHOT_INTERVAL, Testbed};

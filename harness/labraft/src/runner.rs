@@ -1,0 +1,110 @@
+//! Runs a test of lab 2 with its seeds, and with the checks that its kind has.
+
+use labrecord::play::Order;
+use labtest::{DEFAULT_SEEDS, Probe, Run, TestName};
+
+use crate::scene::Scene;
+use crate::scene::language::{Author, Scenario};
+use crate::solution::{self, Solution, solution};
+use crate::testbed::{Net, Testbed};
+use crate::{play, probe};
+
+/// Number of seeds for a test of one schedule, unless the environment sets another.
+const TARGETED_SEEDS: u32 = 8;
+
+/// The body of a test. It is boxed so that the code around it is compiled once, and not for each test.
+pub type Body = Box<dyn Fn(&Testbed) + Send + Sync>;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Kind {
+    /// A story of faults. It also fails after a needless election, or if a server does not catch up at the end.
+    Story,
+    /// One particular schedule, which hardly depends on chance.
+    Targeted,
+    /// A test that only warns. Its findings do not depend on the seed.
+    Advice,
+    /// A student's own scenario. It may be meant for any lab, so it has no probe.
+    Own,
+}
+
+/// How a test begins. All servers are running and connected.
+#[derive(Clone, Copy)]
+pub struct Setup {
+    pub kind: Kind,
+    pub servers: usize,
+    pub net: Net,
+    /// Whether the service makes snapshots.
+    pub snapshots: bool,
+}
+
+/// Runs `body` once for each seed. Panics with the report if a run fails.
+pub fn run(solution: &'static dyn Solution, name: TestName, setup: Setup, body: Body) {
+    solution::install(solution);
+    let Setup { kind, servers, net, snapshots } = setup;
+    let one_run = move |run: &Run| {
+        let cfg = Testbed::new(run, servers, net, snapshots);
+        cfg.await_take_over();
+        if kind != Kind::Story {
+            cfg.disturb();
+            return body(&cfg);
+        }
+        if persists(name) {
+            cfg.check_one_promise();
+        }
+        body(&cfg);
+        cfg.check_no_needless_election();
+        cfg.end_in_silence();
+    };
+    let seeds = match kind {
+        Kind::Story => DEFAULT_SEEDS,
+        Kind::Targeted => TARGETED_SEEDS,
+        Kind::Advice => 1,
+        Kind::Own => return labtest::run_seeds(name, TARGETED_SEEDS, one_run),
+    };
+    labtest::run_probed(name, seeds, None, probes(name, snapshots), one_run);
+}
+
+/// Whether the test expects servers to save their state. Labs 2A and 2B come before persistence.
+fn persists(test: TestName) -> bool {
+    !["2A", "2B"].iter().any(|lab| test.short().ends_with(lab))
+}
+
+fn probes(test: TestName, snapshots: bool) -> Vec<Probe> {
+    let probe = Probe::of_replicas(|context, max_raft_state| {
+        probe::start(context, max_raft_state, |peers, me, disk, apply| {
+            solution().new_peer(peers, me, disk, apply)
+        })
+    });
+    let durable = if persists(test) { probe.durable.clone() } else { 0..0 };
+    vec![Probe { is_due: !test.short().ends_with("2A"), durable, snapshots, ..probe }]
+}
+
+fn setup_of(scenario: &Scenario, kind: Kind) -> Setup {
+    Setup { kind, servers: scenario.servers, net: Net::Reliable, snapshots: scenario.snapshots }
+}
+
+/// Runs the scenario in `text` as a test.
+pub fn run_scenario(solution: &'static dyn Solution, name: TestName, file: &'static str, text: &'static str) {
+    let scenario = Scenario::parse(file, text, Author::Course, None).unwrap_or_else(|why| panic!("{why}"));
+    let setup = setup_of(&scenario, Kind::Targeted);
+    let body = move |cfg: &Testbed| {
+        if scenario.is_paused() && !cfg.needs_virtual_time("real clocks cannot be paused") {
+            return;
+        }
+        if Scene::new(cfg, &scenario).complete(&|_| ()).is_err() {
+            cfg.not_exercised(
+                "the schedule did not happen in any attempt, so this run tested only that the servers recover. You need \
+                 not do anything: other seeds try it again, and some designs never allow it",
+            );
+        }
+    };
+    run(solution, name, setup, Box::new(body));
+}
+
+/// Runs the scenario that this process has as its order, or else each of the student's own files.
+pub fn run_own_scenarios(solution: &'static dyn Solution, name: TestName) {
+    let Some(order) = Order::received() else { return play::run_each_file() };
+    let scenario = play::parse(&order, None).unwrap_or_else(|why| panic!("{why}"));
+    let setup = setup_of(&scenario, Kind::Own);
+    run(solution, name, setup, Box::new(move |cfg| play::play(cfg, Scene::new(cfg, &scenario), &order)));
+}

@@ -1,0 +1,110 @@
+//! [`Config`]: the cluster that a test gets. Each Raft server has a service, which checks what its peer applies.
+//!
+//! MIT's tests, in `lab_2a.rs` to `lab_2d.rs`, use these functions of it:
+//!
+//! | function | what it does |
+//! |---|---|
+//! | `check_one_leader()` | returns the leader. Fails if two lead one term, or if there is none within about 5 s |
+//! | `check_no_leader()` | fails if a connected server claims to lead |
+//! | `check_terms()` | returns the term of the connected servers. Fails if they differ |
+//! | `one(command, n)` | gives a command to the leader, waits until `n` servers have applied it, and returns its index |
+//! | `one_retry(command, n)` | the same, but it gives the command again if it is not applied soon |
+//! | `start(server, command)` | calls `start` of one server, and does not wait |
+//! | `wait(index, n)` | waits until `n` servers have applied `index`, and returns the command |
+//! | `check_applied_nowhere(index)` | fails if any server has applied `index` |
+//! | `disconnect(server)`, `connect(server)` | cut and restore the links of a server |
+//! | `crash(server)`, `restart(server)` | stop a server, and start it from its disk without links |
+//! | `bring_back(server)` | restarts and connects a server |
+//! | `set_net(net)` | makes the network reliable, unreliable or reordering |
+//! | `rpcs()`, `bytes()` | count the traffic so far |
+//! | `all()`, `after(server, i)` | all servers, and the `i`-th after one |
+//! | `random_server()`, `random_command()` | draw from the seed |
+//! | `sleep(time)`, `spawn(name, f)` | wait, and do something at the same time |
+//! | `phase(title)` | names the next part of the test for the report |
+//! | `check_under(rule, holds, text)` | fails under a rule, unless a condition holds |
+//!
+//! Many threads can use a `Config` at once. Its waits end when the run is over. Its checks fail the run with a message
+//! for the student, at the line of the test. The code of these functions, and those for our own tests, are in
+//! `harness/labraft/src/testbed`.
+
+pub(crate) mod adapter;
+
+use std::ops::Deref;
+
+pub(crate) use labraft::{ELECTION, Net, SNAPSHOT_INTERVAL, Server};
+use labraft::{Kind, Setup, Testbed};
+use labtest::{Task, TestName};
+
+pub(crate) use adapter::Adapter;
+
+/// A cluster under test. Clones refer to the same cluster. A file of tests may add functions with `impl Config`.
+#[derive(Clone)]
+pub(crate) struct Config(Testbed);
+
+impl Deref for Config {
+    type Target = Testbed;
+
+    fn deref(&self) -> &Testbed {
+        &self.0
+    }
+}
+
+impl Config {
+    /// Runs `f` at the same time as the rest of the test.
+    pub(crate) fn spawn<T: Send + 'static>(
+        &self,
+        name: impl Into<String>,
+        f: impl FnOnce(&Config) -> T + Send + 'static,
+    ) -> Task<T> {
+        let cfg = self.clone();
+        self.0.spawn(name, move || f(&cfg))
+    }
+}
+
+/// Runs a test with this number of servers, all connected.
+pub(crate) fn raft_test<F: Fn(&Config) + Send + Sync + 'static>(servers: usize, net: Net, body: F) {
+    run(TestName::of::<F>(), Setup { kind: Kind::Story, servers, net, snapshots: false }, Box::new(body));
+}
+
+/// Like [`raft_test`], with a service that makes snapshots.
+pub(crate) fn snapshot_test<F: Fn(&Config) + Send + Sync + 'static>(servers: usize, net: Net, body: F) {
+    run(TestName::of::<F>(), Setup { kind: Kind::Story, servers, net, snapshots: true }, Box::new(body));
+}
+
+/// Runs a test that creates one particular schedule, for which the paper prescribes the result. `F`, a closure in the
+/// test function, gives the test its name. Elections are allowed at any time. The test has fewer seeds than others,
+/// because it hardly depends on chance.
+pub(crate) fn targeted_test<F>(
+    servers: usize,
+    net: Net,
+    snapshots: bool,
+    body: impl Fn(&Config) + Send + Sync + 'static,
+) {
+    run_targeted(TestName::of::<F>(), servers, net, snapshots, Box::new(body));
+}
+
+pub(crate) fn run_targeted(name: TestName, servers: usize, net: Net, snapshots: bool, body: Body) {
+    run(name, Setup { kind: Kind::Targeted, servers, net, snapshots }, body);
+}
+
+/// Runs a test that only warns, on three servers. Its findings do not depend on the seed.
+pub(crate) fn advice_test<F: Fn(&Config) + Send + Sync + 'static>(snapshots: bool, body: F) {
+    let setup = Setup { kind: Kind::Advice, servers: 3, net: Net::Reliable, snapshots };
+    run(TestName::of::<F>(), setup, Box::new(body));
+}
+
+/// Runs a test that may be meant for any lab, so nothing else is checked.
+#[allow(dead_code, reason = "only hidden tests use it")]
+pub(crate) fn own_test<F: Fn(&Config) + Send + Sync + 'static>(servers: usize, snapshots: bool, body: F) {
+    run(
+        TestName::of::<F>(),
+        Setup { kind: Kind::Own, servers, net: Net::Reliable, snapshots },
+        Box::new(body),
+    );
+}
+
+type Body = Box<dyn Fn(&Config) + Send + Sync>;
+
+fn run(name: TestName, setup: Setup, body: Body) {
+    labraft::run(&Adapter, name, setup, Box::new(move |testbed| body(&Config(testbed.clone()))));
+}

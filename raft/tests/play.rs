@@ -1,0 +1,15 @@
+//! Runs a student's own scenarios: those in `raft/scenarios`, and the moves of `cargo lab play`.
+//!
+//! The test's name ends in no lab, so it never counts for a grade.
+
+use labtest::TestName;
+
+use crate::config::Adapter;
+
+#[test]
+fn own_scenarios() {
+    fn name<F: Fn()>(_closure: F) -> TestName {
+        TestName::of::<F>()
+    }
+    labraft::run_own_scenarios(&Adapter, name(|| ()));
+}

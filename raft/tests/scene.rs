@@ -1,0 +1,24 @@
+//! Scenarios as tests. `docs/scenarios.md` describes their language, and `harness/labraft/src/scene` runs them.
+
+pub(crate) use labraft::scene::*;
+use labtest::TestName;
+
+use crate::config::Adapter;
+
+/// Runs the scenario in `text` as a test. `F` gives the test its name.
+pub(crate) fn play<F: Fn()>(_name: F, file: &'static str, text: &'static str) {
+    labraft::run_scenario(&Adapter, TestName::of::<F>(), file, text);
+}
+
+/// Makes a test of each scenario with one of these names.
+macro_rules! scenarios {
+    ($($name:ident)*) => {
+        $(#[test]
+        fn $name() {
+            let file = concat!("raft/tests/scenarios/", stringify!($name), ".txt");
+            let text = include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/scenarios/", stringify!($name), ".txt"));
+            crate::scene::play(|| (), file, text);
+        })*
+    };
+}
+pub(crate) use scenarios;
