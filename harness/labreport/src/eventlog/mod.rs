@@ -47,10 +47,10 @@ pub(crate) struct Written {
     pub(crate) page: Option<PathBuf>,
 }
 
-/// The test and the seed, as `cargo lab` takes them.
+/// The test and the seed, as `cargo lab` takes them. Two tests may share a short name.
 fn arguments(run: &Run) -> String {
     let trim = labsim::trim().map(|trim| format!("~{trim}")).unwrap_or_default();
-    format!("{} {}{trim}", run.shared.name.short(), run.seed())
+    format!("{} {}{trim}", run.shared.name.full(), run.seed())
 }
 
 /// The command that explains the failure of this run. In a grade, it names the compiler and the processor. `None` for
