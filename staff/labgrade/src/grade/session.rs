@@ -100,9 +100,8 @@ impl Session {
     /// Builds the suites with the starter files. This checks that the grader works, lists the tests, and
     /// leaves little to build for each submission. Blocks for minutes the first time. All errors come from
     /// the grader, not from a submission.
-    pub(crate) fn open(mut policy: Policy, course: &Path, work: &Path, weak: bool) -> io::Result<Session> {
+    pub(crate) fn open(policy: Policy, course: &Path, work: &Path, weak: bool) -> io::Result<Session> {
         let course = Course::open(course)?;
-        policy.read_own_rules(&course.root)?;
         policy.check_names(&course.root).map_err(|why| io::Error::other(format!("the policy: {why}")))?;
         // In a container, the default directory may be read-only or belong to another user.
         let with_remedy = |error| {
