@@ -175,13 +175,14 @@ pub fn current_number() -> Option<u64> {
 /// The lab whose solution contains a frame of a [`ThreadDump`], by the name of its folder: `raft` for `start at
 /// /labs/raft/src/raft.rs:1:2`. `None` for frames of libraries, of suites and of the harness.
 pub fn lab_of(frame: &str) -> Option<&str> {
-    const HARNESS: [&str; 8] = [
+    const HARNESS: [&str; 9] = [
         "/labcodec",
         "/labnode",
         "/labrpc",
         "/labtest",
         "/harness/labcluster",
         "/harness/labkit",
+        "/harness/labraft",
         "/harness/labreport",
         "/harness/labswarm",
     ];
