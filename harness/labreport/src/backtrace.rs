@@ -6,6 +6,8 @@ use std::path::Path;
 use labcluster::run::threads;
 use labsim::{Frame, RunFailure, ThreadDump};
 
+use crate::sort;
+
 /// Source folders of the harness. In a backtrace, everything below the harness function that calls the code under test
 /// belongs to the harness.
 const HARNESS: [&str; 4] =
@@ -96,7 +98,7 @@ pub(super) fn of_failure(failure: &RunFailure) -> RunFailure {
                 (!thread.waits_for(thread), !threads.iter().any(|it| waits_for_it(&it)))
             };
             let mut threads = all(threads);
-            threads.sort_by_key(blocks);
+            sort::by_key(&mut threads, blocks);
             RunFailure::Deadlock(threads)
         }
         RunFailure::Livelock(threads) => RunFailure::Livelock(all(threads)),

@@ -9,6 +9,7 @@ use labcluster::rule::Objection;
 use labcluster::run::Failure;
 
 use super::history::{History, Operation};
+use crate::sort;
 
 /// The subject of a failure.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -89,6 +90,6 @@ fn answers(core: &[Number], events: &Events) -> Vec<Answer> {
         Some(Answer { asked, returned, server: operation.answer()?.server })
     };
     let mut answers: Vec<Answer> = judged.filter_map(answer).collect();
-    answers.sort_by_key(|answer| answer.returned);
+    sort::by_key(&mut answers, |answer| answer.returned);
     answers
 }

@@ -3,8 +3,9 @@
 //! It comes from the lab's `steps` folder. We read only the few lines that we need, because a TOML parser
 //! would lengthen every student's first build.
 
-use std::collections::BTreeMap;
 use std::fs;
+
+use crate::sort;
 
 /// A step, in the words of a report.
 #[derive(Default)]
@@ -28,12 +29,14 @@ impl GuideStep {
             let lab = path.file_name()?.to_str()?.strip_suffix(".toml").filter(|it| **it <= *own)?;
             Some((lab.to_owned(), fs::read_to_string(&path).ok()?))
         });
-        GuideStep::find(&files.collect(), test, rule)
+        GuideStep::find(files.collect(), test, rule)
     }
 
     /// `files` has the steps of the test's lab and of those before it.
-    fn find(files: &BTreeMap<String, String>, test: &str, rule: Option<&str>) -> Option<GuideStep> {
-        let (own, file) = files.get_key_value(&test.rsplit('_').next()?.to_lowercase())?;
+    fn find(mut files: Vec<(String, String)>, test: &str, rule: Option<&str>) -> Option<GuideStep> {
+        sort::by(&mut files, Ord::cmp);
+        let own = &test.rsplit('_').next()?.to_lowercase();
+        let (_, file) = files.iter().find(|(lab, _)| lab == own)?;
         let (quoted, rule) = (format!("\"{test}\""), rule.map(|rule| format!("\"{rule}\"")));
         let steps =
             files.iter().flat_map(|(lab, file)| (1..).zip(tables(file, "step]]")).map(move |it| (lab, it)));
@@ -93,7 +96,7 @@ mod tests {
             |lab: &str| (lab.to_owned(), fs::read_to_string(format!("../../raft/steps/{lab}.toml")).unwrap());
         let labs = ["2a", "2b"].into_iter().filter(|lab| test.to_lowercase().ends_with("2b") || *lab == "2a");
         let files = labs.map(read).map(|(lab, file)| (lab, file.replace('\n', line_end))).collect();
-        GuideStep::find(&files, test, rule).unwrap().citation
+        GuideStep::find(files, test, rule).unwrap().citation
     }
 
     #[test]
@@ -104,9 +107,7 @@ mod tests {
             assert!(cited(end, "state_answers_2A", None).starts_with(first));
             assert!(cited(end, "answers_2A", None).starts_with(&format!("step {last} of docs/lab-2a.md: ")));
         }
-        assert!(
-            GuideStep::find(&[("2a".into(), "title = 1".into())].into(), "state_answers_2A", None).is_none()
-        );
+        assert!(GuideStep::find(vec![("2a".into(), "title = 1".into())], "state_answers_2A", None).is_none());
     }
 
     #[test]

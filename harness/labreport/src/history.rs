@@ -12,6 +12,8 @@ use labcluster::text::show;
 use labrpc::{CallId, Reason, Step};
 use litemap::LiteMap;
 
+use crate::sort;
+
 pub(super) struct History<'a> {
     /// The state of the servers before the first event.
     pub(super) before: &'a ClusterState,
@@ -341,7 +343,7 @@ impl Operation<'_> {
     pub(super) fn arrivals(&self) -> Vec<(&Request, Moment)> {
         let mut all = Vec::new();
         self.requests.iter().for_each(|it| all.extend(it.arrived.iter().map(|&moment| (it, moment))));
-        all.sort_by_key(|(_, moment)| moment.number);
+        sort::by_key(&mut all, |(_, moment)| moment.number);
         all
     }
 

@@ -24,6 +24,7 @@ pub mod post_run;
 mod relevant_events;
 mod required_faults;
 mod short_form;
+mod sort;
 pub mod stuck;
 pub mod style;
 mod timeline_page;

@@ -16,6 +16,7 @@ use litemap::LiteMap;
 use super::failure_scope::About;
 use super::history::{Call, History, Moment};
 use super::message_text;
+use crate::sort;
 
 /// A server and a term in which it is leader or candidate.
 type Reign = (usize, u64);
@@ -93,7 +94,7 @@ pub(super) fn events_of(failure: &Failure, about: &About, events: &Events) -> Ve
         };
         beats.push(Beat { number, at, text, servers: Vec::new(), kind: Kind::Proof });
     }
-    beats.sort_by_key(|beat| beat.number);
+    sort::by_key(&mut beats, |beat| beat.number);
     let mut beats = shorter(beats);
     // The last restart is always shown, because the server may have read wrong data from its disk.
     let has_failed =
@@ -173,8 +174,10 @@ fn shorter(beats: Vec<Beat>) -> Vec<Beat> {
             _ => None,
         })
         .collect();
-    let last_links: LiteMap<Duration, Number> =
-        beats.iter().filter(|beat| beat.kind == Kind::Links).map(|beat| (beat.at, beat.number)).collect();
+    let mut last_links = LiteMap::new_vec();
+    for beat in beats.iter().filter(|beat| beat.kind == Kind::Links) {
+        last_links.insert(beat.at, beat.number);
+    }
     let mut out: Vec<Beat> = Vec::new();
     for beat in beats {
         let is_told_later = match beat.kind {
@@ -469,10 +472,10 @@ pub(super) fn traffic(failure: &Failure, events: &Events) -> Vec<String> {
     }
     let mut pairs: Vec<_> = pairs.into_iter().collect();
     // If there are too many pairs, a leader's messages are more informative than requests for votes.
-    pairs.sort_by_key(|((.., name), counts)| (*name == "RequestVote", Reverse(counts[0])));
+    sort::by_key(&mut pairs, |((.., name), counts)| (*name == "RequestVote", Reverse(counts[0])));
     let more = pairs.len().saturating_sub(PAIRS);
     pairs.truncate(PAIRS);
-    pairs.sort_by_key(|(pair, _)| *pair);
+    sort::by_key(&mut pairs, |(pair, _)| *pair);
     let line = |((from, to, name), counts): &((usize, usize, &str), [usize; FATES.len()])| {
         let counts = FATES.iter().zip(counts).filter(|(_, n)| **n > 0);
         let counts: Vec<String> = counts.map(|(fate, n)| format!("{n} {fate}")).collect();

@@ -8,6 +8,7 @@ use labcluster::rule::Objection;
 use labcluster::run::{Busy, Failure, SlowCall};
 
 use crate::history::{Call, Election, History, Operation};
+use crate::sort;
 
 /// How far back a hint looks for the reason why a run makes no progress.
 pub(super) const RECENT: Duration = Duration::from_secs(10);
@@ -50,7 +51,7 @@ impl<'a> Case<'a> {
         let core = &self.objection.core;
         let is_in = |op: &&Operation<'_>| op.returned.is_some() && core.contains(&op.asked.number);
         let mut operations: Vec<_> = self.history.operations.iter().filter(is_in).collect();
-        operations.sort_by_key(|op| op.returned.map(|returned| returned.number));
+        sort::by_key(&mut operations, |op| op.returned.map(|returned| returned.number));
         operations
     }
 

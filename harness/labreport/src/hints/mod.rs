@@ -22,6 +22,8 @@ pub(super) use case::Case;
 use labcluster::oracles::rules;
 use labcluster::rule::Rule;
 
+use crate::sort;
+
 /// The kind of failure that a hint may explain.
 #[derive(Clone, Copy)]
 enum Of {
@@ -112,7 +114,7 @@ pub(super) fn cause(case: &Case<'_>) -> Option<(&'static str, String)> {
     if case.history.now.members_can_change() {
         hints.retain(|hint| !hint.assumes_fixed_members());
     }
-    hints.sort_by_key(|hint| hint.1);
+    sort::by_key(&mut hints, |hint| hint.1);
     hints.into_iter().find_map(|hint| Some((hint.3, hint.2(case)?)))
 }
 

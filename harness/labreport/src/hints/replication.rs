@@ -11,6 +11,7 @@ use litemap::LiteMap;
 
 use super::case::{Case, OFTEN, SETTLED};
 use crate::history::Call;
+use crate::sort;
 
 /// Messages that did not fit a follower's log, each with its call.
 ///
@@ -208,7 +209,7 @@ pub(super) fn not_repeated(case: &Case<'_>) -> Option<String> {
         }
     }
     let mut beats: Vec<_> = beats.into_iter().filter(|(_, times)| *times >= 2 * OFTEN).collect();
-    beats.sort_by_key(|(_, times)| Reverse(*times));
+    sort::by_key(&mut beats, |(_, times)| Reverse(*times));
     beats.into_iter().find_map(|((leader, follower, term), times)| {
         let server = case.history.now.servers.get(leader)?;
         let matched = server.progress.get(follower)?.matched;

@@ -9,6 +9,7 @@ use super::execution::{Reaction, name_of};
 use super::scene::Scene;
 use super::sources::Function;
 use super::vocabulary::Terms;
+use crate::sort;
 
 pub(crate) struct Call {
     /// The machine, the time and the trigger.
@@ -106,7 +107,7 @@ fn occasion(reaction: &Reaction<'_>) -> String {
 pub(super) fn did(scene: &Scene<'_>, reaction: &Reaction<'_>, line: Line, topic: &Terms) -> String {
     let (sources, function) = (scene.sources, scene.sources.function_of(line));
     let mut ran = Vec::from_iter(function.body().filter(|&it| reaction.has_run(it)));
-    ran.sort_by_key(|it| it.number.abs_diff(line.number));
+    sort::by_key(&mut ran, |it| it.number.abs_diff(line.number));
     let wrote = ran.iter().find_map(|&it| {
         let elsewhere = if it == line { String::new() } else { format!(" in line {}", it.number) };
         Some(format!("wrote `{}`{elsewhere}", sources.line(it).written_field()?))

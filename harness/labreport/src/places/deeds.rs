@@ -1,9 +1,10 @@
 //! The actions of servers, as their messages show it, in the terms of figure 2.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use labcluster::events::cluster_state::{Changes, Standing};
 use labcluster::events::{Content, Event, EventKind, Number, Party};
+use litemap::LiteMap;
 
 use super::scene::Scene;
 use super::variables::Variable;
@@ -57,7 +58,7 @@ impl Deed {
 /// The deeds up to the failure, oldest first.
 pub(super) fn occasions(scene: &Scene<'_>) -> Vec<Occasion> {
     let (mut picture, mut occasions) = (scene.events.before().clone(), Vec::new());
-    let (mut changed, mut reigns) = (BTreeMap::new(), BTreeSet::new());
+    let (mut changed, mut reigns) = (LiteMap::new_vec(), BTreeSet::new());
     for event in scene.events.kept().take_while(|it| it.number <= scene.leads.until) {
         let before = Vec::from_iter(picture.servers.iter().map(|it| it.is));
         picture.see(event, &mut Changes::default());

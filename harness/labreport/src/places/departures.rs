@@ -14,6 +14,7 @@ use super::scene::Scene;
 use super::sources::words;
 use super::variables::{Variable, Variables};
 use super::vocabulary::Terms;
+use crate::sort;
 
 pub(super) struct Departure<'a> {
     pub(super) line: Line,
@@ -57,7 +58,7 @@ pub(super) fn departures<'a>(scene: &'a Scene<'a>, stalls: bool) -> Vec<Departur
     let mut occasions = occasions(scene);
     // Look at the accused server first, and at its latest deeds.
     occasions.reverse();
-    occasions.sort_by_key(|it| !scene.leads.accuses(it.server));
+    sort::by_key(&mut occasions, |it| !scene.leads.accuses(it.server));
     occasions.retain(|it| scene.leads.servers.is_empty() || scene.leads.servers.contains(&it.server));
     let find = |&(deed, variable, rules): &Demand, is_needed: bool| {
         let writers = scene.breaks(rules).then(|| search.variables.writers(variable))?;
@@ -113,7 +114,7 @@ impl<'a> Search<'a> {
         let from = if variable == Variable::Timer { occasion.begun } else { occasion.since };
         let ended = self.scene.next_message_of(occasion.server, occasion.ended).max(reaction.last().label);
         let reactions = self.during(occasion.server, from, ended);
-        let field = self.variables.fields(variable).pop_last()?;
+        let field = self.variables.fields(variable).pop()?;
         writers.iter().all(|&it| self.scene.is_never_run(it, &reactions, [from, ended])).then_some(())?;
         let tests = |line| occasion.deed.tested().is_some_and(|it| self.variables.is_tested_near(it, line));
         // Among the functions that test, the outermost has run first. Its most unusual line does the deed.

@@ -1,12 +1,13 @@
 //! [`Execution`]: the lines that ran, grouped by machine and by the message or timer that triggered them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use labcluster::events::{Endpoint, Event, EventKind, Events, MessageStep, Number, Party};
 use labrpc::Step;
 use labsim::coverage::{self, Coverage, Line, Stretch};
+use litemap::LiteMap;
 
 /// Code takes almost no virtual time. After such a pause, a machine reacts to something else, such as a timer.
 const PAUSE: Duration = Duration::from_micros(100);
@@ -19,7 +20,7 @@ pub(super) struct Execution<'a> {
     /// The lines that have machine code. Nothing is known about the others.
     pub(super) compiled: &'a BTreeSet<Line>,
     /// For a line that ran often: the label from which it is recorded only in complete reactions.
-    frequent_from: BTreeMap<Line, Number>,
+    frequent_from: LiteMap<Line, Number>,
 }
 
 /// The code that a machine runs at one moment, in any number of threads, until it waits or gets the next message.
@@ -36,9 +37,10 @@ pub(super) struct Reaction<'a> {
 
 impl<'a> Execution<'a> {
     pub(super) fn of(coverage: &'a Coverage, events: &'a Events) -> Execution<'a> {
-        let (mut reactions, mut frequent_from) = (Vec::<Reaction<'a>>::new(), BTreeMap::new());
-        let (mut counts, mut latest, mut triggers) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
-        let (mut unseen, mut woken) = (events.kept().peekable(), BTreeMap::new());
+        let (mut reactions, mut frequent_from) = (Vec::<Reaction<'a>>::new(), LiteMap::new_vec());
+        let (mut counts, mut latest, mut triggers) =
+            (LiteMap::new_vec(), LiteMap::new_vec(), LiteMap::new_vec());
+        let (mut unseen, mut woken) = (events.kept().peekable(), LiteMap::new_vec());
         for stretch in coverage.stretches.iter().filter(|it| it.label != Number::MAX) {
             while let Some(event) = unseen.next_if(|event| event.number < stretch.label) {
                 if let Some(machine) = woken_by(event) {

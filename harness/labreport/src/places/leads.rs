@@ -10,6 +10,7 @@ use labrpc::Step;
 use super::execution::name_of;
 use crate::failure_scope::About;
 use crate::history::{History, Operation};
+use crate::sort;
 use crate::trail::Trail;
 
 /// How many operations of clients are followed. The last ones show the contradiction.
@@ -66,7 +67,7 @@ impl Leads {
             let mut operations = Vec::from_iter(
                 history.operations.iter().filter(|it| trail.operations.contains(&it.asked.number)),
             );
-            operations.sort_by_key(|it| it.returned.map_or(Number::MAX, |returned| returned.number));
+            sort::by_key(&mut operations, |it| it.returned.map_or(Number::MAX, |returned| returned.number));
             operations[operations.len().saturating_sub(OPERATIONS)..].iter().for_each(|it| leads.add(it));
             leads.until = operations.last().and_then(|it| it.returned).map_or(leads.until, |it| it.number);
             leads.repeated = trail.repeated;

@@ -3,9 +3,8 @@
 //! Each line gets clues between 0 and 1. Its odds are the exponential of their weighted sum, and a function has the odds of
 //! all its lines. The weights were fitted to known bugs; `docs/staff/speed.md` says how to measure them on others.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use labsim::coverage::Line;
+use litemap::LiteMap;
 
 use super::scene::Scene;
 use super::sources::Function;
@@ -13,6 +12,7 @@ use super::variables::{Variable, Variables};
 use super::vocabulary::{Terms, Vocabulary};
 use crate::failure_scope::is_of_raft;
 use crate::guide_step::GuideStep;
+use crate::sort;
 
 /// The marked line is the middle of the likeliest lines, as far as they are this close.
 const NEAR: u32 = 4;
@@ -59,7 +59,14 @@ struct Involvement {
     is_recent: bool,
     decides: bool,
     is_of_restart: bool,
-    triggers: BTreeSet<(&'static str, bool)>,
+    triggers: LiteMap<(&'static str, bool), ()>,
+}
+
+/// The number of different triggers of these lines.
+fn triggers_of<'a>(lines: impl Iterator<Item = &'a Involvement>) -> usize {
+    let mut all = LiteMap::new_vec();
+    lines.flat_map(|it| it.triggers.keys()).for_each(|trigger| _ = all.insert(*trigger, ()));
+    all.len()
 }
 
 pub(super) struct Ranked<'a> {
@@ -73,14 +80,14 @@ pub(super) struct Ranked<'a> {
 pub(super) fn ranking<'a>(scene: &Scene<'a>, topics: &Topics) -> Vec<Ranked<'a>> {
     let involved = involvements(scene);
     let mut functions = Vec::from_iter(involved.keys().map(|&line| scene.sources.function_of(line)));
-    functions.sort_by_key(|it| it.first);
+    sort::by_key(&mut functions, |it| it.first);
     functions.dedup();
     let text = |function: &Function| {
         let lines = (function.first.number..=function.last).map(|number| Line { number, ..function.first });
         Terms::of(&Vec::from_iter(lines.map(|it| &*scene.sources.line(it).code)).join(" "))
     };
     let texts = Vec::from_iter(functions.iter().map(|it| text(it)));
-    let triggers = BTreeSet::from_iter(involved.values().flat_map(|it| &it.triggers)).len();
+    let triggers = triggers_of(involved.values());
     let (vocabulary, variables) = (Vocabulary::of(texts.iter()), Variables::of(scene.sources));
     let behind = scene.failure.objection.rule.map(Variable::behind).unwrap_or_default();
     let judge = Judge { scene, topics, involved: &involved, vocabulary, variables, behind, triggers };
@@ -112,12 +119,12 @@ pub(super) fn ranking<'a>(scene: &Scene<'a>, topics: &Topics) -> Vec<Ranked<'a>>
     }
     let total: f64 = ranked.iter().map(|it| it.share).sum();
     ranked.iter_mut().for_each(|it| it.share /= total);
-    ranked.sort_by(|one, other| other.share.total_cmp(&one.share));
+    sort::by(&mut ranked, |one, other| other.share.total_cmp(&one.share));
     ranked
 }
 
-fn involvements(scene: &Scene<'_>) -> BTreeMap<Line, Involvement> {
-    let mut all = BTreeMap::<Line, Involvement>::new();
+fn involvements(scene: &Scene<'_>) -> LiteMap<Line, Involvement> {
+    let mut all = LiteMap::<Line, Involvement>::new();
     for (reaction, part) in scene.reactions() {
         let is_restart =
             reaction.is_restart() && part.is_accused || reaction.machine.is_none() && part.decides;
@@ -127,7 +134,7 @@ fn involvements(scene: &Scene<'_>) -> BTreeMap<Line, Involvement> {
             it.is_recent |= part.is_recent;
             it.decides |= part.decides && part.is_accused;
             it.is_of_restart |= is_restart;
-            it.triggers.insert(reaction.kind());
+            it.triggers.insert(reaction.kind(), ());
         }
     }
     all
@@ -148,7 +155,7 @@ fn relative<const N: usize>(mut all: Vec<[Clue; N]>) -> Vec<[Clue; N]> {
 struct Judge<'a> {
     scene: &'a Scene<'a>,
     topics: &'a Topics,
-    involved: &'a BTreeMap<Line, Involvement>,
+    involved: &'a LiteMap<Line, Involvement>,
     vocabulary: Vocabulary,
     variables: Variables<'a>,
     /// The variables behind the broken rule.
@@ -186,7 +193,7 @@ impl Judge<'_> {
         let most = |clue: fn(f64, &Involvement) -> f64| {
             ran.iter().map(|&(rarity, it)| clue(rarity, it)).fold(0.0, f64::max)
         };
-        let triggers = BTreeSet::from_iter(ran.iter().flat_map(|(_, it)| &it.triggers)).len();
+        let triggers = triggers_of(ran.iter().map(|(_, it)| *it));
         let package = self.scene.sources.package(function.first).rsplit('/').next();
         [
             (2.2, f64::from(package == Some(&self.topics.package))),

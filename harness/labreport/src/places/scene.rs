@@ -1,16 +1,16 @@
 //! [`Scene`]: a failure, the code that ran, and how likely each [`Reaction`] is to have caused the failure.
 
-use std::collections::BTreeMap;
-
 use labcluster::events::{Endpoint, Event, Events, Number};
 use labcluster::oracles::rules;
 use labcluster::rule::Rule;
 use labcluster::run::Failure;
 use labsim::coverage::{self, Line};
+use litemap::LiteMap;
 
 use super::execution::{Execution, Reaction};
 use super::leads::Leads;
 use super::sources::Sources;
+use crate::sort;
 
 /// The suspicion of a server that the failure is about, but does not blame.
 const BYSTANDER: f64 = 0.6;
@@ -24,7 +24,7 @@ pub(super) struct Scene<'a> {
     /// The part of each reaction in the failure, in the order of the reactions.
     parts: Vec<Part>,
     /// The number of reactions in which each line ran.
-    runs: BTreeMap<Line, u32>,
+    runs: LiteMap<Line, u32>,
 }
 
 /// A reaction's part in the failure.
@@ -48,10 +48,10 @@ impl<'a> Scene<'a> {
         mut execution: Execution<'a>,
     ) -> Scene<'a> {
         execution.reactions.retain(|it| it.first().label <= leads.until);
-        let mut runs = BTreeMap::new();
+        let mut runs = LiteMap::new_vec();
         for reaction in &execution.reactions {
             let mut lines = Vec::from_iter(reaction.lines());
-            lines.sort_unstable();
+            sort::by(&mut lines, Line::cmp);
             lines.dedup();
             lines.into_iter().for_each(|line| *runs.entry(line).or_default() += 1);
         }

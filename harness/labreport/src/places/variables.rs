@@ -1,12 +1,11 @@
 //! Finds the variables of figure 2 among the student's fields, by their names.
 
-use std::collections::BTreeSet;
-
 use labcluster::oracles::rules;
 use labcluster::rule::Rule;
 use labsim::coverage::Line;
 
 use super::sources::Sources;
+use crate::sort;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Variable {
@@ -79,15 +78,19 @@ impl<'a> Variables<'a> {
     }
 
     /// The fields that may be the variable. None, if the student has given it an unusual name.
-    pub(super) fn fields(&self, variable: Variable) -> BTreeSet<&'a str> {
-        self.lines.iter().filter_map(|&line| self.written(variable, line)).collect()
+    pub(super) fn fields(&self, variable: Variable) -> Vec<&'a str> {
+        let mut fields = Vec::from_iter(self.lines.iter().filter_map(|&line| self.written(variable, line)));
+        sort::by(&mut fields, Ord::cmp);
+        fields.dedup();
+        fields
     }
 
     /// The lines that may give the variable a value, also as a part of its struct. Clearing the vote gives it none.
     pub(super) fn writers(&self, variable: Variable) -> Vec<Line> {
         let fields = self.fields(variable);
         let declared = self.sources.declared_fields();
-        let owners = Vec::from_iter(declared.iter().filter(|it| fields.contains(it.name)).map(|it| it.owner));
+        let owners =
+            Vec::from_iter(declared.iter().filter(|it| fields.contains(&it.name)).map(|it| it.owner));
         let holders = declared.iter().filter(|it| it.kind.words().any(|word| owners.contains(&word)));
         let holders = Vec::from_iter(holders.map(|it| it.name));
         let writes = |line: &Line| {

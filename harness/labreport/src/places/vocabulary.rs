@@ -1,6 +1,8 @@
 //! Compares the words of a failure with the names in the code.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
+
+use litemap::LiteMap;
 
 /// Words that say nothing about a topic, in English or in Rust.
 const EMPTY: &str = "a an the of to in is it its and or not no for with that this be by as at on if must has have had \
@@ -49,12 +51,12 @@ fn stem(word: &str) -> String {
 /// In how many functions each term occurs. A term weighs more the fewer they are (inverse document frequency).
 pub(super) struct Vocabulary {
     functions: usize,
-    occurrences: BTreeMap<String, usize>,
+    occurrences: LiteMap<String, usize>,
 }
 
 impl Vocabulary {
     pub(super) fn of<'a>(functions: impl Iterator<Item = &'a Terms>) -> Vocabulary {
-        let mut vocabulary = Vocabulary { functions: 0, occurrences: BTreeMap::new() };
+        let mut vocabulary = Vocabulary { functions: 0, occurrences: LiteMap::new_vec() };
         for terms in functions {
             vocabulary.functions += 1;
             terms.0.iter().for_each(|term| *vocabulary.occurrences.entry(term.clone()).or_default() += 1);

@@ -19,6 +19,7 @@ use labrpc::CallId;
 use super::history::{History, Moment};
 use super::places::Handled;
 use super::relevant_events;
+use crate::sort;
 use exchange::{Exchange, exchanges};
 use topic::Topic;
 
@@ -125,7 +126,7 @@ impl Trail {
         }
         rows.extend(folds.iter().map(|fold| fold.row(&topic, &now)));
         rows.retain(|row| topic.until.is_none_or(|until| row.moment.number <= until));
-        rows.sort_by_key(|row| row.moment.number);
+        sort::by_key(&mut rows, |row| row.moment.number);
         let (subject, hangs, repeated) = (topic.name(), topic.until.is_none(), repeated(&topic, events));
         Some(Trail { subject, hangs, operations: topic.operations, repeated, rows })
     }
