@@ -27,6 +27,9 @@
 //!
 //! In the value of an operation, `_` stands for a space; `returns ""` returns nothing. The command `ab*500` is `ab`, repeated 500 times.
 //! All events pass through the recorder, [`Events`], as those of a real run do.
+//!
+//! Only the harness's own tests use this module. Its functions are generic or `#[inline]`, and it has no `static`, so that a
+//! student's build makes no machine code for it.
 
 use std::fmt::Write;
 use std::path::Path;
@@ -44,7 +47,7 @@ use crate::rule::Objection;
 const ANEW: &str = "LABTEST_NEW_REPORTS";
 
 /// The usual method of the servers in a history. Its messages need no translation.
-static METHOD: Method = Method::new::<Content, Content>("script", "ask");
+const METHOD: Method = Method::new::<Content, Content>("script", "ask");
 
 /// The fields that a request has beside its content.
 #[derive(Clone, Debug, Default, PartialEq, serde::Serialize, serde::Deserialize)]
@@ -55,8 +58,9 @@ struct Added {
 }
 
 /// The method of requests with added fields.
-static EXTENDED: Method = Method::new::<(Content, Added), Content>("script", "ask");
+const EXTENDED: Method = Method::new::<(Content, Added), Content>("script", "ask");
 
+#[inline]
 fn neutral(_: &Method, message: &dyn AnyMessage) -> Content {
     let extended = message.downcast_ref::<(Content, Added)>().map(|(content, _)| content);
     extended.or(message.downcast_ref()).cloned().unwrap_or(Content::Other)
@@ -140,6 +144,7 @@ pub fn check(file: &str, answer: impl Fn(&Script, &str) -> String) {
 }
 
 /// The number that follows the word `name` in a question.
+#[inline]
 pub fn value(question: &str, name: &str) -> Option<u64> {
     let mut words = question.split_whitespace().skip_while(|word| *word != name);
     words.nth(1)?.parse().ok()
@@ -150,6 +155,7 @@ fn number<T: std::str::FromStr>(word: &str) -> T {
 }
 
 /// Parses `ab` as that command, and `ab*500` as 500 repetitions of it.
+#[inline]
 fn parse_command(word: &str) -> Command {
     if let Some(members) = word.strip_prefix('{').and_then(|word| word.strip_suffix('}')) {
         return Command::of(&membership::encode(&members.split(',').map(number).collect()));
@@ -159,6 +165,7 @@ fn parse_command(word: &str) -> Command {
 }
 
 /// Parses `3/2` as entry 3 of term 2.
+#[inline]
 fn entry(word: &str) -> (u64, u64) {
     let (index, term) = word.split_once('/').unwrap_or_else(|| panic!("{word:?} is no INDEX/TERM"));
     (number(index), number(term))
@@ -166,6 +173,7 @@ fn entry(word: &str) -> (u64, u64) {
 
 impl Script {
     /// Parses a history without questions.
+    #[inline]
     pub fn of(text: &str) -> Script {
         let mut script = Script::default();
         text.lines().for_each(|line| script.line(line));
@@ -189,6 +197,7 @@ impl Script {
         self.record(|events, at| events.of_living(at, number(server), what));
     }
 
+    #[inline]
     pub fn line(&mut self, line: &str) {
         let words: Vec<&str> = line.split_whitespace().collect();
         let next = self.recorder.next();
@@ -263,6 +272,7 @@ impl Script {
     }
 
     /// Translates `clerk1` to the name "clerk 1", and `1` to "server 1".
+    #[inline]
     fn party(word: &str) -> String {
         match word.find(|it: char| it.is_ascii_digit()) {
             Some(digits) if digits > 0 => format!("{} {}", &word[..digits], &word[digits..]),
@@ -270,6 +280,7 @@ impl Script {
         }
     }
 
+    #[inline]
     fn operation(&mut self, client: &str, what: &[&str]) {
         let client = Script::party(client);
         match *what {
@@ -289,11 +300,13 @@ impl Script {
         }
     }
 
+    #[inline]
     fn named(&self, name: &str) -> usize {
         let is_it = |request: &Request| request.name.as_deref() == Some(name);
         self.requests.iter().rposition(is_it).unwrap_or_else(|| panic!("no request is called {name}"))
     }
 
+    #[inline]
     fn request(&mut self, way: &str, what: &[&str]) {
         let (from, to) = way.split_once('>').expect("a way");
         let content = match what {
@@ -354,6 +367,7 @@ impl Script {
         }
     }
 
+    #[inline]
     fn reply(&mut self, way: &str, what: &[&str]) {
         let (to, from) = way.split_once('<').expect("a way");
         let (asker, asked) = (Script::party(to), Script::party(from));
@@ -367,6 +381,7 @@ impl Script {
         self.answer(place, what);
     }
 
+    #[inline]
     fn answer(&mut self, place: usize, what: &[&str]) {
         let request = &self.requests[place].content;
         let said = what.get(1).filter(|word| word.starts_with(|it: char| it.is_ascii_digit()));
@@ -389,6 +404,7 @@ impl Script {
     }
 
     /// Records a step of a request, or of its reply with this number.
+    #[inline]
     fn step(&mut self, place: usize, step: Step, reply: Option<(u64, &Content)>) {
         let Request { from, to, content, added, .. } = self.requests[place].clone();
         let encode = |content: &Content| labcodec::encode(content).expect("it has a small size");
