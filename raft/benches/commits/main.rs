@@ -9,6 +9,11 @@
 //! `cargo bench -p raft -- [seconds per round]`
 #![forbid(unsafe_code)]
 
+// Cargo has no dependencies for benchmarks alone: `cargo test 2B` would build the crate too.
+#[allow(dead_code, unreachable_pub)]
+#[path = "../../../harness/labbench/src/lib.rs"]
+mod labbench;
+
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
