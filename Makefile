@@ -64,7 +64,7 @@ mutants: ## the kill matrix: which test objects first to each known bug
 	$(RUN) labgrade -- mutants --markdown docs/kill-matrix.md
 	$(RUN) labdocs --bin generate
 
-check_patches: ## checks that the patch of every mutant and variant applies and compiles: about ten minutes
+check_patches: ## checks that the patch of every mutant and variant applies and compiles: ten minutes or more
 	$(RUN) labgrade -- mutants --check
 
 check_mutants: ## checks that the tests kill a sample of the mutants

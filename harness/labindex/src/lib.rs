@@ -1,4 +1,4 @@
-//! Finds labs and tests by reading the sources. This takes a few milliseconds, while building a suite takes up to a minute.
+//! Finds labs and tests by reading the sources. This takes a few milliseconds, while building a suite may take minutes.
 #![forbid(unsafe_code)]
 
 mod names;

@@ -207,7 +207,7 @@ fn own_sources(all: &Path) -> io::Result<PathBuf> {
     let own = all.join(format!("{:016x}", fingerprint(parts)));
     if !own.is_dir() {
         eprintln!(
-            "Building `cargo lab` in the container: this happens once for each release, and takes a minute or so."
+            "Building `cargo lab` in the container: this happens once for each release, and takes a few minutes."
         );
         // Remove the sources of earlier releases.
         let _ = fs::remove_dir_all(all);

@@ -62,7 +62,7 @@ fn become_labgrade(root: &Path, arguments: &[OsString]) -> io::Result<ExitCode> 
     let note = thread::spawn(move || {
         // Most builds have nothing to do, so print a note only if this one takes long.
         if built.recv_timeout(Duration::from_secs(2)) == Err(RecvTimeoutError::Timeout) {
-            eprintln!("Building labgrade, the staff's program: the first time takes a minute or two.");
+            eprintln!("Building labgrade, the staff's program: the first time takes a few minutes.");
         }
     });
     let said = build.wait_with_output()?;

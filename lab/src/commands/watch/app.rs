@@ -153,7 +153,7 @@ impl App {
                 let message = format!("building {name}");
                 // The first build includes all dependencies. Without this text, a beginner may think that it
                 // hangs.
-                let first = format!("first build of {name}: one or two minutes");
+                let first = format!("first build of {name}: a few minutes");
                 self.doing = Some(if self.has_tried(package) { message.clone() } else { first });
                 Some(message)
             }
@@ -559,7 +559,7 @@ mod tests {
             assert_eq!(message.as_deref(), Some("building raft"));
             screen(app).lines().next().unwrap().to_owned()
         };
-        assert!(head(&mut app).contains("first build of raft: one or two minutes"));
+        assert!(head(&mut app).contains("first build of raft: a few minutes"));
         tried(&mut app, "a_2A", failure());
         write_whole(&place.path().join("raft/src/raft.rs"), "two();\n").unwrap();
         assert!(app.sources_changed());
