@@ -93,7 +93,7 @@ fn bad_memory() {
 
 #[inline(never)]
 fn hoard_one() -> Vec<u8> {
-    vec![1; 1 << 20]
+    std::hint::black_box(vec![1; 1 << 20])
 }
 
 #[test]
