@@ -159,6 +159,15 @@ impl<M: Recordable> Clerk<M> {
     /// Fails the run if it takes [`PATIENCE`] or longer.
     #[track_caller]
     pub fn execute(&self, input: &M::Input, operation: impl FnOnce() -> Answer<M>) -> Answer<M> {
+        self.execute_boxed(input, Box::new(operation))
+    }
+
+    #[track_caller]
+    pub(crate) fn execute_boxed(
+        &self,
+        input: &M::Input,
+        operation: Box<dyn FnOnce() -> Answer<M> + '_>,
+    ) -> Answer<M> {
         let (clerks, number) = (&self.clerks, self.number());
         clerks.run.check_on();
         let pending = Pending { since: clerks.run.elapsed(), place: Location::caller() };

@@ -33,6 +33,7 @@
 //! | to | use |
 //! |---|---|
 //! | start, crash and partition servers, find a leader, check the size of logs | [`Testbed`], made from a [`Setup`] |
+//! | hide the student's types, so that an edit does not compile the tests again | [`AnyServer`], [`raft_server!`] |
 //! | name servers and their activities in reports | [`Cast`], [`labtest::Run::begin_activity`] |
 //! | give a clerk a machine and connections | [`Host`] |
 //! | record and supervise the operations of clerks | [`Clerks`]; or its parts [`ClerkHistory`], [`Watchdog`] and [`RecentCalls`] |
@@ -49,6 +50,7 @@
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
 
+mod any_server;
 mod clerks;
 mod compat;
 mod history;
@@ -59,6 +61,8 @@ mod log_sizes;
 mod message_control;
 pub mod mixed_faults;
 mod network;
+#[doc(hidden)]
+pub mod precompiled;
 mod recent_calls;
 mod review;
 pub mod scenarios;
@@ -68,11 +72,12 @@ mod testbed;
 pub mod versioned;
 mod watchdog;
 
+pub use any_server::AnyServer;
 pub use clerks::{Clerk, Clerks};
 pub use history::{Answer, AnswerStore, ClerkHistory, ClerkLog, Cloned, Recordable, Request};
 pub use hosts::Host;
 pub use labtest::events::{Actor, Cast, Endpoint, Groups, Partitioning, raft_decoder};
-pub use load::{Round, Stop, Workers};
+pub use load::{Round, Stop, Workers, spawn_with};
 pub use message_control::{End, HeldMessages, MessageControl};
 pub use recent_calls::RecentCalls;
 pub use setup::{ELECTION, NO_SNAPSHOTS, Net, Setup};

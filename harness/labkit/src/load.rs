@@ -54,6 +54,17 @@ impl<T: Send + 'static> Workers<T> {
     }
 }
 
+/// Runs `f` with a clone of a suite's `cfg` on a new thread of the test. The box saves compiling this for each closure.
+pub fn spawn_with<C: Clone + Send + 'static, T: Send + 'static>(
+    run: &Run,
+    cfg: &C,
+    name: String,
+    f: Box<dyn FnOnce(&C) -> T + Send>,
+) -> Task<T> {
+    let cfg = cfg.clone();
+    run.spawn(name, move || f(&cfg))
+}
+
 /// A period in which workers keep a service busy, and the faults that happen meanwhile.
 #[derive(Clone, Copy)]
 pub struct Round {
@@ -78,14 +89,20 @@ impl Round {
     ) -> Vec<T> {
         testbed.phase(format!("{title}: the clerks begin"));
         let workers = Workers::start(testbed, "worker", self.workers, work);
+        self.run_faults(testbed, title, &workers.stop);
+        testbed.phase(format!("{title}: the clerks end"));
+        workers.finish()
+    }
+
+    pub(crate) fn run_faults<N: Node>(self, testbed: &Testbed<N>, title: &str, stop: &Stop) {
         let partitioner = self.partitions.then(|| {
             testbed.sleep(Duration::from_secs(1));
             testbed.phase(format!("{title}: partitions"));
-            let (clone, stop) = (testbed.clone(), workers.stop.clone());
+            let (clone, stop) = (testbed.clone(), stop.clone());
             testbed.spawn("partitions", move || partition_at_random(&clone, &stop))
         });
         testbed.sleep(self.length);
-        workers.stop.request();
+        stop.request();
         if let Some(partitioner) = partitioner {
             partitioner.join();
             testbed.phase(format!("{title}: the partitions end"));
@@ -100,8 +117,6 @@ impl Round {
             testbed.all().for_each(|server| testbed.start(server));
             testbed.connect_all();
         }
-        testbed.phase(format!("{title}: the clerks end"));
-        workers.finish()
     }
 }
 

@@ -41,17 +41,21 @@ impl<N: Node> Testbed<N> {
         servers: impl IntoIterator<Item = usize>,
         max_raft_state: Option<usize>,
     ) {
-        let groups = self.cluster().groups();
         for server in servers {
-            let (disk, group) = (self.cluster().disk(server), groups.id_of(server));
-            let (state, snapshot) = (disk.state_size(), disk.snapshot_size());
-            let has_snapshot = |other: &usize| *other != server && self.snapshot_size(*other) > 0;
-            let others: Vec<usize> = groups.members(group).filter(has_snapshot).collect();
-            let leader = || self.cluster().leader(group).filter(|leader| others.contains(leader));
-            if let Some(objection) = size_objection(server, state, snapshot, max_raft_state, &others, leader)
-            {
-                self.fail_under(&rules::LOG_TRIMMED, Objection::new(objection).server(server));
-            }
+            self.check_log_trimmed(server, max_raft_state);
+        }
+    }
+
+    #[track_caller]
+    pub(crate) fn check_log_trimmed(&self, server: usize, max_raft_state: Option<usize>) {
+        let groups = self.cluster().groups();
+        let (disk, group) = (self.cluster().disk(server), groups.id_of(server));
+        let (state, snapshot) = (disk.state_size(), disk.snapshot_size());
+        let has_snapshot = |other: &usize| *other != server && self.snapshot_size(*other) > 0;
+        let others: Vec<usize> = groups.members(group).filter(has_snapshot).collect();
+        let leader = || self.cluster().leader(group).filter(|leader| others.contains(leader));
+        if let Some(objection) = size_objection(server, state, snapshot, max_raft_state, &others, leader) {
+            self.fail_under(&rules::LOG_TRIMMED, Objection::new(objection).server(server));
         }
     }
 }

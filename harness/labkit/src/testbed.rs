@@ -58,6 +58,14 @@ impl<N: Node> Testbed<N> {
         setup: Setup,
         make: impl Fn(NodeContext) -> N + Send + Sync + 'static,
     ) -> Testbed<N> {
+        Testbed::from_boxed(run, setup, Box::new(make))
+    }
+
+    pub(crate) fn from_boxed(
+        run: &Run,
+        setup: Setup,
+        make: Box<dyn Fn(NodeContext) -> N + Send + Sync>,
+    ) -> Self {
         let network = Network::new(NetworkOptions {
             seed: run.seed(),
             clock: Cluster::<N>::clock(),
