@@ -5,6 +5,7 @@
 //! with a message for the student, at the line of the test. All answers to clerks are recorded, and judged
 //! when the run is over.
 
+mod adapter;
 mod clerk;
 mod compat;
 mod no_static_state;
@@ -14,17 +15,14 @@ use std::ops::Deref;
 use std::path::Path;
 use std::sync::Arc;
 
-use kvraft::{KvClient, KvServer, KvService};
 use labkit::scenarios::ReplicatedStore;
-use labkit::{Clerks, Setup, Testbed, kv, raft_decoder};
-pub(crate) use labkit::{ELECTION, End, MessageControl, NO_SNAPSHOTS, Net};
-use labnode::{Persister, State};
-use labrpc::Client;
-use labtest::{Node, NodeContext, Run, Task, TestName};
+pub(crate) use labkit::{AnyServer as Server, ELECTION, End, MessageControl, NO_SNAPSHOTS, Net};
+use labkit::{Clerks, Setup, Testbed, kv};
+use labtest::{NodeContext, Run, Task, TestName};
 use linearizability::models::KvStore;
-use raft::{Raft, RaftClient, RaftService};
 
-pub(crate) use clerk::{Op, Store, TestClerk, students};
+pub(crate) use adapter::{Servers, students};
+pub(crate) use clerk::{Op, Store, TestClerk};
 pub(crate) use compat::Post;
 
 /// Number of seeds for each test, unless the environment sets another. Clerks that work for 15 s make some
@@ -43,7 +41,7 @@ pub(crate) fn kv_test<F>(servers: usize, net: Net, max_raft_state: Option<usize>
 where
     F: Fn(&Config) + Send + Sync + 'static,
 {
-    run(TestName::of::<F>(), SEEDS, servers, net, max_raft_state, body);
+    run(TestName::of::<F>(), SEEDS, servers, net, max_raft_state, Box::new(body));
 }
 
 /// Runs a test of one schedule on a reliable network with a short latency. Only its [`MessageControl`]
@@ -52,7 +50,7 @@ pub(crate) fn targeted_test<F>(servers: usize, max_raft_state: Option<usize>, bo
 where
     F: Fn(&Config) + Send + Sync + 'static,
 {
-    run(TestName::of::<F>(), TARGETED_SEEDS, servers, Net::Near, max_raft_state, body);
+    run(TestName::of::<F>(), TARGETED_SEEDS, servers, Net::Near, max_raft_state, Box::new(body));
 }
 
 /// Like [`targeted_test`], in virtual time only. In real time, prints that the test is skipped, and `why`.
@@ -60,17 +58,27 @@ pub(crate) fn virtual_test<F>(servers: usize, max_raft_state: Option<usize>, why
 where
     F: Fn(&Config) + Send + Sync + 'static,
 {
-    let name = TestName::of::<F>();
-    run(name, TARGETED_SEEDS, servers, Net::Near, max_raft_state, move |cfg| match labtest::is_simulated() {
-        true => body(cfg),
-        false => cfg.skipped(format!("skipped in real time: {why}")),
-    });
+    run(
+        TestName::of::<F>(),
+        TARGETED_SEEDS,
+        servers,
+        Net::Near,
+        max_raft_state,
+        if_virtual(why, Box::new(body)),
+    );
 }
 
-fn run<F>(name: TestName, seeds: u32, servers: usize, net: Net, max_raft_state: Option<usize>, body: F)
-where
-    F: Fn(&Config) + Send + Sync + 'static,
-{
+/// The body of a test. It is boxed so that the functions that run it are compiled once, and not for each test.
+type Body = Box<dyn FnOnce(&Config) + Send>;
+
+fn if_virtual(why: &'static str, body: Body) -> Body {
+    Box::new(move |cfg| match labtest::is_simulated() {
+        true => body(cfg),
+        false => cfg.skipped(format!("skipped in real time: {why}")),
+    })
+}
+
+fn run(name: TestName, seeds: u32, servers: usize, net: Net, max_raft_state: Option<usize>, body: Body) {
     let setting = Setting { servers, net, max_raft_state, clerk: students };
     let probes = vec![probe::probe(max_raft_state.is_some())];
     labtest::run_probed(name, seeds, Some(kv::review), probes, move |run| {
@@ -84,7 +92,10 @@ pub(crate) fn objection<F>(setting: Setting, files: &Path, body: F) -> Option<St
 where
     F: Fn(&Config) + Send + Sync + 'static,
 {
-    let name = TestName::of::<F>();
+    objection_of(TestName::of::<F>(), setting, files, Box::new(body))
+}
+
+fn objection_of(name: TestName, setting: Setting, files: &Path, body: Body) -> Option<String> {
     labtest::objection(name, Some(files.to_path_buf()), move |run| body(&Config::new(run, name, setting)))
 }
 
@@ -95,7 +106,7 @@ pub(crate) struct Setting {
     pub(crate) net: Net,
     pub(crate) max_raft_state: Option<usize>,
     /// Makes a clerk.
-    pub(crate) clerk: fn(Vec<KvClient>) -> Store,
+    pub(crate) clerk: fn(Servers) -> Store,
 }
 
 /// A cluster under test. Clones refer to the same cluster.
@@ -115,39 +126,11 @@ impl Deref for Config {
     }
 }
 
-/// A living server, and its Raft peer.
-#[derive(Clone)]
-pub(crate) struct Server {
-    kv: KvServer,
-    raft: Raft,
-}
-
-impl Node for Server {
-    fn services(&self) -> Vec<labrpc::Service> {
-        vec![self.raft.clone().into_service(), self.kv.clone().into_service()]
-    }
-
-    fn state(&self) -> State {
-        self.raft.state()
-    }
-
-    fn kill(&self) {
-        self.kv.kill();
-    }
-}
-
-impl Server {
-    fn new(me: usize, peers: Vec<Client>, disk: Persister, max_raft_state: Option<usize>) -> Server {
-        let kv = KvServer::new(peers.into_iter().map(RaftClient::new).collect(), me, disk, max_raft_state);
-        Server { raft: kv.raft(), kv }
-    }
-}
-
 impl Config {
     fn new(run: &Run, name: TestName, setting: Setting) -> Config {
-        let setup = Setup { decoder: raft_decoder!(raft), ..Setup::new(setting.servers, setting.net) };
+        let setup = Setup { decoder: adapter::decode, ..Setup::new(setting.servers, setting.net) };
         let make = move |context: NodeContext| {
-            Server::new(context.me, context.peers, context.disk, setting.max_raft_state)
+            adapter::server(context.me, context.peers, context.disk, setting.max_raft_state)
         };
         let testbed = Testbed::new(run, setup, make);
         let clerks = Clerks::new(&testbed, name);
@@ -161,8 +144,7 @@ impl Config {
         name: impl Into<String>,
         f: impl FnOnce(&Config) -> T + Send + 'static,
     ) -> Task<T> {
-        let cfg = self.clone();
-        self.testbed.spawn(name, move || f(&cfg))
+        labkit::spawn_with(self, self, name.into(), Box::new(f))
     }
 
     /// Takes control of the network. Messages without a rule are delivered.

@@ -6,15 +6,14 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
-use kvraft::{Clerk, KvClient};
 use labrpc::{Fate, Kind};
 
-use crate::config::{Config, End, NO_SNAPSHOTS, Net, Op, Setting, Store, objection, students};
+use crate::config::{Config, End, NO_SNAPSHOTS, Net, Op, Servers, Setting, Store, objection, students};
 use crate::lab_3a::{one_key, one_partition};
 use crate::load::{self, Load};
 
 /// Three servers on a reliable network, with clerks of this kind.
-fn with_clerks(clerk: fn(Vec<KvClient>) -> Store) -> Setting {
+fn with_clerks(clerk: fn(Servers) -> Store) -> Setting {
     Setting { servers: 3, net: Net::Near, max_raft_state: NO_SNAPSHOTS, clerk }
 }
 
@@ -35,7 +34,10 @@ impl Objection {
     {
         // Each seed has its own files there.
         let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join("objections");
-        let report = objection(setting, &directory, body).expect("the harness did not object");
+        Objection::read(objection(setting, &directory, body).expect("the harness did not object"), &directory)
+    }
+
+    fn read(report: String, directory: &Path) -> Objection {
         let files = report.lines().filter_map(|line| line.split_once(": "));
         let files = files.filter(|(_, path)| path.starts_with(&*directory.to_string_lossy()));
         let taken = |(what, path): (&str, &str)| {
@@ -43,7 +45,7 @@ impl Objection {
             fs::remove_file(path).expect("it was just read");
             (what.to_string(), text)
         };
-        let files: BTreeMap<String, String> = files.map(taken).collect();
+        let files: Vec<(String, String)> = files.map(taken).collect();
         let file =
             |what: &str| files.iter().find(|(said, _)| said.starts_with(what)).map(|(_, text)| text.clone());
         let log = file("event by event").expect("there is a log");
@@ -81,10 +83,10 @@ impl Objection {
 }
 
 /// Answers each get with the value that it read the first time.
-fn stale(servers: Vec<KvClient>) -> Store {
-    let (mut clerk, mut read) = (Clerk::new(servers), BTreeMap::new());
+fn stale(servers: Servers) -> Store {
+    let (mut clerk, mut read) = (students(servers), BTreeMap::new());
     Box::new(move |op: Op<'_>| {
-        let value = op.with(&mut clerk);
+        let value = clerk(op);
         match op {
             Op::Get(key) => read.entry(key.to_string()).or_insert(value).clone(),
             _ => value,
@@ -140,18 +142,18 @@ enum Mistake {
     Late,
 }
 
-fn careless(servers: Vec<KvClient>, mistake: Mistake) -> Store {
-    let (mut clerk, mut appends, mut late) = (Clerk::new(servers), 0, None::<String>);
+fn careless(servers: Servers, mistake: Mistake) -> Store {
+    let (mut clerk, mut appends, mut late) = (students(servers), 0, None::<String>);
     Box::new(move |op: Op<'_>| {
-        let Op::Append(key, value) = op else { return op.with(&mut clerk) };
+        let Op::Append(key, value) = op else { return clerk(op) };
         appends += 1;
         match mistake {
             _ if appends % 5 > 0 => {
-                clerk.append(key, value);
-                late.take().into_iter().for_each(|late| clerk.append(key, &late));
+                clerk(op);
+                late.take().into_iter().for_each(|late| _ = clerk(Op::Append(key, &late)));
             }
             Mistake::Forgotten => {}
-            Mistake::Doubled => (0..2).for_each(|_| clerk.append(key, value)),
+            Mistake::Doubled => (0..2).for_each(|_| _ = clerk(op)),
             Mistake::Late => late = Some(value.to_string()),
         }
         String::new()
@@ -186,7 +188,7 @@ fn appends_out_of_order_are_noticed() {
 }
 
 /// Answers from its own memory, and asks no server.
-fn lonely(_: Vec<KvClient>) -> Store {
+fn lonely(_: Servers) -> Store {
     let mut values = BTreeMap::<String, String>::new();
     Box::new(move |op: Op<'_>| match op {
         Op::Get(key) => values.get(key).cloned().unwrap_or_default(),
@@ -205,10 +207,10 @@ fn an_operation_that_returns_in_a_minority_is_noticed() {
 }
 
 /// Returns late from one kind of operation: from a put of `15`, or from a get if it has never put anything.
-fn deaf(servers: Vec<KvClient>, to_puts: bool) -> Store {
-    let (mut clerk, mut has_put) = (Clerk::new(servers), false);
+fn deaf(servers: Servers, to_puts: bool) -> Store {
+    let (mut clerk, mut has_put) = (students(servers), false);
     Box::new(move |op: Op<'_>| {
-        let answer = op.with(&mut clerk);
+        let answer = clerk(op);
         has_put |= matches!(op, Op::Put(..));
         let is_late = match op {
             Op::Put(_, value) => to_puts && value == "15",
@@ -305,10 +307,10 @@ fn a_message_that_does_not_come_is_missed() {
 }
 
 /// Begins each operation with another server.
-fn forgetful(mut servers: Vec<KvClient>) -> Store {
+fn forgetful(mut servers: Servers) -> Store {
     Box::new(move |op: Op<'_>| {
         servers.rotate_left(1);
-        op.with(&mut Clerk::new(servers.clone()))
+        students(servers.clone())(op)
     })
 }
 
@@ -321,13 +323,13 @@ fn a_clerk_that_makes_needless_calls_is_told_to_remember_the_leader() {
 }
 
 /// Pauses before each append.
-fn slow(servers: Vec<KvClient>) -> Store {
-    let mut clerk = Clerk::new(servers);
+fn slow(servers: Servers) -> Store {
+    let mut clerk = students(servers);
     Box::new(move |op: Op<'_>| {
         if matches!(op, Op::Append(..)) {
             thread::sleep(Duration::from_millis(33));
         }
-        op.with(&mut clerk)
+        clerk(op)
     })
 }
 

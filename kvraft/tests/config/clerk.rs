@@ -1,11 +1,10 @@
 //! A clerk for tests: the student's clerk, with every operation recorded and supervised.
 
-use kvraft::{Clerk, KvClient};
 use labkit::kv::{self, WrongRead};
 use labkit::scenarios::StoreClerk;
 use linearizability::models::{KvInput, KvStore};
 
-use super::Config;
+use super::{Config, adapter};
 
 /// An operation: a key, and the value to write.
 #[derive(Clone, Copy)]
@@ -15,26 +14,8 @@ pub(crate) enum Op<'a> {
     Append(&'a str, &'a str),
 }
 
-impl Op<'_> {
-    /// Executes the operation with the student's clerk. Returns the value that a get has read.
-    pub(crate) fn with(self, clerk: &mut Clerk) -> String {
-        match self {
-            Op::Get(key) => return clerk.get(key),
-            Op::Put(key, value) => clerk.put(key, value),
-            Op::Append(key, value) => clerk.append(key, value),
-        }
-        String::new()
-    }
-}
-
 /// Executes a clerk's operations. The tests of the harness itself use stores that make mistakes on purpose.
 pub(crate) type Store = Box<dyn FnMut(Op<'_>) -> String + Send>;
-
-/// Wraps the student's clerk for these servers as a [`Store`].
-pub(crate) fn students(servers: Vec<KvClient>) -> Store {
-    let mut clerk = Clerk::new(servers);
-    Box::new(move |op: Op<'_>| op.with(&mut clerk))
-}
 
 labkit::kv_test_clerk!(Supervised);
 
@@ -54,7 +35,7 @@ impl Config {
     /// Makes a clerk that knows all servers, in a random order, and reaches only these.
     pub(crate) fn clerk_at(&self, servers: &[usize]) -> TestClerk {
         let clerk = self.clerks.clerk(self.clerk_host(servers));
-        let store = (self.setting.clerk)(clerk.clients().into_iter().map(KvClient::new).collect());
+        let store = adapter::store(self.setting.clerk, clerk.clients());
         TestClerk::new(Supervised { cfg: self.clone(), clerk, store })
     }
 }

@@ -1,21 +1,20 @@
 //! Checks that servers keep no state in statics: a second cluster in the same process must begin empty.
 //! Unlike the check in `probe.rs`, this one works in real time too.
 
-use kvraft::{Clerk, KvClient};
 use labtest::{FreshCluster, rules, show};
 
-use super::{Config, ELECTION, Server};
+use super::{Config, ELECTION, Op, adapter, students};
 
 impl Config {
     /// Starts a second cluster on empty disks in the same process. Fails unless it has no value for `key`.
     #[track_caller]
     pub(crate) fn check_begins_anew(&self, key: &str) {
         let fresh = FreshCluster::start(self, self.servers(), |me, peers, disk| {
-            Server::new(me, peers, disk, self.setting.max_raft_state)
+            adapter::server(me, peers, disk, self.setting.max_raft_state)
         });
-        let mut clerk = Clerk::new(fresh.clients().into_iter().map(KvClient::new).collect());
+        let mut clerk = adapter::store(students, fresh.clients());
         let asked = key.to_string();
-        let value = self.spawn("a clerk of another cluster", move |_| clerk.get(&asked));
+        let value = self.spawn("a clerk of another cluster", move |_| clerk(Op::Get(&asked)));
         if !value.is_done_within(10 * ELECTION) {
             self.fail_under(
                 &rules::CLERKS_ANSWERED,

@@ -1,10 +1,9 @@
 //! This lab's workload for the check that machines share no state, such as a `static`: see [`Probe`].
 
-use kvraft::{Clerk, KvClient};
-use labrpc::Client;
 use labtest::{Probe, ProbeServer};
 
-use super::Server;
+use super::Op;
+use super::adapter::{server, store, students};
 
 pub(super) fn probe(snapshots: bool) -> Probe {
     Probe {
@@ -14,12 +13,8 @@ pub(super) fn probe(snapshots: bool) -> Probe {
         holders: &[&[0, 1, 2]],
         durable: 0..3,
         snapshots,
-        start: |context, limit| ProbeServer::of(Server::new(context.me, context.peers, context.disk, limit)),
-        write: |cluster, value| clerk(cluster.clients()).put("k", value),
-        read: |cluster| clerk(cluster.readers_clients()).get("k"),
+        start: |context, limit| ProbeServer::of(server(context.me, context.peers, context.disk, limit)),
+        write: |cluster, value| _ = store(students, cluster.clients())(Op::Put("k", value)),
+        read: |cluster| store(students, cluster.readers_clients())(Op::Get("k")),
     }
-}
-
-fn clerk(servers: Vec<Client>) -> Clerk {
-    Clerk::new(servers.into_iter().map(KvClient::new).collect())
 }
