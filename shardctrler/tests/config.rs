@@ -1,23 +1,22 @@
 //! The harness of the suite: the controller's servers, each with its Raft peer, and clerks that ask them. Most
 //! of it is [`labkit`].
 
+mod adapter;
 mod probe;
 
 use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::sync::Arc;
 
-pub(crate) use labkit::ELECTION;
-use labkit::shards::{Configurations, Contract};
-use labkit::{Endpoint, HeldMessages, Net, Setup, Testbed, Watchdog, raft_decoder};
-use labnode::State;
+use labkit::shards::Configurations;
+pub(crate) use labkit::{AnyServer as Server, ELECTION};
+use labkit::{Endpoint, HeldMessages, Net, Setup, Testbed, Watchdog};
 use labrpc::{Envelope, Fate, Faults, Kind};
-use labtest::{Node, NodeContext, Run, Task, TestName, rules};
-use raft::{Raft, RaftClient, RaftService};
-use shardctrler::{Clerk, Config as Configuration, CtrlerClient, CtrlerService, SHARDS, ShardCtrler};
+use labtest::{Run, Task, TestName, rules};
+use shardctrler::{Config as Configuration, SHARDS};
 
 use crate::admin::Admin;
-use crate::configurations::{configuration, shown};
+use crate::configurations::shown;
 
 /// Number of the controller's servers.
 pub(crate) const SERVERS: usize = 3;
@@ -42,42 +41,18 @@ impl Deref for Config {
     }
 }
 
-/// A living server, and its Raft peer.
-#[derive(Clone)]
-pub(crate) struct Server {
-    ctrler: ShardCtrler,
-    raft: Raft,
-}
-
-impl Node for Server {
-    fn services(&self) -> Vec<labrpc::Service> {
-        vec![self.raft.clone().into_service(), self.ctrler.clone().into_service()]
-    }
-
-    fn state(&self) -> State {
-        self.raft.state()
-    }
-
-    fn kill(&self) {
-        self.ctrler.kill();
-    }
-}
-
-impl Server {
-    fn new(context: NodeContext) -> Server {
-        let peers = context.peers.into_iter().map(RaftClient::new).collect();
-        let ctrler = ShardCtrler::new(peers, context.me, context.disk);
-        Server { raft: ctrler.raft(), ctrler }
-    }
-}
-
 /// Runs a test on three servers, all connected. At its end, every server in turn leads and is asked for all
 /// configurations, so that the state of every server is checked.
 pub(crate) fn ctrler_test<F>(faults: Faults, body: F)
 where
     F: Fn(&Config) + Send + Sync + 'static,
 {
-    labtest::run_probed(TestName::of::<F>(), SEEDS, None, vec![probe::probe()], move |run| {
+    run(TestName::of::<F>(), faults, Box::new(body));
+}
+
+/// The body is boxed so that this function is compiled once, and not for each test.
+fn run(name: TestName, faults: Faults, body: Box<dyn FnOnce(&Config) + Send>) {
+    labtest::run_probed(name, SEEDS, None, vec![probe::probe()], move |run| {
         let cfg = Config::new(run, faults.clone());
         body(&cfg);
         cfg.check_all_servers();
@@ -91,8 +66,8 @@ pub(crate) fn groups(ids: &[u64]) -> BTreeMap<u64, Vec<String>> {
 
 impl Config {
     fn new(run: &Run, faults: Faults) -> Config {
-        let setup = Setup { faults, decoder: raft_decoder!(raft), ..Setup::new(SERVERS, Net::Near) };
-        let testbed = Testbed::new(run, setup, Server::new);
+        let setup = Setup { faults, decoder: adapter::decode, ..Setup::new(SERVERS, Net::Near) };
+        let testbed = Testbed::new(run, setup, adapter::server);
         testbed.start_all();
         Config { testbed, configurations: Arc::new(Configurations::new(run)), watchdog: Watchdog::start(run) }
     }
@@ -103,8 +78,7 @@ impl Config {
         name: impl Into<String>,
         f: impl FnOnce(&Config) -> T + Send + 'static,
     ) -> Task<T> {
-        let cfg = self.clone();
-        self.testbed.spawn(name, move || f(&cfg))
+        labkit::spawn_with(self, self, name.into(), Box::new(f))
     }
 
     /// Makes a clerk that reaches all servers.
@@ -116,15 +90,14 @@ impl Config {
     pub(crate) fn admin_at(&self, servers: &[usize]) -> Admin {
         let host = self.clerk_host(servers);
         let name = host.endpoint().to_string();
-        let clerk = Clerk::new(host.into_clients().into_iter().map(CtrlerClient::new).collect());
-        let contract = Contract {
-            query: Clerk::query,
-            join: Clerk::join,
-            leave: Clerk::leave,
-            move_shard: Clerk::move_shard,
-            configuration,
-        };
-        Admin(labkit::shards::Admin::new(name, clerk, contract, &self.configurations, &self.watchdog))
+        let clerk = adapter::clerk(host.into_clients());
+        Admin(labkit::shards::Admin::new(
+            name,
+            clerk,
+            adapter::CONTRACT,
+            &self.configurations,
+            &self.watchdog,
+        ))
     }
 
     /// Fails unless exactly these groups exist and share the shards evenly. Checks all earlier configurations

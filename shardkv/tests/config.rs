@@ -4,6 +4,7 @@
 //! All answers to clerks are recorded, and checked for linearizability when the run is over. The group that answered a
 //! write must have owned its shard, according to the configurations. Most of this is [`labkit`].
 
+mod adapter;
 mod clerk;
 mod compat;
 mod message_control;
@@ -17,22 +18,16 @@ use std::ops::{Deref, Range};
 use std::sync::Arc;
 use std::time::Duration;
 
-use labkit::shards::{self, Configurations, Contract};
-use labkit::{
-    Actor, Cast, ClerkHistory, Endpoint, Groups, Partitioning, Setup, Testbed, Watchdog, kv, raft_decoder,
-};
-pub(crate) use labkit::{NO_SNAPSHOTS, Net};
-use labnode::State;
-use labrpc::{Client, Faults};
-use labtest::{Node, NodeContext, Rule, Run, Task, TestName, rules};
+use labkit::shards::Configurations;
+use labkit::{Actor, Cast, ClerkHistory, Endpoint, Groups, Partitioning, Setup, Testbed, Watchdog, kv};
+pub(crate) use labkit::{AnyServer as Server, NO_SNAPSHOTS, Net};
+use labrpc::Faults;
+use labtest::{Rule, Run, Task, TestName, rules};
 use linearizability::models::{KvInput, KvStore};
 use parking_lot::Mutex;
-use raft::{Raft, RaftClient, RaftService};
-use shardctrler::{
-    Clerk, Config as Configuration, CtrlerClient, CtrlerService, Refused, SHARDS, ShardCtrler,
-};
-use shardkv::{MakeEnd, ShardKv, ShardService};
+use shardctrler::{Config as Configuration, SHARDS};
 
+use adapter::{Admin, CONTRACT, configuration};
 pub(crate) use clerk::TestClerk;
 pub(crate) use message_control::{End, Letter};
 use owners::Owners;
@@ -53,8 +48,6 @@ const SERVERS: Groups =
 
 /// Number of seeds for each test, unless the environment sets another.
 const SEEDS: u32 = 5;
-
-type Admin = shards::Admin<Clerk, Configuration, Refused>;
 
 /// The controller, the groups and the clerks under test. Clones refer to the same ones.
 #[derive(Clone)]
@@ -80,55 +73,6 @@ impl Deref for Config {
     }
 }
 
-/// A living server, and its Raft peer.
-#[derive(Clone)]
-pub(crate) struct Server {
-    raft: Raft,
-    service: Part,
-}
-
-#[derive(Clone)]
-enum Part {
-    Controller(ShardCtrler),
-    Member(ShardKv),
-}
-
-impl Node for Server {
-    fn services(&self) -> Vec<labrpc::Service> {
-        let service = match &self.service {
-            Part::Controller(server) => server.clone().into_service(),
-            Part::Member(server) => server.clone().into_service(),
-        };
-        vec![self.raft.clone().into_service(), service]
-    }
-
-    fn state(&self) -> State {
-        self.raft.state()
-    }
-
-    fn kill(&self) {
-        match &self.service {
-            Part::Controller(server) => server.kill(),
-            Part::Member(server) => server.kill(),
-        }
-    }
-}
-
-impl Server {
-    fn new(context: NodeContext, limit: Option<usize>) -> Server {
-        let (id, all) = (SERVERS.id_of(context.me), context.peers);
-        let peers = all[members(id)].iter().cloned().map(RaftClient::new).collect();
-        let me = context.me - members(id).start;
-        if id == CONTROLLER {
-            let server = ShardCtrler::new(peers, me, context.disk);
-            return Server { raft: server.raft(), service: Part::Controller(server) };
-        }
-        let controllers = controllers(&all);
-        let server = ShardKv::new(peers, me, context.disk, limit, id, controllers, make_end(all));
-        Server { raft: server.raft(), service: Part::Member(server) }
-    }
-}
-
 fn cast() -> Cast {
     let actor = |server| match SERVERS.id_of(server) {
         CONTROLLER => Actor::replica(server, "controller"),
@@ -138,33 +82,16 @@ fn cast() -> Cast {
     Cast { partitioning, ..Cast::of((0..SERVERS.servers()).map(actor)) }
 }
 
-fn controllers(clients: &[Client]) -> Vec<CtrlerClient> {
-    clients[members(CONTROLLER)].iter().cloned().map(CtrlerClient::new).collect()
-}
-
-/// Finds the client for a server by the server's name.
-fn make_end(clients: Vec<Client>) -> MakeEnd {
-    Arc::new(move |name| {
-        let found = clients.iter().find(|client| client.to() == name);
-        found.unwrap_or_else(|| panic!("there is no server {name:?}: configurations have the names")).clone()
-    })
-}
-
-/// Converts the student's configuration to the harness's type, which has only the fields of the contract.
-fn configuration(config: &Configuration) -> shards::Configuration {
-    shards::Configuration {
-        number: config.number,
-        shards: config.shards.to_vec(),
-        groups: config.groups.clone(),
-    }
-}
-
 /// Runs a test in which the groups make a snapshot when their Raft state has `limit` bytes.
 pub(crate) fn shard_test<F>(net: Net, limit: Option<usize>, body: F)
 where
     F: Fn(&Config) + Send + Sync + 'static,
 {
-    let name = TestName::of::<F>();
+    run(TestName::of::<F>(), net, limit, Box::new(body));
+}
+
+/// The body is boxed so that this function is compiled once, and not for each test.
+fn run(name: TestName, net: Net, limit: Option<usize>, body: Box<dyn FnOnce(&Config) + Send>) {
     labtest::run_probed(name, SEEDS, Some(kv::review), vec![probe::probe(limit.is_some())], move |run| {
         let cfg = Config::new(run, name, net, limit);
         body(&cfg);
@@ -177,8 +104,8 @@ where
 
 impl Config {
     fn new(run: &Run, name: TestName, net: Net, limit: Option<usize>) -> Config {
-        let setup = Setup { decoder: raft_decoder!(raft), ..Setup::in_groups(SERVERS, net) };
-        let testbed = Testbed::new(run, setup, move |context| Server::new(context, limit));
+        let setup = Setup { decoder: adapter::decode, ..Setup::in_groups(SERVERS, net) };
+        let testbed = Testbed::new(run, setup, move |context| adapter::server(context, limit));
         run.set_cast(cast);
         testbed.start_all();
         let configurations = Arc::new(Configurations::new(run));
@@ -195,15 +122,8 @@ impl Config {
             }
             _ => None,
         });
-        let clerk = Clerk::new(controllers(&testbed.other_host("admin")));
-        let contract = Contract {
-            query: Clerk::query,
-            join: Clerk::join,
-            leave: Clerk::leave,
-            move_shard: Clerk::move_shard,
-            configuration,
-        };
-        let admin = Admin::new("the test".to_owned(), clerk, contract, &configurations, &watchdog);
+        let clerk = adapter::controller_clerk(&testbed.other_host("admin"));
+        let admin = Admin::new("the test".to_owned(), clerk, CONTRACT, &configurations, &watchdog);
         let admin = Arc::new(Mutex::new(admin));
         Config { testbed, configurations, watchdog, history, owners, waiting, trace, admin, limit }
     }
@@ -243,8 +163,7 @@ impl Config {
         name: impl Into<String>,
         f: impl FnOnce(&Config) -> T + Send + 'static,
     ) -> Task<T> {
-        let cfg = self.clone();
-        self.testbed.spawn(name, move || f(&cfg))
+        labkit::spawn_with(self, self, name.into(), Box::new(f))
     }
 
     // The configuration.

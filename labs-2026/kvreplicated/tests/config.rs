@@ -3,18 +3,16 @@
 //!
 //! All answers to clerks are recorded, and judged when the run is over.
 
+mod adapter;
 mod probe;
 
 use std::ops::Deref;
 
-use kvreplicated::{Clerk, KvClient, KvServer, KvService};
 use labkit::scenarios::ReplicatedStore;
 use labkit::versioned::{self, TestClerk, TestClerks};
-use labkit::{MessageControl, Setup, Testbed, raft_decoder, versioned_store};
-pub(crate) use labkit::{NO_SNAPSHOTS, Net};
-use labnode::State;
-use labtest::{Node, NodeContext, Run, TestName};
-use raft::{Raft, RaftClient, RaftService};
+pub(crate) use labkit::{AnyServer as Server, NO_SNAPSHOTS, Net};
+use labkit::{MessageControl, Setup, Testbed};
+use labtest::{Run, TestName};
 
 /// Number of seeds for each test, unless the environment sets another.
 const SEEDS: u32 = 5;
@@ -25,7 +23,13 @@ pub(crate) fn kv_test<F>(servers: usize, net: Net, max_raft_state: Option<usize>
 where
     F: Fn(&Config) + Send + Sync + 'static,
 {
-    let name = TestName::of::<F>();
+    run(TestName::of::<F>(), servers, net, max_raft_state, Box::new(body));
+}
+
+/// The body of a test. It is boxed so that the functions that run it are compiled once, and not for each test.
+type Body = Box<dyn FnOnce(&Config) + Send>;
+
+fn run(name: TestName, servers: usize, net: Net, max_raft_state: Option<usize>, body: Body) {
     let probes = vec![probe::probe(max_raft_state.is_some())];
     labtest::run_probed(name, SEEDS, Some(versioned::review), probes, move |run| {
         body(&Config::new(run, name, servers, net, max_raft_state))
@@ -49,40 +53,10 @@ impl Deref for Config {
     }
 }
 
-/// A living server, and its Raft peer.
-#[derive(Clone)]
-pub(crate) struct Server {
-    kv: KvServer,
-    raft: Raft,
-}
-
-impl Node for Server {
-    fn services(&self) -> Vec<labrpc::Service> {
-        vec![self.raft.clone().into_service(), self.kv.clone().into_service()]
-    }
-
-    fn state(&self) -> State {
-        self.raft.state()
-    }
-
-    fn kill(&self) {
-        self.kv.kill();
-    }
-}
-
-impl Server {
-    fn new(context: NodeContext, max_raft_state: Option<usize>) -> Server {
-        let peers = context.peers.into_iter().map(RaftClient::new).collect();
-        let kv = KvServer::new(peers, context.me, context.disk, max_raft_state);
-        Server { raft: kv.raft(), kv }
-    }
-}
-
 impl Config {
     fn new(run: &Run, name: TestName, servers: usize, net: Net, max_raft_state: Option<usize>) -> Config {
-        let make = move |context| Server::new(context, max_raft_state);
-        let testbed =
-            Testbed::new(run, Setup { decoder: raft_decoder!(raft), ..Setup::new(servers, net) }, make);
+        let make = move |context| adapter::server(context, max_raft_state);
+        let testbed = Testbed::new(run, Setup { decoder: adapter::decode, ..Setup::new(servers, net) }, make);
         let clerks = TestClerks::new(&testbed, name);
         testbed.start_all();
         Config { testbed, clerks, max_raft_state }
@@ -104,9 +78,7 @@ impl ReplicatedStore for Config {
     type Clerk = TestClerk;
 
     fn clerk_at(&self, servers: &[usize]) -> TestClerk {
-        self.clerks.clerk(self.clerk_host(servers), |clients| {
-            versioned_store!(kvsingle, Clerk::new(clients.into_iter().map(KvClient::new).collect()))
-        })
+        self.clerks.clerk(self.clerk_host(servers), adapter::store)
     }
 
     fn max_raft_state(&self) -> Option<usize> {

@@ -5,6 +5,7 @@
 //! All answers to clerks are recorded, and checked for linearizability when the run is over. Most of this is
 //! [`labkit`].
 
+mod adapter;
 mod controller;
 mod message_control;
 mod probe;
@@ -16,16 +17,12 @@ use std::ops::{Deref, Range};
 use std::sync::Arc;
 use std::time::Duration;
 
-use kvsharded::{Clerk, Config as Configuration, Controller, Gid, Group, GroupService, MakeEnd};
-use kvsingle::{KvClient, KvServer, KvService};
+use kvsharded::{Config as Configuration, Gid};
 use labkit::versioned::{self, TestClerk, TestClerks};
-use labkit::{Actor, Cast, Endpoint, Groups, Partitioning, Setup, Testbed, raft_decoder, versioned_store};
-pub(crate) use labkit::{NO_SNAPSHOTS, Net};
-use labnode::State;
-use labrpc::Client;
-use labtest::{Node, NodeContext, Run, Task, TestName, rules};
+use labkit::{Actor, Cast, Endpoint, Groups, Partitioning, Setup, Testbed};
+pub(crate) use labkit::{AnyServer as Server, NO_SNAPSHOTS, Net};
+use labtest::{Run, Task, TestName, rules};
 use parking_lot::Mutex;
-use raft::{Raft, RaftClient, RaftService};
 
 use controller::Controllers;
 pub(crate) use controller::{Background, TestController};
@@ -67,12 +64,12 @@ pub(crate) fn sharded_test<F>(net: Net, groups: usize, limit: Option<usize>, bod
 where
     F: Fn(&Config) + Send + Sync + 'static,
 {
-    run(TestName::of::<F>(), limit, move |run| {
-        let cfg = Config::new(run, TestName::of::<F>(), net, groups, limit);
+    let body = move |cfg: &Config| {
         cfg.start_group(1);
         cfg.init();
-        body(&cfg);
-    });
+        body(cfg);
+    };
+    run(TestName::of::<F>(), net, groups, limit, Box::new(body));
 }
 
 /// Runs a test on a fast network, in which the groups 1 and 2 share the shards. The configuration names the
@@ -81,16 +78,16 @@ pub(crate) fn targeted_test<F>(limit: Option<usize>, body: F)
 where
     F: Fn(&Config) + Send + Sync + 'static,
 {
-    run(TestName::of::<F>(), limit, move |run| {
-        let cfg = Config::new(run, TestName::of::<F>(), Net::Near, 2, limit);
+    let body = move |cfg: &Config| {
         cfg.start_group(1);
         cfg.start_group(2);
         cfg.leader(1);
         cfg.leader(2);
         cfg.init();
         cfg.join(2);
-        body(&cfg);
-    });
+        body(cfg);
+    };
+    run(TestName::of::<F>(), Net::Near, 2, limit, Box::new(body));
 }
 
 /// Runs a test that begins with an empty store, and may use the groups 1 and 2.
@@ -98,11 +95,12 @@ pub(crate) fn empty_test<F>(body: F)
 where
     F: Fn(&Config) + Send + Sync + 'static,
 {
-    let name = TestName::of::<F>();
-    run(name, NO_SNAPSHOTS, move |run| body(&Config::new(run, name, Net::Near, 2, NO_SNAPSHOTS)));
+    run(TestName::of::<F>(), Net::Near, 2, NO_SNAPSHOTS, Box::new(body));
 }
 
-fn run(name: TestName, limit: Option<usize>, body: impl FnOnce(&Run) + Send + 'static) {
+/// The body is boxed so that this function is compiled once, and not for each test.
+fn run(name: TestName, net: Net, groups: usize, limit: Option<usize>, body: Box<dyn FnOnce(&Config) + Send>) {
+    let body = move |run: &Run| body(&Config::new(run, name, net, groups, limit));
     labtest::run_probed(name, SEEDS, Some(versioned::review), probe::probes(name, limit.is_some()), body);
 }
 
@@ -126,58 +124,15 @@ impl Deref for Config {
     }
 }
 
-/// A living server.
-#[derive(Clone)]
-pub(crate) enum Server {
-    Store(KvServer),
-    Member(Group, Raft),
-}
-
-impl Server {
-    fn new(context: NodeContext, limit: Option<usize>, alias: Option<Gid>) -> Server {
-        if context.me == STORE {
-            return Server::Store(KvServer::new());
-        }
-        let gid = group_of(context.me);
-        let peers = context.peers[members(gid)].iter().cloned().map(RaftClient::new).collect();
-        let group =
-            Group::new(peers, alias.unwrap_or(gid), context.me - members(gid).start, context.disk, limit);
-        let raft = group.raft();
-        Server::Member(group, raft)
-    }
-}
-
-impl Node for Server {
-    fn services(&self) -> Vec<labrpc::Service> {
-        match self.clone() {
-            Server::Store(store) => vec![store.into_service()],
-            Server::Member(group, raft) => vec![raft.into_service(), group.into_service()],
-        }
-    }
-
-    fn state(&self) -> State {
-        match self {
-            Server::Store(_) => State { term: 0, is_leader: false },
-            Server::Member(_, raft) => raft.state(),
-        }
-    }
-
-    fn kill(&self) {
-        if let Server::Member(group, _) = self {
-            group.kill();
-        }
-    }
-}
-
 impl Config {
     fn new(run: &Run, name: TestName, net: Net, groups: usize, limit: Option<usize>) -> Config {
         let setup =
-            Setup { decoder: raft_decoder!(raft), ..Setup::in_groups(Groups::new(&LAYOUT[..=groups]), net) };
+            Setup { decoder: adapter::decode, ..Setup::in_groups(Groups::new(&LAYOUT[..=groups]), net) };
         let aliases: Arc<Mutex<BTreeMap<Gid, Gid>>> = Arc::default();
         let shared = aliases.clone();
         let testbed = Testbed::new(run, setup, move |context| {
             let alias = shared.lock().get(&group_of(context.me)).copied();
-            Server::new(context, limit, alias)
+            adapter::server(context, limit, alias)
         });
         run.set_cast(|| cast(testbed.all()));
         testbed.start_server(STORE);
@@ -201,8 +156,7 @@ impl Config {
         name: impl Into<String>,
         f: impl FnOnce(&Config) -> T + Send + 'static,
     ) -> Task<T> {
-        let cfg = self.clone();
-        self.testbed.spawn(name, move || f(&cfg))
+        labkit::spawn_with(self, self, name.into(), Box::new(f))
     }
 
     // Clerks.
@@ -219,9 +173,8 @@ impl Config {
 
     fn clerk_with_routes(&self, route: impl Fn(usize) -> usize + Send + Sync + 'static) -> TestClerk {
         let host = self.clerk_host(&Vec::from_iter(self.all()));
-        let (store, make_end) = connections(host.clients(), route);
-        let clerk = Clerk::new(Controller::new(store, make_end.clone()), make_end);
-        self.clerks.clerk(host, |_| versioned_store!(kvsingle, clerk))
+        let store = adapter::store(host.clients(), route);
+        self.clerks.clerk(host, |_| store)
     }
 
     // The configuration.
@@ -341,20 +294,6 @@ fn cast(servers: Range<usize>) -> Cast {
     };
     let partitioning = Some(Partitioning { noun: "shard", of_key: kvsharded::shard_of });
     Cast { partitioning, ..Cast::of(servers.map(actor)) }
-}
-
-/// The connections of a clerk or controller: its client for the store, and a function that finds a server's client by
-/// name. A call that is meant for a server goes to `route(server)`.
-fn connections(
-    clients: &[Client],
-    route: impl Fn(usize) -> usize + Send + Sync + 'static,
-) -> (KvClient, MakeEnd) {
-    let (store, clients) = (KvClient::new(clients[STORE].clone()), clients.to_vec());
-    let make_end = move |name: &str| match member(name).and_then(|server| clients.get(route(server))) {
-        Some(client) => client.clone(),
-        None => panic!("no group has a server {name:?}: configurations have the names"),
-    };
-    (store, Arc::new(make_end))
 }
 
 /// The servers of a group.

@@ -1,10 +1,8 @@
 //! This lab's workload for the check that machines share no state, such as a `static`: see [`Probe`].
 
-use labrpc::Client;
 use labtest::{Probe, ProbeServer};
-use shardctrler::{Clerk, CtrlerClient};
 
-use super::Server;
+use super::adapter::{clerk, server};
 
 /// The value is the name of a group's server.
 pub(super) fn probe() -> Probe {
@@ -15,12 +13,8 @@ pub(super) fn probe() -> Probe {
         holders: &[&[0, 1, 2]],
         durable: 0..3,
         snapshots: false,
-        start: |context, _| ProbeServer::of(Server::new(context)),
+        start: |context, _| ProbeServer::of(server(context)),
         write: |cluster, value| _ = clerk(cluster.clients()).join([(1, vec![value.to_owned()])].into()),
         read: |cluster| format!("{:?}", clerk(cluster.readers_clients()).query(None).groups),
     }
-}
-
-fn clerk(servers: Vec<Client>) -> Clerk {
-    Clerk::new(servers.into_iter().map(CtrlerClient::new).collect())
 }

@@ -5,10 +5,9 @@ use labkit::{ClerkLog, Host, Pending, Recordable, Request};
 use labtest::{Rule, rules};
 use linearizability::Model;
 use linearizability::models::{KvInput, KvStore};
-use shardkv::Clerk;
 
 use super::shard_trace::with_findings;
-use super::{Config, controllers, make_end, shard_of};
+use super::{Config, adapter, shard_of};
 
 labkit::kv_test_clerk!(Supervised);
 
@@ -17,14 +16,14 @@ pub(crate) struct Supervised {
     cfg: Config,
     host: Host,
     log: ClerkLog<KvStore>,
-    clerk: Clerk,
+    clerk: adapter::Store,
 }
 
 impl Config {
     /// Makes a clerk of the store.
     pub(crate) fn clerk(&self) -> TestClerk {
         let host = self.clerk_host(&Vec::from_iter(self.all()));
-        let clerk = Clerk::new(controllers(host.clients()), make_end(host.clients().to_vec()));
+        let clerk = adapter::store(host.clients().to_vec());
         TestClerk::new(Supervised { cfg: self.clone(), log: self.history.log(host.number()), host, clerk })
     }
 
@@ -55,8 +54,7 @@ impl kv::Store for Supervised {
         cfg.waiting.begin(number, called);
         let (clone, asked) = (cfg.clone(), input.clone());
         let message = move |pending| clone.overdue(number, &asked, pending);
-        let answer =
-            cfg.watchdog.call(&rules::SHARDS_SERVED, message, || log.record(input, || send(clerk, input)));
+        let answer = cfg.watchdog.call(&rules::SHARDS_SERVED, message, || log.record(input, || clerk(input)));
         cfg.trace.returned(number, key, written, called);
         cfg.waiting.end(number);
         if written.is_some() {
@@ -88,16 +86,6 @@ impl kv::Store for Supervised {
             }
         }
     }
-}
-
-/// Executes an operation with the student's clerk. Returns the value that a get has read.
-fn send(clerk: &mut Clerk, input: &KvInput) -> String {
-    match input {
-        KvInput::Get { key } => return clerk.get(key),
-        KvInput::Put { key, value } => clerk.put(key, value),
-        KvInput::Append { key, value } => clerk.append(key, value),
-    }
-    String::new()
 }
 
 impl Supervised {

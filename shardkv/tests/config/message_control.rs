@@ -67,6 +67,12 @@ impl Config {
     /// Lets `decide` set the fate of each message from now on. It replaces any earlier `decide`.
     #[track_caller]
     pub(crate) fn decide(&self, decide: impl Fn(Letter) -> Fate + Send + Sync + 'static) {
+        // With the box, the network's rules are compiled once, and not for each closure.
+        self.decide_boxed(Box::new(decide));
+    }
+
+    #[track_caller]
+    fn decide_boxed(&self, decide: Box<dyn Fn(Letter) -> Fate + Send + Sync>) {
         self.network().intercept(move |envelope| decide(Letter::of(envelope)));
     }
 

@@ -1,11 +1,10 @@
 //! This lab's workload for the check that machines share no state, such as a `static`: see [`Probe`].
 
 use labkit::Endpoint;
-use labrpc::Client;
 use labtest::{Probe, ProbeCluster, ProbeServer};
-use shardkv::Clerk;
 
-use super::{GROUPS, Server, controllers, make_end, members};
+use super::adapter::{clerk, controller_clerk, server};
+use super::{GROUPS, members};
 
 /// The probe of this lab. It moves a shard, so it needs the controller and two groups.
 pub(super) fn probe(snapshots: bool) -> Probe {
@@ -16,7 +15,7 @@ pub(super) fn probe(snapshots: bool) -> Probe {
         holders: &[&[3, 4, 5], &[6, 7, 8]],
         durable: 3..9,
         snapshots,
-        start: |context, limit| ProbeServer::of(Server::new(context, limit)),
+        start: |context, limit| ProbeServer::of(server(context, limit)),
         write: put_and_move,
         read: |cluster| clerk(cluster.readers_clients()).get("k"),
     }
@@ -24,15 +23,11 @@ pub(super) fn probe(snapshots: bool) -> Probe {
 
 fn put_and_move(cluster: &ProbeCluster, value: &str) {
     let group = |id| [(id, members(id).map(|server| Endpoint::Server(server).to_string()).collect())].into();
-    let mut admin = shardctrler::Clerk::new(controllers(&cluster.clients()));
+    let mut admin = controller_clerk(&cluster.clients());
     admin.join(group(GROUPS[0])).expect("the group is new");
     clerk(cluster.clients()).put("k", value);
     admin.join(group(GROUPS[1])).expect("the group is new");
     admin.leave(&[GROUPS[0]]).expect("the group has joined");
     // A new clerk asks the new owner, which answers when the shard has arrived.
     clerk(cluster.clients()).get("k");
-}
-
-fn clerk(servers: Vec<Client>) -> Clerk {
-    Clerk::new(controllers(&servers), make_end(servers))
 }

@@ -1,10 +1,8 @@
 //! This lab's workload for the check that machines share no state, such as a `static`: see [`Probe`].
 
-use kvreplicated::{Clerk, KvClient};
-use labrpc::Client;
 use labtest::{Probe, ProbeServer};
 
-use super::Server;
+use super::adapter::{clerk, server};
 
 pub(super) fn probe(snapshots: bool) -> Probe {
     Probe {
@@ -14,12 +12,8 @@ pub(super) fn probe(snapshots: bool) -> Probe {
         holders: &[&[0, 1, 2]],
         durable: 0..3,
         snapshots,
-        start: |context, limit| ProbeServer::of(Server::new(context, limit)),
+        start: |context, limit| ProbeServer::of(server(context, limit)),
         write: |cluster, value| _ = clerk(cluster.clients()).put("k", value, 0),
         read: |cluster| clerk(cluster.readers_clients()).get("k").unwrap_or_default().0,
     }
-}
-
-fn clerk(servers: Vec<Client>) -> Clerk {
-    Clerk::new(servers.into_iter().map(KvClient::new).collect())
 }

@@ -11,8 +11,9 @@ use labrpc::Client;
 use labtest::{Task, no_preempt, observe, rules, seconds};
 use parking_lot::Mutex;
 
+use super::adapter::connections;
 use super::published::{Published, describe};
-use super::{Config, Server, connections};
+use super::{Config, Server};
 
 /// The beginning of each controller's name on the network.
 const CONTROLLER: &str = "controller ";

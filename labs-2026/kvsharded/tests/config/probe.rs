@@ -7,7 +7,8 @@ use labkit::{ELECTION, Endpoint};
 use labrpc::Client;
 use labtest::{Probe, ProbeCluster, ProbeServer, TestName};
 
-use super::{STORE, Server, connections, members};
+use super::adapter::{connections, server};
+use super::{STORE, members};
 
 pub(super) fn probes(test: TestName, snapshots: bool) -> Vec<Probe> {
     let recovers = !test.short().ends_with("5A");
@@ -23,7 +24,7 @@ fn of_shard(snapshots: bool) -> Probe {
         holders: &[&[1, 2, 3], &[4, 5, 6]],
         durable: 1..7,
         snapshots,
-        start: |context, limit| ProbeServer::of(Server::new(context, limit, None)),
+        start: |context, limit| ProbeServer::of(server(context, limit, None)),
         write: put_and_move,
         read: |cluster| clerk(&cluster.readers_clients()).get("k").unwrap_or_default().0,
     }
