@@ -33,8 +33,11 @@ fn run_cargo(arguments: &[&str], root: &Path, target: &Path) -> Result<String, B
             .arg("--locked")
             .current_dir(root)
             .env("CARGO_TARGET_DIR", target)
-            // Systems for continuous integration often switch this off, but it saves most of the time here.
-            .env("CARGO_INCREMENTAL", "1")
+            // Systems for continuous integration often switch incremental builds off, which save most of the time here.
+            // The profiles decide, so that the suites are built as a student's are.
+            .env_remove("CARGO_INCREMENTAL")
+            .env_remove("CARGO_BUILD_INCREMENTAL")
+            .env_remove("CI")
             .output()?;
         let by_itself = ended_by_itself(done.status.success(), &String::from_utf8_lossy(&done.stderr));
         Ok((done, if by_itself { Ending::ByItself } else { Ending::Disturbed }))

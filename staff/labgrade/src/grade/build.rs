@@ -247,9 +247,6 @@ impl Builder {
             ("HOME", "/tmp".to_owned()),
             ("CARGO_HOME", text(self.crates.home.clone())),
             ("CARGO_TARGET_DIR", text(self.work.join("target"))),
-            // Most of a suite does not depend on the student's code, so incremental builds save time.
-            // Students build in the same way.
-            ("CARGO_INCREMENTAL", "1".to_owned()),
             ("CARGO_BUILD_JOBS", at_once().to_string()),
             ("CARGO_TERM_COLOR", "never".to_owned()),
             ("RUSTC", text(self.toolchain.join("bin/rustc"))),

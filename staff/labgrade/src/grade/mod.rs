@@ -22,7 +22,7 @@
 //!    There the crates forbid unsafe code, regardless of the sources.
 //! 4. [`build`] builds the suites in a jail: offline, with locked dependencies, and without access to the
 //!    policy or hidden tests. Suites with hidden tests are built afterwards, into separate binaries, from
-//!    which only the hidden tests run.
+//!    which only the hidden tests run. Each submission begins from the same [`baseline`].
 //! 5. [`crate::protocol`] runs each test in a jail over its seeds, each seed in a process of its own. Verdicts
 //!    come back over a socket that the student's code cannot access. They are marked with a random number for
 //!    this test, and without the end message none of them counts. Standard output is never read.
@@ -46,6 +46,7 @@
 //!
 //! This program runs itself again as `labgrade jail`, a command that is not for other callers. See [`jail`].
 
+mod baseline;
 pub(crate) mod batch;
 mod build;
 mod cargo_home;

@@ -16,6 +16,7 @@ use rustix::fs::{FlockOperation, flock};
 use rustix::io::Errno;
 use serde::{Deserialize, Serialize};
 
+use super::baseline::Baseline;
 use super::build::{self, BuildFailure, Builder, BuiltSuite};
 use super::code_similarity::KnownSolutions;
 use super::course::{self, Course};
@@ -78,6 +79,7 @@ pub(crate) struct Session {
     pub(super) course: Course,
     solutions: KnownSolutions,
     builder: Builder,
+    baseline: Baseline,
     strength: Strength,
     /// The reason if the jail is not the strongest one.
     weakness: Option<String>,
@@ -130,6 +132,7 @@ impl Session {
             solutions: KnownSolutions::of(&course, &course.given())?,
             course,
             builder,
+            baseline: Baseline::in_directory(&work),
             strength,
             weakness,
             caution: None,
@@ -246,6 +249,7 @@ impl Session {
         if let Some(known) = known.filter(|known| known.key == key) {
             return Ok(known.tests);
         }
+        self.baseline.discard()?;
         let tests = self.prepare(&starter)?;
         write_whole(at, serde_json::to_string(&Prepared { key, tests: tests.clone() })?)?;
         Ok(tests)
@@ -442,6 +446,7 @@ impl Session {
         results: &mut Results,
         watch: &Watch<'_>,
     ) -> io::Result<Builds> {
+        self.baseline.restore()?;
         if !tokio::users(&handed_in.files).is_empty() {
             self.builder.fetch(&self.course.root);
         }

@@ -203,6 +203,25 @@ fn the_students_copy_of_a_policy_has_only_tests_that_they_have() {
 const ENDLESS: &str = "#![allow(long_running_const_eval)]\n\
                        pub const X: u64 = { let mut i = 0; while i < 1 << 40 { i += 1 } i };\n";
 
+#[test]
+fn nothing_that_one_submission_built_is_there_for_the_next() {
+    const MARK: &str = "a text of the first submission";
+    let place = tempfile::tempdir().unwrap();
+    let (place, _alone) = (place.path(), shared_course(place.path()));
+    let is_left = || {
+        let files = files_below(&place.join("course/target/grade/target"));
+        files.iter().any(|file| String::from_utf8_lossy(&fs::read(file).unwrap()).contains(MARK))
+    };
+    for package in ["raft", "kvraft"] {
+        put(place, &format!("first/{package}/src/lib.rs"), &GOOD.replace("\"\"", &format!("{MARK:?}")));
+    }
+    grade(place, 0, "first");
+    assert!(is_left());
+    put(place, "second/raft/src/lib.rs", GOOD);
+    grade(place, 0, "second");
+    assert!(!is_left());
+}
+
 /// The compiler's incremental data may be wrong after a build that was stopped. The next submission must not
 /// be refused because of that.
 #[test]
@@ -223,7 +242,7 @@ fn data_of_a_stopped_build_is_not_used() {
     assert!(kept.is_dir() && !unclean.exists());
 
     // The compiler considers the code unchanged and uses the existing object files, which are now empty.
-    let mut objects = files_below(&kept);
+    let mut objects = files_below(&work.join("baseline"));
     objects.retain(|file| file.extension().is_some_and(|it| it == "o"));
     assert!(!objects.is_empty());
     objects.iter().for_each(|object| fs::write(object, "").unwrap());
