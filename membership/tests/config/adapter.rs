@@ -70,6 +70,7 @@ pub(super) fn new_peer(
     apply: Sender<ApplyMsg>,
 ) -> Peer {
     let raft = Raft::with_members(peers.into_iter().map(RaftClient::new).collect(), me, initial, disk, apply);
+    // The adapter's own allocation is no occasion to switch threads.
     labtest::no_preempt(|| Arc::new(Handle(raft)))
 }
 

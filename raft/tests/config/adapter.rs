@@ -49,6 +49,7 @@ pub(crate) struct Adapter;
 impl Solution for Adapter {
     fn new_peer(&self, peers: Vec<Client>, me: usize, disk: Persister, apply: Sender<ApplyMsg>) -> Peer {
         let raft = Raft::new(peers.into_iter().map(RaftClient::new).collect(), me, disk, apply);
+        // The adapter's own allocation is no occasion to switch threads.
         labtest::no_preempt(|| Arc::new(Handle(raft)))
     }
 
