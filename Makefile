@@ -74,7 +74,7 @@ check_all_mutants: ## checks that the tests kill every safety mutant and pass ev
 	$(RUN) labgrade -- mutants --above 0 --turns 0
 
 # The releases whose solutions must keep passing, and the variants that are least like our solution.
-RELEASES := fcb3217 d803b68 927c4da 1f7e7de8 4cc846af
+RELEASES := fcb3217 d803b68 927c4da 1f7e7de8 4cc846af 61848d97
 UNLIKE := event-loop files-of-one-attempt one-call one-thread plain pre-vote retries-at-once tokio
 IN_CLONE = $(shell for commit in $(RELEASES); do git cat-file -e $$commit 2>/dev/null && echo $$commit; done)
 
@@ -234,7 +234,7 @@ check_workflows:
 	actionlint
 
 # These scripts are older than the check.
-UNLINTED := lab/benches/edit_and_test harness/labsim/benches/labs harness/labsim/check_aarch64 staff/handout/check_handout \
+UNLINTED := harness/labsim/benches/labs harness/labsim/check_aarch64 staff/handout/check_handout \
     staff/handout/check_update staff/mutants/survival staff/steps/recording staff/steps/recording_serve staff/stores/fuzz/run
 
 lint_shell:
@@ -300,7 +300,7 @@ bench_localization: ## HALF=development or held-out: how often a report and `exp
 bench_first_failure: ## OTHER=program: time from the build to the first failure in `run` and `watch`, beside another `cargo-lab`; needs Python 3.11
 	lab/benches/first_failure $(if $(OTHER),"$(OTHER)")
 
-bench_edit_and_test: ## `cargo test 2B` in a fresh clone and after an edit, compared with an earlier release: some minutes
+bench_edit_and_test: ## ROUNDS=3: `cargo test 2B` in a fresh clone and after eight edits, compared with an earlier release: ten minutes a round
 	lab/benches/edit_and_test $(COMMIT)
 
 bench_test: ## `make test` in a fresh clone, compared with `make test_all`; COMMIT=..: with `make test` of an earlier release
