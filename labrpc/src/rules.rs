@@ -98,7 +98,7 @@ impl MessageRules {
         name: impl Display,
         decide: impl Fn(&Envelope<'_>) -> Option<Fate> + Send + Sync + 'static,
     ) -> RuleId {
-        self.change(|_| false, Some((priority, &name, Effect::Fate(Arc::new(decide)))))
+        self.change(&|_| false, Some((priority, &name, Effect::Fate(Arc::new(decide)))))
     }
 
     /// Like [`add`](Self::add), and removes the owner's other rules at the same moment.
@@ -108,7 +108,7 @@ impl MessageRules {
         name: impl Display,
         decide: impl Fn(&Envelope<'_>) -> Option<Fate> + Send + Sync + 'static,
     ) -> RuleId {
-        self.change(|_| true, Some((priority, &name, Effect::Fate(Arc::new(decide)))))
+        self.change(&|_| true, Some((priority, &name, Effect::Fate(Arc::new(decide)))))
     }
 
     /// Adds random faults to those of the network and of each link. In each field, the worse value counts.
@@ -118,12 +118,12 @@ impl MessageRules {
     /// Panics if a field is out of range. The message names the field.
     pub fn add_faults(&self, name: impl Display, faults: Faults) -> RuleId {
         faults.validate();
-        self.change(|_| false, Some((Priority::Low, &name, Effect::Faults(faults))))
+        self.change(&|_| false, Some((Priority::Low, &name, Effect::Faults(faults))))
     }
 
     /// Removes these rules of the owner. Held messages stay held.
     pub fn remove(&self, ids: &[RuleId]) {
-        self.change(|id| ids.contains(&id), None);
+        self.change(&|id| ids.contains(&id), None);
     }
 
     /// Removes the rules of all other owners. It is for an owner that takes the network over.
@@ -137,7 +137,7 @@ impl MessageRules {
 
     /// Removes all rules of the owner. Held messages stay held.
     pub fn clear(&self) {
-        self.change(|_| true, None);
+        self.change(&|_| true, None);
     }
 
     /// The messages that are held because of the owner's rules, oldest first.
@@ -160,7 +160,7 @@ impl MessageRules {
     }
 
     /// Removes the owner's rules that `ends` selects, and adds one. Returns the id for that one.
-    fn change(&self, ends: impl Fn(RuleId) -> bool, new: Option<(Priority, &dyn Display, Effect)>) -> RuleId {
+    fn change(&self, ends: &dyn Fn(RuleId) -> bool, new: Option<(Priority, &dyn Display, Effect)>) -> RuleId {
         // A network that has ended carries no more messages.
         let Some(core) = self.core.upgrade() else { return RuleId(0) };
         let new = new.map(|(priority, name, effect)| (priority, name.to_string(), effect));

@@ -1,6 +1,5 @@
 //! Lab 2C: persistence (figure 2, "Persistent state on all servers"), and the same rules on a bad network.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -293,7 +292,7 @@ fn churn(cfg: &Config, clients: u64) {
 
     cfg.phase("all servers have applied all committed commands");
     let last = cfg.one_retry(cfg.random_command(), 5);
-    let applied: BTreeSet<String> = (1..=last).map(|index| cfg.wait(index, 5)).collect();
+    let applied: Vec<String> = (1..=last).map(|index| cfg.wait(index, 5)).collect();
     if committed.is_empty() {
         cfg.check_relaxed(
             &rules::LEADER_COMPLETENESS,

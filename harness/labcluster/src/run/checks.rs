@@ -28,6 +28,11 @@ impl Run {
     pub fn fail_under(&self, rule: impl Into<Option<&'static Rule>>, message: impl Into<Objection>) -> ! {
         let mut objection = message.into();
         objection.rule = rule.into().or(objection.rule);
+        self.fail_with(objection)
+    }
+
+    #[track_caller]
+    fn fail_with(&self, mut objection: Objection) -> ! {
         // Call this outside of the closure: inside, the location would be the closure's.
         let here = Location::caller();
         objection.place.get_or_insert_with(|| here.to_string());

@@ -29,6 +29,12 @@ static ANSWER_TO: AtomicI32 = AtomicI32::new(-1);
 
 /// See [`crate::what_if`]; `None` outside a run.
 pub(crate) fn what_if(f: impl FnOnce() -> Vec<u8>) -> Option<Result<Vec<u8>, NoAnswer>> {
+    let mut f = Some(f);
+    ask_copy(&mut || f.take().map(|f| f()).unwrap_or_default())
+}
+
+/// This is not generic, so that no suite compiles it.
+fn ask_copy(f: &mut dyn FnMut() -> Vec<u8>) -> Option<Result<Vec<u8>, NoAnswer>> {
     let inside = Inside::enter()?;
     if inside.runtime().end_of_copy.get().is_some() {
         return Some(Err(NoAnswer::Died("a copy cannot be copied".into())));
