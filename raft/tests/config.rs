@@ -61,12 +61,17 @@ impl Config {
     }
 }
 
+// The functions that take a test's body are inlined. Otherwise the compiler puts all bodies into one unit, and compiles
+// them all again if one uses a generic function that the student has just begun to use.
+
 /// Runs a test with this number of servers, all connected.
+#[inline(always)]
 pub(crate) fn raft_test<F: Fn(&Config) + Send + Sync + 'static>(servers: usize, net: Net, body: F) {
     run(TestName::of::<F>(), Setup { kind: Kind::Story, servers, net, snapshots: false }, Box::new(body));
 }
 
 /// Like [`raft_test`], with a service that makes snapshots.
+#[inline(always)]
 pub(crate) fn snapshot_test<F: Fn(&Config) + Send + Sync + 'static>(servers: usize, net: Net, body: F) {
     run(TestName::of::<F>(), Setup { kind: Kind::Story, servers, net, snapshots: true }, Box::new(body));
 }
@@ -74,6 +79,7 @@ pub(crate) fn snapshot_test<F: Fn(&Config) + Send + Sync + 'static>(servers: usi
 /// Runs a test that creates one particular schedule, for which the paper prescribes the result. `F`, a closure in the
 /// test function, gives the test its name. Elections are allowed at any time. The test has fewer seeds than others,
 /// because it hardly depends on chance.
+#[inline(always)]
 pub(crate) fn targeted_test<F>(
     servers: usize,
     net: Net,
@@ -88,6 +94,7 @@ pub(crate) fn run_targeted(name: TestName, servers: usize, net: Net, snapshots: 
 }
 
 /// Runs a test that only warns, on three servers. Its findings do not depend on the seed.
+#[inline(always)]
 pub(crate) fn advice_test<F: Fn(&Config) + Send + Sync + 'static>(snapshots: bool, body: F) {
     let setup = Setup { kind: Kind::Advice, servers: 3, net: Net::Reliable, snapshots };
     run(TestName::of::<F>(), setup, Box::new(body));
@@ -95,6 +102,7 @@ pub(crate) fn advice_test<F: Fn(&Config) + Send + Sync + 'static>(snapshots: boo
 
 /// Runs a test that may be meant for any lab, so nothing else is checked.
 #[allow(dead_code, reason = "only hidden tests use it")]
+#[inline(always)]
 pub(crate) fn own_test<F: Fn(&Config) + Send + Sync + 'static>(servers: usize, snapshots: bool, body: F) {
     run(
         TestName::of::<F>(),

@@ -14,6 +14,7 @@ use crate::scene::stage::Stage;
 /// More time than any solution needs for an election or a message.
 const SOON: Duration = Duration::from_secs(5);
 
+#[inline(always)]
 fn test<F: Fn(&Config) + Send + Sync + 'static>(body: F) {
     targeted_test::<F>(3, Net::Reliable, false, body);
 }

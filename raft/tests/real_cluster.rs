@@ -16,11 +16,13 @@ use crate::scene::stage::Stage;
 
 /// Like [`targeted_test`], on a reliable network. The test function that contains the closure gives the test
 /// its name.
+#[inline(always)]
 pub(crate) fn test<F: Fn(&Config) + Send + Sync + 'static>(servers: usize, body: F) {
     targeted_test::<F>(servers, Net::Reliable, false, body);
 }
 
 /// Like [`test`], with a service that makes snapshots.
+#[inline(always)]
 pub(crate) fn snapshot_test<F: Fn(&Config) + Send + Sync + 'static>(servers: usize, body: F) {
     targeted_test::<F>(servers, Net::Reliable, true, body);
 }

@@ -14,6 +14,7 @@ use crate::scene::stage::Stage;
 /// "Updated on stable storage before responding to RPCs" (figure 2, persistent state): before any response.
 #[test]
 fn slow_disk_2C() {
+    #[inline(always)]
     fn test<F: Fn(&Config) + Send + Sync + 'static>(body: F) {
         targeted_test::<F>(3, Net::Reliable, false, body);
     }

@@ -22,6 +22,7 @@ const LONG_ENOUGH: Duration = Duration::from_secs(80);
 
 /// A test with control of the network, on servers whose service makes snapshots or not. It is skipped in real
 /// time.
+#[inline(always)]
 fn staged_test<F: Fn(&Config, &Stage) + Send + Sync + 'static>(servers: usize, snapshots: bool, body: F) {
     targeted_test::<F>(servers, Net::Reliable, snapshots, move |cfg| {
         if cfg.needs_virtual_time(STALLS) {

@@ -21,6 +21,7 @@ const PATIENCE: Duration = Duration::from_secs(2);
 /// there.
 #[test]
 fn torn_log_2C() {
+    #[inline(always)]
     fn test<F: Fn(&Config) + Send + Sync + 'static>(body: F) {
         targeted_test::<F>(3, Net::Reliable, false, body);
     }
@@ -85,6 +86,7 @@ fn torn_log_2C() {
 /// discarded" (section 7).
 #[test]
 fn torn_snapshot_2D() {
+    #[inline(always)]
     fn test<F: Fn(&Config) + Send + Sync + 'static>(body: F) {
         targeted_test::<F>(3, Net::Reliable, true, body);
     }
