@@ -27,13 +27,17 @@ impl Baseline {
         let incremental = self.built.join("incremental");
         if self.saved.exists() {
             self.remove_labs()?;
-            return copy_into(&self.saved.join("incremental"), &self.built);
+            // The copy only saves time. If the disk is full, the build reports that.
+            return copy_into(&self.saved.join("incremental"), &self.built).or_else(|_| remove(&incremental));
         }
         // It is private, because it has the code of hidden tests.
         let partial = self.saved.with_extension("partial");
         remove(&partial)?;
         fs::DirBuilder::new().mode(0o700).create(&partial)?;
-        copy_into(&incremental, &partial)?;
+        if let Err(error) = copy_into(&incremental, &partial) {
+            eprintln!("warning: builds are slower until the course changes or its build is deleted: {error}");
+            remove(&partial.join("incremental"))?;
+        }
         fs::rename(partial, &self.saved)
     }
 
@@ -78,6 +82,8 @@ fn copy_into(from: &Path, parent: &Path) -> io::Result<()> {
     }
     let copied = Command::new("cp").arg("-a").args([from, parent]).output();
     let copied = copied.map_err(|error| naming(Path::new("cp"), error))?;
-    let why = || io::Error::other(String::from_utf8_lossy(&copied.stderr).trim().to_owned());
+    let why = || {
+        io::Error::other(format!("cp: {}. {}", copied.status, String::from_utf8_lossy(&copied.stderr).trim()))
+    };
     copied.status.success().then_some(()).ok_or_else(why)
 }

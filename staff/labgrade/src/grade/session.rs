@@ -249,6 +249,8 @@ impl Session {
         if let Some(known) = known.filter(|known| known.key == key) {
             return Ok(known.tests);
         }
+        // After an interruption, the old list must not pass for a finished build.
+        write_whole(at, "")?;
         self.baseline.discard()?;
         let tests = self.prepare(&starter)?;
         write_whole(at, serde_json::to_string(&Prepared { key, tests: tests.clone() })?)?;

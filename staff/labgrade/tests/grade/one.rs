@@ -10,7 +10,9 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
-use crate::course::{GOOD, assert_says, copy_of_program, course, file, labgrade, put, run, signal};
+use crate::course::{
+    GOOD, assert_says, copy_of_program, course, file, labgrade, put, run, shared_course, signal,
+};
 
 /// Grades a submission. Returns the complete JSON.
 #[track_caller]
