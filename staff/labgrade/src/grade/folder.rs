@@ -13,10 +13,14 @@ use crate::files::{digest, write_whole};
 
 /// The file with a digest of each file as the grader wrote it. Earlier releases left none.
 const WRITTEN: &str = ".written.json";
+/// The ending of a file that was set aside.
+const STALE: &str = ".stale";
 
 pub(super) struct Folder<'a> {
     path: &'a Path,
     written: BTreeMap<String, String>,
+    /// Whether it has results but no digests, so that the staff's files cannot be told from the grader's.
+    is_of_earlier_release: bool,
 }
 
 /// Writes these formats into `out`, and renews the others that are there. Each file is replaced atomically.
@@ -27,9 +31,8 @@ pub(crate) fn write(results: &Results, formats: &[Format], out: &Path) -> io::Re
 /// Like [`write()`], with `prefix` before the name of each file.
 pub(super) fn write_as(results: &Results, formats: &[Format], out: &Path, prefix: &str) -> io::Result<()> {
     let (mut folder, mut all) = (Folder::open(out), Vec::new());
-    let is_of_earlier_release = folder.written.is_empty() && out.join("grade.json").exists();
     for (format, name) in folder.formats(prefix)?.into_iter().filter(|(it, _)| !formats.contains(it)) {
-        if is_of_earlier_release || folder.written.contains_key(&name) {
+        if folder.is_of_earlier_release || folder.written.contains_key(&name) {
             // Without a digest, the file counts as edited.
             folder.written.entry(name).or_default();
             all.push(format);
@@ -45,25 +48,46 @@ pub(super) fn write_as(results: &Results, formats: &[Format], out: &Path, prefix
     files.iter().try_for_each(|(name, contents)| folder.put(name, contents))
 }
 
-/// Copies the files that are no format of a grade, such as the staff's notes. Returns the formats, which the caller
-/// must write anew: those of earlier releases contain secret seeds.
-pub(super) fn copy_others(from: &Path, to: &Path) -> io::Result<Vec<Format>> {
+/// Writes the grade of the folder `from` into `to`, and copies the other files, such as the staff's notes. It writes the
+/// formats anew, because those of earlier releases contain secret seeds.
+pub(super) fn merge(results: &Results, from: &Path, to: &Path) -> io::Result<()> {
     if from.canonicalize().ok() == to.canonicalize().ok() {
-        return Ok(Vec::new());
+        return write(results, &[Format::Json], to);
     }
-    let (source, mut target) = (Folder::open(from), Folder::open(to));
-    let (formats, names): (_, Vec<_>) = source.formats("")?.into_iter().unzip();
-    for name in source.names()? {
-        if names.contains(&name) {
-            if source.is_edited(&name) {
-                source.tell(&name, "was edited. The merged file is written without these edits");
-            }
-        } else if name != WRITTEN && !is_page(&name, "") && !name.ends_with(".stale") {
-            target.written.entry(name.clone()).or_default();
+    let source = Folder::open(from);
+    let (formats, names): (Vec<_>, Vec<_>) = source.formats("")?.into_iter().unzip();
+    write(results, &formats, to)?;
+    let mut target = Folder::open(to);
+    for entry in fs::read_dir(from)? {
+        let name = entry?.file_name().to_string_lossy().into_owned();
+        if !from.join(&name).is_file() {
+            source.tell(&name, "is no file, and was not copied");
+        } else if name == "grade.json" && source.is_edited(&name) {
+            source.tell(&name, "was edited, which counts only until the next batch. Use --adjustments");
+        } else if names.contains(&name) && source.is_edited(&name) {
+            source.tell(&name, "was edited. The merged file is written without these edits");
+        } else if !names.contains(&name) && name != WRITTEN && !is_page(&name, "") && !name.ends_with(STALE) {
             target.put(&name, fs::read(from.join(&name))?)?;
         }
     }
-    Ok(formats)
+    Ok(())
+}
+
+/// Moves the stale files of the folders in `hand_back` below `out`. They may show a test that is now hidden.
+pub(super) fn withdraw_stale(hand_back: &Path, out: &Path) -> io::Result<()> {
+    for entry in fs::read_dir(hand_back).into_iter().flatten() {
+        let entry = entry?;
+        let (from, to) = (entry.path(), out.join(format!("hand-back{STALE}")).join(entry.file_name()));
+        let source = Folder::open(&from);
+        for name in source.names()?.iter().filter(|name| name.ends_with(STALE)) {
+            Folder::open(&to).put_beside(name, &fs::read(from.join(name))?)?;
+            fs::remove_file(from.join(name))?;
+            source.tell(name, &format!("is not for students, and was moved to {}", to.display()));
+            // This fails if the folder has a report.
+            let _ = fs::remove_dir(&from);
+        }
+    }
+    Ok(())
 }
 
 /// Removes a grade's files, and its folder if nothing else is in it.
@@ -90,12 +114,21 @@ fn is_page(name: &str, prefix: &str) -> bool {
 impl Folder<'_> {
     pub(super) fn open(path: &Path) -> Folder<'_> {
         let written = fs::read(path.join(WRITTEN)).ok().and_then(|it| serde_json::from_slice(&it).ok());
-        Folder { path, written: written.unwrap_or_default() }
+        let mut folder = Folder { path, written: written.unwrap_or_default(), is_of_earlier_release: false };
+        let is_result =
+            |name: &String| name.ends_with("grade.md") || name == "grade.json" || name == "class.csv";
+        folder.is_of_earlier_release =
+            folder.written.is_empty() && folder.names().iter().flatten().any(is_result);
+        folder
     }
 
     /// Writes a file. If the staff have edited it, theirs stays until the contents change, and is then renamed.
     pub(super) fn put(&mut self, name: &str, contents: impl AsRef<[u8]>) -> io::Result<()> {
         let new = digest([contents.as_ref()]);
+        if !self.is_of_earlier_release {
+            // A file without a digest is the staff's own.
+            self.written.entry(name.to_owned()).or_default();
+        }
         if self.is_edited(name) && self.digest_of(name).as_ref() != Some(&new) {
             // The grader reads grade.json again, so an edit there would contradict the other files.
             if self.written[name] == new && name != "grade.json" {
@@ -107,6 +140,14 @@ impl Folder<'_> {
         write_whole(&self.path.join(name), contents)?;
         self.written.insert(name.to_owned(), new);
         write_whole(&self.path.join(WRITTEN), serde_json::to_string(&self.written)?)
+    }
+
+    /// Writes a file, and keeps an earlier one of that name.
+    fn put_beside(&self, name: &str, contents: &[u8]) -> io::Result<()> {
+        if self.path.join(name).exists() {
+            self.set_aside(name)?;
+        }
+        write_whole(&self.path.join(name), contents)
     }
 
     /// The names of the files in it.
@@ -136,7 +177,7 @@ impl Folder<'_> {
     }
 
     fn set_aside(&self, name: &str) -> io::Result<()> {
-        let mut names = (1..u32::MAX).map(|nth| format!("{name}.{nth}.stale"));
+        let mut names = (1..u32::MAX).map(|nth| format!("{name}.{nth}{STALE}"));
         let free = names.find(|it| !self.path.join(it).exists()).expect("no folder has so many files");
         fs::rename(self.path.join(name), self.path.join(&free)).map_err(|error| naming(self.path, error))?;
         self.tell(name, &format!("was stale, but may contain your edits: it is kept as {free}"));

@@ -52,3 +52,22 @@ fn a_doubtful_row_is_refused_before_anything_is_written() {
         assert!(!place.path().join("out/bob").exists());
     }
 }
+
+/// Regression test: `merge` changed grades silently, overwrote the staff's gradebook, and left a stale report to hand back.
+#[test]
+fn merging_again_names_the_changes_and_keeps_the_staffs_files_from_students() {
+    let place = tempfile::tempdir().unwrap();
+    let place = place.path();
+    run(place, 0, &["merge", STORED, "--out", "out", "--hand-back", "back"]);
+    assert_says(&file(place, "back/bob/grade.md"), &["cargo lab replay second_vote_2A 1"]);
+    put(place, "out/gradebook.csv", "ours");
+    put(place, "back/bob/grade.md", "ours");
+    assert_says(
+        &adjust(place, 0, "out", "bob,1,appeal\n"),
+        &[" 2 -> 3 of 4 points (the adjustments changed)"],
+    );
+    for name in ["out/gradebook.csv.1.stale", "out/hand-back.stale/bob/grade.md.1.stale"] {
+        assert_eq!(file(place, name), "ours");
+    }
+    assert!(!place.join("back/bob/grade.md.1.stale").exists());
+}

@@ -8,9 +8,9 @@ use std::{fs, io};
 use super::super::class::Member;
 use super::super::class::roster::RosterArgs;
 use super::super::folder;
-use super::super::formats::Format;
 use super::super::results::{Results, State};
 use super::super::text::{naming, printable};
+use super::lines::{change, points};
 use super::plan::{Plan, Shard};
 use super::stored;
 use super::summary::{class_of, conclude, without_controls};
@@ -63,6 +63,13 @@ fn merge(args: &Args) -> io::Result<ExitCode> {
     let mut plan = first.clone();
     fs::create_dir_all(&args.out).map_err(|error| naming(&args.out, error))?;
     let mut of_output = Plan::read(&args.out)?;
+    if of_output.iter().any(|(_, it)| (&it.graded_with, &it.worth) != (&plan.graded_with, &plan.worth)) {
+        eprintln!(
+            "warning: {} was graded with another course or policy. The parts' points and visible tests replace \
+             its own. If it was the newer one, run its batch again",
+            args.out.display()
+        );
+    }
     plan.inherit(&args.roster, &[&of_output[..], &plans].concat())?;
     let chosen = BTreeMap::from_iter(plan.class.iter().map(|it| (it.clone(), choose(args, &plan, it))));
     let mut class = class_of(&mut plan, args.roster.read()?, |name| stored::read(&chosen[name]))?;
@@ -91,8 +98,10 @@ fn merge(args: &Args) -> io::Result<ExitCode> {
     for member in &mut class.members {
         let Some(results) = member.results.take() else { continue };
         let (results, to) = (member.adjusted(results), args.out.join(&member.name));
-        let formats = [folder::copy_others(&chosen[&member.name], &to)?, vec![Format::Json]].concat();
-        folder::write(&results, &formats, &to)?;
+        if let Some(before) = stored::read(&to).filter(|it| it.is_final() && points(it) != points(&results)) {
+            println!("{}", printable(&format!("{:<32} {}", member.name, change(&before, &results, false))));
+        }
+        folder::merge(&results, &chosen[&member.name], &to)?;
         member.results = Some(results);
     }
     conclude(class, &plan, &args.out, &args.roster)

@@ -11,17 +11,20 @@
 //! Kubernetes.
 
 mod commits;
+mod lines;
 pub(crate) mod merge;
 mod plan;
 mod stored;
 mod summary;
 
+use std::cell::Cell;
 use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use chrono::{DateTime, FixedOffset};
+use lines::{change, line, points};
 use plan::{Plan, Shard};
 use rustix::fs::FlockOperation;
 use rustix::io::Errno;
@@ -35,9 +38,9 @@ use super::class::submissions::{outside, submissions};
 use super::class::{Class, Member};
 use super::folder;
 use super::formats::Format;
-use super::results::{Results, State, number};
+use super::results::Results;
 use super::session::{Session, Watch, lock_soon};
-use super::text::{first_line, naming, printable};
+use super::text::{naming, printable};
 use super::unpack::SubmissionSource;
 use crate::progress::ProgressLine;
 
@@ -126,7 +129,13 @@ fn batch(args: &Args) -> io::Result<ExitCode> {
     formats.retain(|format| *format != Format::Json);
     // A later batch needs this format to find what is already graded.
     formats.push(Format::Json);
-    let mut grader = Grader { session, formats, forced, progress: ProgressLine::new(mine.len()) };
+    let mut grader = Grader {
+        session,
+        formats,
+        forced,
+        is_shard: args.shard.of > 1,
+        progress: ProgressLine::new(mine.len()),
+    };
     let mut complete = true;
     for place in mine {
         let name = &plan.class[place];
@@ -174,6 +183,7 @@ struct Grader {
     session: Session,
     formats: Vec<Format>,
     forced: Vec<String>,
+    is_shard: bool,
     progress: ProgressLine,
 }
 
@@ -187,7 +197,7 @@ impl Grader {
         late: Option<(&Clone, &Deadline)>,
         to: &Path,
     ) -> io::Result<(Results, String)> {
-        let Grader { session, formats, forced, progress } = self;
+        let Grader { session, formats, forced, is_shard, progress } = self;
         let (before, is_forced) = (stored::read(to).filter(Results::is_final), forced.contains(&member.name));
         let mut known = if is_forced { Vec::new() } else { stored::finished(to, &session.graded_with) };
         if late.is_some() {
@@ -195,8 +205,11 @@ impl Grader {
         }
         let mut is_new = false;
         let doing = |what: &str| progress.doing(&printable(&format!("{}: {what}", from.name)));
+        // The first write says that grading has not finished. An earlier grade stays instead, so that it agrees with
+        // the class's tables after an interruption. In a shard, `merge` would take it for the new one.
+        let keeps_earlier = Cell::new(before.is_some() && !*is_shard);
         // The results of one commit must not look final while another commit may count.
-        let write = |results: &Results| match late.is_some() && results.is_final() {
+        let write = |results: &Results| match keeps_earlier.take() || late.is_some() && results.is_final() {
             true => Ok(()),
             false => folder::write(&member.adjusted(results.clone()), formats, to),
         };
@@ -223,7 +236,7 @@ impl Grader {
         let results = member.adjusted(results);
         folder::write(&results, formats, to)?;
         let line = match before.filter(|it| is_forced || points(it) != points(&results)) {
-            Some(it) => format!("{} -> {} ({})", points(&it), line(&results), why(&it, &results, is_forced)),
+            Some(it) => change(&it, &results, is_forced),
             None => line(&results) + if is_new { "" } else { " (as before)" },
         };
         Ok((results, line))
@@ -245,38 +258,5 @@ fn lock(out: &Path, shard: Shard) -> io::Result<File> {
         ))),
         // Some file systems do not support locks.
         _ => Ok(directory),
-    }
-}
-
-/// The reasons why a grade may differ from the stored one.
-fn why(before: &Results, after: &Results, is_forced: bool) -> String {
-    let reasons = [
-        (is_forced, "graded again"),
-        (
-            before.has_earlier_formula() && before.points() != after.points(),
-            "the formula for scoring by rule was corrected",
-        ),
-        (before.handed_in != after.handed_in, "the submission changed"),
-        (before.graded_with != after.graded_with, "course, policy or compiler changed"),
-        (before.points_max() != after.points_max(), "the maximum changed"),
-        (before.adjustments != after.adjustments, "the adjustments changed"),
-    ];
-    let reasons = Vec::from_iter(reasons.into_iter().filter_map(|(holds, why)| holds.then_some(why)));
-    if reasons.is_empty() { "the policy's points changed".to_owned() } else { reasons.join("; ") }
-}
-
-/// The points as the student's report shows them.
-fn points(results: &Results) -> String {
-    number((results.final_points() + results.adjustments.iter().map(|it| it.points).sum::<f64>()).max(0.0))
-}
-
-fn line(results: &Results) -> String {
-    let points = format!("{} of {} points", points(results), number(results.points_max()));
-    match &results.state {
-        State::Graded => points,
-        State::Refused(why) => format!("refused: {}", first_line(why)),
-        State::Unread(why) => format!("could not be read: {}", first_line(why)),
-        State::Incomplete => format!("{points}; some tests were not judged"),
-        State::Unfinished => "the grader did not finish".to_owned(),
     }
 }

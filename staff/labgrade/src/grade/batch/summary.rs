@@ -8,7 +8,7 @@ use super::super::INCOMPLETE;
 use super::super::class::roster::{Roster, RosterArgs};
 use super::super::class::warnings::MISREAD;
 use super::super::class::{Class, Member};
-use super::super::folder::Folder;
+use super::super::folder::{self, Folder};
 use super::super::results::Results;
 use super::super::text::printable;
 use super::plan::Plan;
@@ -74,6 +74,7 @@ pub(super) fn conclude(
     class.write(out)?;
     let gradebook = class.gradebook()?;
     let handed_back = hand_back.map(|to| class.hand_back(to)).transpose()?;
+    hand_back.iter().try_for_each(|to| folder::withdraw_stale(to, out))?;
     println!("{}", class.summary());
     for (heading, lines) in class.account() {
         println!("{heading}:");

@@ -164,13 +164,18 @@ impl Class {
             if self.roster.is_some() || !row.found.is_by_roster || !row.found.submissions.keys().all(is_there)
             {
                 row.found = self.find(&row.student).map_err(|why| error(&table.file, row.number, &why))?;
+            } else if row.found.submissions.is_empty() {
+                // The student may have handed in since. If only the roster can tell, the warning below asks for it.
+                row.found = self.find(&row.student).unwrap_or_else(|_| row.found.clone());
             }
             for member in self.members.iter_mut().filter(|it| row.found.submissions.contains_key(&it.name)) {
                 member.adjustments.push(row.clone());
             }
             if row.found.submissions.is_empty() {
-                self.doubts
-                    .push(format!("the adjustment of {} has no effect without a submission", row.student));
+                self.doubts.push(format!(
+                    "the adjustment of {} has no effect until --roster finds a submission",
+                    row.student
+                ));
             }
         }
         Ok(())

@@ -54,7 +54,13 @@ impl Class {
                     .push(format!("After the deduction and the adjustments, {points} points count."));
             }
             results.notes.extend(scale.map(|maximum| {
-                format!("In the gradebook: {} of {}.", number(member.grade(None, scale)), number(maximum))
+                let is_for_all = member.adjustments.len() == results.adjustments.len();
+                let whose = if is_for_all { "" } else { ", before the adjustments of single members" };
+                format!(
+                    "In the gradebook{whose}: {} of {}.",
+                    number(member.grade(None, scale)),
+                    number(maximum)
+                )
             }));
             folder::write_as(&results, &FORMATS, &folder, member.prefix())?;
             written += 1;

@@ -26,12 +26,12 @@ const RUST_PANICS: [&str; 14] = [
 ];
 
 pub(super) enum Failure {
-    /// The seed is published. `command` repeats the run; the reports of early releases contain their own.
+    /// The seed is published. `command` repeats the run.
     Published {
         seed: u64,
         headline: String,
         report: String,
-        command: Option<String>,
+        command: String,
     },
     Secret(SecretFailure),
 }

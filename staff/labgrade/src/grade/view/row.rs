@@ -97,7 +97,7 @@ impl Row {
     pub(in super::super) fn details(&self) -> String {
         let warnings = String::from_iter(self.warnings.iter().map(|it| format!("warning: {it}\n")));
         let (report, command) = match &self.failure {
-            Some(Failure::Published { report, command, .. }) => (report.as_str(), command.as_ref()),
+            Some(Failure::Published { report, command, .. }) => (report.as_str(), Some(command)),
             _ => ("", None),
         };
         let text = shortened(format!("{warnings}\n{report}").trim(), self.text_max, CUT);

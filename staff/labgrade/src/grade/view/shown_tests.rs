@@ -54,22 +54,25 @@ impl<'a> ShownTests<'a> {
     fn failure(&self, test: &'a GradedTest, seed: u64, breach: Option<&Breach>, texts: [&str; 2]) -> Failure {
         let [headline, report] = texts.map(str::to_owned);
         if self.results.is_published(seed) {
-            let command = breach.filter(|it| it.example.seed == seed).map(|it| self.command(test, it));
+            let command = self.command(test, seed, breach.filter(|it| it.example.seed == seed));
             return Failure::Published { seed, headline, report, command };
         }
         let rule = breach.and_then(|it| it.example.rule.as_deref());
         Failure::Secret(SecretFailure::new(rule, &headline, breach.and_then(|it| test.places.get(&it.key))))
     }
 
-    /// The command that repeats a breach in the student's tree.
-    fn command(&self, test: &'a GradedTest, Breach { example, after, .. }: &Breach) -> String {
+    /// The command that repeats a run up to a breach, in the student's tree.
+    fn command(&self, test: &'a GradedTest, seed: u64, breach: Option<&Breach>) -> String {
         let Results { built_with, memory_mib, .. } = self.results;
         let processor = built_with.split_whitespace().rev().nth(1);
         let platform = processor.map(|processor| format!("@{}", Platform::of(built_with, processor)));
-        let seed = format!("{}{}", example.seed, platform.unwrap_or_default());
+        let seed = format!("{seed}{}", platform.unwrap_or_default());
         // Only a failure without a rule can come from the limit.
-        let memory = memory_mib.filter(|_| example.rule.is_none()).map(|mib| format!("LAB_MEMORY={mib} "));
-        memory.unwrap_or_default() + &replay_command(self.name(test), &seed, after)
+        let memory = memory_mib
+            .filter(|_| breach.is_none_or(|it| it.example.rule.is_none()))
+            .map(|mib| format!("LAB_MEMORY={mib} "));
+        memory.unwrap_or_default()
+            + &replay_command(self.name(test), &seed, breach.map_or(&[], |it| &it.after))
     }
 
     fn warnings(&self, test: &'a GradedTest) -> impl Iterator<Item = &'a CountedWarning> {

@@ -1,0 +1,42 @@
+//! The line that `batch` and `merge` print for a submission.
+
+use super::super::results::{Results, State, number};
+use super::super::text::first_line;
+
+/// The points before and after, with the reasons. `is_forced` says whether the staff asked for the regrade.
+pub(super) fn change(before: &Results, after: &Results, is_forced: bool) -> String {
+    format!("{} -> {} ({})", points(before), line(after), why(before, after, is_forced))
+}
+
+/// The reasons why a grade may differ from the stored one.
+fn why(before: &Results, after: &Results, is_forced: bool) -> String {
+    let reasons = [
+        (is_forced, "graded again"),
+        (
+            before.has_earlier_formula() && before.points() != after.points(),
+            "the formula for scoring by rule was corrected",
+        ),
+        (before.handed_in != after.handed_in, "the submission changed"),
+        (before.graded_with != after.graded_with, "course, policy or compiler changed"),
+        (before.points_max() != after.points_max(), "the maximum changed"),
+        (before.adjustments != after.adjustments, "the adjustments changed"),
+    ];
+    let reasons = Vec::from_iter(reasons.into_iter().filter_map(|(holds, why)| holds.then_some(why)));
+    if reasons.is_empty() { "the policy's points changed".to_owned() } else { reasons.join("; ") }
+}
+
+/// The points as the student's report shows them.
+pub(super) fn points(results: &Results) -> String {
+    number((results.final_points() + results.adjustments.iter().map(|it| it.points).sum::<f64>()).max(0.0))
+}
+
+pub(super) fn line(results: &Results) -> String {
+    let points = format!("{} of {} points", points(results), number(results.points_max()));
+    match &results.state {
+        State::Graded => points,
+        State::Refused(why) => format!("refused: {}", first_line(why)),
+        State::Unread(why) => format!("could not be read: {}", first_line(why)),
+        State::Incomplete => format!("{points}; some tests were not judged"),
+        State::Unfinished => "the grader did not finish".to_owned(),
+    }
+}
