@@ -35,8 +35,11 @@ const TARGETED_SEEDS: u32 = 8;
 /// Everything that a snapshot must contain, for the report of one that is too large.
 pub(crate) const SNAPSHOT_CONTENT: &str = "the current values and the latest request of each clerk";
 
+// The functions that take a test's body are inlined, so that each file of tests is compiled on its own.
+
 /// Runs a test with this number of servers, all connected. They make a snapshot when their Raft state has
 /// `max_raft_state` bytes.
+#[inline(always)]
 pub(crate) fn kv_test<F>(servers: usize, net: Net, max_raft_state: Option<usize>, body: F)
 where
     F: Fn(&Config) + Send + Sync + 'static,
@@ -46,6 +49,7 @@ where
 
 /// Runs a test of one schedule on a reliable network with a short latency. Only its [`MessageControl`]
 /// disturbs the messages.
+#[inline(always)]
 pub(crate) fn targeted_test<F>(servers: usize, max_raft_state: Option<usize>, body: F)
 where
     F: Fn(&Config) + Send + Sync + 'static,
@@ -54,6 +58,7 @@ where
 }
 
 /// Like [`targeted_test`], in virtual time only. In real time, prints that the test is skipped, and `why`.
+#[inline(always)]
 pub(crate) fn virtual_test<F>(servers: usize, max_raft_state: Option<usize>, why: &'static str, body: F)
 where
     F: Fn(&Config) + Send + Sync + 'static,
@@ -88,6 +93,7 @@ fn run(name: TestName, seeds: u32, servers: usize, net: Net, max_raft_state: Opt
 
 /// Runs a test that must fail, and returns its report, or `None` if the test passes. Its files go into the
 /// directory `files`.
+#[inline(always)]
 pub(crate) fn objection<F>(setting: Setting, files: &Path, body: F) -> Option<String>
 where
     F: Fn(&Config) + Send + Sync + 'static,

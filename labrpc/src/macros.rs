@@ -97,9 +97,10 @@ macro_rules! __service {
                 /// Sends the request at once; the future only waits for the reply.
                 #[track_caller]
                 $vis fn $name(&self, args: &$args) -> $crate::RpcFuture<$reply> {
-                    static METHOD: $crate::Method =
-                        $crate::Method::new::<$args, $reply>($label, stringify!($name));
-                    self.client.call(&METHOD, args)
+                    // A static would be compiled, with its decoders, even into unit tests that never call this.
+                    const METHOD: &$crate::Method =
+                        &$crate::Method::new::<$args, $reply>($label, stringify!($name));
+                    self.client.call(METHOD, args)
                 }
             )*
         }

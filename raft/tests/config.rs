@@ -103,7 +103,7 @@ pub(crate) fn advice_test<F: Fn(&Config) + Send + Sync + 'static>(snapshots: boo
 /// Runs a test that may be meant for any lab, so nothing else is checked.
 #[allow(dead_code, reason = "only hidden tests use it")]
 #[inline(always)]
-pub(crate) fn own_test<F: Fn(&Config) + Send + Sync + 'static>(servers: usize, snapshots: bool, body: F) {
+pub(crate) fn own_test<F: Fn(&Config) + Send + 'static>(servers: usize, snapshots: bool, body: F) {
     run(
         TestName::of::<F>(),
         Setup { kind: Kind::Own, servers, net: Net::Reliable, snapshots },
@@ -111,7 +111,8 @@ pub(crate) fn own_test<F: Fn(&Config) + Send + Sync + 'static>(servers: usize, s
     );
 }
 
-type Body = Box<dyn Fn(&Config) + Send + Sync>;
+/// A process runs a body only once. As a `dyn Fn`, each would be compiled twice.
+type Body = Box<dyn FnOnce(&Config) + Send>;
 
 fn run(name: TestName, setup: Setup, body: Body) {
     labraft::run(&Adapter, name, setup, Box::new(move |testbed| body(&Config(testbed.clone()))));

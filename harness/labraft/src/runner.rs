@@ -13,7 +13,7 @@ use crate::{play, probe};
 const TARGETED_SEEDS: u32 = 8;
 
 /// The body of a test. It is boxed so that the code around it is compiled once, and not for each test.
-pub type Body = Box<dyn Fn(&Testbed) + Send + Sync>;
+pub type Body = Box<dyn FnOnce(&Testbed) + Send>;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Kind {

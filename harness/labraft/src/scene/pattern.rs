@@ -25,8 +25,13 @@ pub struct Names {
 
 impl Names {
     pub fn of<const N: usize>(servers: [(&str, usize); N]) -> Names {
-        let servers = servers.map(|(name, server)| (name.to_owned(), server));
-        Names { servers: servers.into(), ..Names::default() }
+        Names::of_slice(&servers)
+    }
+
+    fn of_slice(servers: &[(&str, usize)]) -> Names {
+        let mut names = Names::default();
+        names.servers.extend(servers.iter().map(|&(name, server)| (name.to_owned(), server)));
+        names
     }
 
     pub fn server(&self, name: &str) -> Result<usize, String> {

@@ -1,10 +1,9 @@
 //! Describes the state after the last line of a scenario, for `cargo lab play`.
 
-use std::collections::BTreeMap;
-
 use labrecord::play::{Goal, Position, Waiting};
 use labtest::events::cluster_state::ClusterState;
 use labtest::events::{Content, EventKind, Events};
+use litemap::LiteMap;
 
 use super::Scene;
 use super::message::Place;
@@ -44,7 +43,7 @@ impl Scene<'_> {
 }
 
 /// The fields of each message that was held, by its id.
-fn contents(events: &Events) -> BTreeMap<u64, String> {
+fn contents(events: &Events) -> LiteMap<u64, String> {
     let held = events.kept().filter_map(|event| match &event.what {
         EventKind::Message(message) if message.step == labrpc::Step::Held => Some(message),
         _ => None,

@@ -1,16 +1,15 @@
 //! Records the leader of each term, and detects elections in a cluster without faults. This is plain data, without
 //! threads or a clock.
 
-use std::collections::BTreeMap;
-
 use labnode::State;
 use labtest::Objection;
+use litemap::LiteMap;
 
 /// The leaders and terms that servers have reported. A method that finds a broken rule returns the objection.
 #[derive(Default)]
 pub(super) struct Elections {
     /// The server that led each term.
-    leaders: BTreeMap<u64, usize>,
+    leaders: LiteMap<u64, usize>,
     /// The term that all servers shared at the last check, if one of them led it.
     settled: Option<u64>,
     /// The term that a cluster without failures must keep.
