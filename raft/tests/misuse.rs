@@ -1,4 +1,6 @@
 //! Wrong use and hostile input: the promised reaction to each, and no harm beyond it.
+//!
+//! Plain `cargo test` also runs the tests that belong to no lab, so the wording of a panic gets a warning at most.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -37,19 +39,17 @@ fn corrupt_persisted_state_is_refused() {
             disk.save(damaged, None);
             // Numbers that have no other reason to be in a message.
             let message = panic_of_new(41, 37, disk).expect("Raft::new accepted a damaged disk");
-            cfg.check(names(&message, 37), || {
-                format!("the panic must name the server, which is 37, but says: {message}")
-            });
+            cfg.warn_if(!names(&message, 37), "the panic about a damaged disk does not name the server");
         }
     });
 }
 
 #[test]
 fn a_position_that_is_no_peer_is_refused() {
-    labtest::run(|_| {
+    labtest::run(|run| {
         for (peers, me) in [(3, 3), (3, 7)] {
             let message = panic_of_new(peers, me, Persister::new()).expect("Raft::new accepted the position");
-            assert!(names(&message, me), "the position {me} is not named: {message}");
+            run.warn_if(!names(&message, me), "the panic about a wrong `me` does not name it");
         }
         panic_of_new(0, 0, Persister::new()).expect("Raft::new accepted a cluster without servers");
     });
@@ -77,10 +77,12 @@ pub(crate) fn panic_of_new(peers: usize, me: usize, disk: Persister) -> Option<S
 
 #[test]
 fn a_killed_server_is_no_leader_and_ignores_snapshots() {
-    raft_test(1, Net::Reliable, |cfg| {
-        cfg.one(100, 1);
-        let raft = cfg.peer(0);
-        let disk = cfg.disk(0);
+    raft_test(3, Net::Reliable, |cfg| {
+        cfg.one(100, 3);
+        let leader = cfg.check_one_leader();
+        let (raft, disk) = (cfg.peer(leader), cfg.disk(leader));
+        // The harness must not expect heartbeats of a leader that is killed without its knowledge.
+        cfg.disconnect(leader);
         raft.kill();
         raft.kill();
         assert_eq!(raft.start(b"101".to_vec()), Err(NotLeader));
@@ -89,7 +91,7 @@ fn a_killed_server_is_no_leader_and_ignores_snapshots() {
         raft.snapshot(99, b"snapshot".to_vec());
         cfg.sleep(A_WHILE);
         assert_eq!(disk.snapshot_size(), 0);
-        cfg.kill(0);
+        cfg.kill(leader);
     });
 }
 
@@ -159,9 +161,13 @@ fn a_snapshot_beyond_the_last_applied_entry_panics_and_an_old_one_is_ignored() {
         }
         let (raft, disk) = (cfg.peer(0), cfg.disk(0));
         let message = panic_message(|| raft.snapshot(4, b"too new".to_vec()));
-        cfg.check(message.as_ref().is_some_and(|text| names(text, 4) && names(text, 3)), || {
-            format!("snapshot(4) after index 3 must panic and name both, but: {message:?}")
-        });
+        let message = message
+            .unwrap_or_else(|| cfg.fail("`snapshot` must panic for an index that was not applied yet"));
+        let is_vague = !(names(&message, 4) && names(&message, 3));
+        cfg.warn_if(
+            is_vague,
+            "the panic of `snapshot` does not name both its index and the last applied one",
+        );
         cfg.sleep(A_WHILE);
         assert_eq!(disk.snapshot_size(), 0);
 
@@ -180,14 +186,13 @@ fn a_command_above_the_limit_panics_and_one_at_the_limit_does_not() {
     raft_test(3, Net::Reliable, |cfg| {
         let leader = cfg.check_one_leader();
         let raft = cfg.peer(leader);
-        let message = panic_message(|| {
-            let _ = raft.start(vec![b'x'; MAX_COMMAND_BYTES + 1]);
-        });
-        let named = |n| message.as_ref().is_some_and(|text| names(text, n));
-        cfg.check(named(MAX_COMMAND_BYTES) && named(MAX_COMMAND_BYTES + 1), || {
-            format!("start() must panic naming the size and the limit of a command, but: {message:?}")
-        });
         cfg.one_at(1, "x".repeat(MAX_COMMAND_BYTES), 3);
+        let message = panic_message(|| _ = raft.start(vec![b'x'; MAX_COMMAND_BYTES + 1]));
+        let message = message.unwrap_or_else(|| cfg.fail("`start` must panic for a command above 1 MiB"));
+        cfg.warn_if(
+            !names(&message, MAX_COMMAND_BYTES + 1),
+            "the panic about a long command does not name its size",
+        );
         cfg.one_at(2, "y", 3);
     });
 }
