@@ -366,11 +366,13 @@ fn examine(seeds: &Seeds<'_>, seed: u64, finished: &mut Finished, reports: Repor
 }
 
 /// The warnings of the runs of a test that passed, each only once: those in their notes, and the lines of
-/// their output that start with `warning: `, which is how any code under test can show one.
+/// their output that start with `warning: `, which is how any code under test can show one. A noted text is left
+/// out if another test has shown it, because one mistake gives the same warning in many tests.
 fn warnings(test: &str, runs: &[(&Notes, &str)]) -> Vec<String> {
     let name = test.rsplit("::").next().unwrap_or(test);
     let noted = runs.iter().flat_map(|(notes, _)| &notes.warnings);
-    let noted = noted.filter(|warning| RelaxedCheck::decode(&warning.text).is_none());
+    let noted =
+        noted.filter(|warning| RelaxedCheck::decode(&warning.text).is_none() && is_new(&warning.text));
     let noted = noted.map(|warning| Warning::line(name, &warning.text));
     let printed =
         runs.iter().flat_map(|(_, output)| output.lines()).filter(|line| line.starts_with("warning: "));
@@ -383,12 +385,17 @@ fn warnings(test: &str, runs: &[(&Notes, &str)]) -> Vec<String> {
     lines
 }
 
+/// Whether this process meets a text for the first time.
+fn is_new(text: &str) -> bool {
+    static SHOWN: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+    SHOWN.lock().unwrap_or_else(PoisonError::into_inner).insert(text.to_owned())
+}
+
 /// Prints each limitation and each relaxed check once per process, because it is the same for most tests.
 fn show_limitations(finished: &Finished) {
-    static SHOWN: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
     let relaxed = finished.notes.warnings.iter().filter_map(|warning| RelaxedCheck::decode(&warning.text));
     for note in relaxed.map(|check| format!("note: {check}")).chain(finished.limitation_notes()) {
-        if SHOWN.lock().unwrap_or_else(PoisonError::into_inner).insert(note.clone()) {
+        if is_new(&note) {
             show(&note);
         }
     }
@@ -486,6 +493,7 @@ mod tests {
         let (missed, plain) = ((&notes, ""), (&none, "a line\n"));
         assert_eq!(warnings("m::a", &[plain]), [""; 0]);
         assert_eq!(warnings("m::a", &[missed, plain, missed]), ["warning: a: no luck"]);
-        assert!(warnings("m::a", &[missed, missed])[1].contains("no run reached the situation"));
+        assert_eq!(warnings("m::b", &[missed, plain]), [""; 0], "another test has shown it");
+        assert!(warnings("m::c", &[missed, missed])[0].contains("no run reached the situation"));
     }
 }
