@@ -160,7 +160,7 @@ replay_from_image:
 
 calibrate: ## LABS="2A 2B": scores known bugs, pairs of them, partial solutions and lazy submissions in both scorings: takes hours
 	$(CARGO) build --quiet --profile tools --package labgrade
-	staff/calibration/calibrate $(or $(LABS),--csv docs/staff/calibration.csv)
+	staff/calibration/calibrate $(or $(LABS),--csv target/calibration.csv)
 
 check_class: ## N=40 ALL_OF=2A,2B: grades a class of N submissions, packed as people pack them, with one command that is interrupted twice
 	CLASS_SIZE=$(or $(N),40) CLASS_LABS="$(ALL_OF)" $(CARGO) test --profile tools -p labgrade --test class -- --nocapture

@@ -61,7 +61,7 @@ pub(super) fn merge(results: &Results, from: &Path, to: &Path) -> io::Result<()>
     for entry in fs::read_dir(from)? {
         let name = entry?.file_name().to_string_lossy().into_owned();
         if !from.join(&name).is_file() {
-            source.tell(&name, "is no file, and was not copied");
+            source.tell(&name, "is not a file, and was not copied");
         } else if name == "grade.json" && source.is_edited(&name) {
             source.tell(&name, "was edited, which counts only until the next batch. Use --adjustments");
         } else if names.contains(&name) && source.is_edited(&name) {
