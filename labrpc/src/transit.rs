@@ -431,29 +431,24 @@ impl Core {
         state.observe(&reply, Step::Sent);
         let mut way = state.check_reply(call).and(missing.map_or(Ok(()), Err));
         let link = state.link(&call.route);
-        let mut late = None;
+        let mut is_overdue = false;
         match link.pending.get_mut(call.id) {
             Some(pending) => {
-                pending.running -= 1;
                 pending.settled |= way == Err(Reason::Unanswered);
-                if pending.deadline <= now {
-                    // The handler made the call overdue, so allow time for the reply.
-                    pending.deadline = now + *self.options.latency.end() + Duration::from_millis(1);
-                    late = Some(pending.deadline);
+                // The handler of an overdue call counts as running until its reply has left.
+                is_overdue = pending.deadline <= now;
+                if !is_overdue {
+                    pending.running -= 1;
                 }
             }
             None => way = way.and(Err(Reason::CallOver)),
         }
-        late = late.filter(|due| link.watch_by(*due));
         if let Err(reason) = way {
             state.observe(&reply, Step::Dropped(reason));
         }
         let treatment = self.treatment(state, &call.route);
         drop(guard);
 
-        if let Some(due) = late {
-            self.schedule(due, Due::Overdue(Arc::clone(&call.route)));
-        }
         let mut draws = Draws::new(call.route.seed.at(call.number).at(request.copy.into()));
         match way {
             Ok(()) => self.launch(reply, &treatment, &mut draws),
@@ -463,6 +458,24 @@ impl Core {
                 self.end_after(delay, &call.route, call.id, RpcError::TimedOut);
             }
             Err(_) => (),
+        }
+        if is_overdue {
+            self.wait_for_late_reply(call);
+        }
+    }
+
+    /// Gives a call that its handler made overdue the time that the reply needs to arrive.
+    fn wait_for_late_reply(&self, call: &Call) {
+        let due = self.options.clock.now() + *self.options.latency.end() + Duration::from_millis(1);
+        let mut state = self.state.lock();
+        let link = state.link(&call.route);
+        let Some(pending) = link.pending.get_mut(call.id) else { return };
+        pending.running -= 1;
+        pending.deadline = due;
+        let watch = link.watch_by(due);
+        drop(state);
+        if watch {
+            self.schedule(due, Due::Overdue(Arc::clone(&call.route)));
         }
     }
 

@@ -76,6 +76,23 @@ fn a_call_in_a_slow_handler_outlives_its_time() {
     }
 }
 
+/// The reply once had 1 ms to leave, which a thread on a busy machine can miss.
+#[test]
+fn a_slow_handlers_reply_is_not_timed_out_before_it_leaves() {
+    let world = World::with(NetworkOptions { call_timeout: MS * 50, ..Default::default() });
+    world.network.intercept(|envelope| {
+        if envelope.kind == labrpc::Kind::Reply {
+            std::thread::sleep(MS * 50);
+        }
+        labrpc::Fate::Default
+    });
+    // An `async` handler begins on this thread, so the call cannot time out before it.
+    let reply = world.calls.async_gate(&Number(0));
+    std::thread::sleep(MS * 60);
+    world.tester.gates.open(1);
+    assert_eq!(reply.wait(), Ok(Number(0)));
+}
+
 /// The reply of a slow handler is in transit when another call of the same client times out.
 #[test]
 fn a_slow_handlers_reply_is_not_timed_out_on_its_way() {
