@@ -7,11 +7,13 @@
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
 
+mod inspect;
 pub mod membership;
 mod messages;
 mod persister;
 mod storage;
 
+pub use inspect::{Inspect, Role, Variables};
 pub use messages::{ApplyMsg, NotLeader, Start, State};
 pub use persister::Persister;
 pub use storage::{Change, Storage};
