@@ -21,7 +21,7 @@ pub(crate) const fn cost<T>() -> usize {
 
 /// Why decoding stopped, where `bincode`'s error does not say it.
 #[derive(Clone, Copy)]
-pub(crate) enum Cause {
+pub(crate) enum StopReason {
     Truncated { expected: usize },
     TooDeep,
     TooMuchMemory,
@@ -42,7 +42,7 @@ pub(crate) struct Input<'de> {
     levels_left: Cell<usize>,
     /// The last cause, and the offset at that time: a type may ignore an error and fail later for another
     /// reason.
-    cause: Cell<Option<(Cause, usize)>>,
+    cause: Cell<Option<(StopReason, usize)>>,
 }
 
 impl<'de> Input<'de> {
@@ -74,7 +74,7 @@ impl<'de> Input<'de> {
     #[inline]
     pub(crate) fn charge<E: Error>(&self, memory: usize) -> Result<(), E> {
         let Some(left) = self.memory_left.get().checked_sub(memory) else {
-            return Err(self.fail(Cause::TooMuchMemory));
+            return Err(self.fail(StopReason::TooMuchMemory));
         };
         self.memory_left.set(left);
         Ok(())
@@ -83,7 +83,9 @@ impl<'de> Input<'de> {
     /// Begins a value with parts, one level deeper, and charges `memory` for it.
     #[inline]
     pub(crate) fn enter<E: Error>(&self, memory: usize) -> Result<(), E> {
-        let Some(left) = self.levels_left.get().checked_sub(1) else { return Err(self.fail(Cause::TooDeep)) };
+        let Some(left) = self.levels_left.get().checked_sub(1) else {
+            return Err(self.fail(StopReason::TooDeep));
+        };
         self.charge(memory)?;
         self.levels_left.set(left);
         Ok(())
@@ -97,7 +99,7 @@ impl<'de> Input<'de> {
     #[inline]
     fn advance(&self, count: usize) -> io::Result<&'de [u8]> {
         let Some((taken, rest)) = self.rest.get().split_at_checked(count) else {
-            self.note(Cause::Truncated { expected: count });
+            self.note(StopReason::Truncated { expected: count });
             return Err(io::ErrorKind::UnexpectedEof.into());
         };
         self.rest.set(rest);
@@ -114,12 +116,12 @@ impl<'de> Input<'de> {
 
     /// Records the cause of the error that is about to be returned.
     #[cold]
-    pub(crate) fn note(&self, cause: Cause) {
+    pub(crate) fn note(&self, cause: StopReason) {
         self.cause.set(Some((cause, self.offset())));
     }
 
     #[cold]
-    fn fail<E: Error>(&self, cause: Cause) -> E {
+    fn fail<E: Error>(&self, cause: StopReason) -> E {
         self.note(cause);
         E::custom("a limit of the decoder was exceeded")
     }
@@ -131,16 +133,16 @@ impl<'de> Input<'de> {
         let (offset, left) = (self.offset(), self.bytes_left());
         let cause = self.cause.get().filter(|(_, at)| *at == offset).map(|(cause, _)| cause);
         match (*error, cause) {
-            (ErrorKind::Io(_) | ErrorKind::InvalidCharEncoding, Some(Cause::Truncated { .. }))
+            (ErrorKind::Io(_) | ErrorKind::InvalidCharEncoding, Some(StopReason::Truncated { .. }))
                 if self.is_cut =>
             {
                 DecodeError::TooLarge { offset: self.start, limit: self.limits.max_bytes }
             }
-            (ErrorKind::Io(_), Some(Cause::Truncated { expected })) => {
+            (ErrorKind::Io(_), Some(StopReason::Truncated { expected })) => {
                 DecodeError::Truncated { offset, expected, left }
             }
             // `bincode` has already read the first byte of the char.
-            (ErrorKind::InvalidCharEncoding, Some(Cause::Truncated { expected })) => {
+            (ErrorKind::InvalidCharEncoding, Some(StopReason::Truncated { expected })) => {
                 DecodeError::Truncated { offset: offset - 1, expected: expected + 1, left: left + 1 }
             }
             (ErrorKind::InvalidCharEncoding, _) => DecodeError::InvalidChar { offset },
@@ -151,12 +153,12 @@ impl<'de> Input<'de> {
                 DecodeError::InvalidOption { offset: offset - 1, found: found as u8 }
             }
             (ErrorKind::DeserializeAnyNotSupported, _) => DecodeError::NotSelfDescribing { offset },
-            (_, Some(Cause::InvalidUtf8 { offset })) => DecodeError::InvalidUtf8 { offset },
-            (_, Some(Cause::TooDeep)) => DecodeError::TooDeep { offset, limit: self.limits.max_depth },
-            (_, Some(Cause::TooMuchMemory)) => {
+            (_, Some(StopReason::InvalidUtf8 { offset })) => DecodeError::InvalidUtf8 { offset },
+            (_, Some(StopReason::TooDeep)) => DecodeError::TooDeep { offset, limit: self.limits.max_depth },
+            (_, Some(StopReason::TooMuchMemory)) => {
                 DecodeError::TooMuchMemory { offset, limit: self.limits.max_memory }
             }
-            (other, Some(Cause::UnknownVariant { offset, name })) => {
+            (other, Some(StopReason::UnknownVariant { offset, name })) => {
                 DecodeError::UnknownVariant { offset, name, reason: other.to_string() }
             }
             (other, _) => DecodeError::Refused { offset, reason: other.to_string() },
@@ -183,7 +185,7 @@ impl<'de> BincodeRead<'de> for &Input<'de> {
         match std::str::from_utf8(self.take_string(len, cost::<V::Value>())?) {
             Ok(text) => visitor.visit_borrowed_str(text),
             Err(error) => {
-                self.note(Cause::InvalidUtf8 { offset: self.offset() - len + error.valid_up_to() });
+                self.note(StopReason::InvalidUtf8 { offset: self.offset() - len + error.valid_up_to() });
                 Err(ErrorKind::InvalidUtf8Encoding(error).into())
             }
         }

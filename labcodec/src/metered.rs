@@ -10,7 +10,7 @@ use serde_core::de::{
     DeserializeSeed, Deserializer, EnumAccess, Error, MapAccess, SeqAccess, VariantAccess, Visitor,
 };
 
-use crate::input::{Cause, Input, cost};
+use crate::input::{Input, StopReason, cost};
 
 type Name = &'static str;
 type Names = &'static [&'static str];
@@ -226,7 +226,7 @@ impl<'a, 'de, A: EnumAccess<'de>> EnumAccess<'de> for Enum<'a, 'de, A> {
             Err(error) => {
                 // If nothing was read, the input ends within the variant's index.
                 if self.input.offset() > offset {
-                    self.input.note(Cause::UnknownVariant { offset, name: self.name });
+                    self.input.note(StopReason::UnknownVariant { offset, name: self.name });
                 }
                 Err(error)
             }

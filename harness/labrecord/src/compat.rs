@@ -1,5 +1,6 @@
 //! The names of earlier releases. Our own code does not use them.
 
+use crate::Objection;
 use crate::trim::{Part, TrimmedRun};
 
 /// The former name of [`TrimmedRun`].
@@ -14,4 +15,12 @@ impl Part {
     #[deprecated(note = "it is called `ServerFaults` now")]
     #[allow(non_upper_case_globals, missing_docs, reason = "it was a variant")]
     pub const Deeds: Part = Part::ServerFaults;
+}
+
+impl Objection {
+    /// Like [`key`](Objection::key), but a headline keeps its numbers.
+    #[deprecated(note = "use `key`")]
+    pub fn cause(&self) -> String {
+        if self.rule.is_none() && self.place.is_none() { self.headline().to_owned() } else { self.key() }
+    }
 }

@@ -142,6 +142,21 @@ impl<R> Objection<R> {
         self.rule.as_ref().is_some_and(|rule| self.place.is_none() || of_waiting(rule))
     }
 
+    /// A text that is equal for failures with the same symptom: the rule, or else the place, or else the headline
+    /// without its numbers. Grades store it, so its form must not change.
+    pub fn key(&self) -> String
+    where
+        R: AsRef<str>,
+    {
+        /// The code under test can make a headline of any length.
+        const CHARS_MAX: usize = 200;
+        match (&self.rule, &self.place) {
+            (Some(rule), _) => format!("rule {}", rule.as_ref()),
+            (None, Some(place)) => format!("failure at {place}"),
+            (None, None) => self.headline().chars().filter(|c| !c.is_ascii_digit()).take(CHARS_MAX).collect(),
+        }
+    }
+
     /// The place to show to a student. A line of the harness says nothing about the mistake.
     pub fn shown_place(&self) -> Option<&str> {
         self.place.as_deref().filter(|place| !is_in_harness(place))
@@ -191,16 +206,6 @@ impl Objection {
     /// malformed.
     pub fn decode_with_log(bytes: &[u8]) -> Result<(Objection, String), DecodeError> {
         labcodec::decode(bytes)
-    }
-
-    /// A text that is equal for failures with the same cause, as far as this can be known. It names the rule, or else
-    /// the place, or else the first line.
-    pub fn cause(&self) -> String {
-        match (&self.rule, &self.place) {
-            (Some(rule), _) => format!("rule {rule}"),
-            (None, Some(place)) => format!("failure at {place}"),
-            (None, None) => self.headline().to_owned(),
-        }
     }
 }
 
@@ -285,13 +290,13 @@ mod tests {
     }
 
     #[test]
-    fn the_cause_is_the_rule_or_the_place_or_the_headline() {
+    fn the_key_is_the_rule_or_the_place_or_the_headline() {
         let mut objection = full();
-        assert_eq!(objection.cause(), "rule one-vote-per-term");
+        assert_eq!(objection.key(), "rule one-vote-per-term");
         objection.rule = None;
-        assert_eq!(objection.cause(), "failure at raft/src/raft.rs:12:9");
+        assert_eq!(objection.key(), "failure at raft/src/raft.rs:12:9");
         objection.place = None;
-        assert_eq!(objection.cause(), "server 2 voted twice");
-        assert_eq!(Objection::<String>::default().cause(), "no reason given");
+        assert_eq!(objection.key(), "server  voted twice");
+        assert_eq!(Objection::<String>::default().key(), "no reason given");
     }
 }

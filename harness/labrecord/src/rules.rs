@@ -174,6 +174,12 @@ pub fn named(name: &str) -> Option<&'static Rule> {
     RULES.into_iter().chain(CHECKED).find(|rule| rule.id == name)
 }
 
+impl AsRef<str> for Rule {
+    fn as_ref(&self) -> &str {
+        self.id
+    }
+}
+
 impl Rule {
     /// Creates the objection that this rule was broken. `text` says how.
     pub fn broken(&'static self, text: String) -> Objection<&'static Rule> {

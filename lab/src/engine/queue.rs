@@ -132,7 +132,7 @@ impl Queue {
     fn announce(&mut self, test: usize) {
         let QueuedTest { name, tally, .. } = &self.tests[test];
         let (Some(board), Some(first)) = (&mut self.board, &tally.first) else { return };
-        if self.announced.insert(first.symptom.clone()) && tally.tried() < tally.wanted {
+        if self.announced.insert(first.key.clone()) && tally.tried() < tally.wanted {
             let FailedSeed { seed, headline, .. } = &first.failure;
             board.print(&one_line(&format!("failing {name} with seed {seed}: {headline}")));
         }
@@ -275,7 +275,7 @@ impl QueuedTest {
 
     fn count(&mut self, seed: u64, run: FinishedRun) {
         if run.became == RunResult::Failed {
-            *self.symptoms.entry(run.objection.cause()).or_default() += 1;
+            *self.symptoms.entry(run.objection.key()).or_default() += 1;
         }
         self.tally.count(seed, run);
         if self.tally.passed == 0 && self.tally.failed >= HOPELESS {

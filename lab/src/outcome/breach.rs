@@ -14,7 +14,7 @@ const BREACHES_MAX: usize = 32;
 /// A broken rule, or a failure without a rule, with the earliest run that shows it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Breach {
-    /// Equal for all breaches of one kind: see [`key`].
+    /// Equal for all breaches of one kind: see [`Objection::key`].
     pub key: String,
     #[serde(flatten)]
     pub example: FailedSeed,
@@ -26,12 +26,9 @@ pub struct Breach {
     pub is_deducted: bool,
 }
 
-/// The rule of an objection, or else its place, or else its headline without numbers.
+#[deprecated(note = "use `Objection::key`")]
 pub fn key(objection: &Objection) -> String {
-    match (&objection.rule, &objection.place) {
-        (None, None) => objection.headline().chars().filter(|c| !c.is_ascii_digit()).take(200).collect(),
-        _ => objection.cause(),
-    }
+    objection.key()
 }
 
 /// The command that repeats a failure that came `after` slips under these rules.
@@ -53,7 +50,7 @@ impl Breaches {
             let (example, after) = (FailedSeed::new(seed, &objection), run.slips_before(&objection));
             let is_deducted = nth < run.slips.len();
             let is_known_rule = objection.rule.as_deref().and_then(rules::named).is_some();
-            let breach = Breach { key: key(&objection), example, after, is_deducted };
+            let breach = Breach { key: objection.key(), example, after, is_deducted };
             match self.0.iter().position(|(_, known)| known.key == breach.key) {
                 Some(at) => {
                     let is_deducted = breach.is_deducted || self.0[at].1.is_deducted;

@@ -1,4 +1,4 @@
-//! [`Cause`]: what is known of the reason for a failure. Failures with equal causes are reported together.
+//! [`Signature`]: what is known of the reason for a failure. Failures with equal signatures are reported together.
 //!
 //! Different bugs break the same rule, and most checks are in helpers that many tests share. So neither the rule
 //! nor the place of a check makes two failures alike.
@@ -6,9 +6,9 @@
 use super::run::FinishedRun;
 use crate::starter::student_files::is_student_file;
 
-/// Different bugs can have equal causes, so reports say only what the failures share: see [`Cause::shared`].
+/// Different bugs can have equal signatures, so reports say only what the failures share: see [`Signature::shared`].
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Cause {
+pub enum Signature {
     /// The student's own code panicked at this place.
     Panic { place: String, diagnosis: Option<String> },
     /// The hint with this name has recognised a mistake.
@@ -17,24 +17,27 @@ pub enum Cause {
     Message { rule: Option<String>, place: Option<String>, text: String },
 }
 
-impl Cause {
-    pub fn of(run: &FinishedRun) -> Cause {
+#[deprecated(note = "renamed to `Signature`")]
+pub type Cause = Signature;
+
+impl Signature {
+    pub fn of(run: &FinishedRun) -> Signature {
         let (rule, diagnosis) = (run.objection.rule.clone(), run.diagnosis.clone());
         match (run.objection.place.clone(), diagnosis) {
             (Some(place), diagnosis) if rule.is_none() && is_student_file(&place.replace('\\', "/")) => {
-                Cause::Panic { place, diagnosis }
+                Signature::Panic { place, diagnosis }
             }
-            (_, Some(name)) => Cause::Diagnosis { rule, name },
-            (place, None) => Cause::Message { rule, place, text: run.objection.text.clone() },
+            (_, Some(name)) => Signature::Diagnosis { rule, name },
+            (place, None) => Signature::Message { rule, place, text: run.objection.text.clone() },
         }
     }
 
-    /// The feature that all failures with this cause share, in words.
+    /// The feature that all failures with this signature share, in words.
     pub fn shared(&self) -> &'static str {
         match self {
-            Cause::Panic { .. } => "a panic at the same place",
-            Cause::Diagnosis { .. } => "the same diagnosis",
-            Cause::Message { .. } => "the same message",
+            Signature::Panic { .. } => "a panic at the same place",
+            Signature::Diagnosis { .. } => "the same diagnosis",
+            Signature::Message { .. } => "the same message",
         }
     }
 }
@@ -43,11 +46,11 @@ impl Cause {
 mod tests {
     use super::*;
 
-    fn cause(text: &str, rule: &str, place: &str, diagnosis: &str) -> Cause {
+    fn cause(text: &str, rule: &str, place: &str, diagnosis: &str) -> Signature {
         let some = |text: &str| (!text.is_empty()).then(|| text.to_owned());
         let mut run = FinishedRun::unknown(text);
         (run.objection.rule, run.objection.place, run.diagnosis) = (some(rule), some(place), some(diagnosis));
-        Cause::of(&run)
+        Signature::of(&run)
     }
 
     /// Regression test: all failures under one rule had "the same cause", and only one of them was reported.

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use labrecord::Objection;
 
-use super::breach::{self, Breaches};
-use super::cause::Cause;
+use super::breach::Breaches;
+use super::cause::Signature;
 use super::run::{FinishedRun, RunResult};
 use super::verdict::FailedSeed;
 use super::warnings::Warnings;
@@ -70,15 +70,15 @@ pub enum Outcome<'a> {
 #[derive(Clone, Debug)]
 pub struct FirstFailure {
     pub failure: FailedSeed,
-    pub cause: Cause,
-    /// The rule or the place. Failures with different causes may share it.
+    pub cause: Signature,
+    #[deprecated(note = "use `key`")]
     pub symptom: String,
     /// The full text of the failed check.
     pub text: String,
     /// File, line and column, if the failure has a location.
     pub place: Option<String>,
     pub report: String,
-    /// The [key](breach::key) of its breach.
+    /// The [key](Objection::key) of its symptom. Failures with different signatures may share it.
     pub key: String,
     /// The rules that its run had broken before.
     pub after: Vec<String>,
@@ -165,11 +165,11 @@ impl Outcome<'_> {
 
 impl FirstFailure {
     pub fn of(seed: u64, run: FinishedRun) -> FirstFailure {
-        let (failure, cause, symptom) =
-            (FailedSeed::new(seed, &run.objection), Cause::of(&run), run.objection.cause());
-        let (key, after) = (breach::key(&run.objection), run.slips_before(&run.objection));
+        let (failure, cause) = (FailedSeed::new(seed, &run.objection), Signature::of(&run));
+        let (key, after) = (run.objection.key(), run.slips_before(&run.objection));
         let Objection { text, place, .. } = *run.objection;
-        FirstFailure { failure, cause, symptom, text, place, report: run.text, key, after }
+        #[allow(deprecated)]
+        FirstFailure { failure, cause, symptom: key.clone(), text, place, report: run.text, key, after }
     }
 
     /// File and line of the failure, if it is in the student's code.

@@ -11,7 +11,7 @@ use super::execution::name_of;
 use crate::failure_scope::About;
 use crate::history::{History, Operation};
 use crate::sort;
-use crate::trail::Trail;
+use crate::trail::{Handled, Trail};
 
 /// How many operations of clients are followed. The last ones show the contradiction.
 const OPERATIONS: usize = 4;
@@ -35,15 +35,6 @@ pub(super) struct Leads {
     pub(super) repeated: Vec<(Handled, String)>,
     /// Later events did not lead to the failure.
     pub(super) until: Number,
-}
-
-/// A request from its arrival to its reply.
-#[derive(Clone, Copy)]
-pub(crate) struct Handled {
-    pub(crate) server: usize,
-    pub(crate) method: &'static str,
-    pub(crate) arrived: Number,
-    pub(crate) answered: Number,
 }
 
 impl Leads {

@@ -9,12 +9,20 @@ use litemap::LiteMap;
 
 use crate::history::Moment;
 use crate::message_text::{cut, shortened, whole};
-use crate::places::Handled;
 
 /// A request that takes this long to arrive is late. The usual latency is much lower on every network.
 pub(super) const LATE: Duration = Duration::from_millis(100);
 /// How many characters of a request or a reply a report shows.
 const SHOWN: usize = 160;
+
+/// A request from its arrival to its reply.
+#[derive(Clone, Copy)]
+pub(crate) struct Handled {
+    pub(crate) server: usize,
+    pub(crate) method: &'static str,
+    pub(crate) arrived: Number,
+    pub(crate) answered: Number,
+}
 
 /// The sending of a message.
 #[derive(Clone, Copy)]

@@ -17,9 +17,9 @@ use labcluster::text::{self, list, seconds};
 use labrpc::CallId;
 
 use super::history::{History, Moment};
-use super::places::Handled;
 use super::relevant_events;
 use crate::sort;
+pub(crate) use exchange::Handled;
 use exchange::{Exchange, exchanges};
 use topic::Topic;
 

@@ -2,7 +2,7 @@
 
 use crate::course::steps::Language;
 use crate::engine::workspace::{Selection, Test};
-use crate::outcome::cause::Cause;
+use crate::outcome::cause::Signature;
 use crate::outcome::tally::{FirstFailure, Tally};
 use crate::terminal::text::{counted, one_line};
 use crate::tracking::step_order::StepOrder;
@@ -64,7 +64,7 @@ pub(super) fn overview(failed: &[FailedTest<'_>]) -> String {
 /// Names only what the failures of an entry share, because they may still come from different bugs.
 fn title(first: &FirstFailure) -> String {
     let diagnosis = match &first.cause {
-        Cause::Diagnosis { name, .. } => format!(", diagnosis {name}"),
+        Signature::Diagnosis { name, .. } => format!(", diagnosis {name}"),
         _ => String::new(),
     };
     match (&first.failure.rule, first.student_line()) {

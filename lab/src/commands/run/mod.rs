@@ -119,7 +119,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
         let simplifies = time == Time::Sim && !args.no_simplify && slow_failures.is_none();
         // The search enforces all rules, so it cannot reach a failure that follows another broken rule in its run.
         let first_in_their_runs = failed.iter().filter(|it| it.first.after.is_empty());
-        let runs = first_in_their_runs.map(|it| (it.test, it.first.failure.seed, &*it.first.symptom));
+        let runs = first_in_their_runs.map(|it| (it.test, it.first.failure.seed, &*it.first.key));
         let mut to_simplify = runs.filter(|_| simplifies);
         if args.all_reports {
             reports.print_all(&failed)?;

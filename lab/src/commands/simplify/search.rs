@@ -70,11 +70,10 @@ impl FailingRun {
         self.course.messages <= FEW && self.course.disturbances() == 0
     }
 
-    /// The key by which failures are compared: the cause without its numbers, and whether the harness found
-    /// the failure rather than a check in the test.
-    pub(crate) fn cause(&self) -> (String, bool) {
-        let cause = self.objection.cause().replace(|c: char| c.is_ascii_digit(), "");
-        (cause, self.objection.place.is_none())
+    /// The objection's key without its numbers, since a simpler run may fail at an earlier line of the same file, and
+    /// whether the harness found the failure rather than a check in the test.
+    pub(crate) fn key(&self) -> (String, bool) {
+        (self.objection.key().replace(|c: char| c.is_ascii_digit(), ""), self.objection.place.is_none())
     }
 }
 
@@ -201,7 +200,7 @@ impl Search {
                     RunResult::Unknown => NotSimplified::Unknown(text),
                 });
             }
-            (Some(first), Some(found)) if found.cause() == first.cause() => {
+            (Some(first), Some(found)) if found.key() == first.key() => {
                 if let Some(level) = self.levels.iter_mut().find(|level| level.trim == found.trim) {
                     level.failed = level.units.min(level.failed + 1);
                 }

@@ -50,7 +50,7 @@ pub fn gain(suite: &Suite, test: &str, seed: u64, cpu_max: Duration) -> io::Resu
         Gain {
             test: test.short_name().to_owned(),
             seeds: [first.seed.to_string(), format!("{}~{}", best.seed, best.trim)],
-            cause: best.objection.cause(),
+            cause: best.objection.key(),
             sizes: [size(&first.course), size(&best.course)],
             found_cpu_s: found_cpu.as_secs_f64(),
             runs,

@@ -113,7 +113,7 @@ impl Plan for Neighbours {
     fn ran(&mut self, _: usize, seed: u64, run: FinishedRun) -> io::Result<()> {
         let course = run.course.clone();
         let found = FailingRun::of(seed, run);
-        let fails = found.is_some_and(|found| found.cause() == self.of.cause());
+        let fails = found.is_some_and(|found| found.key() == self.of.key());
         if seed != self.of.seed {
             self.far.count(fails);
             return Ok(());

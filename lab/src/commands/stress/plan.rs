@@ -97,7 +97,7 @@ impl<'a> StressPlan<'a> {
         } else {
             self.session.failed += 1;
             let (headline, known) = (FailedSeed::new(seed, &run.objection).headline, record.causes());
-            let symptom = run.objection.cause();
+            let symptom = run.objection.key();
             let diagnosis =
                 run.diagnosis.as_ref().map_or(String::new(), |name| format!(", diagnosis {name}"));
             record.fail(seed, format!("{symptom}{diagnosis}"), headline.clone());

@@ -43,14 +43,14 @@ pub(crate) struct State {
 pub(crate) struct TestRecord {
     pub(crate) tried: Seeds,
     pub(crate) failed: u64,
-    causes: BTreeMap<String, Cause>,
+    causes: BTreeMap<String, FailureGroup>,
     #[serde(default, skip_serializing_if = "Warnings::is_empty")]
     pub(crate) warnings: Warnings,
 }
 
 /// Failures with the same rule or place, and the same diagnosis.
 #[derive(Debug, Default, Serialize, Deserialize)]
-struct Cause {
+struct FailureGroup {
     count: u64,
     /// The smallest seeds, at most [`SEEDS_MAX`].
     seeds: Vec<u64>,

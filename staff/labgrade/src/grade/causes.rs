@@ -1,11 +1,11 @@
-//! Chooses the [causes](Cause) of a grade: one run for the breaches of each kind in all tests of a submission.
+//! Chooses the [causes](ExampleRun) of a grade: one run for the breaches of each kind in all tests of a submission.
 
 use std::collections::BTreeMap;
 
 use lab::outcome::breach::Breach;
 
 use super::policy::Visibility;
-use super::results::{Cause, Results, Status};
+use super::results::{ExampleRun, Results, Status};
 
 /// The number of causes that get a report. A solution with more has one mistake that hides the others.
 const REPORTS_MAX: usize = 12;
@@ -60,7 +60,13 @@ impl Results {
                 Err(why) => (None, Some(why)),
             };
             log.iter().for_each(|log| (pages, packed) = (pages + 1, packed + log.len()));
-            causes.push(Cause { test: test.name.clone(), breach: breach.clone(), report, log, why_no_page });
+            causes.push(ExampleRun {
+                test: test.name.clone(),
+                breach: breach.clone(),
+                report,
+                log,
+                why_no_page,
+            });
         }
         self.causes = causes;
     }

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use flate2::read::ZlibDecoder;
-use lab::outcome::breach::{self, Breach};
+use lab::outcome::breach::Breach;
 use lab::outcome::first_place;
 use lab::outcome::run::{FinishedRun, RunResult};
 use lab::starter::student_files::is_student_file;
@@ -95,7 +95,7 @@ impl<'a> Evidence<'a> {
         variables.extend([(SHOWS, "all".to_owned()), (ATTACH_LOG, "1".to_owned())]);
         let seed = breach.example.seed;
         let is_same = |run: &FinishedRun| {
-            run.became == RunResult::Failed && score::headline(&breach::key(&run.objection)) == breach.key
+            run.became == RunResult::Failed && score::headline(&run.objection.key()) == breach.key
         };
         let run_in = |sources| {
             let mut attempt =

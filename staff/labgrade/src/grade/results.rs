@@ -77,7 +77,7 @@ pub(crate) struct Results {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) deductions: Vec<Deduction>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) causes: Vec<Cause>,
+    pub(crate) causes: Vec<ExampleRun>,
     /// The staff's corrections. [`Results::points`] does not include them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) adjustments: Vec<Adjustment>,
@@ -168,7 +168,7 @@ pub(crate) struct Place {
 
 /// A broken rule, or a failure without a rule, with the one run that stands for all.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Cause {
+pub(crate) struct ExampleRun {
     /// The full name of the test of that run.
     pub(crate) test: String,
     pub(crate) breach: Breach,

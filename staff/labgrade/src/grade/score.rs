@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use lab::engine::batches::Batches;
 use lab::outcome::breach::Breach;
-use lab::outcome::cause::Cause;
+use lab::outcome::cause::Signature;
 use lab::outcome::run::FinishedRun;
 use lab::outcome::tally::{Outcome, Tally};
 use lab::outcome::warnings::RelaxedCheck;
@@ -115,7 +115,7 @@ impl Trial {
                 test.cause = Some(headline(&first.key));
                 let place = first.place.as_ref().map(|at| Place { at: headline(at), is_certain: true });
                 test.places.extend(test.cause.clone().zip(place));
-                if let Cause::Diagnosis { name, .. } = &first.cause {
+                if let Signature::Diagnosis { name, .. } = &first.cause {
                     test.diagnosis = Some(headline(name));
                 }
                 (Status::Failed, headline(&first.failure.headline))

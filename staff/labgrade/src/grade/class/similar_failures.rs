@@ -10,7 +10,7 @@ use super::lists::{listed, part};
 use super::{Class, Member};
 
 /// A failed test and the reason.
-type Cause = (String, Reason);
+type TestAndReason = (String, Reason);
 
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Reason {
@@ -69,13 +69,13 @@ impl Member {
     }
 
     /// The causes of all failures, each with the seed that showed it.
-    fn causes(&self) -> BTreeMap<Cause, Option<u64>> {
+    fn causes(&self) -> BTreeMap<TestAndReason, Option<u64>> {
         self.failures().map(|test| ((test.name.clone(), Reason::of(test)), test.seed)).collect()
     }
 
     /// The causes without unwritten code, because two students who have come equally far are not alike for
     /// that reason.
-    fn mistakes(&self) -> BTreeMap<Cause, Option<u64>> {
+    fn mistakes(&self) -> BTreeMap<TestAndReason, Option<u64>> {
         let mut causes = self.causes();
         causes
             .retain(|(_, reason), _| !matches!(reason, Reason::Message(text) if text.starts_with(UNWRITTEN)));
@@ -164,7 +164,10 @@ impl Class {
 
 /// Compares the causes of two submissions. Returns the share of causes that both have, the number of these
 /// common causes, and how many of them have the same seed.
-fn alike(one: &BTreeMap<Cause, Option<u64>>, other: &BTreeMap<Cause, Option<u64>>) -> (f64, usize, usize) {
+fn alike(
+    one: &BTreeMap<TestAndReason, Option<u64>>,
+    other: &BTreeMap<TestAndReason, Option<u64>>,
+) -> (f64, usize, usize) {
     let common: Vec<_> = one.iter().filter_map(|(cause, seed)| Some((seed, other.get(cause)?))).collect();
     let either = one.len() + other.len() - common.len();
     let seeds = common.iter().filter(|(one, other)| one == other).count();

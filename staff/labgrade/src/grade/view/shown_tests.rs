@@ -11,7 +11,7 @@ use labrecord::rules;
 use labsim_protocol::Platform;
 
 use super::super::policy::Visibility;
-use super::super::results::{Cause, GradedTest, NOT_RUNNABLE, Results, Status, number, total};
+use super::super::results::{ExampleRun, GradedTest, NOT_RUNNABLE, Results, Status, number, total};
 use super::failure::{Failure, SecretFailure};
 use super::row::Row;
 
@@ -32,12 +32,13 @@ pub(super) struct ShownTests<'a> {
     results: &'a Results,
     tests: Vec<&'a GradedTest>,
     /// The causes whose example is in one of these tests, each with that test.
-    causes: Vec<(&'a Cause, &'a GradedTest)>,
+    causes: Vec<(&'a ExampleRun, &'a GradedTest)>,
 }
 
 impl<'a> ShownTests<'a> {
     pub(super) fn new(results: &'a Results, tests: Vec<&'a GradedTest>) -> Self {
-        let with_test = |cause: &'a Cause| Some((cause, *tests.iter().find(|it| it.name == cause.test)?));
+        let with_test =
+            |cause: &'a ExampleRun| Some((cause, *tests.iter().find(|it| it.name == cause.test)?));
         ShownTests { results, causes: results.causes.iter().filter_map(with_test).collect(), tests }
     }
 
@@ -103,7 +104,7 @@ impl<'a> ShownTests<'a> {
         let breach = test.breaches.iter().find(|it| test.failed_by(&it.key));
         let failure = |headline: &str, report: &str| self.failure(test, seed, breach, [headline, report]);
         let is_listed = self.results.scoring == Scoring::ByRule && self.results.is_published(seed);
-        let is_this_run = |cause: &Cause| cause.test == test.name && cause.breach.example.seed == seed;
+        let is_this_run = |cause: &ExampleRun| cause.test == test.name && cause.breach.example.seed == seed;
         match (1..).zip(&self.causes).find(|(_, (cause, _))| test.failed_by(&cause.breach.key)) {
             Some((nth, _)) if is_listed => failure(&format!("see cause {nth}"), ""),
             // The repeated run has the better report.
@@ -117,7 +118,7 @@ impl<'a> ShownTests<'a> {
     /// If the grade is scored by rule, a row for each cause, with its cost and its report.
     pub(super) fn rows_of_causes(&self) -> Vec<Row> {
         let causes = (1..).zip(&self.causes).filter(|_| self.results.scoring == Scoring::ByRule);
-        let rows = causes.map(|(nth, (Cause { breach, report, .. }, test))| {
+        let rows = causes.map(|(nth, (ExampleRun { breach, report, .. }, test))| {
             let rule = breach.example.rule.as_deref().and_then(rules::named);
             let name =
                 format!("Cause {nth}{}", rule.map(|it| format!(", rule {}", it.id)).unwrap_or_default());

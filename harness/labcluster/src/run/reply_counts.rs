@@ -9,7 +9,7 @@ use crate::oracles::rules::ANSWERS_HAVE_CAUSES;
 use crate::rule::Objection;
 
 #[derive(Default)]
-pub(crate) struct Causes {
+pub(crate) struct ReplyCounts {
     /// The number of replies by their receiver, without those of Raft. `None` if no network is watched.
     replies: Option<LiteMap<String, u64>>,
     /// The objection to the first result that a client returned without having been sent a reply.
@@ -21,19 +21,19 @@ pub(crate) struct Causes {
 pub struct RepliesSoFar(Option<u64>);
 
 impl Run {
-    fn causes<T>(&self, f: impl FnOnce(&mut Causes) -> T) -> T {
-        labsim::observe(|| f(&mut self.shared.causes.lock()))
+    fn reply_counts<T>(&self, f: impl FnOnce(&mut ReplyCounts) -> T) -> T {
+        labsim::observe(|| f(&mut self.shared.reply_counts.lock()))
     }
 
     pub(super) fn begin_counting_replies(&self) {
-        self.causes(|causes| causes.replies = causes.replies.take().or(Some(LiteMap::new())));
+        self.reply_counts(|counts| counts.replies = counts.replies.take().or(Some(LiteMap::new())));
     }
 
     /// Counts a reply when it is sent, which is certainly before its receiver acts on it.
     pub(super) fn count_reply(&self, Event { envelope, step }: &Event<'_>) {
         if (envelope.kind, *step) == (Kind::Reply, Step::Sent) && !is_of_the_paper(envelope.method) {
-            self.causes(|causes| {
-                if let Some(replies) = &mut causes.replies {
+            self.reply_counts(|counts| {
+                if let Some(replies) = &mut counts.replies {
                     *replies.entry(envelope.to.to_owned()).or_default() += 1;
                 }
             });
@@ -44,7 +44,7 @@ impl Run {
     /// [`check_replied`](Run::check_replied) afterwards.
     pub fn replies_to(&self, machine: &str) -> RepliesSoFar {
         RepliesSoFar(
-            self.causes(|causes| Some(causes.replies.as_ref()?.get(machine).map_or(0, |count| *count))),
+            self.reply_counts(|counts| Some(counts.replies.as_ref()?.get(machine).map_or(0, |count| *count))),
         )
     }
 
@@ -53,14 +53,14 @@ impl Run {
     pub fn check_replied(&self, machine: &str, before: RepliesSoFar, result: &dyn Fn() -> String) {
         if before.0.is_some() && before.0 == self.replies_to(machine).0 {
             let text = || format!("{}, although no call of {machine} was answered for it", result());
-            self.causes(|causes| {
-                causes.objection.get_or_insert_with(|| ANSWERS_HAVE_CAUSES.broken(text()));
+            self.reply_counts(|counts| {
+                counts.objection.get_or_insert_with(|| ANSWERS_HAVE_CAUSES.broken(text()));
             });
         }
     }
 
     /// The objection to the first result without a cause. Call it when the run is over.
     pub fn uncaused_result(&self) -> Option<Objection> {
-        self.causes(|causes| causes.objection.take())
+        self.reply_counts(|counts| counts.objection.take())
     }
 }
