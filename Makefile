@@ -75,7 +75,7 @@ check_all_mutants: ## checks that the tests kill every safety mutant and pass ev
 
 # The releases whose solutions must keep passing, and the variants that are least like our solution.
 RELEASES := fcb3217 d803b68 927c4da 1f7e7de8 4cc846af 61848d97
-UNLIKE := event-loop files-of-one-attempt one-call one-thread plain pre-vote retries-at-once tokio
+UNLIKE := event-loop files-of-one-attempt one-call one-thread plain pre-vote retries-at-once threads-per-peer tokio
 IN_CLONE = $(shell for commit in $(RELEASES); do git cat-file -e $$commit 2>/dev/null && echo $$commit; done)
 
 check_solutions: ## checks that the solutions of earlier releases and several correct variants pass, with one seed

@@ -8,7 +8,9 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
+use labnode::Variables;
 use labrpc::RpcFuture;
+use parking_lot::Mutex;
 use tokio::sync::mpsc::{self, UnboundedReceiver, UnboundedSender};
 use tokio::time::{Instant, sleep_until, timeout};
 
@@ -102,7 +104,7 @@ impl Node {
     }
 
     /// Executes jobs and timeouts until the server is killed.
-    pub(crate) async fn run(mut self, mut inbox: UnboundedReceiver<Job>) {
+    pub(crate) async fn run(mut self, mut inbox: UnboundedReceiver<Job>, published: Arc<Mutex<Variables>>) {
         while !self.is_killed {
             tokio::select! {
                 Some(job) = inbox.recv() => job(&mut self),
@@ -111,6 +113,30 @@ impl Node {
                     _ => self.start_election(),
                 },
             }
+            *published.lock() = self.variables();
+        }
+    }
+
+    pub(crate) fn variables(&self) -> Variables {
+        let (role, votes, followers) = match &self.role {
+            Role::Follower => (labnode::Role::Follower, None, &[][..]),
+            Role::Candidate { votes } => (labnode::Role::Candidate, Some(*votes), &[][..]),
+            Role::Leader { followers } => (labnode::Role::Leader, None, &followers[..]),
+        };
+        Variables {
+            current_term: self.term,
+            voted_for: self.voted_for,
+            role: Some(role),
+            votes,
+            election_due: Some(self.deadline.into_std()),
+            snapshot_index: self.log.snapshot_index,
+            snapshot_term: self.log.snapshot_term,
+            log_terms: (self.log.snapshot_index + 1..).map_while(|index| self.log.term_at(index)).collect(),
+            commit_index: self.commit_index,
+            last_applied: self.commit_index,
+            next_index: followers.iter().map(|follower| follower.next_index).collect(),
+            match_index: followers.iter().map(|follower| follower.match_index).collect(),
+            ..Variables::default()
         }
     }
 

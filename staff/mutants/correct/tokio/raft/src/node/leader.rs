@@ -13,8 +13,8 @@ const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 /// A follower as its leader sees it.
 #[derive(Clone)]
 pub(super) struct Progress {
-    next_index: u64,
-    match_index: u64,
+    pub(super) next_index: u64,
+    pub(super) match_index: u64,
     /// Whether a call is unanswered. New entries then wait for an answer, or for the next heartbeat.
     is_waiting: bool,
 }
