@@ -10,6 +10,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use crossbeam_channel::Sender;
+use labnode::Role;
 use labrpc::RpcError;
 use parking_lot::{Condvar, Mutex, MutexGuard};
 
@@ -45,13 +46,6 @@ struct Shared {
     /// Signalled when there is something to apply, or the server is killed.
     applier: Condvar,
     dead: AtomicBool,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Role {
-    Follower,
-    Candidate,
-    Leader,
 }
 
 struct RaftState {
@@ -527,6 +521,27 @@ impl Raft {
         state.log = Log { snapshot_index, snapshot_term, entries };
         if done("2D.2") {
             (state.commit_index, state.last_applied) = (snapshot_index, snapshot_index);
+        }
+    }
+}
+
+impl labnode::Inspect for Raft {
+    fn inspect(&self) -> labnode::Variables {
+        let state = self.shared.state.lock();
+        labnode::Variables {
+            current_term: state.current_term,
+            role: Some(state.role),
+            voted_for: state.voted_for,
+            election_due: done("2A.2").then_some(state.deadline),
+            votes: done("2A.4").then_some(state.votes),
+            log_terms: state.log.entries.iter().map(|entry| entry.term).collect(),
+            next_index: state.followers.iter().filter(|_| done("2B.2")).map(|it| it.next_index).collect(),
+            match_index: state.followers.iter().filter(|_| done("2B.4")).map(|it| it.match_index).collect(),
+            commit_index: state.commit_index,
+            last_applied: state.last_applied,
+            snapshot_index: state.log.snapshot_index,
+            snapshot_term: state.log.snapshot_term,
+            ..Default::default()
         }
     }
 }
