@@ -294,7 +294,7 @@ fuzz_store: ## N=60: fuzzes each of the three parsers of `cargo lab serve` for N
 bench_first_result: ## time from `cargo install` to a new student's first result, compared with an earlier release: some minutes
 	lab/benches/first_result $(COMMIT)
 
-bench_localization: ## HALF=development or held-out: how often a report and `explain` lead to a known bug's code; half an hour, needs gdb
+bench_localization: ## HALF=development or held-out: how often a report's first place is a known bug's code; HALF=correct: correct solutions have no wrong step
 	staff/mutants/localization $(or $(HALF),development)
 
 bench_first_failure: ## OTHER=program: time from the build to the first failure in `run` and `watch`, beside another `cargo-lab`; needs Python 3.11
