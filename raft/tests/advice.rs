@@ -7,10 +7,10 @@ use labnode::Persister;
 use labraft::Peer;
 use labrpc::{Fate, Notice, Priority};
 use labtest::events::Endpoint;
-use labtest::{NoAnswer, Rule, panic_message, rules};
+use labtest::{Rule, panic_message, rules};
 
 use crate::config::{Config, ELECTION, SNAPSHOT_INTERVAL, advice_test};
-use crate::misuse::{MAX_COMMAND_BYTES, names, panic_of_new};
+use crate::misuse::{MAX_COMMAND_BYTES, names, panic_in_copy, panic_of_new};
 use crate::scene::message::Kind;
 use crate::scene::pattern::{Names, pattern};
 use crate::scene::stage::Stage;
@@ -29,23 +29,6 @@ fn try_to_check(cfg: &Config, rule: &Rule, what: &str, check: impl FnOnce() -> O
     if check().is_none() {
         cfg.check_relaxed(rule, format!("this did not come about: {what}"));
     }
-}
-
-/// Makes a call in a copy of the run, where its panic harms nothing, and returns the message of that panic. In the
-/// copy no other thread of a server runs. So some designs give no answer, and the result is `None`.
-fn panic_in_copy(cfg: &Config, call: impl FnOnce() -> Option<String>) -> Option<Option<String>> {
-    let answer = match labtest::what_if(|| labcodec::encode(&call()).unwrap_or_default()) {
-        Some(Ok(bytes)) => labcodec::decode(&bytes).ok(),
-        Some(Err(NoAnswer::Panicked(message))) => Some(Some(message)),
-        _ => None,
-    };
-    if answer.is_none() {
-        cfg.check_relaxed(
-            &rules::START_AND_STATE,
-            "a call that may panic could not be tried in a copy of the run",
-        );
-    }
-    answer
 }
 
 fn term(cfg: &Config, server: usize) -> u64 {

@@ -1,6 +1,7 @@
 //! Wrong use and hostile input: the promised reaction to each, and no harm beyond it.
 //!
-//! Plain `cargo test` also runs the tests that belong to no lab, so the wording of a panic gets a warning at most.
+//! Plain `cargo test` also runs the tests that belong to no lab, so they demand only what the guides and the starter
+//! do. The wording of a panic gets a warning at most, and a server need not run on after one.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,7 +12,7 @@ use labrpc::{
     Client, Event, Kind, Method, Network, NetworkOptions, Observer, RpcError, Server, Step, Threads,
 };
 use labtest::events::Endpoint;
-use labtest::{panic_message, rules, show};
+use labtest::{NoAnswer, panic_message, rules, show};
 use parking_lot::Mutex;
 
 use crate::config::{Adapter, Config, ELECTION, Net, adapter, raft_test};
@@ -33,14 +34,17 @@ fn corrupt_persisted_state_is_refused() {
         cfg.check(!state.is_empty(), || {
             "server 1 has applied a command, but its disk holds no state".to_string()
         });
-        let cut_short = state[..state.len() - 1].to_vec();
-        for damaged in [cut_short, vec![0xff; 64]] {
+        let panic_on = |damaged: &[u8]| {
             let disk = Persister::new();
-            disk.save(damaged, None);
+            disk.save(damaged.to_vec(), None);
             // Numbers that have no other reason to be in a message.
-            let message = panic_of_new(41, 37, disk).expect("Raft::new accepted a damaged disk");
-            cfg.warn_if(!names(&message, 37), "the panic about a damaged disk does not name the server");
-        }
+            panic_of_new(41, 37, disk)
+        };
+        let message = panic_on(&[0xff; 64]).expect("Raft::new accepted a damaged disk");
+        cfg.warn_if(!names(&message, 37), "the panic about a damaged disk does not name the server");
+        // A format of appended records may take this for a write that a crash has interrupted.
+        let is_accepted = panic_on(&state[..state.len() - 1]).is_none();
+        cfg.warn_if(is_accepted, "`Raft::new` accepts saved state that lacks its last byte");
     });
 }
 
@@ -66,6 +70,23 @@ fn a_number_is_named_only_as_a_whole() {
     assert!(!names("371 bytes, 137 records, 3 and 7", 37) && !names("", 37));
 }
 
+/// Makes a call in a copy of the run, where its panic harms nothing, and returns the message of that panic. In the
+/// copy no other thread of a server runs. So some designs give no answer, and the result is `None`.
+pub(crate) fn panic_in_copy(cfg: &Config, call: impl FnOnce() -> Option<String>) -> Option<Option<String>> {
+    let answer = match labtest::what_if(|| labcodec::encode(&call()).unwrap_or_default()) {
+        Some(Ok(bytes)) => labcodec::decode(&bytes).ok(),
+        Some(Err(NoAnswer::Panicked(message))) => Some(Some(message)),
+        _ => None,
+    };
+    if answer.is_none() {
+        cfg.check_relaxed(
+            &rules::START_AND_STATE,
+            "a call that may panic could not be tried in a copy of the run",
+        );
+    }
+    answer
+}
+
 /// The message with which `Raft::new` panics, if it does.
 pub(crate) fn panic_of_new(peers: usize, me: usize, disk: Persister) -> Option<String> {
     let network = Network::new(NetworkOptions::default());
@@ -86,9 +107,8 @@ fn a_killed_server_is_no_leader_and_ignores_snapshots() {
         raft.kill();
         raft.kill();
         assert_eq!(raft.start(b"101".to_vec()), Err(NotLeader));
-        // Neither a snapshot that a living server would take nor one out of range.
+        // A living server would take this snapshot.
         raft.snapshot(1, b"snapshot".to_vec());
-        raft.snapshot(99, b"snapshot".to_vec());
         cfg.sleep(A_WHILE);
         assert_eq!(disk.snapshot_size(), 0);
         cfg.kill(leader);
@@ -160,16 +180,13 @@ fn a_snapshot_beyond_the_last_applied_entry_panics_and_an_old_one_is_ignored() {
             cfg.one_at(index, 100 * index, 3);
         }
         let (raft, disk) = (cfg.peer(0), cfg.disk(0));
-        let message = panic_message(|| raft.snapshot(4, b"too new".to_vec()));
-        let message = message
-            .unwrap_or_else(|| cfg.fail("`snapshot` must panic for an index that was not applied yet"));
-        let is_vague = !(names(&message, 4) && names(&message, 3));
-        cfg.warn_if(
-            is_vague,
-            "the panic of `snapshot` does not name both its index and the last applied one",
-        );
-        cfg.sleep(A_WHILE);
-        assert_eq!(disk.snapshot_size(), 0);
+        if let Some(panic) = panic_in_copy(cfg, || panic_message(|| raft.snapshot(4, b"too new".to_vec()))) {
+            let message = panic.expect("`snapshot` must panic for an index that was not applied yet");
+            cfg.warn_if(
+                !(names(&message, 4) && names(&message, 3)),
+                "the panic of `snapshot` does not name both its index and the last applied one",
+            );
+        }
 
         raft.snapshot(2, b"at 2".to_vec());
         cfg.check_saved(&disk, b"at 2");
@@ -187,13 +204,13 @@ fn a_command_above_the_limit_panics_and_one_at_the_limit_does_not() {
         let leader = cfg.check_one_leader();
         let raft = cfg.peer(leader);
         cfg.one_at(1, "x".repeat(MAX_COMMAND_BYTES), 3);
-        let message = panic_message(|| _ = raft.start(vec![b'x'; MAX_COMMAND_BYTES + 1]));
-        let message = message.unwrap_or_else(|| cfg.fail("`start` must panic for a command above 1 MiB"));
+        let start = || _ = raft.start(vec![b'x'; MAX_COMMAND_BYTES + 1]);
+        let Some(panic) = panic_in_copy(cfg, || panic_message(start)) else { return };
+        let message = panic.expect("`start` must panic for a command above 1 MiB");
         cfg.warn_if(
             !names(&message, MAX_COMMAND_BYTES + 1),
             "the panic about a long command does not name its size",
         );
-        cfg.one_at(2, "y", 3);
     });
 }
 
@@ -248,11 +265,12 @@ fn garbage_replies_do_no_harm() {
     });
 }
 
-/// Well-formed messages with absurd fields crash no server and commit nothing. A panic in a handler ends the
-/// run by itself. The server need not answer: it may drop requests for votes while there is a leader (section
-/// 4.2.3 of the thesis).
+/// Indices far beyond the log crash no server and commit nothing. Figure 2 covers these, but not unknown servers or
+/// numbers that overflow. A panic in a handler ends the run by itself. The server need not answer: it may drop requests
+/// for votes while there is a leader (section 4.2.3 of the thesis).
 #[test]
 fn absurd_fields_do_no_harm() {
+    const FAR: u64 = 1_000_000;
     raft_test(3, Net::Reliable, |cfg| {
         let overheard = Overheard::listen(cfg);
         cfg.one(100, 3);
@@ -260,22 +278,14 @@ fn absurd_fields_do_no_harm() {
         for server in cfg.all() {
             cfg.phase(format!("absurd requests to server {server}"));
             let (stranger, vote) = (cfg.stranger(server), overheard.last("request_vote"));
-            for absurd in [(99, u64::MAX), (usize::MAX, 0)] {
-                Adapter.resend_vote(&stranger, &vote, &|args| {
-                    (*args.candidate_id, *args.last_log_index) = absurd
-                });
-            }
+            Adapter.resend_vote(&stranger, &vote, &|args| *args.last_log_index = FAR);
             // The leader is not sent these: a second leader in one term is no absurd field, but a broken
             // promise.
             if server != leader {
                 let append = overheard.last("append_entries");
-                for (leader_id, prev_log_index, leader_commit) in [
-                    (99, None, u64::MAX),
-                    (usize::MAX, Some(u64::MAX), u64::MAX),
-                    (99, Some(u64::MAX - 1), 0),
-                ] {
+                for (prev_log_index, leader_commit) in [(None, FAR), (Some(FAR), FAR), (Some(FAR), 0)] {
                     Adapter.resend_append(&stranger, &append, &|args| {
-                        (*args.leader_id, *args.leader_commit) = (leader_id, leader_commit);
+                        *args.leader_commit = leader_commit;
                         *args.prev_log_index = prev_log_index.unwrap_or(*args.prev_log_index);
                     });
                 }
