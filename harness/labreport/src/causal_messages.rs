@@ -8,18 +8,13 @@ use labcluster::events::{AppendEntries, Content, Event, EventKind, Events, Numbe
 use labrpc::Step;
 use litemap::LiteMap;
 
-/// The subject of a failure, and the events that are already `known` to show it.
-pub(super) struct Subject<'a> {
-    pub(super) servers: &'a [usize],
-    pub(super) index: Option<u64>,
-    pub(super) term: Option<u64>,
-    pub(super) known: &'a [Number],
-}
+use crate::failure_scope::About;
 
 /// The deliveries of these messages, oldest first, and at most `most` of them. Messages that decide about the entry in
-/// question take precedence over others. Each message appears only once.
+/// question take precedence over others. Each message appears only once, and not at all if it is already `known`.
 pub(super) fn carriers<'a>(
-    about: &Subject<'_>,
+    about: &About,
+    known: &[Number],
     most: usize,
     events: impl Iterator<Item = &'a Event>,
 ) -> Vec<Number> {
@@ -33,13 +28,13 @@ pub(super) fn carriers<'a>(
         let message = match &event.what {
             EventKind::Message(message) => message,
             EventKind::Start { life, .. } if life.incarnation > 0 && is_about(life.server) => {
-                restart = Some(event.number).filter(|number| !about.known.contains(number));
+                restart = Some(event.number).filter(|number| !known.contains(number));
                 continue;
             }
             _ => continue,
         };
         let id = (message.call, message.is_reply);
-        if about.known.contains(&event.number) {
+        if known.contains(&event.number) {
             known_messages.insert(id);
         }
         let (Party::Server(from), Party::Server(to), Step::Delivered) =
@@ -168,14 +163,10 @@ mod tests {
     fn messages_that_spread_an_error_are_found() {
         script::check("carriers.txt", |script, question| {
             let server = value(question, "server").map(|server| server as usize);
-            let about = Subject {
-                servers: &Vec::from_iter(server),
-                index: value(question, "index"),
-                term: value(question, "term"),
-                known: &Vec::from_iter(value(question, "known")),
-            };
+            let (index, term) = (value(question, "index"), value(question, "term"));
+            let about = About { servers: Vec::from_iter(server), index, term, ..About::default() };
             let most = value(question, "most").expect("how many") as usize;
-            let found = carriers(&about, most, script.events.iter());
+            let found = carriers(&about, value(question, "known").as_slice(), most, script.events.iter());
             found
                 .iter()
                 .map(|&number| format!("{number}  {}\n", script.events[number as usize].what))

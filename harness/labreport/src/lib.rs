@@ -23,6 +23,7 @@ pub mod places;
 pub mod post_run;
 mod relevant_events;
 mod required_faults;
+mod rows;
 mod short_form;
 mod sort;
 pub mod stuck;
@@ -42,7 +43,7 @@ use labcluster::run::{Call, Failure, Phase, Run};
 use labcluster::text::seconds;
 use labsim::{Preemption, ThreadDump};
 
-use causal_messages::{Subject, carriers, damage};
+use causal_messages::{carriers, damage};
 use failure_scope::{About, is_of_raft};
 use guide_step::GuideStep;
 use hints::{Case, cause};
@@ -270,15 +271,13 @@ pub fn explain(run: &Run) {
         evidence.dedup();
         if run.trim().is_some() {
             // A shortened run is small enough to be followed message by message.
-            let about = match &failure.objection.servers[..] {
-                [] => About::of(failure, &events).servers,
-                named => named.to_vec(),
-            };
+            let mut about = About::of(failure, &events);
+            if !failure.objection.servers.is_empty() {
+                about.servers.clone_from(&failure.objection.servers);
+            }
             let evidence = &mut failure.objection.evidence;
             let most = relevant_events::EVIDENCE.saturating_sub(evidence.len());
-            let Objection { index, term, .. } = failure.objection;
-            let about = Subject { servers: &about, index, term, known: evidence };
-            let carriers = carriers(&about, most, events.kept());
+            let carriers = carriers(&about, evidence, most, events.kept());
             evidence.extend(carriers);
             evidence.sort_unstable();
             evidence.dedup();

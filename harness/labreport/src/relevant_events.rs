@@ -16,6 +16,7 @@ use litemap::LiteMap;
 use super::failure_scope::About;
 use super::history::{Call, History, Moment};
 use super::message_text;
+use crate::rows::{Row, Strand, select};
 use crate::sort;
 
 /// A server and a term in which it is leader or candidate.
@@ -95,41 +96,31 @@ pub(super) fn events_of(failure: &Failure, about: &About, events: &Events) -> Ve
         beats.push(Beat { number, at, text, servers: Vec::new(), kind: Kind::Proof });
     }
     sort::by_key(&mut beats, |beat| beat.number);
-    let mut beats = shorter(beats);
+    let beats = shorter(beats);
     // The last restart is always shown, because the server may have read wrong data from its disk.
     let has_failed =
         |server: &usize| failure.objection.servers.contains(server) || failure.server == Some(*server);
     let restarts = |beat: &&Beat| beat.kind == Kind::Start && beat.servers.iter().any(has_failed);
     let restart = beats.iter().rev().find(restarts).map(|beat| beat.number);
-    let is_certain = |beat: &Beat| match beat.kind {
-        Kind::Proof => true,
-        Kind::Start => restart == Some(beat.number),
-        Kind::Leads(term) => beat.servers.iter().any(|&server| reigns.contains(&(server, term))),
-        _ => false,
+    let row = |Beat { number, at, text, servers, kind }| {
+        let strand = match kind {
+            Kind::Proof => Strand::Blamed,
+            Kind::Start if restart == Some(number) => Strand::Origin,
+            Kind::Leads(term) if servers.iter().any(|&it| reigns.contains(&(it, term))) => Strand::Origin,
+            _ => Strand::Fault,
+        };
+        Row::new(Moment { number, at }, strand, text)
     };
-    let most = if about.answers.is_empty() { MAX_SHOWN } else { MAX_SHOWN_OF_CLIENTS };
-    let mut spare = most.saturating_sub(beats.iter().filter(|beat| is_certain(beat)).count());
-    let mut dropped = beats.len();
-    // Keep the newest of the other events.
-    while let Some(at) = dropped.checked_sub(1) {
-        dropped = at;
-        if is_certain(&beats[at]) {
-            continue;
-        }
-        match spare.checked_sub(1) {
-            Some(left) => spare = left,
-            None => drop(beats.remove(at)),
-        }
-    }
-    let line = |beat: &Beat| {
-        let mark = if beat.kind == Kind::Proof { "* " } else { "  " };
-        format!("{mark}{:>9}  {}", seconds(beat.at), beat.text)
-    };
-    beats.iter().map(line).collect()
+    let rows = Vec::from_iter(beats.into_iter().map(row));
+    // Evidence and origins are always shown. The newest of the other events fill the rest.
+    let mut turns = Vec::from_iter(rows.iter().map(|row| row.strand).filter(|it| *it != Strand::Fault));
+    let most = turns.len().max(if about.answers.is_empty() { MAX_SHOWN } else { MAX_SHOWN_OF_CLIENTS });
+    turns.resize(most, Strand::Fault);
+    select(&rows, &turns, most).iter().map(ToString::to_string).collect()
 }
 
 /// The faults, new leaders and snapshots that have affected these servers, or any server if none is given.
-pub(super) fn faults(servers: &[usize], events: &Events) -> Vec<(Moment, String)> {
+pub(super) fn faults(servers: &[usize], events: &Events) -> Vec<Row> {
     let mut beats = beats(&About::default(), events).beats;
     let mut starts = Vec::new();
     for event in events.kept() {
@@ -154,7 +145,7 @@ pub(super) fn faults(servers: &[usize], events: &Events) -> Vec<(Moment, String)
             [one] => text.replacen(&format!("server {one}"), &events.before().actor(one).name, 1),
             _ => text,
         };
-        (Moment { number, at }, text)
+        Row::new(Moment { number, at }, Strand::Fault, text)
     };
     shorter(beats).into_iter().map(named).collect()
 }

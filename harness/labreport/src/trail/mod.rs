@@ -14,10 +14,10 @@ use labcluster::events::cluster_state::ClusterState;
 use labcluster::events::{Activity, Endpoint, Events, Number};
 use labcluster::run::Failure;
 use labcluster::text::{self, list, seconds};
-use labrpc::CallId;
 
 use super::history::{History, Moment};
 use super::relevant_events;
+use crate::rows::{Row, Strand, select};
 use crate::sort;
 pub(crate) use exchange::Handled;
 use exchange::{Exchange, exchanges};
@@ -31,28 +31,6 @@ pub(super) const MANY: usize = 40;
 const NEARBY: usize = 200;
 /// An exchange that repeats this often is a loop, and not a retry.
 const LOOP: usize = 8;
-
-/// The reason for showing a row.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Strand {
-    /// A call of an operation that the failure is about.
-    Blamed,
-    /// One of several calls from equal activities, such as two reports of one task.
-    Redone,
-    /// A request that came late or twice, or whose reply was late or lost.
-    Disturbed,
-    /// A call that belongs to no client's operation, such as the move of a shard.
-    Internal,
-    /// An internal call that repeats again and again.
-    Loop,
-    /// A call of another operation.
-    Client,
-    Activity,
-    /// A crash, a partition or a new leader.
-    Fault,
-    /// A request that did not arrive, or that its caller took to another server. It only fills spare rows.
-    Detour,
-}
 
 /// The order in which strands give their rows.
 const TURNS: [Strand; 11] = {
@@ -71,16 +49,6 @@ pub(super) struct Trail {
     pub(super) repeated: Vec<(Handled, String)>,
     /// Oldest first.
     rows: Vec<Row>,
-}
-
-pub(super) struct Row {
-    moment: Moment,
-    /// The time of its last repetition, or of its late reply.
-    last_at: Duration,
-    strand: Strand,
-    text: String,
-    /// The first of the calls that the row stands for, and their number.
-    pub(super) calls: Option<(CallId, usize)>,
 }
 
 /// Equal exchanges with the servers of one group.
@@ -116,14 +84,11 @@ impl Trail {
                 None => topic.key.is_none() || topic.is_in(lane),
             };
             if let Some(name) = name.as_ref().filter(|_| is_concerned) {
-                let (moment, text) =
-                    (Moment { number: *before, at: *at }, format!("{}: {name}", called(lane, &now)));
-                rows.push(Row { moment, last_at: *at, strand: Strand::Activity, text, calls: None });
+                let text = format!("{}: {name}", called(lane, &now));
+                rows.push(Row::new(Moment { number: *before, at: *at }, Strand::Activity, text));
             }
         }
-        for (moment, text) in relevant_events::faults(&servers, events) {
-            rows.push(Row { moment, last_at: moment.at, strand: Strand::Fault, text, calls: None });
-        }
+        rows.extend(relevant_events::faults(&servers, events));
         rows.extend(folds.iter().map(|fold| fold.row(&topic, &now)));
         rows.retain(|row| topic.until.is_none_or(|until| row.moment.number <= until));
         sort::by_key(&mut rows, |row| row.moment.number);
@@ -139,16 +104,7 @@ impl Trail {
 
     /// The `most` rows that matter most, oldest first.
     pub(super) fn rows(&self, most: usize) -> Vec<&Row> {
-        let (mut is_shown, mut left) = (vec![false; self.rows.len()], most);
-        for strand in [TURNS.repeat(most), vec![Strand::Detour; most / 4]].concat() {
-            let newest = (0..self.rows.len())
-                .filter(|&it| left > 0 && !is_shown[it] && self.rows[it].strand == strand)
-                .max_by_key(|&it| self.rows[it].last_at);
-            if let Some(newest) = newest {
-                (is_shown[newest], left) = (true, left - 1);
-            }
-        }
-        self.rows.iter().zip(is_shown).filter_map(|(row, is_shown)| is_shown.then_some(row)).collect()
+        select(&self.rows, &[TURNS.repeat(most), vec![Strand::Detour; most / 4]].concat(), most)
     }
 
     /// The event at which a page opens: the last call before the loops with which the run ends, if there are
@@ -178,10 +134,7 @@ impl Trail {
             notes.push("* shows the failure".to_owned());
         }
         let mut out = format!("what led there{}:\n", bracketed(&notes));
-        for Row { moment, strand, text, .. } in rows {
-            let mark = if *strand == Strand::Blamed { '*' } else { ' ' };
-            out += &format!("{mark} {:>9}  {text}\n", seconds(moment.at));
-        }
+        rows.iter().for_each(|row| out += &format!("{row}\n"));
         out
     }
 }
