@@ -1,6 +1,8 @@
-//! The costs of a design, from the events of a run: the calls on each link, and the time in each stage of a command.
+//! The costs of a design, from the events of a run: the calls on each link, handlers that never return, and the time
+//! in each stage of a command.
 //!
 //! Computing takes no virtual time, so these are facts about the design and not about the machine.
 
 pub(crate) mod stages;
 pub(crate) mod storms;
+pub(crate) mod stuck_handlers;

@@ -189,7 +189,7 @@ impl Link {
     }
 }
 
-fn slot<T: Default>(items: &mut Vec<T>, index: usize) -> &mut T {
+pub(super) fn slot<T: Default>(items: &mut Vec<T>, index: usize) -> &mut T {
     if items.len() <= index {
         items.resize_with(index + 1, T::default);
     }

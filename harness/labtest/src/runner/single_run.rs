@@ -52,6 +52,7 @@ fn run_body(run: &Run, body: impl FnOnce(&Run)) {
     }
     let result = panic::catch_unwind(AssertUnwindSafe(|| {
         body(run);
+        run.warn_of_stuck_handlers();
         let overdue = run.overdue_threads();
         if !overdue.is_empty() {
             log::warn!("{}", overdue.join("; "));
