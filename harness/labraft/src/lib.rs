@@ -24,5 +24,5 @@ mod testbed;
 
 pub use runner::{Body, Kind, Setup, run, run_own_scenarios, run_scenario};
 pub use server::Server;
-pub use solution::{AppendFields, Contract, Membership, Peer, Solution, VoteFields};
+pub use solution::{AppendFields, Contract, MaybeInspect, Membership, NoInspect, Peer, Solution, VoteFields};
 pub use testbed::{ELECTION, Net, SNAPSHOT_INTERVAL, Testbed};

@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use crossbeam_channel::Sender;
-use labnode::{ApplyMsg, Persister, State};
+use labnode::{ApplyMsg, Inspect, Persister, State};
 use labrpc::{Client, Service};
+use labtest::events::Inspector;
 use labtest::{Applier, Node, NodeContext};
 
 use crate::solution::Peer;
@@ -42,6 +43,11 @@ impl Node for Server {
 
     fn state(&self) -> State {
         self.raft.state()
+    }
+
+    fn inspector(&self) -> Option<Inspector> {
+        let peer = self.raft.as_inspect().map(|_| self.raft.clone())?;
+        Some(Arc::new(move || peer.as_inspect().map(Inspect::inspect).unwrap_or_default()))
     }
 
     fn kill(&self) {

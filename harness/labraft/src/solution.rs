@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock};
 
 use crossbeam_channel::Sender;
 use labnode::membership::{MemberChange, Members, Refused};
-use labnode::{ApplyMsg, NotLeader, Persister, Start, State};
+use labnode::{ApplyMsg, Inspect, NotLeader, Persister, Start, State};
 use labrpc::{AnyMessage, Client, Method, Service};
 use labtest::events::Content;
 
@@ -21,10 +21,37 @@ pub trait Contract: Send + Sync {
     fn service(&self) -> Service;
     /// The `Raft` itself.
     fn as_any(&self) -> &dyn Any;
+    /// The same, if it implements that trait: see [`MaybeInspect`].
+    fn as_inspect(&self) -> Option<&dyn Inspect>;
 
     /// Panics except in the suite of lab 2E.
     fn membership(&self) -> &dyn Membership {
         panic!("only the suite of lab 2E changes the members")
+    }
+}
+
+/// Finds out whether a concrete type implements [`Inspect`]: `MaybeInspect(&raft).get()`. If it does not, the call goes
+/// through `Deref` to [`NoInspect`].
+pub struct MaybeInspect<'a, T>(pub &'a T);
+pub struct NoInspect;
+
+impl<'a, T: Inspect> MaybeInspect<'a, T> {
+    pub fn get(&self) -> Option<&'a dyn Inspect> {
+        Some(self.0)
+    }
+}
+
+impl<T> std::ops::Deref for MaybeInspect<'_, T> {
+    type Target = NoInspect;
+
+    fn deref(&self) -> &NoInspect {
+        &NoInspect
+    }
+}
+
+impl NoInspect {
+    pub fn get(&self) -> Option<&'static dyn Inspect> {
+        None
     }
 }
 

@@ -43,6 +43,10 @@ impl Contract for Handle {
         &self.0
     }
 
+    fn as_inspect(&self) -> Option<&dyn labnode::Inspect> {
+        labraft::MaybeInspect(&self.0).get()
+    }
+
     fn membership(&self) -> &dyn Membership {
         self
     }

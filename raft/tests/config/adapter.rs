@@ -42,6 +42,10 @@ impl Contract for Handle {
     fn as_any(&self) -> &dyn Any {
         &self.0
     }
+
+    fn as_inspect(&self) -> Option<&dyn labnode::Inspect> {
+        labraft::MaybeInspect(&self.0).get()
+    }
 }
 
 pub(crate) struct Adapter;

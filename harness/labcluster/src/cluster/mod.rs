@@ -50,6 +50,11 @@ pub trait Node: Clone + Send + Sync + 'static {
         State { term: 0, is_leader: false }
     }
 
+    /// A function that returns the server's variables, if it implements [`labnode::Inspect`].
+    fn inspector(&self) -> Option<events::Inspector> {
+        None
+    }
+
     /// Calls `kill` of the code under test. Then ends everything that the harness attached to the server, such as the
     /// receiver of its apply channel.
     fn kill(&self);
@@ -471,6 +476,11 @@ impl<N: Node> Cluster<N> {
                 peers.iter().for_each(|peer| network.retire(peer));
                 panic::resume_unwind(payload)
             });
+        labsim::observe(|| {
+            if let Some(inspector) = node.inspector() {
+                run.shared.events.lock().inspection.offer(server, incarnation.node(), inspector);
+            }
+        });
         let mut host = Server::new(&Self::name(server), on);
         node.services().into_iter().for_each(|service| host.add(service));
         slots.lock()[server].life = Some(Life { node, incarnation, peers });

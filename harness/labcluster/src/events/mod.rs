@@ -10,6 +10,7 @@
 //! | [`Events`] | the recorder: numbers the events, keeps the latest ones, and shows each to the oracles |
 //! | [`Cast`], [`Activity`], [`Payload`] | the lab's own names, activities and messages, for readers |
 //! | [`Origins`] | the lines of the code under test that made calls and saves |
+//! | [`Inspection`] | the servers' own variables, step by step; for readers |
 //! | `ClusterState` | the state of the servers, as far as the events show it; for readers, not for oracles |
 //!
 //! Recording only observes: it changes neither the schedule nor the clock of a run.
@@ -24,6 +25,7 @@ mod endpoint;
 mod extra;
 mod groups;
 mod in_flight;
+mod inspection;
 mod origins;
 mod payloads;
 mod recent_events;
@@ -58,6 +60,7 @@ pub use endpoint::Endpoint;
 pub(crate) use extra::Extra;
 pub use extra::is_pre_vote;
 pub use groups::Groups;
+pub use inspection::{Inspection, Inspector, Rest, Transition, Values};
 pub use origins::{Origins, Place, Save, Saved};
 pub use payloads::Payload;
 pub use recorder::{Consequences, Hook, Watcher};

@@ -15,7 +15,7 @@ use super::in_flight::{InFlight, Known};
 use super::payloads::Payloads;
 use super::recent_events::RecentEvents;
 use super::{
-    Activity, Cast, Command, Content, Death, Endpoint, Event, EventKind, Groups, Life, MessageStep, Number,
+    Activity, Cast, Command, Content, Death, Endpoint, Event, EventKind, Groups, Inspection, Life, MessageStep, Number,
     Origins, Party, Payload, Place, Save,
 };
 use crate::oracles::rules;
@@ -60,6 +60,7 @@ pub struct Events {
     /// The state of the servers before the first event that is kept.
     before: ClusterState,
     origins: Origins,
+    pub(crate) inspection: Inspection,
     payloads: Payloads,
     activities: VecDeque<Activity>,
     /// Whether an oracle has objected.
@@ -182,6 +183,18 @@ impl Events {
         &self.origins
     }
 
+    /// The servers' own variables.
+    pub fn inspection(&self) -> &Inspection {
+        &self.inspection
+    }
+
+    /// Records the variables of a living server whose threads rest.
+    pub(crate) fn rest(&mut self, server: usize, at: Duration, variables: labnode::Variables) {
+        if let Some(life) = self.life(server) {
+            self.inspection.rest(life, self.next, at, variables);
+        }
+    }
+
     /// The message that was sent by the event with this number, if it is still kept.
     pub fn payload(&self, sent: Number) -> Option<&Payload> {
         self.payloads.get(sent)
@@ -233,8 +246,9 @@ impl Events {
 
     /// Records that a server writes to its disk.
     pub(crate) fn saved(&mut self, at: Duration, server: usize, place: Place, state: &[u8], snapshot: &[u8]) {
+        let save = Save { before: self.next, at, server, place, state_bytes: state.len() };
+        self.inspection.save(save);
         if !self.closed {
-            let save = Save { before: self.next, at, server, place, state_bytes: state.len() };
             self.origins.save(save, state, snapshot);
             coverage::checkpoint(self.next);
         }
@@ -407,6 +421,12 @@ impl Events {
     }
 
     fn push(&mut self, at: Duration, what: EventKind) -> Consequences {
+        // The step in which a run fails goes on after the failure.
+        if self.inspection.is_on {
+            let event = Event { number: self.next, at, what: what.clone() };
+            let entries = entries_in(&event);
+            self.inspection.see(event, entries);
+        }
         if self.closed {
             return Consequences::default();
         }

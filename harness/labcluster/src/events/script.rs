@@ -17,6 +17,7 @@
 //! | `0>1 other +data`, `0>1 vote 4 last 2/1 +pre +2` | the request has added fields: bytes, the flag of a pre-vote, a number |
 //! | `0<1 yes`, `0<1 no 5`, `0<1 other` | server 0 receives the answer of server 1; `no 5` refuses with term 5 |
 //! | `clerk1: append k ab`, `clerk1>0`, `clerk1<0`, `clerk1: returns` | a clerk begins an operation, sends a request, receives the answer, and returns |
+//! | `shows 1 term 2 vote 0 log 1,2 commit 1`, `saves 1` | server 1 rests, and these of its variables have changed: also `applied`, `snapshot 3/2`, `next`, `match`, `role` and `timer`; `-` is nothing. It saves |
 //! | `for i 9..5`, `... {i} {i-1} ...`, `end` | the lines in between, repeated for each number |
 //! | `? QUESTION` | a question; the expected answer follows in lines that begin with `>` |
 //!
@@ -77,6 +78,7 @@ pub struct Script {
     pub objection: Option<Box<Objection>>,
     now: Duration,
     requests: Vec<Request>,
+    variables: Vec<labnode::Variables>,
     /// Each client with the number of its latest operation.
     operations: Vec<(String, Number)>,
 }
@@ -198,12 +200,40 @@ impl Script {
     }
 
     #[inline]
+    fn shows(&mut self, server: usize, changes: &[&str]) {
+        let it = &mut self.variables[server];
+        let list = |word: &str| Vec::from_iter(word.split(',').filter(|it| *it != "-").map(number::<u64>));
+        for change in changes.chunks(2) {
+            match *change {
+                ["term", term] => it.current_term = number(term),
+                ["vote", vote] => it.voted_for = vote.parse().ok(),
+                ["role", "leader"] => it.role = Some(labnode::Role::Leader),
+                ["role", "candidate"] => it.role = Some(labnode::Role::Candidate),
+                ["role", "follower"] => it.role = Some(labnode::Role::Follower),
+                ["timer", "restarted"] => it.election_due = Some(std::time::Instant::now() + self.now),
+                ["snapshot", last] => (it.snapshot_index, it.snapshot_term) = entry(last),
+                ["log", terms] => it.log_terms = list(terms),
+                ["commit", index] => it.commit_index = number(index),
+                ["applied", index] => it.last_applied = number(index),
+                ["next", indexes] => it.next_index = list(indexes),
+                ["match", indexes] => it.match_index = list(indexes),
+                _ => panic!("{change:?} is no variable with its value"),
+            }
+        }
+        self.recorder.rest(server, self.now, it.clone());
+    }
+
+    #[inline]
     pub fn line(&mut self, line: &str) {
         let words: Vec<&str> = line.split_whitespace().collect();
         let next = self.recorder.next();
         match words[..] {
             [] | ["#", ..] => {}
+            ["shows", server, ref changes @ ..] => self.shows(number(server), changes),
+            ["saves", server] => self.recorder.saved(self.now, number(server), std::panic::Location::caller(), &[], &[]),
             ["servers", count] => {
+                self.recorder.inspection.is_on = true;
+                self.variables.resize(number(count), Default::default());
                 (0..number(count))
                     .for_each(|server| self.record(|events, at| events.start(at, server, 0, 0)));
             }

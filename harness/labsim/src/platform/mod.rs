@@ -37,6 +37,7 @@ pub(crate) use {
     run::{debugged, run, unsupported},
     runtime::coverage,
     runtime::debugger::mark,
+    runtime::sampling,
     runtime::scope::*,
     what_if::what_if,
 };

@@ -138,11 +138,11 @@ pub(crate) fn busiest_on(_node: u32) -> Option<(String, Duration)> {
 pub(crate) mod coverage {
     use std::ops::Range;
 
-    use crate::sim::coverage::{Coverage, Wanted};
+    use crate::sim::coverage::{Coverage, OnLine, Wanted};
 
     const REASON: &str = "lines are recorded only in virtual time";
 
-    pub(crate) fn begin(_: Wanted<'_>, _: Vec<Range<u64>>) -> Result<(), &'static str> {
+    pub(crate) fn begin(_: Wanted<'_>, _: Vec<Range<u64>>, _: Option<OnLine>) -> Result<(), &'static str> {
         Err(REASON)
     }
 
@@ -150,5 +150,13 @@ pub(crate) mod coverage {
 
     pub(crate) fn result() -> Result<Coverage, &'static str> {
         Err(REASON)
+    }
+}
+
+pub(crate) mod sampling {
+    pub(crate) fn on_rest(_: Box<dyn Fn() + Send>) {}
+
+    pub(crate) fn try_read(_: &mut dyn FnMut(), _: bool) -> bool {
+        false
     }
 }

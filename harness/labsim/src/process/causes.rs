@@ -1,9 +1,12 @@
 //! Shows the failures of one test program by their causes: one report for each, and a list of all at the end.
+//!
+//! The list does not depend on the order in which the tests end.
 
+use std::cmp::Reverse;
 use std::fmt::Write as _;
 use std::fs;
 use std::path::PathBuf;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, Once, PoisonError};
 
 use serde::{Deserialize, Serialize};
 
@@ -14,7 +17,7 @@ const REPORT_LINES: usize = 90;
 /// The list at the end must fit on a screen.
 const LISTED: usize = 5;
 /// The maximum length of a headline that is not part of a report, in characters.
-const HEADLINE_MAX: usize = 160;
+const HEADLINE_MAX: usize = 240;
 
 /// The facts that a harness has found about a failed run: see [`Test::finding`](crate::Test::finding).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,8 +26,8 @@ pub struct Finding {
     pub symptom: String,
     /// The failure in one line.
     pub headline: String,
-    /// The functions that were involved, the likeliest culprit first, each with words for its place. Failures are also
-    /// reported once if they share the first function.
+    /// The places in the code, the best first, each as a key and in words. Failures are also reported once if they share
+    /// the first key.
     pub places: Vec<(String, String)>,
     /// The command that the user should try next.
     pub next: Option<String>,
@@ -34,6 +37,12 @@ pub struct Finding {
     /// If this is set and the failure will be shown, the seed is run again, and [`repetition`](crate::repetition)
     /// returns this text there. If that run is the same, its report and its finding are shown.
     pub repeat_with: Option<String>,
+    /// The text for another attempt, if that run differs.
+    pub fallback: Option<String>,
+    /// Whether that run may give another symptom, so that it is needed even if this one is known.
+    pub is_provisional: bool,
+    /// Whether this is the mistake itself, and no consequence. Such causes are listed first.
+    pub is_root: bool,
 }
 
 /// The causes that this process has met.
@@ -44,14 +53,15 @@ pub(super) struct Causes {
     lines: usize,
 }
 
+/// The failures with one symptom.
 #[derive(Debug)]
 struct Cause {
-    symptoms: Vec<String>,
-    /// The first failure, and its test.
+    /// The failure of the test whose name comes first.
     finding: Finding,
     test: String,
     tests: usize,
-    has_report: bool,
+    /// The test under which the output has described it.
+    shown_as: String,
 }
 
 static CAUSES: Mutex<Causes> = Mutex::new(Causes { all: Vec::new(), lines: 0 });
@@ -62,7 +72,7 @@ pub(super) fn with_causes<T>(f: impl FnOnce(&mut Causes) -> T) -> T {
         // A thread that is ending the process may hold the lock.
         let Ok(causes) = CAUSES.try_lock() else { return };
         causes.list().iter().for_each(|list| show(list));
-        if let Some((file, contents)) = causes.sorted().first().and_then(|it| it.finding.bookmark.as_ref()) {
+        if let Some((file, contents)) = causes.sorted().first().and_then(|(it, _)| it.finding.bookmark.as_ref()) {
             let beside = file.with_extension(std::process::id().to_string());
             // Without the file, the command needs its arguments.
             if fs::write(&beside, contents).and_then(|()| fs::rename(&beside, file)).is_err() {
@@ -70,52 +80,69 @@ pub(super) fn with_causes<T>(f: impl FnOnce(&mut Causes) -> T) -> T {
             }
         }
     }
-    let mut causes = CAUSES.lock().unwrap_or_else(PoisonError::into_inner);
-    if causes.all.is_empty() {
-        // The test harness has no other way to print after its own last line.
-        // SAFETY: the function only prints. If it cannot be registered, the list is missing.
-        unsafe { libc::atexit(show_list) };
+    static LISTS: Once = Once::new();
+    // The test harness has no other way to print after its own last line.
+    // SAFETY: the function only prints. If it cannot be registered, the list is missing.
+    LISTS.call_once(|| _ = unsafe { libc::atexit(show_list) });
+    f(&mut CAUSES.lock().unwrap_or_else(PoisonError::into_inner))
+}
+
+impl Finding {
+    fn shares_place(&self, other: &Finding) -> bool {
+        self.places.first().zip(other.places.first()).is_some_and(|(one, other)| one.0 == other.0)
     }
-    f(&mut causes)
 }
 
 impl Causes {
-    /// Counts a failure whose symptom is known already. Returns the line that stands for its report.
-    pub(super) fn repeated(&mut self, seed: u64, finding: &Finding) -> Option<String> {
-        let cause = self.all.iter_mut().find(|it| it.symptoms.contains(&finding.symptom))?;
-        cause.tests += 1;
-        Some(format!("FAILED with seed {seed}, like {}: {}", cause.test, headline(finding)))
+    /// Whether more facts about this failure could change the output.
+    pub(super) fn needs(&self, test: &str, finding: &Finding) -> bool {
+        finding.is_provisional || !self.all.iter().any(|it| it.finding.symptom == finding.symptom && *it.test < *test)
     }
 
-    /// Counts a failure with a new symptom. Returns the text that stands for its report, or `None` if the report, which
-    /// has `lines` lines, is to be shown.
+    /// Counts a failure. Returns the text that stands for its report, or `None` if the report, which has `lines` lines,
+    /// is to be shown.
     pub(super) fn add(&mut self, test: &str, seed: u64, finding: &Finding, lines: usize) -> Option<String> {
-        let culprit = |finding: &Finding| finding.places.first().map(|(function, _)| function.clone());
-        let is_same = |it: &&mut Cause| culprit(finding).is_some_and(|one| Some(one) == culprit(&it.finding));
-        if let Some(cause) = self.all.iter_mut().find(is_same) {
-            cause.symptoms.push(finding.symptom.clone());
-            return self.repeated(seed, finding);
+        let has_symptom = |it: &Cause| it.finding.symptom == finding.symptom;
+        let like = self.all.iter().find(|it| has_symptom(it) || it.finding.shares_place(finding));
+        let like = like.map(|it| it.shown_as.clone());
+        if let Some(cause) = self.all.iter_mut().find(|it| has_symptom(it)) {
+            cause.tests += 1;
+            if *test < *cause.test {
+                (cause.test, cause.finding) = (test.to_owned(), finding.clone());
+            }
+        } else {
+            let shown_as = like.clone().unwrap_or_else(|| short(test).to_owned());
+            self.all.push(Cause { finding: finding.clone(), test: test.to_owned(), tests: 1, shown_as });
         }
-        let test = test.rsplit("::").next().unwrap_or(test).to_owned();
-        let has_report = self.lines == 0 || self.lines + lines <= REPORT_LINES;
-        self.all.push(Cause {
-            symptoms: vec![finding.symptom.clone()],
-            finding: finding.clone(),
-            test,
-            tests: 1,
-            has_report,
-        });
-        if has_report {
+        if let Some(like) = like {
+            return Some(format!("FAILED with seed {seed}, like {like}: {}", headline(finding)));
+        }
+        let is_first_root = finding.is_root && self.all.iter().filter(|it| it.finding.is_root).count() == 1;
+        if self.lines == 0 || self.lines + lines <= REPORT_LINES || is_first_root {
             self.lines += lines;
             return None;
         }
         Some(format!("FAILED with seed {seed}: {}{}", headline(finding), place(finding, "\n  ")))
     }
 
-    /// Those with a report come first, and among them the most frequent.
-    fn sorted(&self) -> Vec<&Cause> {
-        let mut causes = Vec::from_iter(&self.all);
-        causes.sort_by_key(|cause| std::cmp::Reverse((cause.has_report, cause.tests)));
+    /// The causes with their numbers of tests: roots, then those with a place, each by frequency. Symptoms that share a
+    /// place are one cause.
+    fn sorted(&self) -> Vec<(&Cause, usize)> {
+        fn sort(causes: &mut [(&Cause, usize)]) {
+            causes.sort_by_key(|&(Cause { finding, test, .. }, tests)| {
+                (!finding.is_root, finding.places.is_empty(), Reverse(tests), test)
+            });
+        }
+        let mut symptoms = Vec::from_iter(self.all.iter().map(|it| (it, it.tests)));
+        sort(&mut symptoms);
+        let mut causes: Vec<(&Cause, usize)> = Vec::new();
+        for (symptom, tests) in symptoms {
+            match causes.iter_mut().find(|(it, _)| it.finding.shares_place(&symptom.finding)) {
+                Some((_, sum)) => *sum += tests,
+                None => causes.push((symptom, tests)),
+            }
+        }
+        sort(&mut causes);
         causes
     }
 
@@ -123,18 +150,22 @@ impl Causes {
     fn list(&self) -> Option<String> {
         let tests: usize = self.all.iter().map(|cause| cause.tests).sum();
         let causes = self.sorted();
-        let first = causes.first().filter(|_| tests > 1)?;
+        let (first, _) = causes.first().filter(|_| tests > 1)?;
         let mut text = format!("{tests} tests failed, with {}:\n", counted(causes.len(), "cause"));
-        for Cause { finding, test, tests, .. } in causes.iter().take(LISTED) {
+        for (Cause { finding, test, .. }, tests) in causes.iter().take(LISTED) {
             let (tests, place) = (counted(*tests, "test"), place(finding, "\n            "));
-            let _ = writeln!(text, "{tests:>10}  {test}: {}{place}", headline(finding));
+            let _ = writeln!(text, "{tests:>10}  {}: {}{place}", short(test), headline(finding));
         }
         if let Some(more @ 1..) = causes.len().checked_sub(LISTED) {
             let _ = writeln!(text, "  and {more} more");
         }
-        let next = first.finding.next.clone().unwrap_or_else(|| format!("cargo test {}", first.test));
+        let next = first.finding.next.clone().unwrap_or_else(|| format!("cargo test {}", short(&first.test)));
         Some(format!("{text}next: {next}\n"))
     }
+}
+
+fn short(test: &str) -> &str {
+    test.rsplit("::").next().unwrap_or(test)
 }
 
 fn counted(number: usize, noun: &str) -> String {
@@ -168,8 +199,7 @@ mod tests {
     }
 
     fn shown(causes: &mut Causes, test: &str, finding: Finding) -> String {
-        let short = causes.repeated(7, &finding).or_else(|| causes.add(test, 7, &finding, 40));
-        short.unwrap_or("the report".into())
+        causes.add(test, 7, &finding, 40).unwrap_or("the report".into())
     }
 
     #[test]
@@ -190,6 +220,18 @@ mod tests {
 next: explain vote
 ";
         assert_eq!(causes.list().unwrap(), list);
+    }
+
+    #[test]
+    fn the_list_does_not_depend_on_the_order_of_the_tests() {
+        let mut failures = [("a", "vote", "ask"), ("b", "vote", "count"), ("c", "term", "count"), ("d", "log", "ask")];
+        let lists = [0; 4].map(|_| {
+            let causes = &mut Causes { all: Vec::new(), lines: 0 };
+            failures.rotate_left(1);
+            failures.iter().for_each(|(test, symptom, at)| _ = shown(causes, test, finding(symptom, at)));
+            causes.list()
+        });
+        assert!(lists.iter().all(|it| *it == lists[0]), "{lists:?}");
     }
 
     #[test]

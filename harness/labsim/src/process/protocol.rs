@@ -114,7 +114,7 @@ impl Socket<'_> {
     fn result(&self, seed: u64, ended: Ended) -> SeedResult {
         let Ended { mut finished, exit, mut output } = ended;
         if self.shows.as_deref() == Some("all") {
-            self.seeds.repeat(seed, &mut finished);
+            self.seeds.repeat(seed, &mut finished, &|_| true);
         }
         finished.limitation_notes().for_each(|note| output.insert_str(0, &(note + "\n")));
         let status = match exit {

@@ -11,6 +11,7 @@ use std::{
     time::Instant,
 };
 
+use super::causes::Finding;
 use super::child::{self, Ended};
 use super::child_messages::{Finished, Task};
 #[cfg(target_os = "linux")]
@@ -26,7 +27,10 @@ const SLOT_TIME: Duration = Duration::from_millis(100);
 /// The number of lines from the start of a report that describe the error.
 const HEAD_LINES: usize = 6;
 
-/// Passes [`Finding::repeat_with`](crate::Finding::repeat_with) to the second run.
+/// How often one failed run may be repeated.
+const REPETITIONS_MAX: usize = 4;
+
+/// Passes [`Finding::repeat_with`] to the second run.
 pub(super) const REPETITION: &str = "LABSIM_REPETITION";
 
 /// If this process repeats a failed run, the [text](crate::Finding::repeat_with) that the first run has left for it.
@@ -122,18 +126,23 @@ impl Seeds<'_> {
         again
     }
 
-    /// Repeats a failed run if it has asked for that. This can change its report, but never its verdict.
-    pub(crate) fn repeat(&self, seed: u64, first: &mut Finished) {
-        let asked = first.finding.as_ref().and_then(|finding| finding.repeat_with.clone());
-        let Some(asked) = asked.filter(|_| !first.ok && first.simulated) else { return };
+    /// Repeats a failed run while its finding asks for that and `is_wanted`. This can change its report, but never its
+    /// verdict.
+    pub(crate) fn repeat(&self, seed: u64, first: &mut Finished, is_wanted: &dyn Fn(&Finding) -> bool) {
         let task = Task { test: self.test.to_owned(), seed, record: false, locks: first.locks.clone() };
-        let variables = [self.variables, &[(REPETITION, asked)]].concat();
-        let again = child::run(&task, self.wall_max, &variables).finished;
-        if !again.ok && again.trace == first.trace {
-            (first.text, first.finding) = (again.text, again.finding);
-        } else {
-            first.text +=
-                "\nnote: a second run of this seed differed, so the report lacks what that run was to find\n";
+        for _ in (0..REPETITIONS_MAX).filter(|_| !first.ok && first.simulated) {
+            let Some(finding) = first.finding.as_mut().filter(|it| is_wanted(it)) else { return };
+            let Some(asked) = finding.repeat_with.take() else { return };
+            let variables = [self.variables, &[(REPETITION, asked)]].concat();
+            let again = child::run(&task, self.wall_max, &variables).finished;
+            if !again.ok && again.trace == first.trace {
+                (first.text, first.finding) = (again.text, again.finding);
+            } else if finding.fallback.is_some() {
+                finding.repeat_with = finding.fallback.take();
+            } else {
+                first.text +=
+                    "\nnote: a second run of this seed differed, so the report lacks what that run was to find\n";
+            }
         }
     }
 

@@ -352,17 +352,11 @@ fn in_children(test: &Test, vars: &EnvVars, real: bool, reports: Reports) -> Res
 
 /// Completes the report of a failure. If it is not to be shown, returns the text that stands for it.
 fn examine(seeds: &Seeds<'_>, seed: u64, finished: &mut Finished, reports: Reports) -> Option<String> {
-    let Some(first) = finished.finding.clone().filter(|_| reports == Reports::ByCause) else {
-        seeds.repeat(seed, finished);
-        return None;
-    };
-    with_causes(|causes| {
-        causes.repeated(seed, &first).or_else(|| {
-            seeds.repeat(seed, finished);
-            let lines = shown(seeds, seed, 1, finished).lines().count();
-            causes.add(seeds.test, seed, finished.finding.as_ref().unwrap_or(&first), lines)
-        })
-    })
+    let is_alone = reports == Reports::All;
+    seeds.repeat(seed, finished, &|finding| is_alone || with_causes(|it| it.needs(seeds.test, finding)));
+    let finding = finished.finding.as_ref().filter(|_| !is_alone)?;
+    let lines = shown(seeds, seed, 1, finished).lines().count();
+    with_causes(|causes| causes.add(seeds.test, seed, finding, lines))
 }
 
 /// The warnings of the runs of a test that passed, each only once: those in their notes, and the lines of

@@ -12,6 +12,10 @@ pub const RARE: u32 = 24;
 /// ran, or absolute for a file elsewhere. It returns a number for the file and the wanted lines, counted from 1, or `None`.
 pub type Wanted<'a> = &'a mut dyn FnMut(&Path) -> Option<(usize, BTreeSet<u32>)>;
 
+/// An [observer](crate::observe) that gets the lines which a thread is about to run. There are several if functions were
+/// inlined, the outermost first. It runs in a signal handler.
+pub type OnLine = fn(&[Line]);
+
 /// A line of a source file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Line {

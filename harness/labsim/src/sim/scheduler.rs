@@ -353,6 +353,10 @@ impl Scheduler {
         Ok(id)
     }
 
+    pub(crate) fn has_runnable(&self) -> bool {
+        !self.runnable.is_empty()
+    }
+
     /// Whether the last wait of `id` ended because its deadline passed.
     pub(crate) fn timed_out(&self, id: ThreadId) -> bool {
         self.thread(id).timed_out

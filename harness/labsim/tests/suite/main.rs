@@ -16,6 +16,7 @@ mod host;
 mod nested_reads;
 mod nodes;
 mod preflight;
+mod sampling;
 mod traps;
 mod waits;
 mod what_if;

@@ -18,12 +18,12 @@ type Unit<'a> = gimli::UnitRef<'a, Reader<'a>>;
 /// The lines that begin at each address. There are several if functions were inlined, the outermost first.
 pub(crate) type Addresses = BTreeMap<usize, Vec<Line>>;
 
-/// The error says why the table cannot be read.
-pub(crate) fn read(wanted: Wanted<'_>) -> Result<Addresses, &'static str> {
+/// With `all_rows`, it also finds the addresses at which a line continues. The error says why the table cannot be read.
+pub(crate) fn read(wanted: Wanted<'_>, all_rows: bool) -> Result<Addresses, &'static str> {
     let file = fs::read("/proc/self/exe").map_err(|_| "the test program cannot read its own file")?;
     let ((code, _), (_, base)) =
         machine_code::text().zip(machine_code::headers()).ok_or("the machine code was not found")?;
-    let mut search = Search { wanted, files: FxHashMap::default(), found: BTreeMap::new() };
+    let mut search = Search { wanted, all_rows, files: FxHashMap::default(), found: BTreeMap::new() };
     search.program(&file).map_err(|_| "the debug information of the test program cannot be read")?;
     let in_memory = search.found.into_iter().map(|(at, lines)| (base.wrapping_add(at as usize), lines));
     let found: Addresses = in_memory.filter(|(at, _)| code.as_ptr_range().contains(&(*at as _))).collect();
@@ -48,6 +48,7 @@ fn section<'a>(file: &'a [u8], name: &str) -> Option<&'a [u8]> {
 
 struct Search<'a> {
     wanted: Wanted<'a>,
+    all_rows: bool,
     /// The answers of `wanted`.
     files: FxHashMap<PathBuf, Option<File>>,
     /// By the addresses in the file.
@@ -89,7 +90,7 @@ impl Search<'_> {
             } else if *sequence.get_or_insert(row.address()) != 0 {
                 instructions.insert(row.address());
                 let line =
-                    row.line().filter(|_| row.is_stmt()).and_then(|it| line_of(row.file_index(), it.get()));
+                    row.line().filter(|_| self.all_rows || row.is_stmt()).and_then(|it| line_of(row.file_index(), it.get()));
                 starts.extend(line.map(|line| (row.address(), line)));
             }
         }

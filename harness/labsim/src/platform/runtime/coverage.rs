@@ -9,10 +9,11 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, AtomicUsize};
 use std::time::Duration;
 
+use super::scope::Scope;
 use super::state::Runtime;
 use super::thread::Thread;
 use crate::platform::os::line_breakpoints;
-use crate::sim::coverage::{Coverage, Line, RARE, Stretch, Wanted};
+use crate::sim::coverage::{Coverage, Line, OnLine, RARE, Stretch, Wanted};
 use crate::sim::ids::NodeId;
 
 const HITS_MAX: usize = 1 << 21;
@@ -28,6 +29,7 @@ struct Recorder {
     reached_count: AtomicUsize,
     detailed: Vec<Range<u64>>,
     is_detailed: AtomicBool,
+    on_line: Option<OnLine>,
     label: AtomicU64,
     stretch: AtomicU32,
     hits: &'static Hits,
@@ -55,8 +57,8 @@ struct Hit {
     node: AtomicU32,
 }
 
-pub(crate) fn begin(wanted: Wanted<'_>, detailed: Vec<Range<u64>>) -> Result<(), &'static str> {
-    let sites = line_breakpoints::install(wanted, at_site)?;
+pub(crate) fn begin(wanted: Wanted<'_>, detailed: Vec<Range<u64>>, on_line: Option<OnLine>) -> Result<(), &'static str> {
+    let sites = line_breakpoints::install(wanted, on_line.is_some(), at_site)?;
     let (access, flags) = (libc::PROT_READ | libc::PROT_WRITE, libc::MAP_SHARED | libc::MAP_ANONYMOUS);
     // SAFETY: a new mapping, which is zeroed, aligned to a page, and never removed.
     let hits = unsafe {
@@ -69,12 +71,14 @@ pub(crate) fn begin(wanted: Wanted<'_>, detailed: Vec<Range<u64>>) -> Result<(),
         reached_count: AtomicUsize::new(0),
         is_detailed: AtomicBool::new(detailed.iter().any(|range| range.contains(&0))),
         detailed,
+        on_line,
         label: AtomicU64::new(0),
         stretch: AtomicU32::new(0),
         hits,
         nodes: OnceLock::new(),
     };
-    RECORDER.get_or_init(|| recorder).set_all(true);
+    let recorder = RECORDER.get_or_init(|| recorder);
+    recorder.set_all(on_line.is_none() || recorder.is_detailed.load(Relaxed));
     Ok(())
 }
 
@@ -88,7 +92,8 @@ impl Recorder {
     fn begin_stretch(&self) {
         self.stretch.fetch_add(1, Relaxed);
         for site in self.reached.iter().take(self.reached_count.swap(0, Relaxed)).map(|it| it.load(Relaxed)) {
-            if self.is_detailed.load(Relaxed) || self.sites[site].hits.load(Relaxed) < RARE {
+            let is_rare = self.on_line.is_none() && self.sites[site].hits.load(Relaxed) < RARE;
+            if self.is_detailed.load(Relaxed) || is_rare {
                 line_breakpoints::set(site, true);
             }
         }
@@ -109,7 +114,7 @@ pub(crate) fn checkpoint(label: u64) {
     // A copy of the run keeps the label of the moment at which it was made.
     if Thread::current().is_some_and(|thread| thread.runtime.end_of_copy.get().is_none()) {
         recorder.label.store(label, Relaxed);
-        let is_detailed = recorder.detailed.iter().any(|range| range.contains(&label));
+        let is_detailed = recorder.detailed.iter().any(|range| range.contains(&label.min(u64::MAX - 1)));
         if !recorder.is_detailed.swap(is_detailed, Relaxed) && is_detailed {
             recorder.set_all(true);
         }
@@ -126,7 +131,8 @@ fn at_site(site: usize) {
     recorder.sites[site].hits.fetch_add(1, Relaxed);
     let in_copy = thread.runtime.end_of_copy.get().is_some();
     let Ok(scheduler) = thread.runtime.scheduler.try_borrow() else { return };
-    if thread.quiet.get() > 0 || in_copy && !recorder.is_detailed.load(Relaxed) {
+    let needs_details = in_copy || recorder.on_line.is_some();
+    if thread.quiet.get() > 0 || needs_details && !recorder.is_detailed.load(Relaxed) {
         return;
     }
     let Some(hit) = recorder.hits.all.get(recorder.hits.count.fetch_add(1, Relaxed)) else { return };
@@ -136,6 +142,11 @@ fn at_site(site: usize) {
     hit.stretch.store(recorder.stretch.load(Relaxed), Relaxed);
     hit.thread.store(thread.id.0, Relaxed);
     hit.node.store(if in_copy { IN_COPY } else { scheduler.thread(thread.id).node.0 }, Relaxed);
+    drop(scheduler);
+    if let Some(on_line) = recorder.on_line.filter(|_| !in_copy) {
+        let _quiet = Scope::observe();
+        on_line(&recorder.sites[site].lines);
+    }
 }
 
 /// Removes all breakpoints when the run is over.

@@ -10,7 +10,7 @@ use super::blocking_holds::{Caller, Threads};
 use super::deadlock::Suspicion;
 use super::state::{Ending, Runtime, Waits};
 use super::thread::Thread;
-use super::{coverage, diagnosis, watchdog};
+use super::{coverage, diagnosis, sampling, watchdog};
 use crate::platform::os::handover::Kind;
 use crate::platform::os::lock_layout::Lock;
 use crate::platform::os::unlock_points::UnlockPoints;
@@ -83,6 +83,7 @@ impl Inside {
 
     /// Gives up the turn until the thread is woken. Returns true if the deadline passed first.
     pub(crate) fn wait(&self, waiting: Waiting) -> bool {
+        sampling::before_switch(self, waiting.futex.map(|(address, _)| address));
         let now = self.scheduler().now();
         if waiting.deadline.is_some_and(|deadline| deadline < now + POLL_COST) {
             // The wait is over by the time that others have had their turn. It still costs time, or a loop
@@ -115,6 +116,7 @@ impl Inside {
 
     /// Called before the thread wakes others at `futex`, because it may have released a lock.
     pub(crate) fn before_wake(&self, futex: usize) {
+        sampling::before_switch(self, None);
         let runtime = self.runtime();
         runtime.lock_holders.update_at_wake(&runtime.scheduler, self.thread.id, futex);
         runtime.nested_reads.wake(futex);
@@ -132,6 +134,7 @@ impl Inside {
     /// after many yields. Libraries yield a few times before they wait, and may then hold a lock that all
     /// nodes share.
     pub(crate) fn give_way(&self) {
+        sampling::before_switch(self, None);
         self.charge_poll();
         let clean = self.stoppable() && self.thread.polls.get() > PATIENT_YIELDS;
         self.scheduler().yield_now(self.thread.id, clean);
@@ -261,6 +264,7 @@ impl Inside {
     fn next(&self) -> &'static Thread {
         let runtime = self.runtime();
         runtime.note_progress();
+        sampling::end_turn(self);
         runtime.nested_reads.end_turn(self.thread.id);
         coverage::begin_stretch();
         if runtime.watches {
@@ -435,6 +439,7 @@ impl Inside {
     }
 
     pub(crate) fn spawn(&self) -> ThreadId {
+        sampling::before_switch(self, None);
         let node = self.node();
         let id = self.scheduler().spawn(node);
         self.scheduler().spend(SPAWN_COST);

@@ -140,6 +140,7 @@ pub(crate) fn visit<T>(node: u32, f: impl FnOnce() -> T) -> T {
         fn drop(&mut self) {
             let Some(inside) = Inside::enter() else { return };
             let thread = inside.thread;
+            super::sampling::note_activity(&inside);
             inside.scheduler().move_to(thread.id, self.0);
             thread.visits.set(thread.visits.get() - 1);
             inside.unshielded();

@@ -18,6 +18,7 @@ use super::deadlock::DeadlockSearch;
 use super::foreign_wakes::ForeignWakes;
 use super::lock_holders::LockHolders;
 use super::nested_reads::NestedReads;
+use super::sampling::Sampler;
 use super::thread::Thread;
 use crate::platform::os::carrier::Idle;
 use crate::platform::os::handover::Kind;
@@ -99,6 +100,7 @@ pub(crate) struct Runtime {
     pub(crate) blocking_holds: BlockingHolds,
     pub(crate) foreign_wakes: ForeignWakes,
     pub(crate) nested_reads: NestedReads,
+    pub(crate) sampler: Sampler,
     /// Whether the holders of any locks are tracked.
     pub(crate) watches: bool,
     pub(crate) unlock_points: UnlockPoints,
@@ -157,6 +159,7 @@ impl Runtime {
             blocking_holds: BlockingHolds::default(),
             foreign_wakes: ForeignWakes::default(),
             nested_reads: NestedReads::default(),
+            sampler: Sampler::default(),
             watches: locks.is_some_and(|locks| !locks.is_empty()),
             unlock_points: UnlockPoints::new(debugged),
             deadlock_search: locks.filter(|_| options.deadlocks).map(|_| DeadlockSearch::new()),

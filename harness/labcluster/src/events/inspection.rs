@@ -1,0 +1,192 @@
+//! [`Inspection`]: each server's own variables, step by step, as [`labnode::Inspect`] shows them.
+
+use std::mem;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use labnode::Variables;
+use labrpc::Step;
+
+use super::{Event, EventKind, Life, Number, Party, Save};
+
+/// Recording ends after this many steps, at about 600 bytes each, or this many log entries in their messages.
+const STEPS_MAX: usize = 100_000;
+const ENTRIES_MAX: usize = 1 << 22;
+/// How many characters of [`Variables::notes`] are kept.
+const NOTES_MAX: usize = 200;
+/// No index is larger. This keeps the checks from overflowing.
+const INDEX_MAX: u64 = u64::MAX / 4;
+
+/// Calls a server's `inspect`.
+pub type Inspector = Arc<dyn Fn() -> Variables + Send + Sync>;
+
+/// The record of the steps. It stays empty unless the run [asks for it](crate::run::Run::inspect).
+#[derive(Default)]
+pub struct Inspection {
+    /// Whether the servers implement the trait.
+    pub is_offered: bool,
+    /// Why the record is of no use, as the end of a sentence about `inspect()`.
+    pub fault: Option<String>,
+    /// In the order in which they ended.
+    pub steps: Vec<Transition>,
+    /// Whether later steps are missing, because the run is too long.
+    pub is_full: bool,
+    pub(crate) is_on: bool,
+    entries: usize,
+    servers: Vec<Server>,
+}
+
+/// One step of a server: all that it does between two moments at which its threads rest. Usually that is the reaction
+/// to one message or timer. If threads stall, it can be more.
+#[derive(Clone, Debug)]
+pub struct Transition {
+    /// The server.
+    pub life: Life,
+    /// The rest before the step, and the one that ends it.
+    pub from: Rest,
+    pub to: Rest,
+    /// The messages that it received and sent, and its other events. After a restart, they begin in its earlier life.
+    pub events: Vec<Event>,
+    pub saves: Vec<Save>,
+}
+
+/// A server at a moment at which its threads rest.
+#[derive(Clone, Debug, Default)]
+pub struct Rest {
+    /// The number of the next event.
+    pub event: Number,
+    /// The time of [`labsim::now`].
+    pub at: Duration,
+    pub values: Arc<Values>,
+    /// The time until its election is due, by its own clock.
+    pub time_left: Option<Duration>,
+}
+
+/// [`Variables`], with the log in a compact form.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Values {
+    /// Its `log_terms` are empty.
+    variables: Variables,
+    /// The last index and the term of each series of entries with one term.
+    pub log: Vec<(u64, u64)>,
+}
+
+#[derive(Default)]
+struct Server {
+    inspector: Option<(labsim::node::Node, Inspector)>,
+    last: Rest,
+    events: Vec<Event>,
+    saves: Vec<Save>,
+}
+
+impl std::ops::Deref for Values {
+    type Target = Variables;
+
+    fn deref(&self) -> &Variables {
+        &self.variables
+    }
+}
+
+impl Values {
+    pub fn of(mut variables: Variables) -> Values {
+        variables.notes = variables.notes.chars().take(NOTES_MAX).collect();
+        variables.snapshot_index = variables.snapshot_index.min(INDEX_MAX);
+        let (mut log, mut last) = (Vec::new(), variables.snapshot_index);
+        for series in mem::take(&mut variables.log_terms).chunk_by(u64::eq) {
+            last += series.len() as u64;
+            log.push((last, series[0]));
+        }
+        Values { variables, log }
+    }
+
+    /// The index and the term of the last entry, or of the snapshot.
+    pub fn end(&self) -> (u64, u64) {
+        self.log.last().copied().unwrap_or((self.snapshot_index, self.snapshot_term))
+    }
+
+    /// `None` beyond the log, and before the last index of the snapshot.
+    pub fn term_at(&self, index: u64) -> Option<u64> {
+        if index <= self.snapshot_index {
+            return (index == self.snapshot_index).then_some(self.snapshot_term);
+        }
+        self.log.get(self.log.partition_point(|(last, _)| *last < index)).map(|(_, term)| *term)
+    }
+
+    /// Whether the log has this entry, or the snapshot reaches beyond it.
+    pub fn has(&self, index: u64, term: u64) -> bool {
+        index == 0 || index < self.snapshot_index || self.term_at(index) == Some(term)
+    }
+}
+
+impl Inspection {
+    fn server(&mut self, server: usize) -> &mut Server {
+        self.servers.resize_with(self.servers.len().max(server + 1), Server::default);
+        &mut self.servers[server]
+    }
+
+    /// The number of times that a server has saved in its present step.
+    pub fn saves_in_step(&self, server: usize) -> usize {
+        self.servers.get(server).map_or(0, |it| it.saves.len())
+    }
+
+    /// The living server on a node.
+    pub(crate) fn inspector_on(&self, node: &labsim::node::Node) -> Option<(usize, Inspector)> {
+        self.servers.iter().enumerate().find_map(|(server, it)| {
+            it.inspector.as_ref().filter(|(its, _)| its == node).map(|(_, it)| (server, it.clone()))
+        })
+    }
+
+    pub(crate) fn offer(&mut self, server: usize, node: &labsim::node::Node, inspector: Inspector) {
+        self.is_offered = true;
+        if self.is_on {
+            self.server(server).inspector = Some((node.clone(), inspector));
+        }
+    }
+
+    /// Ends the record. The cluster still has its own handles, so no server is dropped here.
+    pub(crate) fn end(&mut self) {
+        self.is_on = false;
+        self.servers.clear();
+    }
+
+    pub(super) fn see(&mut self, event: Event, entries: usize) {
+        use EventKind::*;
+        let life = match &event.what {
+            Message(message) => match (message.step, message.from, message.to) {
+                (Step::Sent, Party::Server(life), _) if message.sender_lives => life,
+                (Step::Delivered, _, Party::Server(life)) => life,
+                _ => return,
+            },
+            Crash { life, .. } => return self.server(life.server).inspector = None,
+            Start { life, .. } | Accept { life, .. } | Snapshot { life, .. } => *life,
+            Apply { life, .. } | ApplySnapshot { life, .. } | State { life, is_leader: true, .. } => *life,
+            _ => return,
+        };
+        self.entries += entries;
+        self.server(life.server).events.push(event);
+        if self.entries > ENTRIES_MAX || self.steps.len() > STEPS_MAX {
+            self.is_full = true;
+            self.end();
+        }
+    }
+
+    pub(super) fn save(&mut self, save: Save) {
+        if self.is_on {
+            self.server(save.server).saves.push(save);
+        }
+    }
+
+    /// Ends a step, which is kept if anything has happened in it.
+    pub(super) fn rest(&mut self, life: Life, event: Number, at: Duration, variables: Variables) {
+        let time_left = variables.election_due.map(|due| due.saturating_duration_since(Instant::now()));
+        let (values, server) = (Values::of(variables), self.server(life.server));
+        let is_same = *server.last.values == values;
+        let values = if is_same { server.last.values.clone() } else { Arc::new(values) };
+        let to = Rest { event, at, values, time_left };
+        let from = mem::replace(&mut server.last, to.clone());
+        if !(is_same && server.events.is_empty() && server.saves.is_empty()) {
+            let (events, saves) = (mem::take(&mut server.events), mem::take(&mut server.saves));
+            self.steps.push(Transition { life, from, to, events, saves });
+        }
+    }
+}
