@@ -14,9 +14,6 @@ pub(super) struct GuideStep {
     pub(super) citation: String,
     /// The step's task.
     pub(super) task: String,
-    pub(super) story: String,
-    /// The titles of the lab and its steps, and the functions to write.
-    pub(super) lab_words: String,
 }
 
 impl GuideStep {
@@ -52,16 +49,7 @@ impl GuideStep {
         let mut citation = format!("step {number} of docs/lab-{guide}.md: {}\n", string(words, "title")?);
         let story = tables(file, "test]]").find(|it| it.contains(&quoted)).and_then(|it| string(it, "en"));
         citation.extend(story.iter().map(|story| format!("  this test: {story}\n")));
-        let lab_words = file.lines().filter(|it| it.starts_with("title =") || it.starts_with("write ="));
-        Some(GuideStep {
-            citation,
-            task: format!("  your task: {}\n", string(words, "task")?),
-            story: story.unwrap_or_default(),
-            lab_words: lab_words
-                .flat_map(|it| it.split('"').skip(1).step_by(2))
-                .flat_map(|it| [it, " "])
-                .collect(),
-        })
+        Some(GuideStep { citation, task: format!("  your task: {}\n", string(words, "task")?) })
     }
 }
 

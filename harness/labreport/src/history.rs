@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use labcluster::events::cluster_state::{Changes, ClusterState};
 use labcluster::events::{
-    AppendEntries, AppendEntriesReply, Content, Event, EventKind, Groups, Number, Party, RequestVote,
+    AppendEntries, AppendEntriesReply, Content, Event, EventKind, Events, Groups, Number, Party, RequestVote,
 };
 use labcluster::text::show;
 use labrpc::{CallId, Reason, Step};
@@ -212,6 +212,24 @@ impl<'a> History<'a> {
             }
             _ => {}
         }
+    }
+
+    /// Calls `ask` with the history that hints may read. They compare terms and count majorities over all servers, so they
+    /// do not get the content of Raft's messages if the cluster has several groups.
+    pub(super) fn with<T>(events: &Events, ask: impl FnOnce(&History<'_>) -> T) -> T {
+        if events.groups().is_none_or(|groups| groups.is_single()) {
+            return ask(&History::of(events.before(), events.kept()));
+        }
+        let (before, kept) = events.undecoded();
+        ask(&History { groups: events.groups().cloned(), ..History::of(&before, &kept) })
+    }
+
+    /// The state of the servers before the first event for which `is_later` holds.
+    pub(super) fn picture_until(&self, is_later: impl Fn(&Event) -> bool) -> ClusterState {
+        let mut picture = self.before.clone();
+        let until = self.events.iter().take_while(|event| !is_later(event));
+        until.for_each(|event| picture.see(event, &mut Changes::default()));
+        picture
     }
 
     pub(super) fn is_sharded(&self) -> bool {

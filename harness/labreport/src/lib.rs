@@ -12,6 +12,7 @@
 
 mod backtrace;
 mod causal_messages;
+mod diagnosis;
 mod eventlog;
 mod failure_scope;
 mod guide_step;
@@ -36,7 +37,7 @@ use std::fmt::{self, Write};
 use std::time::Duration;
 
 use labcluster::cluster::table;
-use labcluster::events::{Endpoint, Events, Number};
+use labcluster::events::{Endpoint, Events};
 use labcluster::oracles::rules;
 use labcluster::rule::{Objection, Rule};
 use labcluster::run::{Call, Failure, Phase, Run};
@@ -69,7 +70,7 @@ pub fn summary(run: &Run) -> String {
 /// The parts of a report, in the order in which they are shown. Each part ends with a line feed unless it is empty.
 #[derive(Clone, Default)]
 pub struct Report {
-    /// The test and its phase.
+    /// The test and its phase, and the diagnosis if there is one.
     title: String,
     /// The failure.
     head: String,
@@ -206,7 +207,7 @@ impl Report {
     pub(crate) fn add(&mut self, found: &Objection, failure: &mut Failure, run: &Run, style: Style) {
         let events = run.shared.events.lock();
         let mut found = Failure::new(found.clone(), failure.at);
-        let causes = with_history(&events, |history| cause(&Case::of(&found, history)));
+        let causes = History::with(&events, |history| cause(&Case::of(&found, history)));
         // The cause and the rule are shown below the first line. If a check during the run has already noticed the same
         // problem, they go to that failure.
         let is_known = is_same(failure.objection.rule, found.objection.rule);
@@ -242,16 +243,6 @@ fn is_same(one: Option<&Rule>, other: Option<&Rule>) -> bool {
         || [one, other].iter().all(|it| it.is_some_and(|rule| OF_CLIENTS.contains(&rule)))
 }
 
-/// Calls `ask` with the history that hints may read. They compare terms and count majorities over all servers, so they
-/// do not get the content of Raft's messages if the cluster has several groups.
-fn with_history<T>(events: &Events, ask: impl FnOnce(&History<'_>) -> T) -> T {
-    if events.groups().is_none_or(|groups| groups.is_single()) {
-        return ask(&History::of(events.before(), events.kept()));
-    }
-    let (before, kept) = events.undecoded();
-    ask(&History { groups: events.groups().cloned(), ..History::of(&before, &kept) })
-}
-
 /// Adds the cause to the run's failure, if the history shows it.
 pub fn explain(run: &Run) {
     labsim::observe(|| {
@@ -261,7 +252,7 @@ pub fn explain(run: &Run) {
         let (slow, stalls) = run.lives(|lives| (lives.slow.clone(), lives.all.iter().any(|it| it.stalls())));
         let events = run.shared.events.lock();
         unasked_entry::explain(failure, &events);
-        let found = with_history(&events, |history| {
+        let found = History::with(&events, |history| {
             cause(&Case { slow: &slow, busy, stalls, ..Case::of(failure, history) })
         });
         found.into_iter().for_each(|cause| failure.explain(cause));
@@ -443,6 +434,15 @@ pub(crate) fn afterwards(
             failure.diagnosis = Some("stuck::blocker");
             report.head = in_full(failure, style);
         }
+        if failure.diagnosis == Some("replication::stuck_link")
+            && report.is_of_failure
+            && places.headline().is_some()
+        {
+            // The diagnosis says the same, or more.
+            let causes = std::mem::take(&mut failure.causes);
+            report.head = in_full(failure, style);
+            failure.causes = causes;
+        }
         (rule, is_safety)
     });
     let keepers =
@@ -458,12 +458,16 @@ pub(crate) fn afterwards(
     let title = "calls that have waited long for something other than a lock";
     *rest += &threads(title, &stuck.in_calls, style);
     *rest += &threads("threads of killed servers, and what they wait for", &stuck.overdue, style);
-    report.places = places.text(style);
-    forms(report, run, rule, places.stray, style)
+    match places.text(style) {
+        text if places.headline().is_some() => report.title += &format!("{text}\n"),
+        text if !text.is_empty() => report.places = format!("\n{text}"),
+        _ => {}
+    }
+    forms(report, run, rule, places, style)
 }
 
 /// Adds the parts that belong to the lab, which differ between the forms.
-fn forms(mut full: Report, run: &Run, rule: Option<&Rule>, stray: Option<Number>, style: Style) -> Forms {
+fn forms(mut full: Report, run: &Run, rule: Option<&Rule>, places: &Places, style: Style) -> Forms {
     let (progress, events) = (run.shared.progress.try_lock(), run.shared.events.try_lock());
     // A run that was ended from outside has not recorded a failure.
     let ended = Failure::new(Objection::default(), Duration::ZERO);
@@ -480,13 +484,14 @@ fn forms(mut full: Report, run: &Run, rule: Option<&Rule>, stray: Option<Number>
     }
     let mut short = full.clone();
     if let Some(mut trail) = events.as_ref().and_then(|events| Trail::of(failure, events)) {
-        trail.blame(stray);
+        trail.blame(places.arrival());
         [short.trail, full.trail] = [trail::FEW, trail::MANY].map(|most| part(&trail.text(most), 13));
     }
     let page =
         page.map(|rule| format!("the rule's usual causes: docs/rules/{}.md", rule.id)).unwrap_or_default();
-    let GuideStep { citation, task, .. } =
-        GuideStep::of(run.shared.name.short(), rule.map(|it| it.id)).unwrap_or_default();
+    let taught = places.diagnosis.as_ref().and_then(|it| it.rule).or(rule);
+    let GuideStep { citation, task } =
+        GuideStep::of(run.shared.name.short(), taught.map(|it| it.id)).unwrap_or_default();
     [short.step, full.step] = ["", &task].map(|task| part(&format!("{citation}{task}{page}"), 4));
     short.shorten(of_raft);
     Forms { short: short.painted(rule, style), full: full.painted(rule, style), for_file: full.to_string() }

@@ -57,7 +57,20 @@ pub(super) fn of_event(event: &Event, events: &Events) -> String {
     }
 }
 
-fn added_content(message: &MessageStep, events: &Events) -> Option<String> {
+/// A message that has arrived, with all its fields, and for a reply with its request.
+pub(super) fn arrival(message: &MessageStep, events: &Events) -> String {
+    let text = payload_of(message, events)
+        .and_then(whole)
+        .map_or_else(|| message.content.to_string(), |it| shortened(&it, None));
+    let request = message.answers.as_ref().filter(|it| it.request.name().is_some());
+    format!(
+        "from {}: {text}{}",
+        message.from,
+        request.map(|it| format!(", to {}", it.request)).unwrap_or_default()
+    )
+}
+
+fn payload_of<'a>(message: &MessageStep, events: &'a Events) -> Option<&'a Payload> {
     let mut id = message.id;
     let sent = events.kept().rev().find(|event| match &event.what {
         EventKind::Message(other) if (other.id, other.is_reply) == (id, message.is_reply) => {
@@ -68,7 +81,11 @@ fn added_content(message: &MessageStep, events: &Events) -> Option<String> {
         }
         _ => false,
     })?;
-    let payload = events.payload(sent.number)?;
+    events.payload(sent.number)
+}
+
+fn added_content(message: &MessageStep, events: &Events) -> Option<String> {
+    let payload = payload_of(message, events)?;
     match message.content.name() {
         None => Some(shortened(&whole(payload)?, None)),
         Some(_) if is_of_the_paper(payload.method) => added_fields(&whole(payload)?),

@@ -47,21 +47,15 @@ pub fn complete(
 }
 
 fn finding(run: &Run, objection: &Objection, places: Places, is_simulated: bool) -> Finding {
-    let of_finding = places.of_finding();
-    // Failures are grouped by rule, because many checks share one rule. A panic has no rule, so its place is used.
-    let symptom = match (objection.rule, &objection.place) {
-        (Some(rule), _) => rule.id.to_owned(),
-        (None, Some(place)) => place.clone(),
-        (None, None) => objection.headline().replace(|it: char| it.is_ascii_digit(), ""),
-    };
-    Finding {
-        symptom,
+    let mut finding = Finding {
+        symptom: objection.key(),
         headline: objection.headline().to_owned(),
-        places: of_finding,
         next: explain_command(run).filter(|_| is_simulated),
         bookmark: eventlog::bookmark(run),
-        repeat_with: places.repeat_with,
-    }
+        ..Finding::default()
+    };
+    places.complete(&mut finding);
+    finding
 }
 
 /// The warnings and measurements of a run, and the diagnosis of its failure. A thread that was stopped for good may
@@ -96,6 +90,10 @@ fn write_output(
         made = crate::deadlock(run, &stuck.deadlock(), report.elapsed, style);
     }
     let places = Places::of(run, report, &stuck.suspects());
+    if places.is_objection && report.result.is_ok() {
+        report.result =
+            Err(labsim::RunFailure::Reported("the test passed, but its variables are wrong\n".to_owned()));
+    }
     let log = eventlog::attachment(run, report, &stuck.all(), &places);
     let mut written = match eventlog::write(run, report, &stuck.all(), &places) {
         Some(Ok(eventlog::Written { page: None, .. })) => files,
@@ -139,7 +137,7 @@ fn write_output(
         }
     }
     report.stuck.clear();
-    if let Some(command) = explain_command(run).filter(|_| report.simulated && !places.is_empty()) {
+    if let Some(command) = explain_command(run).filter(|_| report.simulated && !places.all.is_empty()) {
         written += &format!("the lines that ran, and your values: {command}\n");
     }
     if !written.is_empty() {

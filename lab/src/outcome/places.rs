@@ -13,6 +13,20 @@ pub(crate) struct LogLine {
     pub(crate) located: Located,
 }
 
+/// The first wrong step, or the link that is stuck.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct Diagnosis {
+    pub(crate) text: Option<String>,
+    /// The messages, the values, and the paper's demand.
+    pub(crate) details: Vec<String>,
+    /// Why the server's own variables were not used.
+    pub(crate) fault: Option<String>,
+    /// Whether the log has these variables.
+    #[serde(skip)]
+    pub(crate) has_variables: bool,
+}
+
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default)]
 pub(crate) struct Located {
@@ -21,6 +35,8 @@ pub(crate) struct Located {
     /// Whether the evidence clearly points to the first place.
     pub(crate) clear: bool,
     pub(crate) saves: Vec<Save>,
+    #[serde(skip)]
+    pub(crate) diagnosis: Diagnosis,
 }
 
 #[derive(Clone, Debug, Deserialize)]
@@ -37,8 +53,6 @@ pub(crate) struct Call {
     occasion: String,
     /// The first and the last line of the function.
     pub(crate) extent: [u32; 2],
-    /// The number of other calls with which this one is compared.
-    pub(crate) others: usize,
     lines: Vec<(u32, u8, usize)>,
     pub(crate) stop: Option<Stop>,
 }
@@ -77,7 +91,14 @@ impl LogLine {
 
     /// The line with the failure, which is near the end of the log.
     pub(crate) fn failure(event_log: &str) -> Option<LogLine> {
-        event_log.lines().rev().filter_map(LogLine::parse).find(|line| line.kind == "failure")
+        let mut lines = event_log.lines().rev();
+        let mut failure = lines.by_ref().filter_map(LogLine::parse).find(|line| line.kind == "failure")?;
+        let before = lines.next().filter(|it| LogLine::parse(it).is_some_and(|it| it.kind == "diagnosis"));
+        if let Some(diagnosis) = before.and_then(|it| serde_json::from_str(it).ok()) {
+            let has_variables = lines.any(|it| it.starts_with(r#"{"kind":"variables""#));
+            failure.located.diagnosis = Diagnosis { has_variables, ..diagnosis };
+        }
+        Some(failure)
     }
 }
 
@@ -96,8 +117,8 @@ impl Place {
 }
 
 impl Call {
-    /// Whether a line ran, and in how many of the other calls. `None` if that is not known.
-    pub(crate) fn line(&self, number: u32) -> Option<(bool, usize)> {
-        self.lines.iter().find(|it| it.0 == number).map(|&(_, has_run, in_others)| (has_run != 0, in_others))
+    /// Whether a line is known to have run. In optimised code, no line is known not to have run.
+    pub(crate) fn has_run(&self, number: u32) -> bool {
+        self.lines.iter().any(|&(line, has_run, _)| line == number && has_run != 0)
     }
 }

@@ -15,8 +15,8 @@ use super::in_flight::{InFlight, Known};
 use super::payloads::Payloads;
 use super::recent_events::RecentEvents;
 use super::{
-    Activity, Cast, Command, Content, Death, Endpoint, Event, EventKind, Groups, Inspection, Life, MessageStep, Number,
-    Origins, Party, Payload, Place, Save,
+    Activity, Cast, Command, Content, Death, Endpoint, Event, EventKind, Groups, Inspection, Life,
+    MessageStep, Number, Origins, Party, Payload, Place, Save,
 };
 use crate::oracles::rules;
 use crate::rule::{Judged, Objection};

@@ -28,7 +28,9 @@ impl Run {
         labsim::observe(|| {
             self.shared.events.lock().inspection.is_on = labsim::is_simulated();
             let (run, trials) = (Arc::downgrade(&self.shared), Cell::new(Some(TRIALS)));
-            sampling::on_rest(move |node| _ = run.upgrade().and_then(|shared| Run { shared }.sample(node, &trials)));
+            sampling::on_rest(move |node| {
+                _ = run.upgrade().and_then(|shared| Run { shared }.sample(node, &trials))
+            });
         });
     }
 

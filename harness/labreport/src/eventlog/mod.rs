@@ -16,7 +16,7 @@
 //! | [`TimelineSetting`] | `LAB_TIMELINE`: when the log is written, and where |
 //! | [`Lines`] | the last log lines |
 //! | `writer` | turns both into text |
-//! | `places` | writes the places in the code |
+//! | `places` | writes the diagnosis, the variables and the places in the code |
 //! | `stops` | describes the events for `cargo lab debug` |
 
 mod json;
@@ -88,7 +88,7 @@ pub(crate) fn write(
             fs::write(directory.join("stops.ndjson"), stops)?;
         }
         let log = run.keep(&directory, ".ndjson", &text)?;
-        if let Some((_, last)) = bookmark(run).filter(|_| has_failed && places.repeat_with.is_none()) {
+        if let Some((_, last)) = bookmark(run).filter(|_| has_failed && places.is_final()) {
             run.keep_as(&directory, labrecord::LAST_FAILURE, &last)?;
         }
         if Order::received().is_some_and(|order| order.pauses) {

@@ -101,8 +101,21 @@ pub(crate) fn render(
             break;
         }
     };
+    let steps =
+        events.inspection().steps.iter().filter(|it| places.fault.is_none() && it.to.event >= left_out);
+    let (mut steps_left, mut lives) = (steps.peekable(), Vec::new());
+    let mut write_steps = |writer: &mut Writer<'_>, number: Number| {
+        while let Some(step) = steps_left.next_if(|it| it.to.event <= number) {
+            let latest = events.get(number).map_or(Duration::MAX, |next| next.at);
+            (writer.at, writer.n) = (step.to.at.min(latest).max(writer.at), step.to.event);
+            let is_first = !lives.contains(&step.life);
+            lives.extend(is_first.then_some(step.life));
+            super::places::variables(writer.object("variables"), step, is_first).end();
+        }
+    };
     for event in events.kept() {
         catch_up(&mut writer, event.number);
+        write_steps(&mut writer, event.number);
         (writer.at, writer.n) = (event.at, event.number);
         writer.event(event);
     }
@@ -110,7 +123,11 @@ pub(crate) fn render(
         writer.disproved(server, index);
     }
     catch_up(&mut writer, Number::MAX);
+    write_steps(&mut writer, Number::MAX);
     writer.n = events.next();
+    if places.headline().is_some() || places.fault.is_some() {
+        super::places::diagnosis(writer.object("diagnosis"), places, events.next()).end();
+    }
     if let Some(failure) = failure {
         writer.at = failure.at.max(writer.at);
         writer.failure(failure, events, stuck, places);

@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use labcluster::events::Event;
-use labcluster::events::cluster_state::{Changes, ClusterState};
+use labcluster::events::cluster_state::ClusterState;
 use labcluster::rule::Objection;
 use labcluster::run::{Busy, Failure, SlowCall};
 
@@ -73,14 +72,6 @@ impl<'a> Case<'a> {
 
     /// The state of the servers at a given time.
     pub(super) fn picture_at(&self, time: Duration) -> ClusterState {
-        self.picture_until(|event| event.at > time)
-    }
-
-    /// The state of the servers before the first event for which `is_later` holds.
-    pub(super) fn picture_until(&self, is_later: impl Fn(&Event) -> bool) -> ClusterState {
-        let mut picture = self.history.before.clone();
-        let until = self.history.events.iter().take_while(|event| !is_later(event));
-        until.for_each(|event| picture.see(event, &mut Changes::default()));
-        picture
+        self.history.picture_until(|event| event.at > time)
     }
 }

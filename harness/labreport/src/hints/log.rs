@@ -119,7 +119,7 @@ pub(super) fn early_commit(case: &Case<'_>) -> Option<String> {
         EventKind::Message(it) if it.step == Step::Delivered && matches!(it.to, Party::Server(to) if to.server == server) => {
             match &*it.content {
                 Content::AppendEntries(asked) if asked.leader_commit >= index => {
-                    Some(misfit(&case.picture_until(|it| it.number >= event.number), server, asked, &it.from, index))
+                    Some(misfit(&case.history.picture_until(|it| it.number >= event.number), server, asked, &it.from, index))
                 }
                 Content::AppendEntries(_) => Some(None),
                 Content::RequestVoteReply(reply) if reply.granted => Some(Some(format!(

@@ -316,47 +316,7 @@ pub(super) fn many_heartbeats(case: &Case<'_>) -> Option<String> {
     None
 }
 
-/// Servers that stayed alive from `then` to `now`.
-fn alive<'a>(then: &'a [Peer], now: &'a [Peer]) -> impl Iterator<Item = (usize, &'a Peer, &'a Peer)> {
-    let pairs = then.iter().zip(now).enumerate().map(|(server, (then, now))| (server, then, now));
-    pairs.filter(|(_, then, now)| then.life == now.life && now.is.role != Role::Dead && !now.frozen)
-}
-
-/// A leader that does not commit entries that a majority has acknowledged.
-pub(super) fn not_committed(case: &Case<'_>) -> Option<String> {
-    let then = case.picture_at(case.at.saturating_sub(SETTLED));
-    alive(&then.servers, &case.history.now.servers).find_map(|(server, before, now)| {
-        let leads =
-            (before.is.role, now.is.role) == (Role::Leader, Role::Leader) && before.is.term == now.is.term;
-        let (index, term) = if leads { then.of_majority(server) } else { return None };
-        (term == now.is.term && now.is.commit < index).then(|| {
-            format!(
-                "server {server}, leader of term {term}, does not commit entry {index}: a majority has it, and it is from the leader's \
-                 own term, but the commit index stays at {} (figure 2, rules for leaders 4)",
-                now.is.commit
-            )
-        })
-    })
-}
-
-/// A server that does not apply committed entries.
-pub(super) fn not_applied(case: &Case<'_>) -> Option<String> {
-    let then = case.picture_at(case.at.saturating_sub(SETTLED));
-    let now = &case.history.now;
-    let mut servers = alive(&then.servers, &now.servers).filter(|_| now.applies);
-    let (server, before, now) = servers.find(|(_, before, now)| now.is.applied < before.is.commit)?;
-    let (committed, applied) = (before.is.commit, now.is.applied);
-    let knows = match now.is.role {
-        Role::Leader => "has committed its log",
-        _ => "has been told, by heartbeats too, that its log is committed",
-    };
-    let snapshot = match case.history.pending_snapshot(server, None) {
-        Some((upto, _)) if upto == applied => format!(": {}", super::snapshots::stopped_after_snapshot(upto)),
-        Some((upto, _)) => format!(": it has not handed the snapshot up to index {upto} to its service"),
-        None => String::new(),
-    };
-    Some(format!(
-        "server {server} {knows} up to index {committed}, but has applied it only up to index {applied} \
-         (figure 2, rules for servers 1){snapshot}"
-    ))
+/// Any other link that a command does not pass.
+pub(super) fn stuck_link(case: &Case<'_>) -> Option<String> {
+    Some(crate::diagnosis::links::first_missing(case.history, &[], case.at)?.text)
 }

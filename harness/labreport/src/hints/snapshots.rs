@@ -80,7 +80,8 @@ pub(super) fn lost_by_snapshot(case: &Case<'_>) -> Option<String> {
 pub(super) fn snapshot_overtaken(case: &Case<'_>) -> Option<String> {
     let (server, index) = (*case.objection.servers.first()?, case.objection.index?);
     let came = case.history.events.iter().rfind(|event| snapshot_for(server, event) == Some(index))?;
-    let applied = case.picture_until(|event| event.number >= came.number).servers.get(server)?.is.applied;
+    let applied =
+        case.history.picture_until(|event| event.number >= came.number).servers.get(server)?.is.applied;
     let is_later = |event: &&Event| match event.what {
         EventKind::Apply { life, index: at, .. } | EventKind::ApplySnapshot { life, index: at, .. } => {
             event.number > came.number && life.server == server && at > index

@@ -1,4 +1,4 @@
-//! [`Sources`]: the student's files, with their functions and what each line does.
+//! [`Sources`]: the student's files, with their functions.
 //!
 //! It reads only words and brackets, because a parser of Rust would lengthen every student's first build. The code has
 //! compiled, so that is enough.
@@ -36,15 +36,6 @@ pub(super) struct Function {
     pub(super) first: Line,
     pub(super) open: u32,
     pub(super) last: u32,
-}
-
-/// The declaration of a field.
-pub(super) struct Field<'a> {
-    pub(super) name: &'a str,
-    /// The struct or enum.
-    pub(super) owner: &'a str,
-    /// The line, which has its type.
-    pub(super) kind: &'a SourceLine,
 }
 
 impl Function {
@@ -103,34 +94,38 @@ impl Sources {
         file
     }
 
-    /// The lines of a file that are in functions. A closing bracket only stands for the values that are dropped there.
+    /// The lines of a file that are in functions. A closing bracket stands for the values that are dropped there.
     pub(super) fn statements(&self, file: usize) -> BTreeSet<u32> {
-        let is_statement = |line: &SourceLine| line.function.is_some() && line.words().next().is_some();
+        let is_statement = |line: &SourceLine| line.function.is_some() && !line.code.is_empty();
         (1..).zip(&self.files[file].lines).filter(|(_, line)| is_statement(line)).map(|(at, _)| at).collect()
     }
 
     /// The line of a place such as `raft/src/raft.rs:12:9`, if it is in one of the student's functions.
     pub(super) fn line_at(&mut self, place: &str) -> Option<Line> {
+        self.open(Path::new(&place[..place.find(".rs:")? + ".rs".len()]))?;
+        self.known_line(place)
+    }
+
+    /// The same, for a file that is open already.
+    pub(super) fn known_line(&self, place: &str) -> Option<Line> {
         let (path, rest) = place.split_at(place.find(".rs:")? + ".rs".len());
         let number: u32 = rest.split(':').nth(1)?.parse().ok()?;
-        let file = self.open(Path::new(path))?;
+        let file = self.files.iter().position(|file| file.path == path.replace('\\', "/"))?;
         self.files[file].lines.get((number as usize).checked_sub(1)?)?.function?;
         Some(Line { file, number })
     }
 
-    /// The fields of all types that are declared outside functions, one in a line.
-    pub(super) fn declared_fields(&self) -> Vec<Field<'_>> {
-        let (mut fields, mut owner) = (Vec::new(), "");
-        for line in self.files.iter().flat_map(|file| &file.lines).filter(|line| line.function.is_none()) {
-            if let Some(name) = line.words().skip_while(|word| !["struct", "enum"].contains(word)).nth(1) {
-                owner = name;
-            } else if let Some((_, name)) =
-                line.code.split_once(": ").and_then(|(before, _)| words(before).last())
-            {
-                fields.push(Field { name, owner, kind: line });
-            }
-        }
-        fields
+    /// Whether a function has a parameter of this type.
+    pub(super) fn takes(&self, function: &Function, name: &str) -> bool {
+        let head = (function.first.number..=function.open)
+            .map(|number| self.line(Line { number, ..function.first }));
+        head.flat_map(|line| words(line.code.split("->").next().unwrap_or_default()))
+            .any(|(_, word)| word == name)
+    }
+
+    /// The first line of a function's body that contains this code.
+    pub(super) fn find(&self, function: &Function, code: &str) -> Option<Line> {
+        function.body().find(|it| self.line(*it).code.contains(code))
     }
 
     pub(super) fn line(&self, line: Line) -> &SourceLine {
@@ -141,9 +136,10 @@ impl Sources {
         &self.files[line.file].path
     }
 
-    /// The directory of the line's crate.
-    pub(super) fn package(&self, line: Line) -> &str {
-        self.path(line).split("/src/").next().unwrap_or_default()
+    /// Whether a line belongs to the lab whose suite runs, and not to one that it builds on.
+    pub(super) fn is_tested(&self, line: Line) -> bool {
+        let package = self.path(line).split("/src/").next().unwrap_or_default();
+        env::current_dir().is_ok_and(|here| here.ends_with(package) || !here.join("src").exists())
     }
 
     pub(super) fn function_of(&self, line: Line) -> &Function {
@@ -154,12 +150,6 @@ impl Sources {
     pub(super) fn place(&self, line: Line) -> String {
         let indent = self.line(line).text.chars().take_while(|it| it.is_whitespace()).count();
         format!("{}:{}:{}", self.path(line), line.number, indent + 1)
-    }
-}
-
-impl SourceLine {
-    pub(super) fn words(&self) -> impl Iterator<Item = &str> {
-        words(&self.code).map(|(_, word)| word)
     }
 }
 
@@ -269,7 +259,7 @@ fn outer<'a>(f: fn(u8) -> &'a str,
                 sources.functions.iter().map(|it| (&*it.name, it.first.number, it.open, it.last)),
             );
             assert_eq!(found, [("outer", 2, 3, 8), ("inner", 6, 6, 6)]);
-            assert_eq!(Vec::from_iter(sources.statements(file)), [2, 3, 4, 6]);
+            assert_eq!(Vec::from_iter(sources.statements(file)), [2, 3, 4, 5, 6, 7, 8]);
             assert_eq!(sources.line(Line { file, number: 6 }).function, Some(1));
             assert_eq!(sources.place(Line { file, number: 4 }), "raft/src/a.rs:4:5");
         }

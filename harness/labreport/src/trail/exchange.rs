@@ -11,7 +11,7 @@ use crate::history::Moment;
 use crate::message_text::{cut, shortened, whole};
 
 /// A request that takes this long to arrive is late. The usual latency is much lower on every network.
-pub(super) const LATE: Duration = Duration::from_millis(100);
+pub(crate) const LATE: Duration = Duration::from_millis(100);
 /// How many characters of a request or a reply a report shows.
 const SHOWN: usize = 160;
 
@@ -26,29 +26,29 @@ pub(crate) struct Handled {
 
 /// The sending of a message.
 #[derive(Clone, Copy)]
-pub(super) struct Sent<'a> {
-    pub(super) message: &'a MessageStep,
-    pub(super) moment: Moment,
+pub(crate) struct Sent<'a> {
+    pub(crate) message: &'a MessageStep,
+    pub(crate) moment: Moment,
     payload: Option<&'a Payload>,
 }
 
 #[derive(Clone)]
-pub(super) struct Exchange<'a> {
-    pub(super) request: Sent<'a>,
-    pub(super) server: usize,
+pub(crate) struct Exchange<'a> {
+    pub(crate) request: Sent<'a>,
+    pub(crate) server: usize,
     /// The client's operation that made the call.
-    pub(super) operation: Option<Number>,
-    pub(super) arrived: Option<Moment>,
-    pub(super) reply: Option<Sent<'a>>,
+    pub(crate) operation: Option<Number>,
+    pub(crate) arrived: Option<Moment>,
+    pub(crate) reply: Option<Sent<'a>>,
     /// Why the request or the reply did not arrive.
-    pub(super) lost: Option<Reason>,
+    pub(crate) lost: Option<Reason>,
     is_copy: bool,
     was_held: bool,
     heard: Option<Duration>,
 }
 
 /// All calls except Raft's, in the order in which they were sent.
-pub(super) fn exchanges(events: &Events) -> Vec<Exchange<'_>> {
+pub(crate) fn exchanges(events: &Events) -> Vec<Exchange<'_>> {
     let mut all: Vec<Exchange<'_>> = Vec::new();
     // The place in `all` of each message, and of each request whose handler runs.
     let (mut places, mut handled) = (LiteMap::<u64, usize>::new(), Vec::<usize>::new());
@@ -102,11 +102,11 @@ pub(super) fn exchanges(events: &Events) -> Vec<Exchange<'_>> {
 }
 
 impl Sent<'_> {
-    fn bytes(&self) -> Option<&[u8]> {
+    pub(crate) fn bytes(&self) -> Option<&[u8]> {
         self.payload?.bytes.as_deref()
     }
 
-    pub(super) fn whole(&self) -> Option<String> {
+    pub(crate) fn whole(&self) -> Option<String> {
         whole(self.payload?)
     }
 
@@ -125,35 +125,35 @@ impl<'a> Exchange<'a> {
         Exchange { request, server, operation, arrived, reply, lost, heard, is_copy: false, was_held: false }
     }
 
-    pub(super) fn call(&self) -> CallId {
+    pub(crate) fn call(&self) -> CallId {
         self.request.message.call
     }
 
     /// The caller's name on the network.
-    pub(super) fn caller(&self) -> String {
+    pub(crate) fn caller(&self) -> String {
         let MessageStep { stranger, from, .. } = self.request.message;
         stranger.as_deref().map_or_else(|| from.to_string(), str::to_owned)
     }
 
     /// When the request arrived, or else when it was sent.
-    pub(super) fn moment(&self) -> Moment {
+    pub(crate) fn moment(&self) -> Moment {
         self.arrived.unwrap_or(self.request.moment)
     }
 
     /// Whether the request arrived out of its turn.
-    pub(super) fn is_stray(&self) -> bool {
+    pub(crate) fn is_stray(&self) -> bool {
         self.arrived.is_some_and(|it| self.is_copy || self.was_held || it.at >= self.request.moment.at + LATE)
     }
 
     /// Whether the same request, from any caller, has got the same reply before this one arrived.
-    pub(super) fn repeats(&self, earlier: &Exchange<'_>) -> bool {
+    pub(crate) fn repeats(&self, earlier: &Exchange<'_>) -> bool {
         let Some((reply, its)) = self.reply.zip(earlier.reply) else { return false };
         its.moment.number < self.moment().number
             && self.request.bytes().is_some_and(|bytes| earlier.request.bytes() == Some(bytes))
             && (self.request.message.method, reply.bytes()) == (earlier.request.message.method, its.bytes())
     }
 
-    pub(super) fn handled(&self) -> Option<Handled> {
+    pub(crate) fn handled(&self) -> Option<Handled> {
         let (arrived, answered) = (self.arrived?.number, self.reply?.moment.number);
         Some(Handled { server: self.server, method: self.request.message.method, arrived, answered })
     }
@@ -164,20 +164,20 @@ impl<'a> Exchange<'a> {
     }
 
     /// When the caller received the reply, if the network has delayed it.
-    pub(super) fn late_reply(&self) -> Option<Duration> {
+    pub(crate) fn late_reply(&self) -> Option<Duration> {
         let sent = self.reply?.moment.at;
         self.heard.filter(|at| *at >= sent + LATE)
     }
 
     /// Whether the same caller has sent the same request.
-    pub(super) fn asks_as(&self, other: &Exchange<'_>) -> bool {
+    pub(crate) fn asks_as(&self, other: &Exchange<'_>) -> bool {
         let (one, two) = (self.request.message, other.request.message);
         (one.from, &one.stranger, one.method, one.bytes) == (two.from, &two.stranger, two.method, two.bytes)
             && self.request.bytes() == other.request.bytes()
     }
 
     /// Whether both have the same fate and the same reply.
-    pub(super) fn ends_as(&self, other: &Exchange<'_>) -> bool {
+    pub(crate) fn ends_as(&self, other: &Exchange<'_>) -> bool {
         let fate =
             |it: &Exchange<'_>| (it.lost, it.arrived.is_some(), it.is_stray(), it.slow_reply().is_some());
         fate(self) == fate(other)
@@ -185,7 +185,7 @@ impl<'a> Exchange<'a> {
     }
 
     /// `freeze { shard: 3, num: 2 } -> WrongGroup`. Collections keep the items that contain `wanted`.
-    pub(super) fn text(&self, wanted: Option<&str>) -> String {
+    pub(crate) fn text(&self, wanted: Option<&str>) -> String {
         let (method, request) = (self.request.message.method, self.request.text(wanted));
         // A type such as `FreezeArgs` only repeats the procedure.
         let (name, fields) = request.split_at(request.find([' ', '(']).unwrap_or(request.len()));
@@ -203,7 +203,7 @@ impl<'a> Exchange<'a> {
     }
 
     /// The network's faults on the request and the reply.
-    pub(super) fn remarks(&self) -> Vec<String> {
+    pub(crate) fn remarks(&self) -> Vec<String> {
         let mut remarks = Vec::new();
         if self.is_stray() {
             let kind = if self.is_copy { "a copy" } else { "late" };

@@ -5,7 +5,7 @@
 //! rest does not fit, each [`Strand`] in turn gives its newest row, so that busy clerks cannot crowd out one
 //! late message.
 
-mod exchange;
+pub(crate) mod exchange;
 mod topic;
 
 use std::time::Duration;

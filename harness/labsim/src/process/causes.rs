@@ -72,7 +72,9 @@ pub(super) fn with_causes<T>(f: impl FnOnce(&mut Causes) -> T) -> T {
         // A thread that is ending the process may hold the lock.
         let Ok(causes) = CAUSES.try_lock() else { return };
         causes.list().iter().for_each(|list| show(list));
-        if let Some((file, contents)) = causes.sorted().first().and_then(|(it, _)| it.finding.bookmark.as_ref()) {
+        if let Some((file, contents)) =
+            causes.sorted().first().and_then(|(it, _)| it.finding.bookmark.as_ref())
+        {
             let beside = file.with_extension(std::process::id().to_string());
             // Without the file, the command needs its arguments.
             if fs::write(&beside, contents).and_then(|()| fs::rename(&beside, file)).is_err() {
@@ -96,7 +98,8 @@ impl Finding {
 impl Causes {
     /// Whether more facts about this failure could change the output.
     pub(super) fn needs(&self, test: &str, finding: &Finding) -> bool {
-        finding.is_provisional || !self.all.iter().any(|it| it.finding.symptom == finding.symptom && *it.test < *test)
+        finding.is_provisional
+            || !self.all.iter().any(|it| it.finding.symptom == finding.symptom && *it.test < *test)
     }
 
     /// Counts a failure. Returns the text that stands for its report, or `None` if the report, which has `lines` lines,
@@ -224,7 +227,8 @@ next: explain vote
 
     #[test]
     fn the_list_does_not_depend_on_the_order_of_the_tests() {
-        let mut failures = [("a", "vote", "ask"), ("b", "vote", "count"), ("c", "term", "count"), ("d", "log", "ask")];
+        let mut failures =
+            [("a", "vote", "ask"), ("b", "vote", "count"), ("c", "term", "count"), ("d", "log", "ask")];
         let lists = [0; 4].map(|_| {
             let causes = &mut Causes { all: Vec::new(), lines: 0 };
             failures.rotate_left(1);

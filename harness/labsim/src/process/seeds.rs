@@ -140,8 +140,7 @@ impl Seeds<'_> {
             } else if finding.fallback.is_some() {
                 finding.repeat_with = finding.fallback.take();
             } else {
-                first.text +=
-                    "\nnote: a second run of this seed differed, so the report lacks what that run was to find\n";
+                first.text += "\nnote: a second run of this seed differed, so the report lacks what that run was to find\n";
             }
         }
     }

@@ -223,6 +223,7 @@ fn prepare(
         .notes(move || ended.get().map(post_run::notes).unwrap_or_default());
     let body = move |run: labsim::RunInfo| {
         let run = begun.get_or_init(|| Run::new(name, run.seed, LIMITS, files));
+        labreport::places::attach(run);
         trim.into_iter().for_each(|trim| run.leave_out(trim));
         match run_once(run, style, body) {
             Ok(summary) => summary,

@@ -28,6 +28,7 @@ pub(super) fn run_once(
     } else {
         // Collect the state of the servers and their threads before anything is ended.
         labreport::explain(run);
+        labreport::places::finish(run);
         let report = labreport::failure(run, style);
         labsim::diagnose();
         abandon(run);

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 use std::ops::RangeInclusive;
 
 use crate::commands::debug::gdb::Values;
-use crate::outcome::places::{Call, Located, Place, Save};
+use crate::outcome::places::{Call, Diagnosis, Located, Place, Save};
 use crate::terminal::text::{counted, folded, one_line};
 
 /// How many lines of source the first place gets, and each of the others.
@@ -20,15 +20,12 @@ impl Listing {
     /// `read` returns the text of a file of the tree.
     pub(super) fn of(located: &Located, read: impl Fn(&str) -> Option<String>) -> Listing {
         let mut listing = Listing { text: String::new(), values: None };
-        let note = match (located.places.is_empty(), located.clear) {
-            (true, _) => "The facts give no place in your code. The report shows what led to the failure.",
-            (false, false) => {
-                "The facts give no single place. These fit the failure best, and may all be right."
-            }
-            (false, true) => "",
-        };
-        if !note.is_empty() {
-            listing.text = format!("\n{}\n", folded(note, 0));
+        let Diagnosis { text, details, fault, .. } = &located.diagnosis;
+        listing.text.extend(text.iter().chain(fault).map(|it| format!("\n{}\n", folded(it, 2))));
+        listing.text.extend(details.iter().map(|it| format!("  {}\n", folded(it, 6))));
+        if located.places.is_empty() {
+            listing.text +=
+                "\nThe facts give no place in your code. The report shows what led to the failure.\n";
         }
         for (rank, place) in located.places.iter().enumerate() {
             listing.text += &format!("\n{}\n  --> {}\n", folded(&place.sentence(), 2), place.at);
@@ -40,25 +37,26 @@ impl Listing {
             listing.text += &excerpt(&source, shown.clone(), line, place.call.as_ref());
             let stop = place.call.as_ref().and_then(|call| Some((call, call.stop?)));
             if let Some((call, stop)) = stop.filter(|_| rank == 0) {
-                let mut lines =
-                    Vec::from_iter(shown.filter(|&it| call.line(it).is_none_or(|(has_run, _)| has_run)));
+                let mut lines = Vec::from_iter(shown.filter(|&it| it == line || call.has_run(it)));
                 lines.sort_by_key(|it| it.abs_diff(line));
                 listing.values =
                     Some(Values { file: file.to_owned(), function: place.function.clone(), stop, lines });
             }
         }
         if located.places.iter().any(|it| it.call.is_some()) {
-            listing.text += "\n=> the place   + ran in this call   - did not   (no mark: not known)\n";
+            listing.text += "\n=> the place   + ran in this call   (no mark: not known)\n";
         }
         listing.text += &disk(&located.saves);
         listing
     }
 }
 
-/// At most `most` lines of the function around `line`. Most of them come before it, because they led there.
+/// At most `most` lines of the function around `line`. Most of them come before it, because they led there. If the
+/// place is a whole function, it gets twice as many.
 fn window(place: &Place, line: u32, most: u32, end: u32) -> RangeInclusive<u32> {
     let [first, last] =
         place.call.as_ref().map_or([line.saturating_sub(4).max(1), line + 2], |call| call.extent);
+    let most = if line == first { 2 * most } else { most };
     let (last, after) = (last.min(end), (most - 1) / 3 + u32::from(most < 4));
     let from = (line + after).min(last).saturating_sub(most - 1).max(first);
     from..=(from + most - 1).min(last)
@@ -68,36 +66,14 @@ fn excerpt(source: &[&str], shown: RangeInclusive<u32>, marked: u32, call: Optio
     let text = |number: u32| source.get(number as usize - 1).map_or("", |it| it.trim_end());
     let indents = shown.clone().map(text).filter(|it| !it.is_empty());
     let indent = indents.map(|it| it.len() - it.trim_start_matches([' ', '\t']).len()).min().unwrap_or(0);
-    let (mut out, mut previous) = (String::new(), None);
+    let mut out = String::new();
     for number in shown {
-        let known = call.and_then(|call| call.line(number));
-        let sign = known.map_or(' ', |(has_run, _)| if has_run { '+' } else { '-' });
+        let sign = if call.is_some_and(|call| call.has_run(number)) { '+' } else { ' ' };
         let arrow = if number == marked { "=>" } else { "" };
         let code = text(number).get(indent..).unwrap_or_default();
         let _ = writeln!(out, "{}", one_line(format!("{arrow:2}{number:>5} {sign} {code}").trim_end()));
-        // The lines of one branch differ in the same way.
-        if let Some((known, call)) = known.zip(call).filter(|_| known != previous) {
-            out.extend(difference(known, call.others).map(|text| format!("{:10}^ {text}\n", "")));
-            previous = Some(known);
-        }
     }
     out
-}
-
-/// Says how a line differs from most of the other calls, if it does.
-fn difference((has_run, in_others): (bool, usize), others: usize) -> Option<String> {
-    let calls = format!("the {others} other calls that were recorded");
-    match has_run {
-        _ if others < 2 => None,
-        true if in_others == 0 => Some(format!("differs: ran here, and in none of {calls}")),
-        true if in_others * 4 <= others => {
-            Some(format!("differs: ran here, and in only {in_others} of {calls}"))
-        }
-        false if in_others * 4 >= others * 3 => {
-            Some(format!("differs: did not run here, but in {in_others} of {calls}"))
-        }
-        _ => None,
-    }
 }
 
 /// The saves, each with its bytes. Those that differ from the save before are in brackets.
@@ -133,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn a_call_shows_its_lines_its_differences_and_the_disk() {
+    fn a_call_shows_its_lines_and_the_disk() {
         let Listing { text, values } = listing(
             r#"{"clear":true,"places":[{"at":"src/a.rs:7:3","function":"vote","did":"granted","call":{
                 "occasion":"server 1","extent":[2,8],"others":4,"lines":[[3,1,4],[4,0,3],[5,0,3],[7,1,2]],
@@ -146,14 +122,13 @@ mod tests {
   --> src/a.rs:7:3
       2   fn vote(&self) {
       3 +     if 新 {
-      4 -         set();
-          ^ differs: did not run here, but in 3 of the 4 other calls that were recorded
-      5 -         save();
+      4           set();
+      5           save();
       6       }
 =>    7 +     grant();
       8   }
 
-=> the place   + ran in this call   - did not   (no mark: not known)
+=> the place   + ran in this call   (no mark: not known)
 
 the disk of server 1 after its last saves ([..] has changed):
   0.001 s, src/a.rs:5:4: 2 bytes of state, 0 of snapshot
@@ -162,7 +137,7 @@ the disk of server 1 after its last saves ([..] has changed):
     01 [07] .. [00 09]
 ";
         assert_eq!(text, expected);
-        assert_eq!(values.unwrap().lines, [7, 6, 8, 3, 2]);
+        assert_eq!(values.unwrap().lines, [7, 3]);
     }
 
     #[test]
@@ -171,6 +146,6 @@ the disk of server 1 after its last saves ([..] has changed):
         // One file is gone, and the other has become shorter.
         let places = r#"[{"at":"src/b.rs:1:1","function":"f","did":"ran"},{"at":"src/a.rs:90:1","function":"g","did":"ran"}]"#;
         let text = listing(&format!(r#"{{"places":{places}}}"#)).text;
-        assert!(text.contains("no single place") && text.ends_with("--> src/a.rs:90:1\n"), "{text}");
+        assert!(text.ends_with("--> src/a.rs:90:1\n"), "{text}");
     }
 }

@@ -1,7 +1,7 @@
 //! `cargo lab explain`: shows the code that led to a failure, with the lines that ran and their values.
 //!
-//! The harness finds the places, and writes them to the event log. [`listing`] turns them into one screen. Only the
-//! values need gdb and a second build, so they come last.
+//! The harness finds the places, and writes them to the event log. [`listing`] turns them into one screen. Without
+//! `Inspect`, the values need gdb and a second build, so they come last.
 
 mod listing;
 
@@ -24,8 +24,8 @@ use listing::Listing;
 
 /// Shows the lines of your code that led to a failure
 ///
-/// Repeats the run, and shows the call that the report names: which lines ran, and where it differs from other
-/// calls of the same function. With gdb, it also shows the values that these lines use. See docs/debugging.md.
+/// Repeats the run, and shows the first wrong step or the stuck link, with the lines that ran. The values come from
+/// your `inspect`, or else from gdb. See docs/debugging.md.
 ///
 /// Exit code: 0 if the run could be repeated, 2 if not.
 #[derive(Debug, clap::Args)]
@@ -38,7 +38,7 @@ pub struct Args {
     test: Option<String>,
     /// The seed, optionally with `@` and the build that found it [default: the seed of the last failure]
     seed: Option<Seed>,
-    /// Leave out the values, which need gdb and a second build
+    /// Leave out the values that need gdb and a second build
     #[arg(long)]
     no_values: bool,
 }
@@ -76,7 +76,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     println!("{}", folded(&format!("{name}: {}", failure.headline), 2));
     let listing = Listing::of(&recorded.located, |file| fs::read_to_string(root.join(file)).ok());
     print!("{}", listing.text);
-    if !args.no_values && !recorded.located.places.is_empty() {
+    if !args.no_values && !recorded.located.places.is_empty() && !recorded.located.diagnosis.has_variables {
         let wanted =
             listing.values.ok_or_else(|| io::Error::other("the record has no call for the first place"));
         if let Err(error) = wanted.and_then(|wanted| show_values(root, &selection, &seed, &wanted)) {

@@ -64,7 +64,11 @@ struct Installed {
 }
 
 /// Finds the *sites* for the wanted lines, and returns the lines that begin at each. None is armed yet.
-pub(crate) fn install(wanted: Wanted<'_>, all_rows: bool, at_site: fn(usize)) -> Result<Vec<Vec<Line>>, &'static str> {
+pub(crate) fn install(
+    wanted: Wanted<'_>,
+    all_rows: bool,
+    at_site: fn(usize),
+) -> Result<Vec<Vec<Line>>, &'static str> {
     let mut addresses: Addresses = line_table::read(wanted, all_rows)?;
     let code = machine_code::text().map(|(code, _)| code).filter(|code| machine_code::make_writable(code));
     for taken in processor::taken(code.ok_or(machine_code::READ_ONLY)?) {

@@ -89,8 +89,10 @@ impl Search<'_> {
             // The linker gives the address 0 to the functions that it has removed.
             } else if *sequence.get_or_insert(row.address()) != 0 {
                 instructions.insert(row.address());
-                let line =
-                    row.line().filter(|_| self.all_rows || row.is_stmt()).and_then(|it| line_of(row.file_index(), it.get()));
+                let line = row
+                    .line()
+                    .filter(|_| self.all_rows || row.is_stmt())
+                    .and_then(|it| line_of(row.file_index(), it.get()));
                 starts.extend(line.map(|line| (row.address(), line)));
             }
         }

@@ -57,7 +57,11 @@ struct Hit {
     node: AtomicU32,
 }
 
-pub(crate) fn begin(wanted: Wanted<'_>, detailed: Vec<Range<u64>>, on_line: Option<OnLine>) -> Result<(), &'static str> {
+pub(crate) fn begin(
+    wanted: Wanted<'_>,
+    detailed: Vec<Range<u64>>,
+    on_line: Option<OnLine>,
+) -> Result<(), &'static str> {
     let sites = line_breakpoints::install(wanted, on_line.is_some(), at_site)?;
     let (access, flags) = (libc::PROT_READ | libc::PROT_WRITE, libc::MAP_SHARED | libc::MAP_ANONYMOUS);
     // SAFETY: a new mapping, which is zeroed, aligned to a page, and never removed.

@@ -125,7 +125,11 @@ fn attempt(sampler: &Sampler, mut function: &mut dyn FnMut(), frees_locks: bool)
         libc::getcontext(&mut own);
         (own.uc_stack.ss_sp, own.uc_stack.ss_size, own.uc_link) = (stack, STACK_BYTES, &raw mut caller);
         libc::makecontext(&mut own, enter, 0);
-        sampler.read.set(Some(Read { function: (&raw mut function).cast(), frees_locks, caller: own.uc_link }));
+        sampler.read.set(Some(Read {
+            function: (&raw mut function).cast(),
+            frees_locks,
+            caller: own.uc_link,
+        }));
         libc::swapcontext(own.uc_link, &own);
     }
     let has_returned = sampler.read.take().is_some();
@@ -137,8 +141,10 @@ fn new_stack() -> Option<*mut c_void> {
     let flags = libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_NORESERVE;
     // SAFETY: a new mapping, whose first bytes become the guard.
     unsafe {
-        let stack = libc::mmap(ptr::null_mut(), STACK_BYTES, libc::PROT_READ | libc::PROT_WRITE, flags, -1, 0);
-        (stack != libc::MAP_FAILED && libc::mprotect(stack, GUARD_BYTES, libc::PROT_NONE) == 0).then_some(stack)
+        let stack =
+            libc::mmap(ptr::null_mut(), STACK_BYTES, libc::PROT_READ | libc::PROT_WRITE, flags, -1, 0);
+        (stack != libc::MAP_FAILED && libc::mprotect(stack, GUARD_BYTES, libc::PROT_NONE) == 0)
+            .then_some(stack)
     }
 }
 

@@ -1,0 +1,102 @@
+//! Finds, from the messages alone, the decision that a broken rule of Raft is about.
+
+use labcluster::events::{Event, EventKind, Events, Party};
+use labcluster::oracles::rules::*;
+use labcluster::rule::Rule;
+use labcluster::run::Failure;
+use labrpc::Step;
+
+use super::finding::{Diagnosis, Kind, Origin};
+use super::step::Message;
+
+/// Where figure 2 makes the decision.
+enum Decided {
+    /// In the handler whose answer the failure objects to.
+    ByAnswer,
+    /// On the last message of these types that the server received.
+    On(&'static [&'static str]),
+    /// Where the message or the applied entry was made.
+    BySender,
+    /// In the handler during which the server lost an entry.
+    ByLoss,
+}
+
+const DECISIONS: [(&[&Rule], Decided, &str); 6] = [
+    (
+        &[&ACKNOWLEDGED, &CONSISTENCY_CHECK],
+        Decided::ByLoss,
+        "accepted the message after which the entry was gone",
+    ),
+    (
+        &[&ONE_VOTE, &ELECTION_RESTRICTION, &STALE_TERM, &CONSISTENCY_CHECK, &PERSIST_BEFORE_ANSWER],
+        Decided::ByAnswer,
+        "gave this answer",
+    ),
+    (
+        &[&ELECTION_MAJORITY],
+        Decided::On(&["RequestVoteReply"]),
+        "handled the last vote before the server led",
+    ),
+    (
+        &[&COMMIT],
+        Decided::On(&["AppendEntriesReply", "InstallSnapshotReply"]),
+        "handled the last answer before the commit showed",
+    ),
+    (
+        &[&APPLY, &STATE_MACHINE],
+        Decided::On(&["AppendEntries", "InstallSnapshot"]),
+        "handled the leader's last message before that",
+    ),
+    (
+        &[&APPEND_ONLY, &LOG_MATCHING, &SNAPSHOT_BOUNDS, &APPLIED_IN_ORDER],
+        Decided::BySender,
+        "made this message",
+    ),
+];
+
+pub(super) fn of(failure: &Failure, events: &Events) -> Option<Diagnosis> {
+    let (rule, evidence) = (failure.objection.rule?, &failure.objection.evidence);
+    let server = failure.objection.servers.first().copied().or(failure.server)?;
+    let is_it = |party| matches!(party, Party::Server(life) if life.server == server);
+    let starts = |it: &Event| matches!(it.what, EventKind::Start { life, .. } if life.server == server);
+    let life = Vec::from_iter(events.kept().rev().take_while(|it| !starts(it)));
+    // After a restart, the save and the restore are as suspect as any handler.
+    let is_own = |it: &Event| it.seen().sent.is_some_and(|(from, ..)| from.server == server);
+    let first = evidence.iter().filter_map(|it| events.get(*it)).find(|it| is_own(it));
+    first.is_none_or(|first| life.last().is_some_and(|it| it.number <= first.number)).then_some(())?;
+    let last = events.get(evidence.last().copied().unwrap_or(events.next().saturating_sub(1)))?;
+    let messages = || life.iter().filter_map(|it| Message::of(it));
+    let arrival_for = |reply: &Event| {
+        let call = Message::of(reply).filter(|it| it.request.is_some() && is_it(it.step.from))?.step.call;
+        Some(
+            messages()
+                .find(|it| (it.step.call, it.step.step, it.step.is_reply) == (call, Step::Delivered, false))?
+                .handler(),
+        )
+    };
+    DECISIONS.iter().filter(|(rules, ..)| rules.contains(&rule)).find_map(|(_, decided, did)| {
+        let origin = match decided {
+            Decided::ByAnswer => arrival_for(last)?,
+            Decided::ByLoss => arrival_for(events.get(crate::causal_messages::damage(
+                server,
+                events.disproved()?.1,
+                events,
+            )?)?)?,
+            Decided::On(types) => {
+                let mut arrivals =
+                    messages().filter(|it| it.step.step == Step::Delivered && is_it(it.step.to));
+                arrivals.find(|it| it.content.name().is_some_and(|name| types.contains(&name)))?.handler()
+            }
+            Decided::BySender => match (&last.what, Message::of(last)) {
+                (EventKind::Apply { .. } | EventKind::ApplySnapshot { .. }, _) => {
+                    Origin::Sender(last.clone())
+                }
+                (_, message) => {
+                    let id = message.filter(|it| it.request.is_none() && is_it(it.step.from))?.step.id;
+                    messages().find(|it| (it.step.id, it.step.step) == (id, Step::Sent))?.sender()
+                }
+            },
+        };
+        Some(Diagnosis::new(Kind::Decision, rule.id, Some(server), (*did).to_owned(), origin))
+    })
+}

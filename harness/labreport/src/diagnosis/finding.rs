@@ -1,0 +1,93 @@
+//! [`Diagnosis`]: a fact that explains a failure, and the code that it points to.
+
+use labcluster::events::{Event, Number};
+use labcluster::rule::Rule;
+
+use super::variable::Variable;
+
+pub(crate) struct Diagnosis {
+    pub(crate) kind: Kind,
+    /// The check, the link or the rule. Failures with equal names have one cause.
+    pub(crate) name: String,
+    pub(crate) server: Option<usize>,
+    /// The number of the first event after the fact.
+    pub(crate) event: Number,
+    /// The fact in one sentence.
+    pub(crate) text: String,
+    /// Further lines: the messages, the values, and the paper's demand.
+    pub(crate) details: Vec<String>,
+    /// The report cites the step of the guide that teaches this rule.
+    pub(crate) rule: Option<&'static Rule>,
+    pub(crate) origin: Origin,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Kind {
+    /// A step of a server departs from figure 2.
+    WrongStep,
+    /// A command gets no further than one link of its chain.
+    StuckLink,
+    /// Only the message that the failure objects to is known. The text says what its handler or sender did.
+    Decision,
+}
+
+/// The code that a fact points to.
+#[derive(Clone)]
+pub(crate) enum Origin {
+    Unknown,
+    /// The line that gave a variable its value, in the step with this position.
+    Write(usize, Variable, Blame),
+    /// The function that handled the message which arrived in this event.
+    Handler(Event),
+    /// The function that made the message, or the applied entry, of this event.
+    Sender(Event),
+    /// The code that starts a server in this event.
+    Start(Event),
+    /// The line at which a thread waits within the handler of this procedure.
+    Wait(&'static str),
+}
+
+/// What is wrong with a write.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Blame {
+    /// The function that writes has chosen the value.
+    Value,
+    /// The handler has decided it. The function that writes may only be a setter.
+    Occasion,
+    /// A restart does not bring the value back.
+    Lost,
+}
+
+impl Diagnosis {
+    pub(super) fn new(
+        kind: Kind,
+        name: &str,
+        server: Option<usize>,
+        text: String,
+        origin: Origin,
+    ) -> Diagnosis {
+        let event = match &origin {
+            Origin::Handler(event) | Origin::Sender(event) => event.number + 1,
+            _ => Number::MAX,
+        };
+        Diagnosis {
+            kind,
+            name: name.to_owned(),
+            server,
+            event,
+            text,
+            details: Vec::new(),
+            rule: None,
+            origin,
+        }
+    }
+
+    /// The first line of a report, and the line in the list of causes.
+    pub(crate) fn headline(&self) -> Option<String> {
+        match self.kind {
+            Kind::WrongStep => Some(format!("first wrong step: {}", self.text)),
+            Kind::StuckLink => Some(format!("not {}: {}", self.name, self.text)),
+            Kind::Decision => None,
+        }
+    }
+}

@@ -1,0 +1,250 @@
+//! Follows a command that is not executed: sent, accepted, counted, committed, announced, applied. Finds the first link
+//! that is missing. It reads the messages, and the servers' own variables where it has them.
+
+use std::time::Duration;
+
+use labcluster::events::cluster_state::{ClusterState, Role};
+use labcluster::events::{Content, Transition, Values};
+use labcluster::oracles::rules;
+use labcluster::rule::Rule;
+use labcluster::text::{count, seconds};
+
+use super::finding::{Blame, Diagnosis, Kind, Origin};
+use super::variable::{Variable, before_and_after};
+use crate::history::{Call, History, Moment};
+
+/// How long a link may take.
+const PATIENCE: Duration = Duration::from_secs(1);
+/// A search for the place where two logs part takes fewer refusals than this.
+const REFUSALS: usize = 5;
+
+struct Chain<'a> {
+    history: &'a History<'a>,
+    steps: &'a [Transition],
+    /// The time by which a link must have been due, and the servers at that time.
+    due: Duration,
+    then: ClusterState,
+}
+
+/// The first link that is missing at the time `at`. `steps` may be empty.
+pub(crate) fn first_missing(history: &History<'_>, steps: &[Transition], at: Duration) -> Option<Diagnosis> {
+    let due = at.saturating_sub(PATIENCE);
+    let chain = Chain { history, steps, due, then: history.picture_until(|event| event.at > due) };
+    let servers = Vec::from_iter((0..chain.then.servers.len()).filter(|it| chain.is_running(*it)));
+    let leads = |it: &usize| {
+        let [then, now] = [&chain.then, &history.now].map(|picture| picture.servers[*it].is);
+        (then.role, now.role, then.term) == (Role::Leader, Role::Leader, now.term)
+    };
+    let leader = servers.iter().copied().filter(leads).max_by_key(|it| history.now.servers[*it].is.term);
+    let of_leader = leader.filter(|_| !history.now.members_can_change()).and_then(|leader| {
+        let followers = || servers.iter().copied().filter(|it| chain.are_linked(leader, *it));
+        (followers().find_map(|it| chain.stored(leader, it)))
+            .or_else(|| chain.committed(leader))
+            .or_else(|| followers().find_map(|it| chain.announced(leader, it)))
+    });
+    of_leader.or_else(|| servers.iter().find_map(|it| chain.applied(*it)))
+}
+
+impl<'a> Chain<'a> {
+    fn is_running(&self, server: usize) -> bool {
+        let now = &self.history.now.servers[server];
+        self.then.servers[server].life == now.life && now.is.role != Role::Dead && !now.frozen
+    }
+
+    fn are_linked(&self, one: usize, other: usize) -> bool {
+        let has_both = |side: &Vec<usize>| side.contains(&one) && side.contains(&other);
+        one != other && self.then.groups.iter().any(has_both) && self.history.now.groups.iter().any(has_both)
+    }
+
+    fn values(&self, server: usize) -> Option<&'a Values> {
+        Some(&self.steps.iter().rfind(|it| it.life.server == server)?.to.values)
+    }
+
+    /// A leader's calls in its term, to one follower or to all.
+    fn calls(&self, leader: usize, to: Option<usize>) -> Vec<&'a Call<'a>> {
+        let term = Some(self.then.servers[leader].is.term);
+        let is_its = |it: &&Call<'_>| {
+            it.from == leader && to.is_none_or(|to| to == it.to) && it.request.term() == term
+        };
+        self.history.calls.iter().filter(is_its).filter(|it| last_index(it).is_some()).collect()
+    }
+
+    fn origin(&self, kind: fn(labcluster::events::Event) -> Origin, moment: Option<Moment>) -> Origin {
+        let event = moment.and_then(|it| self.history.events.iter().rfind(|event| event.number == it.number));
+        event.map_or(Origin::Unknown, |it| kind((*it).clone()))
+    }
+
+    fn missing(
+        &self,
+        link: &str,
+        rule: &'static Rule,
+        server: usize,
+        origin: Origin,
+        text: String,
+    ) -> Option<Diagnosis> {
+        let mut found = Diagnosis {
+            rule: Some(rule),
+            ..Diagnosis::new(Kind::StuckLink, link, Some(server), text, origin)
+        };
+        let last_step = match found.origin {
+            Origin::Write(at, ..) => self.steps.get(at),
+            _ => self.steps.iter().find(|it| it.life.server == server && it.to.event >= found.event),
+        };
+        if let Some(step) = last_step {
+            (found.event, found.details) = (step.to.event, before_and_after(&step.from.values, &step.to));
+        }
+        Some(found)
+    }
+
+    /// The links "sent" and "accepted".
+    fn stored(&self, leader: usize, follower: usize) -> Option<Diagnosis> {
+        let matched = self.history.now.servers[leader].progress.get(follower).map_or(0, |it| it.matched);
+        let last = Some(self.then.servers[leader].log.last()).filter(|last| matched < *last)?;
+        let calls = self.calls(leader, Some(follower));
+        let heard = calls.iter().rev().filter(|it| it.heard.is_some());
+        let refused = Vec::from_iter(heard.map_while(|it| Some((it.heard, it.refused()?.prev_log_index))));
+        if refused.len() >= REFUSALS {
+            let ((_, to), (_, from)) = (refused[0], refused[refused.len() - 1]);
+            let refusals = count(refused.len(), "message");
+            let text = format!(
+                "server {follower} refused {refusals} in a row from server {leader}, whose prev_log_index went from {from} to {to}"
+            );
+            return self.missing(
+                "accepted",
+                &rules::NO_AGREEMENT,
+                leader,
+                self.origin(Origin::Handler, refused[0].0),
+                text,
+            );
+        }
+        let is_offered = |it: &&Call<'_>| it.sent.at >= self.due && last_index(it) > Some(matched);
+        let latest = calls
+            .last()
+            .filter(|it| !calls.iter().any(is_offered) && (it.heard.is_some() || it.sent.at >= self.due))?;
+        let text = format!(
+            "server {leader} has a log up to index {last}, and server {follower} has acknowledged index {matched}, but it was \
+             sent nothing beyond that since {}",
+            seconds(self.due)
+        );
+        // A snapshot that is sent again shows that its answer had no effect.
+        let answered = calls.iter().rfind(|it| it.heard.is_some()).filter(|it| it.installed().is_some());
+        let origin = answered.map_or_else(
+            || self.origin(Origin::Sender, Some(latest.sent)),
+            |it| self.origin(Origin::Handler, it.heard),
+        );
+        self.missing("sent", &rules::CALLS_RETURN, leader, origin, text)
+    }
+
+    /// The links "counted" and "committed".
+    fn committed(&self, leader: usize) -> Option<Diagnosis> {
+        let ((index, term), now, values) =
+            (self.then.of_majority(leader), self.history.now.servers[leader].is, self.values(leader));
+        let commit = values.map_or(now.commit, |it| it.commit_index.max(now.commit));
+        let mut answers = self.calls(leader, None);
+        answers.retain(|it| {
+            it.heard.is_some()
+                && it.appended().is_some_and(|(asked, reply)| reply.success && asked.last_index() >= index)
+        });
+        let answer = answers
+            .iter()
+            .rfind(|it| it.appended().is_some_and(|(asked, _)| !asked.entries.is_empty()))
+            .or(answers.last());
+        let origin =
+            self.origin(Origin::Handler, answer.filter(|_| term == now.term && commit < index)?.heard);
+        let matched = values.map_or(&[][..], |it| &it.match_index);
+        if let Some(it) = answers.iter().find(|it| matched.get(it.to).is_some_and(|matched| *matched < index))
+        {
+            let text = format!(
+                "server {} has acknowledged index {index}, but match_index of server {leader} is {matched:?}",
+                it.to
+            );
+            return self.missing(
+                "counted",
+                &rules::COMMIT,
+                leader,
+                self.origin(Origin::Handler, it.heard),
+                text,
+            );
+        }
+        let own = matched
+            .get(leader)
+            .map(|own| format!(". match_index is {matched:?}, with {own} for the leader itself"));
+        let text = format!(
+            "server {leader}, leader of term {term}, does not commit entry {index}: a majority has it, and it is from the \
+             leader's own term, but the commit index stays at {commit} (figure 2, rules for leaders 4){}",
+            own.unwrap_or_default()
+        );
+        self.missing("committed", &rules::COMMIT, leader, origin, text)
+    }
+
+    fn announced(&self, leader: usize, follower: usize) -> Option<Diagnosis> {
+        let then = &self.then.servers[leader];
+        let (commit, told) = (
+            then.is.commit.min(then.progress.get(follower)?.matched),
+            self.history.now.servers[follower].is.commit,
+        );
+        let calls = self.calls(leader, Some(follower));
+        let latest =
+            calls.last().filter(|it| told < commit && it.arrived.is_some() && it.refused().is_none())?;
+        let text = format!(
+            "server {leader} has committed index {commit}, but its messages let server {follower} commit only index {told}"
+        );
+        self.missing("announced", &rules::APPLY, leader, self.origin(Origin::Sender, Some(latest.sent)), text)
+    }
+
+    fn applied(&self, server: usize) -> Option<Diagnosis> {
+        let (peer, committed) = (&self.history.now.servers[server], self.then.servers[server].is.commit);
+        let applied = peer.is.applied.max(
+            self.steps
+                .iter()
+                .find(|it| Some(it.life) == peer.life)
+                .map_or(0, |it| it.to.values.snapshot_index),
+        );
+        // The harness does not see what a student's service applies.
+        (applied < committed && self.history.now.cast.is_none()).then_some(())?;
+        let knows = match peer.is.role {
+            Role::Leader => "has committed its log",
+            _ => "has been told, by heartbeats too, that its log is committed",
+        };
+        let pending = self.history.pending_snapshot(server, None).filter(|(upto, _)| *upto > applied);
+        let snapshot = pending
+            .map(|(upto, _)| format!(": it has not handed the snapshot up to index {upto} to its service"));
+        let text = format!(
+            "server {server} {knows} up to index {committed}, but has applied it only up to index {applied} (figure 2, \
+             rules for servers 1){}",
+            snapshot.unwrap_or_default()
+        );
+        let passes = |variable, index: fn(&Values) -> u64| {
+            let at = self
+                .steps
+                .iter()
+                .position(|it| Some(it.life) == peer.life && index(&it.to.values) > applied)?;
+            Some(Origin::Write(at, variable, Blame::Value))
+        };
+        let origin = passes(Variable::Applied, |it| it.last_applied)
+            .or_else(|| passes(Variable::Commit, |it| it.commit_index));
+        let told = || {
+            let tells = |it: &&Call<'_>| match it.appended() {
+                Some((asked, reply)) if reply.success && asked.last_index() > applied => {
+                    it.from == server || it.to == server && asked.leader_commit > applied
+                }
+                _ => it.to == server && it.installed() > Some(applied),
+            };
+            let call = self.history.calls.iter().find(tells);
+            self.origin(
+                Origin::Handler,
+                call.and_then(|it| if it.to == server { it.arrived } else { it.heard }),
+            )
+        };
+        self.missing("applied", &rules::APPLY, server, origin.unwrap_or_else(told), text)
+    }
+}
+
+/// The last index that a leader's message covers.
+fn last_index(call: &Call<'_>) -> Option<u64> {
+    match call.request {
+        Content::AppendEntries(it) => Some(it.last_index()),
+        Content::InstallSnapshot(it) => Some(it.last_included_index),
+        _ => None,
+    }
+}

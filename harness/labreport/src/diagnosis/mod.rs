@@ -1,0 +1,54 @@
+//! Finds the fact that explains a failure. It reads events and variables, and no code: [`places`](crate::places) does that.
+//!
+//! | module | the fact | needs |
+//! |---|---|---|
+//! | `wrong_step`, `checks` | the first step that departs from figure 2 | [`labnode::Inspect`] |
+//! | `links` | the link at which a command is stuck | messages |
+//! | `decision` | the message on which a server broke a rule | messages |
+//! | `service` | the call of a service that is stuck, or gave a wrong result | messages |
+
+mod checks;
+mod decision;
+mod finding;
+pub(crate) mod links;
+mod service;
+mod step;
+mod variable;
+mod wrong_step;
+
+use labcluster::events::{EventKind, Events};
+use labcluster::oracles::rules;
+use labcluster::run::Failure;
+
+use crate::history::History;
+use crate::message_text;
+pub(crate) use finding::{Blame, Diagnosis, Kind, Origin};
+pub(crate) use variable::Variable;
+
+/// Returns the diagnosis, and the reason why the variables were not used, if there is one. With `has_place`, a panic or
+/// a thread that hangs already gives a place, and only an unsafe step can come before it.
+pub(crate) fn of(
+    events: &Events,
+    failure: Option<&Failure>,
+    has_place: bool,
+) -> (Option<Diagnosis>, Option<String>) {
+    let (found, fault) = match wrong_step::first(events, failure, has_place || failure.is_none()) {
+        Ok(found) => (found, None),
+        Err(fault) => (None, Some(fault)),
+    };
+    let Some(failure) = failure.filter(|_| found.is_none() && !has_place) else { return (found, fault) };
+    let steps =
+        if fault.is_some() || events.inspection().is_full { &[][..] } else { &events.inspection().steps };
+    let mut found = History::with(events, |history| {
+        if events.has_objection() || failure.objection.rule.is_some_and(rules::is_of_safety) {
+            return decision::of(failure, events).or_else(|| service::wrong_result(failure, events, history));
+        }
+        links::first_missing(history, steps, failure.at).or_else(|| service::stuck(failure, events, history))
+    });
+    if let Some(Diagnosis { origin: Origin::Handler(event), details, .. }) = &mut found {
+        if let EventKind::Message(message) = &event.what {
+            details.insert(0, message_text::arrival(message, events));
+        }
+    }
+    (found, fault)
+}

@@ -1,0 +1,134 @@
+//! Finds, from a service's calls alone, the one that is stuck, or the one that gave a wrong result.
+
+use std::time::Duration;
+
+use labcluster::events::{Endpoint, Events, Number};
+use labcluster::run::Failure;
+use labcluster::text::{count, seconds};
+
+use super::finding::{Diagnosis, Kind, Origin};
+use crate::history::{History, Operation};
+use crate::trail::Trail;
+use crate::trail::exchange::{Exchange, exchanges};
+
+/// A handler that has not returned for this long hangs, and a loop that has paused for this long has ended.
+const PATIENCE: Duration = Duration::from_secs(2);
+/// A call that repeats this often is a loop.
+const LOOP: usize = 8;
+
+fn handler(events: &Events, arrived: Number) -> Origin {
+    events.get(arrived).cloned().map_or(Origin::Unknown, Origin::Handler)
+}
+
+fn sender(events: &Events, sent: Number) -> Origin {
+    events.get(sent).cloned().map_or(Origin::Unknown, Origin::Sender)
+}
+
+fn blamed<'a>(trail: &Trail, history: &'a History<'a>) -> impl DoubleEndedIterator<Item = &'a Operation<'a>> {
+    history.operations.iter().filter(|it| trail.operations.contains(&it.asked.number))
+}
+
+/// The missing link of an operation that does not return.
+pub(super) fn stuck(failure: &Failure, events: &Events, history: &History<'_>) -> Option<Diagnosis> {
+    left_behind(failure, events).or_else(|| {
+        let trail = Trail::of(failure, events)?;
+        let operation = blamed(&trail, history).find(|it| it.returned.is_none())?;
+        let last = operation.requests.last()?;
+        let open = operation.requests.iter().find(|it| {
+            let is_alive = history.now.servers[it.server].life.is_some()
+                && !history.starts_between(it.server, it.sent.number, Number::MAX);
+            is_alive
+                && it.answered.is_none()
+                && it.arrived.first().is_some_and(|arrived| arrived.at + PATIENCE < failure.at)
+        });
+        let (link, server, text, origin) = match (failure.diagnosis, open) {
+            (Some("clients::misses_leader"), _) => {
+                ("asked", None, failure.causes.first()?.clone(), sender(events, last.sent.number))
+            }
+            (_, Some(it)) => {
+                let text = format!(
+                    "`{}` of server {} has had {operation} since {}",
+                    it.method,
+                    it.server,
+                    seconds(it.arrived[0].at)
+                );
+                ("answered", Some(it.server), text, Origin::Wait(it.method))
+            }
+            _ if last.sent.at + PATIENCE < failure.at => {
+                let text = format!("{operation} has sent no request since {}", seconds(last.sent.at));
+                ("asked", None, text, sender(events, last.sent.number))
+            }
+            _ => return None,
+        };
+        Some(Diagnosis::new(Kind::StuckLink, link, server, text, origin))
+    })
+}
+
+/// A server that still repeats a call, although another group got the same answer and went on to another request.
+fn left_behind(failure: &Failure, events: &Events) -> Option<Diagnosis> {
+    let (groups, mut calls) = (events.groups()?, exchanges(events));
+    let server = |it: &Exchange<'_>| Endpoint::of(&it.caller()).server();
+    calls.retain(|it| it.reply.is_some() && server(it).is_some());
+    let group = |it: &Exchange<'_>| server(it).map(|it| groups.id_of(it));
+    let recent = Vec::from_iter(calls.iter().rev().take_while(|it| it.moment().at + PATIENCE > failure.at));
+    recent.iter().find_map(|call| {
+        let same = Vec::from_iter(calls.iter().filter(|it| call.repeats(it)));
+        let times = 1 + same.iter().filter(|it| it.asks_as(call)).count();
+        let goes_on = |other: &&&Exchange<'_>| {
+            let mut its = recent
+                .iter()
+                .filter(|it| {
+                    group(it) == group(other) && it.request.message.method == call.request.message.method
+                })
+                .peekable();
+            group(other) != group(call)
+                && its.peek().is_some()
+                && its.all(|it| it.request.bytes() != call.request.bytes())
+        };
+        let other = same.iter().rfind(goes_on).filter(|_| times >= LOOP)?;
+        let text = format!(
+            "group {} is stuck: its {} got the same answer {}, after which group {} went on: {}",
+            group(call)?,
+            call.caller(),
+            count(times, "time"),
+            group(other)?,
+            call.text(None)
+        );
+        Some(Diagnosis::new(
+            Kind::StuckLink,
+            "acted on",
+            server(call),
+            text,
+            sender(events, call.request.moment.number),
+        ))
+    })
+}
+
+/// The handler behind a wrong result, if the calls single one out.
+pub(super) fn wrong_result(failure: &Failure, events: &Events, history: &History<'_>) -> Option<Diagnosis> {
+    let trail = Trail::of(failure, events)?;
+    let decision =
+        |server, did: &str, origin| Some(Diagnosis::new(Kind::Decision, "", server, did.to_owned(), origin));
+    if let Some((request, _)) = trail.repeated.first() {
+        return decision(
+            Some(request.server),
+            "got a request again that had been answered before",
+            handler(events, request.arrived),
+        );
+    }
+    blamed(&trail, history).rev().find_map(|operation| {
+        let answer = operation.answer()?;
+        let (arrived, answered) = (answer.arrived.first()?.number, answer.answered?.number);
+        let has_asked = |it: &crate::history::Call<'_>| {
+            it.from == answer.server && it.heard.is_some_and(|it| (arrived..answered).contains(&it.number))
+        };
+        let is_alone = operation.requests.iter().filter(|it| it.server == answer.server).count() == 1
+            && !history.calls.iter().any(has_asked);
+        (is_alone && history.now.actor(answer.server).has_raft).then_some(())?;
+        decision(
+            Some(answer.server),
+            "answered before any other server had answered it",
+            handler(events, arrived),
+        )
+    })
+}

@@ -1,0 +1,198 @@
+//! Turns the [`Origin`] of a diagnosis into lines of the student's code.
+
+use std::ops::Range;
+
+use labcluster::events::{Endpoint, Event, EventKind, Events, MessageStep, Number, Party, Transition};
+use labrpc::Step;
+use labsim::coverage::{Coverage, Line, Stretch};
+
+use super::recording::Recording;
+use super::request::{Request, Watchpoint};
+use super::sources::Function;
+use crate::diagnosis::{Blame, Diagnosis, Kind, Origin, Variable};
+
+/// For how many events lines are recorded after a message arrives, and before one is sent. Each takes about 0.3 ms.
+const WINDOW: Number = 60;
+
+/// A line, and its action as the end of a sentence.
+pub(super) type Found = (Line, String);
+
+fn message(event: &Event) -> Option<&MessageStep> {
+    if let EventKind::Message(message) = &event.what { Some(message) } else { None }
+}
+
+/// The events before which the origin's code runs.
+fn window(origin: &Origin, events: &Events) -> Range<Number> {
+    let (first, last) = match origin {
+        Origin::Unknown | Origin::Wait(_) => return 0..0,
+        Origin::Write(at, ..) => {
+            let step = &events.inspection().steps[*at];
+            (step.from.event, step.to.event)
+        }
+        Origin::Handler(event) => {
+            let kind = |it: &Event| message(it).map(|it| (it.method, it.is_reply, it.to, it.step));
+            let mut later = (event.number + 1..event.number + WINDOW).filter_map(|it| events.get(it));
+            let next = later.find(|it| {
+                kind(it) == kind(event) && it.at > event.at + std::time::Duration::from_micros(100)
+            });
+            (event.number + 1, next.map_or(event.number + WINDOW, |it| it.number))
+        }
+        Origin::Sender(event) => (event.number.saturating_sub(WINDOW), event.number),
+        Origin::Start(event) => (event.number + 1, event.number + 1),
+    };
+    // The code after the failure has the last label.
+    first.min(events.next())..if last >= events.next() { Number::MAX } else { last + 1 }
+}
+
+/// The record that is needed to locate a diagnosis.
+pub(super) fn request(diagnosis: &Diagnosis, events: &Events) -> Request {
+    let watchpoint = if let Origin::Write(at, variable, _) = diagnosis.origin {
+        let Transition { life, from, to, .. } = &events.inspection().steps[at];
+        let during = from.at.as_nanos() as u64 + 1..to.at.as_nanos() as u64 + 1;
+        Some(Watchpoint { server: life.server, during, variable, value: variable.of(&to.values) })
+    } else {
+        None
+    };
+    let threads = diagnosis.server.filter(|_| diagnosis.kind == Kind::StuckLink);
+    Request { lines: window(&diagnosis.origin, events), threads, watchpoint, ..Request::default() }
+}
+
+/// The code that the origin's machine ran within the window.
+pub(super) struct Execution<'a> {
+    recording: &'a Recording,
+    events: &'a Events,
+    pub(super) stretches: Vec<&'a Stretch>,
+}
+
+impl<'a> Execution<'a> {
+    pub(super) fn of(
+        diagnosis: &Diagnosis,
+        recording: &'a Recording,
+        coverage: &'a Coverage,
+        events: &'a Events,
+    ) -> Execution<'a> {
+        let is_its = |it: &&Stretch| {
+            it.node.as_ref().is_some_and(|node| Endpoint::of(node).server() == diagnosis.server)
+                && recording
+                    .request
+                    .watchpoint
+                    .iter()
+                    .all(|watch| watch.during.contains(&(it.at.as_nanos() as u64)))
+        };
+        Execution { recording, events, stretches: coverage.stretches.iter().filter(is_its).collect() }
+    }
+
+    pub(super) fn lines(&self) -> impl DoubleEndedIterator<Item = Line> {
+        self.stretches.iter().flat_map(|it| it.lines.iter().copied())
+    }
+
+    fn functions(&self) -> impl DoubleEndedIterator<Item = &'a Function> {
+        self.lines().map(|it| self.recording.sources.function_of(it))
+    }
+
+    /// The best place first.
+    pub(super) fn locate(&self, origin: &Origin) -> Vec<Found> {
+        let found = match origin {
+            Origin::Write(at, variable, blame) => {
+                return self.write(&self.events.inspection().steps[*at], *variable, *blame);
+            }
+            Origin::Handler(event) => {
+                self.handler(event).map(|it| (it.first, "handled the message".to_owned()))
+            }
+            Origin::Sender(event) => self.sender(event).map(|it| (it, "made the message".to_owned())),
+            Origin::Start(_) => self
+                .functions()
+                .find(|it| it.name == "new")
+                .map(|it| (it.first, "started the server".to_owned())),
+            Origin::Unknown | Origin::Wait(_) => None,
+        };
+        Vec::from_iter(found)
+    }
+
+    /// The function that got a message. The contract fixes the names of its type, its result and its procedure. A
+    /// message may pass through several functions, and we take the one that ran most lines for it.
+    fn handler(&self, arrival: &Event) -> Option<&'a Function> {
+        let (message, sources) = (message(arrival)?, &self.recording.sources);
+        let busiest = |has_it: &dyn Fn(&Function) -> bool| {
+            let ran = Vec::from_iter(self.functions().filter(|it| has_it(it)));
+            ran.iter().rev().copied().max_by_key(|one| ran.iter().filter(|other| one == *other).count())
+        };
+        let Some(name) = message.content.name() else {
+            return self.functions().find(|it| it.name == message.method);
+        };
+        let parameter = if message.is_reply { name.to_owned() } else { format!("{name}Args") };
+        let result = if message.method == "request_vote" { ".vote_granted" } else { ".success" };
+        busiest(&|it| sources.takes(it, &parameter))
+            .or_else(|| {
+                busiest(&|it| message.method != "install_snapshot" && sources.find(it, result).is_some())
+            })
+            .or_else(|| self.functions().next().filter(|_| !self.publishes()))
+    }
+
+    /// The line that builds the value which an event sends, or else the tested lab's last line before it.
+    fn sender(&self, event: &Event) -> Option<Line> {
+        let sources = &self.recording.sources;
+        let literal = match &event.what {
+            EventKind::Apply { .. } => "ApplyMsg::Command".to_owned(),
+            EventKind::ApplySnapshot { .. } => "ApplyMsg::Snapshot".to_owned(),
+            _ => match message(event)?.content.name() {
+                Some(name) => format!("{name}Args {{"),
+                None => {
+                    let thread = self.stretches.last()?.thread;
+                    let mut lines =
+                        self.stretches.iter().filter(|it| it.thread == thread).flat_map(|it| &it.lines);
+                    return lines.rfind(|it| sources.is_tested(**it)).copied();
+                }
+            },
+        };
+        self.functions().rev().find_map(|it| sources.find(it, &literal))
+    }
+
+    /// Whether the server's own threads copy its variables for `inspect`. A watchpoint then sees only that copy.
+    fn publishes(&self) -> bool {
+        self.functions().any(|it| self.recording.sources.find(it, "Variables").is_some())
+    }
+
+    fn write(&self, step: &Transition, variable: Variable, blame: Blame) -> Vec<Found> {
+        let Recording { sources, path, saves_before_write, .. } = self.recording;
+        let is_input = |it: &&Event| {
+            message(it).is_some_and(|it| it.step == Step::Delivered && it.from != Party::Client)
+        };
+        let mut inputs = step.events.iter().filter(is_input);
+        let Some((&line, saves)) = path.last().zip(*saves_before_write).filter(|_| !self.publishes()) else {
+            let handler = inputs.next().filter(|_| inputs.next().is_none()).and_then(|it| self.handler(it));
+            let sent =
+                || step.events.iter().find(|it| it.seen().sent.is_some() && it.seen().answer.is_none());
+            let line = handler
+                .map(|it| it.first)
+                .or_else(|| self.sender(sent().filter(|_| variable == Variable::Term)?));
+            return Vec::from_iter(
+                line.map(|it| (it, format!("ran in the step that changed {}", variable.name()))),
+            );
+        };
+        let mut wrote = format!("wrote {}", variable.name());
+        if blame == Blame::Lost {
+            let answered =
+                step.events.iter().find(|it| it.seen().answer.is_some()).map_or(Number::MAX, |it| it.number);
+            match step.saves.get(saves).filter(|it| it.before <= answered) {
+                Some(save) => return self.save_and_restore(save.place),
+                None => wrote += ", and no save followed in time",
+            }
+        }
+        let handlers = Vec::from_iter(inputs.filter_map(|it| self.handler(it)));
+        let is_setter = blame == Blame::Occasion || blame == Blame::Lost && variable != Variable::Term;
+        let caller = path.iter().rfind(|it| is_setter && handlers.iter().any(|handler| handler.has(**it)));
+        let caller = caller
+            .filter(|it| **it != line)
+            .map(|it| (*it, format!("led to the write in `{}`", sources.function_of(line).name)));
+        caller.into_iter().chain([(line, wrote)]).collect()
+    }
+
+    /// Only the student's code can read its disk, so either of these may lose a value.
+    fn save_and_restore(&self, save: labcluster::events::Place) -> Vec<Found> {
+        let sources = &self.recording.sources;
+        let saved = sources.known_line(&save.to_string()).map(|it| (it, "saved after the change".to_owned()));
+        let decodes = sources.functions.iter().find_map(|it| sources.find(it, "labcodec::decode"));
+        saved.into_iter().chain(decodes.map(|it| (it, "decodes".to_owned()))).collect()
+    }
+}

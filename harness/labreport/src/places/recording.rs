@@ -1,0 +1,124 @@
+//! Records what a [`Request`] asks for, while a failed run is repeated.
+
+use std::sync::Mutex;
+use std::time::Duration;
+use std::{env, thread};
+
+use labcluster::events::Endpoint;
+use labcluster::run::Run;
+use labrecord::play::Order;
+use labsim::ThreadDump;
+use labsim::coverage::{self, Line};
+
+use super::request::{Request, Variables};
+use super::sources::Sources;
+
+/// For measurements: `never` ignores `Inspect`, and `always` fails a run that passes with a wrong step.
+const SETTING: &str = "LABREPORT_INSPECT";
+/// How many lines a watchpoint looks at. Each takes a copy of the run.
+const LOOKS_MAX: usize = 800;
+/// The time in which the servers finish the step in which the run has failed.
+const LAST_STEP: Duration = Duration::from_millis(1);
+
+/// Only observers lock it during the run.
+static RECORDING: Mutex<Option<Recording>> = Mutex::new(None);
+
+pub(super) struct Recording {
+    pub(super) request: Request,
+    pub(super) setting: String,
+    pub(super) sources: Sources,
+    /// Why no lines are recorded.
+    pub(super) lack: Option<&'static str>,
+    /// The lines of the watched step, up to the one that wrote the value.
+    pub(super) path: Vec<Line>,
+    /// The number of the step's saves before the write, once the watchpoint has seen it.
+    pub(super) saves_before_write: Option<usize>,
+    pub(super) threads: Vec<ThreadDump>,
+    run: Option<Run>,
+    saves: usize,
+}
+
+fn with<T>(f: impl FnOnce(&mut Recording) -> Option<T>) -> Option<T> {
+    labsim::observe(|| f(RECORDING.try_lock().ok()?.as_mut()?))
+}
+
+/// Prepares the record. Call it before the run.
+pub fn begin() {
+    let mut recording = Recording::new();
+    let Recording { request, sources, lack, .. } = &mut recording;
+    if !request.lines.is_empty() {
+        let mut wanted = |path: &_| sources.open(path).map(|file| (file, sources.statements(file)));
+        *lack =
+            coverage::follow(&mut wanted, request.lines.clone(), |lines| _ = with(|it| it.look(lines))).err();
+    }
+    if let Ok(mut slot) = RECORDING.lock() {
+        *slot = Some(recording);
+    }
+}
+
+/// Call it at the start of the run.
+pub fn attach(run: &Run) {
+    with(|it| {
+        it.run = it.request.watchpoint.as_ref().map(|_| run.clone());
+        (it.request.variables == Variables::Read).then(|| run.inspect())
+    });
+}
+
+/// Call it when the run has failed, before its servers are stopped. Every run of the seed must take the same time here.
+pub fn finish(run: &Run) {
+    thread::sleep(LAST_STEP);
+    run.end_inspection();
+    with(|it| {
+        let (server, lives) = (it.request.threads?, run.shared.lives.try_lock()?);
+        it.threads = lives.all.iter().rfind(|life| life.server() == server)?.node().threads();
+        Some(())
+    });
+}
+
+impl Recording {
+    fn new() -> Recording {
+        let setting = env::var(SETTING).unwrap_or_default();
+        let is_read =
+            setting == "always" || setting != "never" && Order::received().is_some_and(|it| it.pauses);
+        let first = Request {
+            variables: if is_read { Variables::Read } else { Variables::Unread },
+            ..Request::default()
+        };
+        let request = labsim::repetition().and_then(|it| Request::parse(&it)).unwrap_or(first);
+        let (lack, path, saves_before_write, threads, run, saves) = Default::default();
+        Recording {
+            request,
+            setting,
+            sources: Sources::of_tree(),
+            lack,
+            path,
+            saves_before_write,
+            threads,
+            run,
+            saves,
+        }
+    }
+
+    /// The record, once the run is over.
+    pub(super) fn take() -> Recording {
+        RECORDING.try_lock().ok().and_then(|mut it| it.take()).unwrap_or_else(Recording::new)
+    }
+
+    /// Called before a thread runs these lines. If the variable has its value now, the previous line has written it.
+    fn look(&mut self, lines: &[Line]) -> Option<()> {
+        let (watch, run) = self.request.watchpoint.as_ref().zip(self.run.as_ref())?;
+        let is_watched = self.saves_before_write.is_none()
+            && self.path.len() < LOOKS_MAX
+            && self.path.last() != lines.last()
+            && watch.during.contains(&(labsim::now().as_nanos() as u64))
+            && Endpoint::of(labsim::node::current()?.name()) == Endpoint::Server(watch.server);
+        is_watched.then_some(())?;
+        if run.test_values(&|values| watch.variable.of(values) == watch.value) == Some(true) {
+            self.saves_before_write = Some(self.saves);
+        } else {
+            self.path.extend(lines);
+            self.saves = run.shared.events.try_lock()?.inspection().saves_in_step(watch.server);
+        }
+        Some(())
+    }
+}
