@@ -365,11 +365,14 @@ fn examine(seeds: &Seeds<'_>, seed: u64, finished: &mut Finished, reports: Repor
 fn warnings(test: &str, runs: &[(&Notes, &str)]) -> Vec<String> {
     let name = test.rsplit("::").next().unwrap_or(test);
     let noted = runs.iter().flat_map(|(notes, _)| &notes.warnings);
+    // A run also prints the warnings that it notes.
+    let echoes = BTreeSet::from_iter(noted.clone().map(|warning| Warning::line(name, &warning.text)));
     let noted =
         noted.filter(|warning| RelaxedCheck::decode(&warning.text).is_none() && is_new(&warning.text));
     let noted = noted.map(|warning| Warning::line(name, &warning.text));
     let printed =
         runs.iter().flat_map(|(_, output)| output.lines()).filter(|line| line.starts_with("warning: "));
+    let printed = printed.filter(|line| !echoes.contains(*line));
     let mut lines = Vec::from_iter(BTreeSet::from_iter(noted.chain(printed.map(str::to_owned))));
     let missed =
         |(notes, _): &(&Notes, &str)| notes.warnings.iter().any(|it| it.kind == WarningKind::NotExercised);
@@ -487,7 +490,7 @@ mod tests {
         let (missed, plain) = ((&notes, ""), (&none, "a line\n"));
         assert_eq!(warnings("m::a", &[plain]), [""; 0]);
         assert_eq!(warnings("m::a", &[missed, plain, missed]), ["warning: a: no luck"]);
-        assert_eq!(warnings("m::b", &[missed, plain]), [""; 0], "another test has shown it");
+        assert_eq!(warnings("m::b", &[(missed.0, "warning: b: no luck"), plain]), [""; 0], "another test has shown it");
         assert!(warnings("m::c", &[missed, missed])[0].contains("no run reached the situation"));
     }
 }
