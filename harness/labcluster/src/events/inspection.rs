@@ -159,7 +159,7 @@ impl Inspection {
             },
             Crash { life, .. } => return self.server(life.server).inspector = None,
             Start { life, .. } | Accept { life, .. } | Snapshot { life, .. } => *life,
-            Apply { life, .. } | ApplySnapshot { life, .. } | State { life, is_leader: true, .. } => *life,
+            Apply { life, .. } | ApplySnapshot { life, .. } | State { life, .. } => *life,
             _ => return,
         };
         self.entries += entries;

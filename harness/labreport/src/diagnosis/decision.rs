@@ -1,6 +1,6 @@
 //! Finds, from the messages alone, the decision that a broken rule of Raft is about.
 
-use labcluster::events::{Event, EventKind, Events, Party};
+use labcluster::events::{Content, Event, EventKind, Events, Party};
 use labcluster::oracles::rules::*;
 use labcluster::rule::Rule;
 use labcluster::run::Failure;
@@ -19,9 +19,15 @@ enum Decided {
     BySender,
     /// In the handler during which the server lost an entry.
     ByLoss,
+    /// In the handler of the first answer that the failure cites.
+    ByFirstAnswer,
+    /// On the message with the highest term that the server received.
+    OnHighestTerm,
 }
 
-const DECISIONS: [(&[&Rule], Decided, &str); 6] = [
+const DECISIONS: [(&[&Rule], Decided, &str); 8] = [
+    (&[&ELECTION_TIMEOUT], Decided::ByFirstAnswer, "gave the answer that must restart the timer"),
+    (&[&STEP_DOWN], Decided::OnHighestTerm, "handled the message with the highest term"),
     (
         &[&ACKNOWLEDGED, &CONSISTENCY_CHECK],
         Decided::ByLoss,
@@ -57,6 +63,13 @@ const DECISIONS: [(&[&Rule], Decided, &str); 6] = [
 pub(super) fn of(failure: &Failure, events: &Events) -> Option<Diagnosis> {
     let (rule, evidence) = (failure.objection.rule?, &failure.objection.evidence);
     let server = failure.objection.servers.first().copied().or(failure.server)?;
+    let last = events.get(evidence.last().copied().unwrap_or(events.next().saturating_sub(1)))?;
+    let function = match last.what {
+        EventKind::State { .. } if [&START_AND_STATE, &TERMS].contains(&rule) && failure.server.is_none() => {
+            Some("state")
+        }
+        _ => (rule == &START_AND_STATE).then_some("start"),
+    };
     let is_it = |party| matches!(party, Party::Server(life) if life.server == server);
     let starts = |it: &Event| matches!(it.what, EventKind::Start { life, .. } if life.server == server);
     let life = Vec::from_iter(events.kept().rev().take_while(|it| !starts(it)));
@@ -64,8 +77,21 @@ pub(super) fn of(failure: &Failure, events: &Events) -> Option<Diagnosis> {
     let is_own = |it: &Event| it.seen().sent.is_some_and(|(from, ..)| from.server == server);
     let first = evidence.iter().filter_map(|it| events.get(*it)).find(|it| is_own(it));
     first.is_none_or(|first| life.last().is_some_and(|it| it.number <= first.number)).then_some(())?;
-    let last = events.get(evidence.last().copied().unwrap_or(events.next().saturating_sub(1)))?;
+    if let Some(function) = function {
+        return Some(Diagnosis::new(
+            Kind::Decision,
+            rule.id,
+            Some(server),
+            "gave this result".to_owned(),
+            Origin::Function(function),
+        ));
+    }
     let messages = || life.iter().filter_map(|it| Message::of(it));
+    let arrivals = || messages().filter(|it| it.step.step == Step::Delivered && is_it(it.step.to));
+    let stands = |it: Message<'_>| {
+        is_it(it.step.from)
+            && matches!(it.content, Content::RequestVote(asked) if Some(asked.term) == failure.objection.term)
+    };
     let arrival_for = |reply: &Event| {
         let call = Message::of(reply).filter(|it| it.request.is_some() && is_it(it.step.from))?.step.call;
         Some(
@@ -82,10 +108,12 @@ pub(super) fn of(failure: &Failure, events: &Events) -> Option<Diagnosis> {
                 events.disproved()?.1,
                 events,
             )?)?)?,
+            Decided::ByFirstAnswer => arrival_for(first?)?,
+            Decided::OnHighestTerm => arrivals().rev().max_by_key(|it| it.content.term())?.handler(),
+            // A leader that has not stood in its term has counted nothing.
+            Decided::On(_) if rule == &ELECTION_MAJORITY && !messages().any(stands) => return None,
             Decided::On(types) => {
-                let mut arrivals =
-                    messages().filter(|it| it.step.step == Step::Delivered && is_it(it.step.to));
-                arrivals.find(|it| it.content.name().is_some_and(|name| types.contains(&name)))?.handler()
+                arrivals().find(|it| it.content.name().is_some_and(|name| types.contains(&name)))?.handler()
             }
             Decided::BySender => match (&last.what, Message::of(last)) {
                 (EventKind::Apply { .. } | EventKind::ApplySnapshot { .. }, _) => {

@@ -43,12 +43,14 @@ pub(crate) enum Origin {
     Sender(Event),
     /// The code that starts a server in this event.
     Start(Event),
-    /// The line at which a thread waits within the handler of this procedure.
-    Wait(&'static str),
+    /// This function of the contract.
+    Function(&'static str),
+    /// The line at which a thread waits within the function of this name.
+    Thread(String),
 }
 
 /// What is wrong with a write.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Blame {
     /// The function that writes has chosen the value.
     Value,

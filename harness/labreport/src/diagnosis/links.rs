@@ -1,4 +1,4 @@
-//! Follows a command that is not executed: sent, accepted, counted, committed, announced, applied. Finds the first link
+//! Follows a command that is not executed: appended, sent, accepted, counted, committed, announced, applied. Finds the first link
 //! that is missing. It reads the messages, and the servers' own variables where it has them.
 
 use std::time::Duration;
@@ -42,7 +42,9 @@ pub(crate) fn first_missing(history: &History<'_>, steps: &[Transition], at: Dur
             .or_else(|| chain.committed(leader))
             .or_else(|| followers().find_map(|it| chain.announced(leader, it)))
     });
-    of_leader.or_else(|| servers.iter().find_map(|it| chain.applied(*it)))
+    let is_fixed = !history.now.members_can_change();
+    (of_leader.or_else(|| servers.iter().find_map(|it| chain.applied(*it))))
+        .or_else(|| servers.iter().filter(|_| is_fixed).find_map(|it| chain.elected(*it, &servers)))
 }
 
 impl<'a> Chain<'a> {
@@ -94,6 +96,46 @@ impl<'a> Chain<'a> {
             (found.event, found.details) = (step.to.event, before_and_after(&step.from.values, &step.to));
         }
         Some(found)
+    }
+
+    /// Without a leader no command is appended. Follows a server's last election that has had its time.
+    fn elected(&self, server: usize, running: &[usize]) -> Option<Diagnosis> {
+        let History { elections, reigns, calls, now, .. } = self.history;
+        let election = elections.iter().rfind(|it| it.server == server && it.begun.at < self.due)?;
+        let (term, linked) =
+            (election.term, Vec::from_iter(running.iter().filter(|it| self.are_linked(server, **it))));
+        let is_led =
+            reigns.iter().any(|it| it.term >= term || it.last.at > self.due && linked.contains(&&it.server));
+        let is_vote = |it: &&Call<'_>| {
+            it.from == server
+                && it.heard.is_some()
+                && it.asked_vote().is_some_and(|(asked, granted)| granted && asked.term == term)
+        };
+        let (votes, asked) =
+            (Vec::from_iter(calls.iter().filter(is_vote)), self.origin(Origin::Sender, Some(election.begun)));
+        let voters = linked.iter().filter(|it| votes.iter().any(|vote| vote.to == ***it)).count();
+        let (origin, did) =
+            match linked.iter().find(|it| election.asked.iter().all(|(asked, _)| asked != **it)) {
+                _ if is_led => return None,
+                _ if voters >= now.servers.len() / 2 => (
+                    self.origin(Origin::Handler, votes.last()?.heard),
+                    "got the votes of a majority, and did not lead".to_owned(),
+                ),
+                Some(other) => (asked, format!("never asked server {other} for its vote")),
+                None => {
+                    let is_idle = election.begun.at + 2 * PATIENCE < self.due
+                        && calls.iter().all(|it| {
+                            it.from != server || it.request.term() <= Some(term) && it.sent.at < self.due
+                        });
+                    (is_idle && now.servers[server].is.term == term)
+                        .then_some((asked, "has not stood again".to_owned()))?
+                }
+            };
+        let text = format!(
+            "there is no leader. Server {server} stood in term {term} at {}, {did}",
+            seconds(election.begun.at)
+        );
+        self.missing("appended", &rules::ELECTION_MAJORITY, server, origin, text)
     }
 
     /// The links "sent" and "accepted".

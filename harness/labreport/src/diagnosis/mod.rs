@@ -40,10 +40,24 @@ pub(crate) fn of(
     let steps =
         if fault.is_some() || events.inspection().is_full { &[][..] } else { &events.inspection().steps };
     let mut found = History::with(events, |history| {
-        if events.has_objection() || failure.objection.rule.is_some_and(rules::is_of_safety) {
-            return decision::of(failure, events).or_else(|| service::wrong_result(failure, events, history));
+        // Variables without a wrong step clear a handler, if its request was the only one of a step.
+        let is_cleared = |it: &Diagnosis| {
+            matches!(it.origin, Origin::Handler(_))
+                && steps.iter().any(|step| {
+                    let arrivals = step.events.iter().filter(|event| event.seen().arrival.is_some());
+                    arrivals.map(|event| event.number + 1).eq([it.event])
+                })
+        };
+        let decision = decision::of(failure, events).filter(|it| !is_cleared(it));
+        if !failure.objection.core.is_empty() || events.has_objection() || failure.server.is_some() {
+            return decision.or_else(|| service::wrong_result(failure, events, history));
         }
-        links::first_missing(history, steps, failure.at).or_else(|| service::stuck(failure, events, history))
+        (decision.or_else(|| links::first_missing(history, steps, failure.at)))
+            .or_else(|| service::stuck(failure, events, history))
+            .or_else(|| {
+                service::wrong_result(failure, events, history)
+                    .filter(|_| failure.objection.rule.is_some_and(rules::is_of_safety))
+            })
     });
     if let Some(Diagnosis { origin: Origin::Handler(event), details, .. }) = &mut found {
         if let EventKind::Message(message) = &event.what {

@@ -52,7 +52,7 @@ pub(super) fn stuck(failure: &Failure, events: &Events, history: &History<'_>) -
                     it.server,
                     seconds(it.arrived[0].at)
                 );
-                ("answered", Some(it.server), text, Origin::Wait(it.method))
+                ("answered", Some(it.server), text, Origin::Thread(it.method.to_owned()))
             }
             _ if last.sent.at + PATIENCE < failure.at => {
                 let text = format!("{operation} has sent no request since {}", seconds(last.sent.at));
@@ -109,7 +109,7 @@ pub(super) fn wrong_result(failure: &Failure, events: &Events, history: &History
     let trail = Trail::of(failure, events)?;
     let decision =
         |server, did: &str, origin| Some(Diagnosis::new(Kind::Decision, "", server, did.to_owned(), origin));
-    if let Some((request, _)) = trail.repeated.first() {
+    if let Some(request) = trail.repeated.first() {
         return decision(
             Some(request.server),
             "got a request again that had been answered before",

@@ -166,7 +166,7 @@ impl<'a> Step<'a> {
                     known = Knowledge { promised: known.promised, ..Knowledge::default() };
                     (arrived, sent, earlier) = (Vec::new(), Vec::new(), (0, 0));
                 }
-                (EventKind::Accept { term, .. } | EventKind::State { term, .. }, _) => {
+                (EventKind::Accept { term, .. } | EventKind::State { term, is_leader: true, .. }, _) => {
                     known.led = known.led.max(*term)
                 }
                 (_, Some(message)) if message.step.step == labrpc::Step::Sent => {
@@ -229,6 +229,15 @@ impl<'a> Step<'a> {
         let (input, mut replies) = (self.input()?, self.sent.iter().filter(|it| it.request.is_some()));
         let reply = replies.next().filter(|it| it.step.call == input.step.call)?;
         replies.next().is_none().then_some((input, *reply))
+    }
+
+    /// The requests that have arrived in this step and were answered in it, with their replies. Unless there is an
+    /// [`exchange`](Step::exchange), other inputs may have changed the variables too.
+    pub(super) fn exchanges(&self) -> impl Iterator<Item = (Message<'a>, Message<'a>)> {
+        let replies = self.sent.iter().filter(|it| it.request.is_some() && self.start.is_none());
+        replies.filter_map(|reply| {
+            Some((*self.arrived.iter().find(|it| it.step.call == reply.step.call)?, *reply))
+        })
     }
 
     /// This step and the later ones of the same life, within a short time.

@@ -84,11 +84,14 @@ fn diagnosis(check: &Check, step: &Step<'_>, text: String, origin: Origin, event
     );
     details.extend(before_and_after(&shown.from.values, &shown.to));
     details.push(check.paper.to_owned());
-    let message = match &origin {
-        Origin::Handler(event) | Origin::Sender(event) => Message::of(event),
-        _ => inputs.last().copied(),
+    let occasion = match &origin {
+        Origin::Handler(event) | Origin::Sender(event) => {
+            Message::of(event).and_then(|it| it.content.name()).unwrap_or_default().to_owned()
+        }
+        Origin::Write(_, variable, blame) => format!("{variable:?} {blame:?}"),
+        _ => String::new(),
     };
-    let name = format!("{} {}", check.name, message.and_then(|it| it.content.name()).unwrap_or_default());
+    let name = format!("{} {occasion}", check.name);
     let (event, rule) = (step.transition.to.event, Some(check.rule));
     Diagnosis {
         event,

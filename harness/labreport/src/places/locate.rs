@@ -13,6 +13,11 @@ use crate::diagnosis::{Blame, Diagnosis, Kind, Origin, Variable};
 
 /// For how many events lines are recorded after a message arrives, and before one is sent. Each takes about 0.3 ms.
 const WINDOW: Number = 60;
+/// The same, from a request to its reply.
+const WINDOW_MAX: Number = 1000;
+
+/// For how many messages of one step the handlers are looked up.
+const INPUTS_MAX: usize = 64;
 
 /// A line, and its action as the end of a sentence.
 pub(super) type Found = (Line, String);
@@ -24,20 +29,24 @@ fn message(event: &Event) -> Option<&MessageStep> {
 /// The events before which the origin's code runs.
 fn window(origin: &Origin, events: &Events) -> Range<Number> {
     let (first, last) = match origin {
-        Origin::Unknown | Origin::Wait(_) => return 0..0,
+        Origin::Unknown | Origin::Thread(_) => return 0..0,
         Origin::Write(at, ..) => {
             let step = &events.inspection().steps[*at];
             (step.from.event, step.to.event)
         }
         Origin::Handler(event) => {
-            let kind = |it: &Event| message(it).map(|it| (it.method, it.is_reply, it.to, it.step));
-            let mut later = (event.number + 1..event.number + WINDOW).filter_map(|it| events.get(it));
-            let next = later.find(|it| {
-                kind(it) == kind(event) && it.at > event.at + std::time::Duration::from_micros(100)
-            });
-            (event.number + 1, next.map_or(event.number + WINDOW, |it| it.number))
+            let is_of_call = |it: &&Event| {
+                message(it)
+                    .zip(message(event))
+                    .is_some_and(|(it, its)| it.call == its.call && it.step == Step::Sent)
+            };
+            let reply =
+                (event.number..event.number + WINDOW_MAX).filter_map(|it| events.get(it)).find(is_of_call);
+            (event.number + 1, reply.map_or(event.number + WINDOW, |it| it.number))
         }
         Origin::Sender(event) => (event.number.saturating_sub(WINDOW), event.number),
+        // No line is needed, but the record also finds the sources.
+        Origin::Function(_) => return 0..1,
         Origin::Start(event) => (event.number + 1, event.number + 1),
     };
     // The code after the failure has the last label.
@@ -104,7 +113,10 @@ impl<'a> Execution<'a> {
                 .functions()
                 .find(|it| it.name == "new")
                 .map(|it| (it.first, "started the server".to_owned())),
-            Origin::Unknown | Origin::Wait(_) => None,
+            Origin::Function(name) => {
+                self.recording.sources.public(name).map(|it| (it.first, "gave this result".to_owned()))
+            }
+            Origin::Unknown | Origin::Thread(_) => None,
         };
         Vec::from_iter(found)
     }
@@ -113,18 +125,14 @@ impl<'a> Execution<'a> {
     /// message may pass through several functions, and we take the one that ran most lines for it.
     fn handler(&self, arrival: &Event) -> Option<&'a Function> {
         let (message, sources) = (message(arrival)?, &self.recording.sources);
-        let busiest = |has_it: &dyn Fn(&Function) -> bool| {
-            let ran = Vec::from_iter(self.functions().filter(|it| has_it(it)));
-            ran.iter().rev().copied().max_by_key(|one| ran.iter().filter(|other| one == *other).count())
-        };
         let Some(name) = message.content.name() else {
             return self.functions().find(|it| it.name == message.method);
         };
         let parameter = if message.is_reply { name.to_owned() } else { format!("{name}Args") };
         let result = if message.method == "request_vote" { ".vote_granted" } else { ".success" };
-        busiest(&|it| sources.takes(it, &parameter))
+        self.busiest(&|it| sources.takes(it, &parameter))
             .or_else(|| {
-                busiest(&|it| message.method != "install_snapshot" && sources.find(it, result).is_some())
+                self.busiest(&|it| message.method != "install_snapshot" && sources.find(it, result).is_some())
             })
             .or_else(|| self.functions().next().filter(|_| !self.publishes()))
     }
@@ -158,34 +166,70 @@ impl<'a> Execution<'a> {
         let is_input = |it: &&Event| {
             message(it).is_some_and(|it| it.step == Step::Delivered && it.from != Party::Client)
         };
-        let mut inputs = step.events.iter().filter(is_input);
-        let Some((&line, saves)) = path.last().zip(*saves_before_write).filter(|_| !self.publishes()) else {
-            let handler = inputs.next().filter(|_| inputs.next().is_none()).and_then(|it| self.handler(it));
-            let sent =
-                || step.events.iter().find(|it| it.seen().sent.is_some() && it.seen().answer.is_none());
-            let line = handler
-                .map(|it| it.first)
-                .or_else(|| self.sender(sent().filter(|_| variable == Variable::Term)?));
-            return Vec::from_iter(
-                line.map(|it| (it, format!("ran in the step that changed {}", variable.name()))),
-            );
+        let mut handlers = Vec::from_iter(
+            step.events.iter().filter(is_input).take(INPUTS_MAX).filter_map(|it| self.handler(it)),
+        );
+        handlers.dedup();
+        let write = path.last().zip(*saves_before_write).filter(|_| !self.publishes());
+        let answered =
+            step.events.iter().find(|it| it.seen().answer.is_some()).map_or(Number::MAX, |it| it.number);
+        let save = step.saves.get(write.map_or(0, |(_, saves)| saves)).filter(|it| it.before <= answered);
+        let unsaved = match (blame, save) {
+            (Blame::Lost, Some(save)) => return self.save_and_restore(save.place),
+            (Blame::Lost, None) => ", and no save followed in time",
+            _ => "",
         };
-        let mut wrote = format!("wrote {}", variable.name());
-        if blame == Blame::Lost {
-            let answered =
-                step.events.iter().find(|it| it.seen().answer.is_some()).map_or(Number::MAX, |it| it.number);
-            match step.saves.get(saves).filter(|it| it.before <= answered) {
-                Some(save) => return self.save_and_restore(save.place),
-                None => wrote += ", and no save followed in time",
+        let Some((&(thread, line), _)) = write else {
+            let did = format!("ran in the step that changed {}{unsaved}", variable.name());
+            return Vec::from_iter(self.occasion(step, variable, &handlers).map(|it| (it, did)));
+        };
+        let is_setter = blame == Blame::Occasion || blame == Blame::Lost && variable != Variable::Term;
+        let callers = self.callers(path.iter().filter(|it| it.0 == thread && is_setter).map(|it| it.1));
+        let is_in_handler = |it: &&Line| handlers.iter().any(|handler| handler.has(**it));
+        let caller = callers.iter().find(is_in_handler).or(callers.get(1)).filter(|it| **it != line);
+        let caller =
+            caller.map(|it| (*it, format!("led to the write in `{}`", sources.function_of(line).name)));
+        caller.into_iter().chain([(line, format!("wrote {}{unsaved}", variable.name()))]).collect()
+    }
+
+    /// The last line of a thread's path, and then the last one of each function that calls the one before.
+    fn callers(&self, path: impl DoubleEndedIterator<Item = Line>) -> Vec<Line> {
+        let (sources, mut stack) = (&self.recording.sources, Vec::<Line>::new());
+        for line in path.rev() {
+            let (function, callee) =
+                (sources.function_of(line), stack.last().map(|it| sources.function_of(*it)));
+            if callee
+                .is_none_or(|it| it != function && sources.find(function, &format!("{}(", it.name)).is_some())
+            {
+                stack.push(line);
             }
         }
-        let handlers = Vec::from_iter(inputs.filter_map(|it| self.handler(it)));
-        let is_setter = blame == Blame::Occasion || blame == Blame::Lost && variable != Variable::Term;
-        let caller = path.iter().rfind(|it| is_setter && handlers.iter().any(|handler| handler.has(**it)));
-        let caller = caller
-            .filter(|it| **it != line)
-            .map(|it| (*it, format!("led to the write in `{}`", sources.function_of(line).name)));
-        caller.into_iter().chain([(line, wrote)]).collect()
+        stack
+    }
+
+    /// The function to which a step belongs, if it had only one kind of input.
+    fn occasion(&self, step: &Transition, variable: Variable, handlers: &[&Function]) -> Option<Line> {
+        let has = |is_it: fn(&EventKind) -> bool| step.events.iter().find(|it| is_it(&it.what));
+        match handlers {
+            _ if variable == Variable::Snapshot
+                && has(|it| matches!(it, EventKind::Snapshot { .. })).is_some() =>
+            {
+                None
+            }
+            [only] => Some(only.first),
+            [] if variable == Variable::Term => self.sender(has(|it| matches!(it, EventKind::Message(_)))?),
+            [] => has(|it| matches!(it, EventKind::Accept { .. }))
+                .and(self.busiest(&|it| it.name == "start"))
+                .map(|it| it.first),
+            _ => None,
+        }
+    }
+
+    /// Of some functions, the one that ran most lines.
+    fn busiest(&self, is_wanted: &dyn Fn(&Function) -> bool) -> Option<&'a Function> {
+        let lines =
+            |function: &&Function| function.body().filter(|it| self.lines().any(|ran| ran == *it)).count();
+        self.recording.sources.functions.iter().filter(|it| is_wanted(it) && lines(it) > 0).max_by_key(lines)
     }
 
     /// Only the student's code can read its disk, so either of these may lose a value.

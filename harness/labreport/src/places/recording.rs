@@ -1,6 +1,7 @@
 //! Records what a [`Request`] asks for, while a failed run is repeated.
 
 use std::sync::Mutex;
+use std::thread::ThreadId;
 use std::time::Duration;
 use std::{env, thread};
 
@@ -29,8 +30,8 @@ pub(super) struct Recording {
     pub(super) sources: Sources,
     /// Why no lines are recorded.
     pub(super) lack: Option<&'static str>,
-    /// The lines of the watched step, up to the one that wrote the value.
-    pub(super) path: Vec<Line>,
+    /// The lines of the watched step with their threads, up to the one that wrote the value.
+    pub(super) path: Vec<(ThreadId, Line)>,
     /// The number of the step's saves before the write, once the watchpoint has seen it.
     pub(super) saves_before_write: Option<usize>,
     pub(super) threads: Vec<ThreadDump>,
@@ -109,14 +110,14 @@ impl Recording {
         let (watch, run) = self.request.watchpoint.as_ref().zip(self.run.as_ref())?;
         let is_watched = self.saves_before_write.is_none()
             && self.path.len() < LOOKS_MAX
-            && self.path.last() != lines.last()
+            && self.path.last().map(|(_, line)| line) != lines.last()
             && watch.during.contains(&(labsim::now().as_nanos() as u64))
             && Endpoint::of(labsim::node::current()?.name()) == Endpoint::Server(watch.server);
         is_watched.then_some(())?;
         if run.test_values(&|values| watch.variable.of(values) == watch.value) == Some(true) {
             self.saves_before_write = Some(self.saves);
         } else {
-            self.path.extend(lines);
+            self.path.extend(lines.iter().map(|line| (thread::current().id(), *line)));
             self.saves = run.shared.events.try_lock()?.inspection().saves_in_step(watch.server);
         }
         Some(())

@@ -115,6 +115,13 @@ impl Sources {
         Some(Line { file, number })
     }
 
+    /// The public function with this name in the tested lab.
+    pub(super) fn public(&self, name: &str) -> Option<&Function> {
+        self.functions.iter().find(|it| {
+            it.name == name && self.line(it.first).code.starts_with("pub fn") && self.is_tested(it.first)
+        })
+    }
+
     /// Whether a function has a parameter of this type.
     pub(super) fn takes(&self, function: &Function, name: &str) -> bool {
         let head = (function.first.number..=function.open)

@@ -15,13 +15,11 @@ pub(crate) const LATE: Duration = Duration::from_millis(100);
 /// How many characters of a request or a reply a report shows.
 const SHOWN: usize = 160;
 
-/// A request from its arrival to its reply.
+/// The arrival of a request.
 #[derive(Clone, Copy)]
 pub(crate) struct Handled {
     pub(crate) server: usize,
-    pub(crate) method: &'static str,
     pub(crate) arrived: Number,
-    pub(crate) answered: Number,
 }
 
 /// The sending of a message.
@@ -154,8 +152,7 @@ impl<'a> Exchange<'a> {
     }
 
     pub(crate) fn handled(&self) -> Option<Handled> {
-        let (arrived, answered) = (self.arrived?.number, self.reply?.moment.number);
-        Some(Handled { server: self.server, method: self.request.message.method, arrived, answered })
+        Some(Handled { server: self.server, arrived: self.arrived?.number })
     }
 
     /// When the caller received the reply, if that took long.

@@ -45,8 +45,8 @@ pub(super) struct Trail {
     hangs: bool,
     /// The operations that the failure is about.
     pub(super) operations: Vec<Number>,
-    /// The last repeated requests among them that are no clerk's, such as a shard's late copy, with their texts.
-    pub(super) repeated: Vec<(Handled, String)>,
+    /// The last repeated requests among them that are no clerk's, such as a shard's late copy.
+    pub(super) repeated: Vec<Handled>,
     /// Oldest first.
     rows: Vec<Row>,
 }
@@ -140,13 +140,13 @@ impl Trail {
 }
 
 /// The requests that came again between the first and the last operation of the topic, the latest first.
-fn repeated(topic: &Topic, events: &Events) -> Vec<(Handled, String)> {
+fn repeated(topic: &Topic, events: &Events) -> Vec<Handled> {
     let Some((&from, until)) = topic.operations.first().zip(topic.until) else { return Vec::new() };
     let mut all = exchanges(events);
     all.retain(|it| Endpoint::of(&it.caller()).clerk().is_none() && it.moment().number < until);
     let between = all.iter().rev().filter(|it| it.moment().number > from).take(NEARBY);
     let again = between.filter(|it| mentions(it, topic) && all.iter().any(|earlier| it.repeats(earlier)));
-    again.filter_map(|it| Some((it.handled()?, it.request.whole()?))).take(FEW).collect()
+    again.filter_map(Exchange::handled).take(FEW).collect()
 }
 
 /// The exchanges that concern the topic.

@@ -43,6 +43,9 @@ pub struct Finding {
     pub is_provisional: bool,
     /// Whether this is the mistake itself, and no consequence. Such causes are listed first.
     pub is_root: bool,
+    /// The symptom that this failure would have without its diagnosis. Other failures of which only that is known are
+    /// listed with it.
+    pub explains: Option<String>,
 }
 
 /// The causes that this process has met.
@@ -62,6 +65,8 @@ struct Cause {
     tests: usize,
     /// The test under which the output has described it.
     shown_as: String,
+    /// The symptoms that its failures explain.
+    explains: Vec<String>,
 }
 
 static CAUSES: Mutex<Causes> = Mutex::new(Causes { all: Vec::new(), lines: 0 });
@@ -89,33 +94,44 @@ pub(super) fn with_causes<T>(f: impl FnOnce(&mut Causes) -> T) -> T {
     f(&mut CAUSES.lock().unwrap_or_else(PoisonError::into_inner))
 }
 
-impl Finding {
-    fn shares_place(&self, other: &Finding) -> bool {
-        self.places.first().zip(other.places.first()).is_some_and(|(one, other)| one.0 == other.0)
+impl Cause {
+    /// Whether a failure with another symptom belongs here too.
+    fn includes(&self, other: &Finding) -> bool {
+        let places = self.finding.places.first().zip(other.places.first());
+        places.is_some_and(|(one, other)| one.0 == other.0) || self.explains.contains(&other.symptom)
     }
 }
 
 impl Causes {
     /// Whether more facts about this failure could change the output.
     pub(super) fn needs(&self, test: &str, finding: &Finding) -> bool {
-        finding.is_provisional
-            || !self.all.iter().any(|it| it.finding.symptom == finding.symptom && *it.test < *test)
+        let is_known =
+            |it: &Cause| it.finding.symptom == finding.symptom || it.explains.contains(&finding.symptom);
+        finding.is_provisional || !self.all.iter().any(|it| is_known(it) && *it.test < *test)
     }
 
     /// Counts a failure. Returns the text that stands for its report, or `None` if the report, which has `lines` lines,
     /// is to be shown.
     pub(super) fn add(&mut self, test: &str, seed: u64, finding: &Finding, lines: usize) -> Option<String> {
         let has_symptom = |it: &Cause| it.finding.symptom == finding.symptom;
-        let like = self.all.iter().find(|it| has_symptom(it) || it.finding.shares_place(finding));
+        let like = self.all.iter().find(|it| has_symptom(it) || it.includes(finding));
         let like = like.map(|it| it.shown_as.clone());
         if let Some(cause) = self.all.iter_mut().find(|it| has_symptom(it)) {
             cause.tests += 1;
+            cause.explains.extend(finding.explains.clone());
             if *test < *cause.test {
                 (cause.test, cause.finding) = (test.to_owned(), finding.clone());
             }
         } else {
             let shown_as = like.clone().unwrap_or_else(|| short(test).to_owned());
-            self.all.push(Cause { finding: finding.clone(), test: test.to_owned(), tests: 1, shown_as });
+            let explains = Vec::from_iter(finding.explains.clone());
+            self.all.push(Cause {
+                finding: finding.clone(),
+                test: test.to_owned(),
+                tests: 1,
+                shown_as,
+                explains,
+            });
         }
         if let Some(like) = like {
             return Some(format!("FAILED with seed {seed}, like {like}: {}", headline(finding)));
@@ -128,19 +144,28 @@ impl Causes {
         Some(format!("FAILED with seed {seed}: {}{}", headline(finding), place(finding, "\n  ")))
     }
 
-    /// The causes with their numbers of tests: roots, then those with a place, each by frequency. Symptoms that share a
+    /// The causes with their numbers of tests: roots, other diagnoses, and those with a place, each by frequency. Symptoms that share a
     /// place are one cause.
     fn sorted(&self) -> Vec<(&Cause, usize)> {
         fn sort(causes: &mut [(&Cause, usize)]) {
             causes.sort_by_key(|&(Cause { finding, test, .. }, tests)| {
-                (!finding.is_root, finding.places.is_empty(), Reverse(tests), test)
+                (
+                    !finding.is_root,
+                    finding.explains.is_none(),
+                    finding.places.is_empty(),
+                    Reverse(tests),
+                    test,
+                )
             });
         }
         let mut symptoms = Vec::from_iter(self.all.iter().map(|it| (it, it.tests)));
         sort(&mut symptoms);
         let mut causes: Vec<(&Cause, usize)> = Vec::new();
-        for (symptom, tests) in symptoms {
-            match causes.iter_mut().find(|(it, _)| it.finding.shares_place(&symptom.finding)) {
+        let mut listed_at = Vec::new();
+        for (at, &(symptom, tests)) in symptoms.iter().enumerate() {
+            let earlier = symptoms[..at].iter().position(|(it, _)| it.includes(&symptom.finding));
+            listed_at.push(earlier.map_or(causes.len(), |it| listed_at[it]));
+            match causes.get_mut(listed_at[at]) {
                 Some((_, sum)) => *sum += tests,
                 None => causes.push((symptom, tests)),
             }

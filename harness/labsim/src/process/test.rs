@@ -490,7 +490,11 @@ mod tests {
         let (missed, plain) = ((&notes, ""), (&none, "a line\n"));
         assert_eq!(warnings("m::a", &[plain]), [""; 0]);
         assert_eq!(warnings("m::a", &[missed, plain, missed]), ["warning: a: no luck"]);
-        assert_eq!(warnings("m::b", &[(missed.0, "warning: b: no luck"), plain]), [""; 0], "another test has shown it");
+        assert_eq!(
+            warnings("m::b", &[(missed.0, "warning: b: no luck"), plain]),
+            [""; 0],
+            "another test has shown it"
+        );
         assert!(warnings("m::c", &[missed, missed])[0].contains("no run reached the situation"));
     }
 }

@@ -38,8 +38,7 @@ pub(super) fn promise_not_saved(s: &Step<'_>) -> Wrong {
     let answer =
         objection.evidence.last().filter(|_| objection.rule == Some(&rules::PERSIST_BEFORE_ANSWER))?;
     let variable = promised(s.sent.iter().find(|it| it.event.number == *answer)?)?;
-    let written = |it| s.last_write(it);
-    let latest = if written(Term) > written(variable) { Term } else { variable };
+    let latest = if s.last_write(Term) > s.last_write(variable) { Term } else { variable };
     wrong!(
         true,
         s.write(latest, Lost),
@@ -49,27 +48,34 @@ pub(super) fn promise_not_saved(s: &Step<'_>) -> Wrong {
 }
 
 pub(super) fn lost_in_restart(s: &Step<'_>) -> Wrong {
-    // Otherwise it has received a message since the last values of its earlier life.
-    let (_, (term, index)) = s.start.filter(|_| {
-        s.transition.events.iter().filter_map(Message::of).all(|it| it.step.step == labrpc::Step::Sent)
-    })?;
-    let earlier = &s.transition.from.values;
+    let ((start, (term, index)), earlier) = (s.start?, &s.transition.from.values);
+    let messages = Vec::from_iter(s.transition.events.iter().filter_map(Message::of));
+    let may_replace = |term| messages.iter().any(|it| it.is_from_leader() && it.asked_in() > term);
+    // The crash may have come before the server rested, so that only its answers show its last values.
+    let is_broken = |reply: &&Message<'_>| match reply.request {
+        _ if reply.event.number > start.number || reply.step.step != labrpc::Step::Sent => false,
+        Some(Content::AppendEntries(it)) => {
+            reply.acknowledges().is_some()
+                && !earlier.has(it.last_index(), it.last_term())
+                && !s.after.has(it.last_index(), it.last_term())
+                && !may_replace(it.term)
+        }
+        _ => reply.is_vote() && s.term() <= reply.asked_in() && s.after.voted_for != Some(reply.peer),
+    };
+    if let Some(reply) = messages.iter().find(is_broken) {
+        let request = messages.iter().find(|it| it.step.call == reply.step.call)?;
+        return wrong!(true, request.handler(), "restarted without what its last answer had promised");
+    }
     let has_voted = earlier.current_term == s.term() && earlier.voted_for.is_some();
-    let variable = match first_lost(earlier, s.after, index) {
-        _ if s.term() < term => Term,
+    let variable = match first_lost(earlier, s.after, index).filter(|(_, term)| !may_replace(*term)) {
+        _ if s.term() < term.min(earlier.current_term) => Term,
         _ if has_voted && earlier.voted_for != s.after.voted_for => Vote,
         Some((lost, _)) if lost == earlier.snapshot_index => Snapshot,
         Some(_) => Log,
         None => return None,
     };
-    wrong!(
-        true,
-        s.write(variable, Lost),
-        "restarted with {} {}, and had {} before",
-        variable.name(),
-        variable.of(s.after),
-        variable.of(earlier)
-    )
+    let [old, new] = [earlier, s.after].map(|it| variable.of(it));
+    wrong!(true, s.write(variable, Lost), "restarted with {} {new}, and had {old} before", variable.name())
 }
 
 pub(super) fn candidacy_lost(s: &Step<'_>) -> Wrong {

@@ -1,6 +1,6 @@
 //! The checks of terms, votes, roles and the election timer.
 
-use labcluster::events::Content;
+use labcluster::events::{Content, EventKind};
 use labcluster::text::count;
 use labnode::Role;
 
@@ -35,12 +35,30 @@ pub(super) fn newer_term_ignored(s: &Step<'_>) -> Wrong {
 }
 
 pub(super) fn older_term_obeyed(s: &Step<'_>) -> Wrong {
-    let (request, reply) = s.exchange().filter(|(it, _)| it.asked_in() < s.before.current_term)?;
-    let has_installed = matches!(request.content, Content::InstallSnapshot(it)
-        if s.before.snapshot_index < it.last_included_index && it.last_included_index == s.after.snapshot_index);
-    let has_accepted = matches!(reply.content, Content::AppendEntriesReply(it) if it.success);
-    let obeys = reply.is_vote() || has_accepted || has_installed || s.before.role != s.after.role;
-    wrong!(obeys, request.handler(), "obeyed a request of term {} in term {}", request.asked_in(), s.term())
+    s.exchanges().filter(|(it, _)| it.content.term().is_some_and(|term| term < s.before.current_term)).find_map(|(request, reply)| {
+        let has_installed = matches!(request.content, Content::InstallSnapshot(it)
+            if s.before.snapshot_index < it.last_included_index && it.last_included_index == s.after.snapshot_index);
+        let has_accepted = matches!(reply.content, Content::AppendEntriesReply(it) if it.success);
+        let has_changed = s.exchange().is_some() && (has_installed || s.before.role != s.after.role);
+        let (old, new) = (request.asked_in(), s.before.current_term);
+        wrong!(reply.is_vote() || has_accepted || has_changed, request.handler(), "obeyed a request of term {old} in term {new}")
+    })
+}
+
+pub(super) fn state_misreports(s: &Step<'_>) -> Wrong {
+    s.transition.events.iter().filter(|_| s.start.is_none()).find_map(|event| {
+        let EventKind::State { term, is_leader, .. } = event.what else { return None };
+        let is_steady =
+            s.before.role == s.after.role && s.before.current_term == s.term() && s.arrived.is_empty();
+        let role = s.after.role.filter(|_| is_steady);
+        let is_wrong =
+            is_steady && term != s.term() || is_leader && role.is_some_and(|it| it != Role::Leader);
+        wrong!(
+            is_wrong,
+            Origin::Function("state"),
+            "returned term {term} and is_leader {is_leader} from `state`"
+        )
+    })
 }
 
 pub(super) fn reply_hides_term(s: &Step<'_>) -> Wrong {

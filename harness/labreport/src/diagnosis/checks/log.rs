@@ -41,17 +41,28 @@ fn change(s: &Step<'_>, request: Message<'_>) -> Origin {
     if s.before.log == s.after.log { request.handler() } else { s.write(Log, Occasion) }
 }
 
-pub(super) fn command_not_held(s: &Step<'_>) -> Wrong {
-    s.transition.events.iter().find_map(|event| {
-        let EventKind::Accept { index, term, life, .. } = event.what else { return None };
-        let lacks = life == s.transition.life && term == s.term() && !s.after.has(index, term);
-        wrong!(
-            lacks,
-            s.write(Log, Occasion),
-            "returned index {index} of term {term} from `start`, but has {}",
-            at(s.after, index)
-        )
+/// The indexes that `start` has returned with the current term.
+fn started(s: &Step<'_>) -> impl Iterator<Item = u64> {
+    s.transition.events.iter().filter_map(|event| match event.what {
+        EventKind::Accept { index, term, life, .. } if (life, term) == (s.transition.life, s.term()) => {
+            Some(index)
+        }
+        _ => None,
     })
+}
+
+pub(super) fn command_of_other_term(s: &Step<'_>) -> Wrong {
+    let index = started(s).find(|it| s.after.term_at(*it).is_some_and(|term| term != s.term()))?;
+    wrong!(true, s.write(Log, Occasion), "accepted a command in term {} as {}", s.term(), at(s.after, index))
+}
+
+pub(super) fn command_not_held(s: &Step<'_>) -> Wrong {
+    let (index, last) = (started(s).last()?, s.after.end().0);
+    wrong!(
+        index > last,
+        Origin::Function("start"),
+        "returned index {index} from `start`, with a log that ends at {last}"
+    )
 }
 
 pub(super) fn snapshot_not_held(s: &Step<'_>) -> Wrong {
@@ -66,17 +77,27 @@ pub(super) fn snapshot_not_held(s: &Step<'_>) -> Wrong {
     wrong!(lacks, Origin::Unknown, "used a snapshot with snapshot_index {index} and snapshot_term {term}")
 }
 
+/// The AppendEntries of the current term that the step has accepted. No other input may take their entries away.
+fn accepted<'a>(s: &Step<'a>) -> impl Iterator<Item = (Message<'a>, &'a AppendEntries)> {
+    s.exchanges().filter_map(|(request, reply)| match request.content {
+        Content::AppendEntries(it) if it.term == s.term() && reply.acknowledges().is_some() => {
+            Some((request, it))
+        }
+        _ => None,
+    })
+}
+
 pub(super) fn mismatch_accepted(s: &Step<'_>) -> Wrong {
-    let (request, &AppendEntries { prev_log_index: index, prev_log_term: term, .. }, true) = append(s)?
-    else {
-        return None;
-    };
-    wrong!(
-        !s.before.has(index, term),
-        request.handler(),
-        "accepted a message after entry {index} of term {term}, but had {}",
-        at(s.before, index)
-    )
+    accepted(s).find_map(|(request, &AppendEntries { prev_log_index: index, prev_log_term: term, .. })| {
+        let brings = |it: &Message<'_>| it.step.call != request.step.call && it.acknowledges() >= Some(index);
+        let lacks = !s.before.has(index, term) && !s.sent.iter().any(brings);
+        wrong!(
+            lacks,
+            request.handler(),
+            "accepted a message after entry {index} of term {term}, but had {}",
+            at(s.before, index)
+        )
+    })
 }
 
 pub(super) fn match_refused(s: &Step<'_>) -> Wrong {
@@ -89,15 +110,16 @@ pub(super) fn match_refused(s: &Step<'_>) -> Wrong {
 }
 
 pub(super) fn entry_not_stored(s: &Step<'_>) -> Wrong {
-    let (request, it, true) = append(s)? else { return None };
-    let (index, entry) = it.indexed().find(|(index, entry)| !s.after.has(*index, entry.term))?;
-    wrong!(
-        true,
-        change(s, request),
-        "accepted entry {index} of term {}, but has {}",
-        entry.term,
-        at(s.after, index)
-    )
+    accepted(s).find_map(|(request, it)| {
+        let (index, entry) = it.indexed().find(|(index, entry)| !s.after.has(*index, entry.term))?;
+        wrong!(
+            true,
+            change(s, request),
+            "accepted entry {index} of term {}, but has {}",
+            entry.term,
+            at(s.after, index)
+        )
+    })
 }
 
 /// The first index at which a request contradicts the log.
@@ -124,44 +146,43 @@ pub(super) fn log_too_long(s: &Step<'_>) -> Wrong {
 }
 
 pub(super) fn deleted_without_conflict(s: &Step<'_>) -> Wrong {
-    let (_, it, _) = append(s)?;
-    let (index, term) =
-        first_lost(s.before, s.after, conflict(it, s.before).unwrap_or(u64::MAX).saturating_sub(1))?;
-    // A snapshot of the service has a check of its own. An older term cannot follow the leader's last entry.
-    let is_free =
-        s.before.snapshot_index != s.after.snapshot_index || index > it.last_index() && term < it.last_term();
+    // A snapshot has checks of its own.
+    let (index, term) = first_lost(s.before, s.after, u64::MAX)
+        .filter(|_| s.before.snapshot_index == s.after.snapshot_index)?;
+    let allows = |request: &Content| match request {
+        // An older term cannot follow the leader's last entry.
+        Content::AppendEntries(it) => {
+            conflict(it, s.before).is_some_and(|at| at <= index)
+                || index > it.last_index() && term < it.last_term()
+        }
+        other => matches!(other, Content::InstallSnapshot(_) | Content::Other),
+    };
+    let mut requests = s.arrived.iter().map(|it| it.content).chain(s.sent.iter().filter_map(|it| it.request));
     wrong!(
-        !is_free,
+        !requests.any(allows),
         s.write(Log, Occasion),
-        "deleted entry {index} of term {term}, which no entry of the message contradicts"
+        "deleted entry {index} of term {term}, which no message contradicts"
     )
 }
 
-pub(super) fn own_log_changed(s: &Step<'_>) -> Wrong {
-    let base = s.after.snapshot_index;
-    let is_asked = |it: &Message<'_>| match it.request.unwrap_or(it.content) {
-        Content::AppendEntries(sent) => conflict(sent, s.before).is_some() || base == s.before.snapshot_index,
-        Content::RequestVote(_) => false,
-        _ => true,
-    };
-    let (index, term) = first_lost(s.before, s.after, u64::MAX).or_else(|| {
-        let is_shifted = s.before.snapshot_index < base && s.before.end().0 < s.after.end().0 && !s.leads();
-        (is_shifted && s.known.led < s.before.current_term && s.known.promised.1 < s.after.end().0)
-            .then(|| s.before.end())
-    })?;
-    let mut requests = s
-        .arrived
-        .iter()
-        .filter(|it| it.request.is_none())
-        .chain(s.sent.iter().filter(|it| it.request.is_some()));
-    let was_sent = |it: &Message<'_>| matches!(it.content, Content::InstallSnapshot(sent) if sent.last_included_index == base);
-    let is_free =
-        requests.any(is_asked) || base > s.before.snapshot_index && s.known.arrived.iter().any(was_sent);
-    let variable = if base == s.before.snapshot_index { Log } else { Snapshot };
+pub(super) fn compaction_changes_log(s: &Step<'_>) -> Wrong {
+    let base = Some(s.after.snapshot_index).filter(|it| *it > s.before.snapshot_index)?;
+    let appended = started(s).chain(s.sent.iter().filter_map(Message::acknowledges));
+    let last = appended.fold(s.before.end().0, u64::max);
+    let has_grown =
+        s.after.end().0 > last && s.before.current_term == s.term() && !s.trace.members_can_change;
+    let index = first_lost(s.before, s.after, u64::MAX).map(|it| it.0).or(has_grown.then_some(last + 1))?;
+    let contradicts =
+        |it: &Content| matches!(it, Content::AppendEntries(sent) if conflict(sent, s.before).is_some());
+    let installs = |it: &Message<'_>| matches!(it.content, Content::InstallSnapshot(sent) if sent.last_included_index > s.before.snapshot_index);
+    let is_asked =
+        s.sent.iter().filter_map(|it| it.request).any(contradicts) || s.known.arrived.iter().any(installs);
     wrong!(
-        !is_free,
-        s.write(variable, Value),
-        "changed its log at entry {index} of term {term}, although no leader asked for that"
+        !is_asked,
+        s.write(Snapshot, Occasion),
+        "had {} before its snapshot up to index {base}, and has {} now",
+        at(s.before, index),
+        at(s.after, index)
     )
 }
 

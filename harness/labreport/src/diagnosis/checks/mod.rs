@@ -92,6 +92,8 @@ pub(super) const CHECKS: &[Check] = checks! {
         "figure 2: currentTerm \"increases monotonically\"";
     elections::term_not_held, Contradiction(&[]), [Term], STEP_DOWN,
         "section 5.1: \"Current terms are exchanged whenever servers communicate\"";
+    elections::state_misreports, Contradiction(&[&START_AND_STATE, &TERMS, &ELECTION_MAJORITY, &ONE_LEADER]), [Term], START_AND_STATE,
+        "figure 2: currentTerm is the \"latest term server has seen\", and only a majority makes a leader";
     elections::older_term_obeyed, Unsafe, [], STALE_TERM,
         "figure 2: \"Reply false if term < currentTerm\"";
     elections::newer_term_ignored, OF_TERMS, [Term], STEP_DOWN,
@@ -126,8 +128,10 @@ pub(super) const CHECKS: &[Check] = checks! {
         "section 7: a snapshot has \"the last included index\" and \"the last included term\"";
     log::snapshot_decreases, Unsafe, [], SNAPSHOT_BOUNDARY,
         "figure 13: \"discard any existing or partial snapshot with a smaller index\"";
-    log::own_log_changed, Unsafe, [], SNAPSHOT_BOUNDARY,
+    log::compaction_changes_log, Unsafe, [], SNAPSHOT_BOUNDARY,
         "section 7: a snapshot replaces \"all log entries up through the last included index\", and no others";
+    log::command_of_other_term, Unsafe, [], START_AND_STATE,
+        "figure 2: each entry has the \"term when entry was received by leader\"";
     log::command_not_held, Contradiction(&[&START_AND_STATE]), [Log], START_AND_STATE,
         "figure 2: \"If command received from client: append entry to local log\"";
     log::mismatch_accepted, Unsafe, [Log], CONSISTENCY_CHECK,

@@ -1,7 +1,6 @@
 //! The checks of `next_index`, `match_index`, `commit_index` and `last_applied`.
 
 use labcluster::events::{Content, EventKind};
-use labcluster::text::count;
 
 use super::super::finding::{Blame::*, Origin};
 use super::super::step::Step;
@@ -112,14 +111,13 @@ fn holders(s: &Step<'_>, index: u64) -> usize {
 }
 
 pub(super) fn commit_without_majority(s: &Step<'_>) -> Wrong {
-    let index =
-        own_commit(s).filter(|_| s.leads() && !s.trace.members_can_change && !is_committed_elsewhere(s))?;
+    let index = own_commit(s).filter(|_| s.leads() && !s.trace.members_can_change)?;
     let (holders, servers) = (holders(s, index), s.trace.servers);
+    let is_early = holders <= servers / 2 && !is_committed_elsewhere(s);
     wrong!(
-        holders <= servers / 2,
+        is_early,
         s.write(Commit, Value),
-        "committed index {index}, which it knows to be on {} of {servers}",
-        count(holders, "server")
+        "committed index {index}, knowing of {holders} of {servers} copies"
     )
 }
 
