@@ -434,7 +434,11 @@ pub(crate) fn afterwards(
             failure.diagnosis = Some("stuck::blocker");
             report.head = in_full(failure, style);
         }
-        if failure.diagnosis == Some("replication::stuck_link")
+        if failure
+            .causes
+            .first()
+            .zip(places.diagnosis.as_ref())
+            .is_some_and(|(hint, it)| it.text.starts_with(hint))
             && report.is_of_failure
             && places.headline().is_some()
         {

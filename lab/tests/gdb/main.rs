@@ -128,8 +128,8 @@ fn numbers_after(text: &str, words: &str) -> Vec<u64> {
 
 /// Checks that the text has the lines of these examples of the guide.
 #[track_caller]
-fn assert_says_as_guide(text: &str, examples: Range<usize>) {
-    let guide = fs::read_to_string(repository().join("docs/debugging.md")).unwrap();
+fn assert_says_as_guide(text: &str, page: &str, examples: Range<usize>) {
+    let guide = fs::read_to_string(repository().join("docs").join(page)).unwrap();
     let blocks =
         Vec::from_iter(guide.split("```text\n").skip(1).map(|rest| rest.split_once("```").unwrap().0));
     let lines = blocks[examples].iter().flat_map(|block| block.lines());
@@ -152,13 +152,19 @@ fn the_last_lines_of_cargo_test_lead_to_the_line() {
         "--test-threads=1",
     ]);
     let (output, _) = run(&tree, cargo.args([TEST, "stalled_answers_2B"]), "");
-    assert_says_as_guide(&output, 0..1);
+    assert_says_as_guide(&output, "debugging.md", 0..1);
     assert_eq!(output.matches("what led there").count(), 1, "{output}");
     // Without arguments, the command takes that failure.
     let (shown, code) = run(&tree, &mut lab(&["explain"]), "");
     assert_eq!(code, Some(0), "{shown}");
-    assert_says_as_guide(&shown, 1..2);
-    assert!(shown.contains("self.role = Leader") && shown.lines().count() <= 46, "{shown}");
+    assert_says_as_guide(&shown, "debugging.md", 1..2);
+    assert!(!shown.contains("the values in") && shown.lines().count() <= 46, "{shown}");
+    // Without the variables, the place comes from the messages, and its values from gdb.
+    let (shown, _) = run(&tree, lab(&["explain"]).env("LABREPORT_INSPECT", "never"), "");
+    assert_says(
+        &shown,
+        &["`handle_append_reply` handled the last answer", "the values in `handle_append_reply`"],
+    );
     let (passes, code) = run(&tree, &mut lab(&["explain", "second_vote_2A", "1"]), "");
     assert!(code == Some(0) && passes.contains("second_vote_2A 1 passes"), "{passes}");
 }
@@ -179,7 +185,7 @@ fn the_example_of_the_guide_leads_to_its_mistake() {
     assert!(code == Some(0) && !shown.contains("note:"), "{shown}");
     // The runs for the debugger once replaced the files of the student's run.
     assert_eq!(fs::metadata(&log).unwrap().modified().unwrap(), written);
-    assert_says_as_guide(&shown, 2..4);
+    assert_says_as_guide(&shown, "debugger.md", 0..2);
     let (_, writes) = shown.split_once("It has changed").unwrap();
     assert_eq!(numbers_after(writes, "success, term "), [1, 1], "{shown}");
 

@@ -60,16 +60,31 @@ const DECISIONS: [(&[&Rule], Decided, &str); 8] = [
     ),
 ];
 
+/// The rules that are about one function of the contract.
+const DUTIES: [(&[&Rule], &str, &str); 4] = [
+    (&[&START_AND_STATE, &TERMS], "state", "gave this result"),
+    (&[&START_AND_STATE], "start", "gave this result"),
+    (&[&KILL_ENDS], "kill", "must end these threads"),
+    (&[&LOG_TRIMMED], "snapshot", "must shorten the log"),
+];
+
 pub(super) fn of(failure: &Failure, events: &Events) -> Option<Diagnosis> {
     let (rule, evidence) = (failure.objection.rule?, &failure.objection.evidence);
-    let server = failure.objection.servers.first().copied().or(failure.server)?;
+    let server = failure.objection.servers.first().copied().or(failure.server);
     let last = events.get(evidence.last().copied().unwrap_or(events.next().saturating_sub(1)))?;
-    let function = match last.what {
-        EventKind::State { .. } if [&START_AND_STATE, &TERMS].contains(&rule) && failure.server.is_none() => {
-            Some("state")
-        }
-        _ => (rule == &START_AND_STATE).then_some("start"),
-    };
+    let is_state = matches!(last.what, EventKind::State { life, .. } if life.incarnation == 0)
+        && failure.server.is_none();
+    let mut duties = DUTIES.iter().filter(|(_, function, _)| is_state || *function != "state");
+    if let Some((_, function, did)) = duties.find(|(rules, ..)| rules.contains(&rule)) {
+        return Some(Diagnosis::new(
+            Kind::Decision,
+            rule.id,
+            server,
+            (*did).to_owned(),
+            Origin::Function(function),
+        ));
+    }
+    let server = server?;
     let is_it = |party| matches!(party, Party::Server(life) if life.server == server);
     let starts = |it: &Event| matches!(it.what, EventKind::Start { life, .. } if life.server == server);
     let life = Vec::from_iter(events.kept().rev().take_while(|it| !starts(it)));
@@ -77,15 +92,6 @@ pub(super) fn of(failure: &Failure, events: &Events) -> Option<Diagnosis> {
     let is_own = |it: &Event| it.seen().sent.is_some_and(|(from, ..)| from.server == server);
     let first = evidence.iter().filter_map(|it| events.get(*it)).find(|it| is_own(it));
     first.is_none_or(|first| life.last().is_some_and(|it| it.number <= first.number)).then_some(())?;
-    if let Some(function) = function {
-        return Some(Diagnosis::new(
-            Kind::Decision,
-            rule.id,
-            Some(server),
-            "gave this result".to_owned(),
-            Origin::Function(function),
-        ));
-    }
     let messages = || life.iter().filter_map(|it| Message::of(it));
     let arrivals = || messages().filter(|it| it.step.step == Step::Delivered && is_it(it.step.to));
     let stands = |it: Message<'_>| {

@@ -39,11 +39,13 @@ pub(crate) enum Origin {
     Write(usize, Variable, Blame),
     /// The function that handled the message which arrived in this event.
     Handler(Event),
+    /// The function of a service that executed the request of this event, outside its handler's thread.
+    Executor(Event),
     /// The function that made the message, or the applied entry, of this event.
     Sender(Event),
     /// The code that starts a server in this event.
     Start(Event),
-    /// This function of the contract.
+    /// This function of the contract, or its call if it belongs to an earlier lab.
     Function(&'static str),
     /// The line at which a thread waits within the function of this name.
     Thread(String),

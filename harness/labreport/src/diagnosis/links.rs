@@ -243,14 +243,16 @@ impl<'a> Chain<'a> {
                 .map_or(0, |it| it.to.values.snapshot_index),
         );
         // The harness does not see what a student's service applies.
-        (applied < committed && self.history.now.cast.is_none()).then_some(())?;
+        (applied < committed && self.history.now.cast.is_none() && self.history.operations.is_empty())
+            .then_some(())?;
         let knows = match peer.is.role {
             Role::Leader => "has committed its log",
             _ => "has been told, by heartbeats too, that its log is committed",
         };
-        let pending = self.history.pending_snapshot(server, None).filter(|(upto, _)| *upto > applied);
-        let snapshot = pending
-            .map(|(upto, _)| format!(": it has not handed the snapshot up to index {upto} to its service"));
+        let snapshot = self.history.pending_snapshot(server, None).map(|(upto, _)| match upto == applied {
+            true => format!(": {}", stopped_after_snapshot(upto)),
+            false => format!(": it has not handed the snapshot up to index {upto} to its service"),
+        });
         let text = format!(
             "server {server} {knows} up to index {committed}, but has applied it only up to index {applied} (figure 2, \
              rules for servers 1){}",
@@ -289,4 +291,13 @@ fn last_index(call: &Call<'_>) -> Option<u64> {
         Content::InstallSnapshot(it) => Some(it.last_included_index),
         _ => None,
     }
+}
+
+/// The text for a server that applied the snapshot up to `upto`, but not the committed entry after it.
+pub(crate) fn stopped_after_snapshot(upto: u64) -> String {
+    format!(
+        "the service got the snapshot up to index {upto}, but not entry {}, which is committed. After a \
+         snapshot, last_applied is the snapshot's last index.",
+        upto + 1
+    )
 }

@@ -56,7 +56,7 @@ pub(crate) fn of(
             .or_else(|| service::stuck(failure, events, history))
             .or_else(|| {
                 service::wrong_result(failure, events, history)
-                    .filter(|_| failure.objection.rule.is_some_and(rules::is_of_safety))
+                    .filter(|_| failure.objection.rule.is_none_or(rules::is_of_safety))
             })
     });
     if let Some(Diagnosis { origin: Origin::Handler(event), details, .. }) = &mut found {

@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
+use labcluster::events::cluster_state::Role;
 use labcluster::events::{Endpoint, Events, Number};
 use labcluster::run::Failure;
 use labcluster::text::{count, seconds};
 
 use super::finding::{Diagnosis, Kind, Origin};
-use crate::history::{History, Operation};
+use crate::history::{Call, History, Operation};
 use crate::trail::Trail;
 use crate::trail::exchange::{Exchange, exchanges};
 
@@ -58,6 +59,19 @@ pub(super) fn stuck(failure: &Failure, events: &Events, history: &History<'_>) -
                 let text = format!("{operation} has sent no request since {}", seconds(last.sent.at));
                 ("asked", None, text, sender(events, last.sent.number))
             }
+            (Some("clients::no_result"), _) => {
+                let leads = |server: usize| history.now.servers[server].is.role == Role::Leader;
+                let (request, arrived) = operation
+                    .arrivals()
+                    .into_iter()
+                    .rfind(|(it, _)| leads(it.server) && it.answered.is_some())?;
+                (
+                    "answered",
+                    Some(request.server),
+                    failure.causes.first()?.clone(),
+                    handler(events, arrived.number),
+                )
+            }
             _ => return None,
         };
         Some(Diagnosis::new(Kind::StuckLink, link, server, text, origin))
@@ -107,28 +121,45 @@ fn left_behind(failure: &Failure, events: &Events) -> Option<Diagnosis> {
 /// The handler behind a wrong result, if the calls single one out.
 pub(super) fn wrong_result(failure: &Failure, events: &Events, history: &History<'_>) -> Option<Diagnosis> {
     let trail = Trail::of(failure, events)?;
-    let decision =
-        |server, did: &str, origin| Some(Diagnosis::new(Kind::Decision, "", server, did.to_owned(), origin));
+    let decision = |server, did: &str, origin| {
+        Some(Diagnosis::new(Kind::Decision, "", Some(server), did.to_owned(), origin))
+    };
+    let answers = || {
+        let answers =
+            blamed(&trail, history).rev().filter_map(|operation| Some((operation, operation.answer()?)));
+        answers.filter_map(|(operation, it)| {
+            Some((operation, it.server, it.arrived.first()?.number..it.answered?.number))
+        })
+    };
+    let (_, server, last) = answers().max_by_key(|(.., events)| events.end)?;
+    if !history.now.actor(server).has_raft {
+        return decision(server, "gave this answer", handler(events, last.start));
+    }
+    for (operation, server, during) in answers() {
+        let is_heard =
+            |it: &Call<'_>| it.from == server && it.heard.is_some_and(|it| during.contains(&it.number));
+        if operation.requests.iter().filter(|it| it.server == server).count() == 1
+            && !history.calls.iter().any(is_heard)
+        {
+            return decision(
+                server,
+                "answered before any other server had answered it",
+                handler(events, during.start),
+            );
+        }
+    }
+    // After a restart or the move of a shard, the state may have been wrong before any command was executed.
+    if history.starts(server).count() > 1 {
+        return None;
+    }
     if let Some(request) = trail.repeated.first() {
         return decision(
-            Some(request.server),
+            request.server,
             "got a request again that had been answered before",
             handler(events, request.arrived),
         );
     }
-    blamed(&trail, history).rev().find_map(|operation| {
-        let answer = operation.answer()?;
-        let (arrived, answered) = (answer.arrived.first()?.number, answer.answered?.number);
-        let has_asked = |it: &crate::history::Call<'_>| {
-            it.from == answer.server && it.heard.is_some_and(|it| (arrived..answered).contains(&it.number))
-        };
-        let is_alone = operation.requests.iter().filter(|it| it.server == answer.server).count() == 1
-            && !history.calls.iter().any(has_asked);
-        (is_alone && history.now.actor(answer.server).has_raft).then_some(())?;
-        decision(
-            Some(answer.server),
-            "answered before any other server had answered it",
-            handler(events, arrived),
-        )
-    })
+    let (_, server, during) =
+        answers().find(|(operation, ..)| !operation.is_read()).filter(|_| !history.is_sharded())?;
+    decision(server, "executed one of these operations", Origin::Executor(events.get(during.start)?.clone()))
 }

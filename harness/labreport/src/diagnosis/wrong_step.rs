@@ -70,7 +70,8 @@ pub(super) fn first(
 fn diagnosis(check: &Check, step: &Step<'_>, text: String, origin: Origin, events: &Events) -> Diagnosis {
     // The step that wrote a value may be earlier than the one that shows it to be wrong.
     let shown = if let Origin::Write(at, ..) = origin { &step.trace.steps[at] } else { step.transition };
-    let mut inputs = Vec::from_iter(shown.events.iter().filter_map(Message::of));
+    let all = if let Origin::Handler(event) = &origin { std::slice::from_ref(event) } else { &shown.events };
+    let mut inputs = Vec::from_iter(all.iter().filter_map(Message::of));
     inputs.retain(|it| it.step.step == labrpc::Step::Delivered);
     let mut details = Vec::new();
     if !std::ptr::eq(shown, step.transition) {

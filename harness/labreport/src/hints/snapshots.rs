@@ -4,6 +4,7 @@ use labcluster::events::{Content, Event, EventKind};
 use labcluster::text::seconds;
 
 use super::case::Case;
+use crate::diagnosis::links::stopped_after_snapshot;
 use crate::history::{gets_snapshot, snapshot_for};
 
 /// A server that applied an index too early: it was sent a snapshot, but did not pass it to its service.
@@ -35,15 +36,6 @@ pub(super) fn snapshot_not_applied(case: &Case<'_>) -> Option<String> {
          entries after it",
         seconds(at)
     ))
-}
-
-/// The text for a server that applied the snapshot up to `upto`, but not the committed entry after it.
-pub(super) fn stopped_after_snapshot(upto: u64) -> String {
-    format!(
-        "the service got the snapshot up to index {upto}, but not entry {}, which is committed. After a \
-         snapshot, last_applied is the snapshot's last index.",
-        upto + 1
-    )
 }
 
 /// A server that lacks an entry that it had acknowledged, and has received or made a snapshot near it.

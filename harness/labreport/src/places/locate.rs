@@ -34,7 +34,7 @@ fn window(origin: &Origin, events: &Events) -> Range<Number> {
             let step = &events.inspection().steps[*at];
             (step.from.event, step.to.event)
         }
-        Origin::Handler(event) => {
+        Origin::Handler(event) | Origin::Executor(event) => {
             let is_of_call = |it: &&Event| {
                 message(it)
                     .zip(message(event))
@@ -114,8 +114,9 @@ impl<'a> Execution<'a> {
                 .find(|it| it.name == "new")
                 .map(|it| (it.first, "started the server".to_owned())),
             Origin::Function(name) => {
-                self.recording.sources.public(name).map(|it| (it.first, "gave this result".to_owned()))
+                self.recording.sources.contract(name).map(|it| (it, "gave this result".to_owned()))
             }
+            Origin::Executor(event) => self.executor(event).map(|it| (it.first, String::new())),
             Origin::Unknown | Origin::Thread(_) => None,
         };
         Vec::from_iter(found)
@@ -135,6 +136,18 @@ impl<'a> Execution<'a> {
                 self.busiest(&|it| message.method != "install_snapshot" && sources.find(it, result).is_some())
             })
             .or_else(|| self.functions().next().filter(|_| !self.publishes()))
+    }
+
+    fn executor(&self, arrival: &Event) -> Option<&'a Function> {
+        let (handler, sources) = (self.handler(arrival)?, &self.recording.sources);
+        let handles = |thread| {
+            self.stretches.iter().any(|it| it.thread == thread && it.lines.iter().any(|it| handler.has(*it)))
+        };
+        let others = Execution {
+            stretches: self.stretches.iter().copied().filter(|it| !handles(it.thread)).collect(),
+            ..*self
+        };
+        others.busiest(&|it| sources.is_tested(it.first))
     }
 
     /// The line that builds the value which an event sends, or else the tested lab's last line before it.

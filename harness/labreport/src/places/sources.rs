@@ -115,11 +115,17 @@ impl Sources {
         Some(Line { file, number })
     }
 
-    /// The public function with this name in the tested lab.
-    pub(super) fn public(&self, name: &str) -> Option<&Function> {
-        self.functions.iter().find(|it| {
-            it.name == name && self.line(it.first).code.starts_with("pub fn") && self.is_tested(it.first)
-        })
+    /// The tested lab's `pub fn` with this name, or else its call of such a method with arguments.
+    pub(super) fn contract(&self, name: &str) -> Option<Line> {
+        let tested = || self.functions.iter().filter(|it| self.is_tested(it.first));
+        let own = tested().find(|it| it.name == name && self.line(it.first).code.starts_with("pub fn"));
+        let calls = |it: &Line| {
+            self.line(*it)
+                .code
+                .split_once(&format!(".{name}("))
+                .is_some_and(|(_, rest)| !rest.starts_with(')'))
+        };
+        own.map(|it| it.first).or_else(|| tested().flat_map(Function::body).find(calls))
     }
 
     /// Whether a function has a parameter of this type.

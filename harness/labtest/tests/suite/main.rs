@@ -4,6 +4,7 @@
 static ALLOC: labtest::Alloc = labtest::Alloc;
 
 mod crash;
+mod inspect;
 mod probe;
 mod reports;
 mod review;

@@ -90,7 +90,8 @@ fn accepted<'a>(s: &Step<'a>) -> impl Iterator<Item = (Message<'a>, &'a AppendEn
 pub(super) fn mismatch_accepted(s: &Step<'_>) -> Wrong {
     accepted(s).find_map(|(request, &AppendEntries { prev_log_index: index, prev_log_term: term, .. })| {
         let brings = |it: &Message<'_>| it.step.call != request.step.call && it.acknowledges() >= Some(index);
-        let lacks = !s.before.has(index, term) && !s.sent.iter().any(brings);
+        let is_own = (s.before.current_term..=s.known.led).contains(&term) && s.after.has(index, term);
+        let lacks = !s.before.has(index, term) && !is_own && !s.sent.iter().any(brings);
         wrong!(
             lacks,
             request.handler(),
