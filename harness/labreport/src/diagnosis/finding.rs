@@ -43,6 +43,8 @@ pub(crate) enum Origin {
     Executor(Event),
     /// The function that made the message, or the applied entry, of this event.
     Sender(Event),
+    /// The tested lab's line that made the call of this event.
+    Call(Event),
     /// The code that starts a server in this event.
     Start(Event),
     /// This function of the contract, or its call if it belongs to an earlier lab.
@@ -71,7 +73,7 @@ impl Diagnosis {
         origin: Origin,
     ) -> Diagnosis {
         let event = match &origin {
-            Origin::Handler(event) | Origin::Sender(event) => event.number + 1,
+            Origin::Handler(event) | Origin::Sender(event) | Origin::Call(event) => event.number + 1,
             _ => Number::MAX,
         };
         Diagnosis {

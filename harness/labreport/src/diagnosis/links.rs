@@ -112,7 +112,7 @@ impl<'a> Chain<'a> {
                 && it.asked_vote().is_some_and(|(asked, granted)| granted && asked.term == term)
         };
         let (votes, asked) =
-            (Vec::from_iter(calls.iter().filter(is_vote)), self.origin(Origin::Sender, Some(election.begun)));
+            (Vec::from_iter(calls.iter().filter(is_vote)), self.origin(Origin::Call, Some(election.begun)));
         let voters = linked.iter().filter(|it| votes.iter().any(|vote| vote.to == ***it)).count();
         let (origin, did) =
             match linked.iter().find(|it| election.asked.iter().all(|(asked, _)| asked != **it)) {

@@ -21,8 +21,8 @@ fn handler(events: &Events, arrived: Number) -> Origin {
     events.get(arrived).cloned().map_or(Origin::Unknown, Origin::Handler)
 }
 
-fn sender(events: &Events, sent: Number) -> Origin {
-    events.get(sent).cloned().map_or(Origin::Unknown, Origin::Sender)
+fn call_site(events: &Events, sent: Number) -> Origin {
+    events.get(sent).cloned().map_or(Origin::Unknown, Origin::Call)
 }
 
 fn blamed<'a>(trail: &Trail, history: &'a History<'a>) -> impl DoubleEndedIterator<Item = &'a Operation<'a>> {
@@ -44,7 +44,7 @@ pub(super) fn stuck(failure: &Failure, events: &Events, history: &History<'_>) -
         });
         let (link, server, text, origin) = match (failure.diagnosis, open) {
             (Some("clients::misses_leader"), _) => {
-                ("asked", None, failure.causes.first()?.clone(), sender(events, last.sent.number))
+                ("asked", None, failure.causes.first()?.clone(), call_site(events, last.sent.number))
             }
             (_, Some(it)) => {
                 let text = format!(
@@ -57,7 +57,7 @@ pub(super) fn stuck(failure: &Failure, events: &Events, history: &History<'_>) -
             }
             _ if last.sent.at + PATIENCE < failure.at => {
                 let text = format!("{operation} has sent no request since {}", seconds(last.sent.at));
-                ("asked", None, text, sender(events, last.sent.number))
+                ("asked", None, text, call_site(events, last.sent.number))
             }
             (Some("clients::no_result"), _) => {
                 let leads = |server: usize| history.now.servers[server].is.role == Role::Leader;
@@ -113,7 +113,7 @@ fn left_behind(failure: &Failure, events: &Events) -> Option<Diagnosis> {
             "acted on",
             server(call),
             text,
-            sender(events, call.request.moment.number),
+            call_site(events, call.request.moment.number),
         ))
     })
 }

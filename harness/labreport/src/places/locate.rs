@@ -44,7 +44,7 @@ fn window(origin: &Origin, events: &Events) -> Range<Number> {
                 (event.number..event.number + WINDOW_MAX).filter_map(|it| events.get(it)).find(is_of_call);
             (event.number + 1, reply.map_or(event.number + WINDOW, |it| it.number))
         }
-        Origin::Sender(event) => (event.number.saturating_sub(WINDOW), event.number),
+        Origin::Sender(event) | Origin::Call(event) => (event.number.saturating_sub(WINDOW), event.number),
         // No line is needed, but the record also finds the sources.
         Origin::Function(_) => return 0..1,
         Origin::Start(event) => (event.number + 1, event.number + 1),
@@ -116,6 +116,7 @@ impl<'a> Execution<'a> {
             Origin::Function(name) => {
                 self.recording.sources.contract(name).map(|it| (it, "gave this result".to_owned()))
             }
+            Origin::Call(_) => self.call_site().map(|it| (it, "made the call".to_owned())),
             Origin::Executor(event) => self.executor(event).map(|it| (it.first, String::new())),
             Origin::Unknown | Origin::Thread(_) => None,
         };
@@ -150,23 +151,21 @@ impl<'a> Execution<'a> {
         others.busiest(&|it| sources.is_tested(it.first))
     }
 
-    /// The line that builds the value which an event sends, or else the tested lab's last line before it.
+    /// The line that builds the value which an event sends.
     fn sender(&self, event: &Event) -> Option<Line> {
-        let sources = &self.recording.sources;
         let literal = match &event.what {
             EventKind::Apply { .. } => "ApplyMsg::Command".to_owned(),
             EventKind::ApplySnapshot { .. } => "ApplyMsg::Snapshot".to_owned(),
-            _ => match message(event)?.content.name() {
-                Some(name) => format!("{name}Args {{"),
-                None => {
-                    let thread = self.stretches.last()?.thread;
-                    let mut lines =
-                        self.stretches.iter().filter(|it| it.thread == thread).flat_map(|it| &it.lines);
-                    return lines.rfind(|it| sources.is_tested(**it)).copied();
-                }
-            },
+            _ => format!("{}Args {{", message(event)?.content.name()?),
         };
-        self.functions().rev().find_map(|it| sources.find(it, &literal))
+        self.functions().rev().find_map(|it| self.recording.sources.find(it, &literal))
+    }
+
+    /// The last line of the tested lab in the thread that ran last.
+    fn call_site(&self) -> Option<Line> {
+        let thread = self.stretches.last()?.thread;
+        let mut lines = self.stretches.iter().filter(|it| it.thread == thread).flat_map(|it| &it.lines);
+        lines.rfind(|it| self.recording.sources.is_tested(**it)).copied()
     }
 
     /// Whether the server's own threads copy its variables for `inspect`. A watchpoint then sees only that copy.
