@@ -15,14 +15,19 @@ use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode, Stdio};
 
+use labsim_protocol::variable::SHOWN;
+
 use crate::commands::play::server::{PUBLISHED, free_port};
 use crate::course::embedded;
+use crate::course::steps::Language;
 use crate::engine::workspace::Workspace;
 use crate::system::become_program;
 use crate::system::files::fingerprint;
 
 /// The variable that names the container engine to use, or says `no`.
 const VARIABLE: &str = "LAB_CONTAINER";
+/// The container has its own values of these variables. The user's would break it.
+const OWN: [&str; 6] = [VARIABLE, "PATH", "HOME", "TMPDIR", "CARGO_HOME", "RUSTUP_HOME"];
 const ENGINES: [&str; 2] = ["docker", "podman"];
 /// The image's tag for the newest compiler.
 const NEWEST: &str = "1";
@@ -130,8 +135,9 @@ fn start(engine: &str, arguments: &[OsString]) -> io::Result<ExitCode> {
     if inside != root {
         eprintln!("{} stands for {} below", inside.display(), root.display());
     }
+    let shown = env::var(SHOWN).unwrap_or_default();
     let variables = env::vars_os().map(|(name, _)| name);
-    let variables = variables.filter(|name| name.to_string_lossy().starts_with("LAB_") && name != VARIABLE);
+    let variables = variables.filter(|name| is_passed_on(&name.to_string_lossy(), &shown));
     let sources = own_sources(&root.join("target/cargo-lab-sources"))?;
     let mut command = Command::new(engine);
     command.args(options(root, &inside, below, variables));
@@ -158,6 +164,12 @@ fn start(engine: &str, arguments: &[OsString]) -> io::Result<ExitCode> {
     become_program(&mut command)
 }
 
+/// Whether the container gets this variable of the user. `shown` is the value of `LAB_ENV`.
+fn is_passed_on(name: &str, shown: &str) -> bool {
+    let is_shown = shown.split(',').any(|it| it.trim() == name);
+    (name.starts_with("LAB_") || Language::VARIABLES.contains(&name) || is_shown) && !OWN.contains(&name)
+}
+
 /// The version of Rust that the user has chosen: in a seed such as `7@rust-1.85.0-x86_64`, or else with
 /// `cargo +1.85.0`. A seed repeats its run only with the compiler that found it.
 fn compiler(arguments: &[OsString], variable: impl Fn(&str) -> Option<String>) -> String {
@@ -175,16 +187,19 @@ fn compiler(arguments: &[OsString], variable: impl Fn(&str) -> Option<String>) -
 
 /// The image for a command, for x86_64 and aarch64, with this version of Rust, git and a C compiler. `debug`
 /// needs gdb too, and `explain` and `watch` do less without it. The engine adds it on this machine.
+///
+/// From then on every command uses that image. The plain one's tag moves with each release of Rust, so a later
+/// download could bring a second compiler, with which a seed gives another run.
 fn image(engine: &str, command: &OsStr, rust: &str) -> io::Result<String> {
-    let plain = format!("docker.io/library/rust:{rust}-bookworm");
-    if !["debug", "explain", "watch"].iter().any(|it| command == *it) {
-        return Ok(plain);
-    }
     let with_gdb = format!("localhost/raft-labs-gdb:{rust}-bookworm");
     let mut inspect = Command::new(engine);
     inspect.args(["image", "inspect", &with_gdb]).stdin(Stdio::null());
     if inspect.output()?.status.success() {
         return Ok(with_gdb);
+    }
+    let plain = format!("docker.io/library/rust:{rust}-bookworm");
+    if !["debug", "explain", "watch"].iter().any(|it| command == *it) {
+        return Ok(plain);
     }
     eprintln!("Adding gdb to the container's image: this happens once, and needs the network.");
     let context = tempfile::tempdir()?;
@@ -279,13 +294,13 @@ mod tests {
 
     #[test]
     #[cfg(unix)]
-    fn only_commands_that_debug_get_the_image_with_gdb() {
+    fn all_commands_share_the_image_with_gdb_once_it_exists() {
         // The engine `true` has every image, and `false` can build none.
         let image =
             |engine, command: &str| image(engine, command.as_ref(), NEWEST).map_err(|it| it.to_string());
         let has_gdb = |engine, command| image(engine, command).unwrap().contains("gdb");
-        assert!(has_gdb("true", "debug") && has_gdb("true", "watch"));
-        assert!(!has_gdb("true", "run") && !has_gdb("false", "watch"));
+        assert!(COMMANDS.into_iter().all(|command| has_gdb("true", command)));
+        assert!(!has_gdb("false", "run") && !has_gdb("false", "watch"));
         assert!(image("false", "debug").unwrap_err().contains("could not add gdb"));
     }
 

@@ -95,10 +95,13 @@ pub enum Language {
 }
 
 impl Language {
+    /// The first of these that is set decides.
+    pub(crate) const VARIABLES: [&str; 3] = ["LC_ALL", "LC_MESSAGES", "LANG"];
+
     /// The user's language, from the usual locale variables.
     pub fn of_user() -> Language {
         let set = |name: &&str| env::var(name).ok().filter(|value| !value.is_empty());
-        Language::of(&["LC_ALL", "LC_MESSAGES", "LANG"].iter().find_map(set).unwrap_or_default())
+        Language::of(&Language::VARIABLES.iter().find_map(set).unwrap_or_default())
     }
 
     fn of(locale: &str) -> Language {

@@ -361,7 +361,8 @@ fn stress_continues_with_the_build_it_started_with() {
 /// A container engine that writes down its arguments and runs the command locally.
 const ENGINE: &str = r#"#!/bin/sh
 printf '%s\n' "$@" >"$ASKED"
-while [ "$1" != docker.io/library/rust:1-bookworm ]; do
+[ "$1" = image ] && exit 0
+while [ "$1" != localhost/raft-labs-gdb:1-bookworm ]; do
     case $1 in
         --workdir) cd "$2" || exit 125 ;;
         --env) case $2 in *=*) export "$2" ;; esac ;;
@@ -388,12 +389,16 @@ fn a_container_runs_the_same_command_in_the_same_tree() {
     let paths = [bin.path().to_owned(), own.to_owned()].into_iter().chain(std::env::split_paths(&usual));
     let path = std::env::join_paths(paths).unwrap().into_string().unwrap();
     let set = [("PATH", &*path), ("ASKED", asked.to_str().unwrap()), ("LAB_CONTAINER", "docker")];
+    let set = [set, [("LANG", "C"), ("LAB_ENV", "PATH, VERBOSE"), ("VERBOSE", "1")]].concat();
     let (said, code) = lab_with(&set, place.path(), &["run", "b_2B", "--first-seed", "5", "--seeds", "1"]);
     assert_eq!(code, Some(1), "{said}");
     assert_says(&said, &["FAILED  b_2B", "cargo lab replay b_2B 5"]);
     let root = place.path().display();
+    let arguments = fs::read_to_string(&asked).unwrap();
+    let has = |name| arguments.contains(&format!("--env\n{name}\n"));
+    assert_eq!(["LANG", "VERBOSE", "PATH", "ASKED"].map(has), [true, true, false, false]);
     assert_says(
-        &fs::read_to_string(&asked).unwrap(),
+        &arguments,
         &[
             &format!("type=bind,source={root},target={root}\n"),
             &format!("type=bind,source={root}/target/lab-reports,target={root}/target/lab-reports\n"),
