@@ -65,11 +65,16 @@ fn the_user_learns_what_is_hidden_and_can_show_a_variable() {
 fn an_isolated_run_can_keep_a_log_file() {
     let directory = concat!(env!("CARGO_TARGET_TMPDIR"), "/host");
     let options = Options { isolated: true, ..Options::new(0) };
-    Test::new("host::an_isolated_run_can_keep_a_log_file").options(options).run(move |_| {
+    Test::new("host::an_isolated_run_can_keep_a_log_file").options(options).run(move |run| {
         fs::create_dir_all(directory).unwrap();
-        let file = format!("{directory}/log");
+        let file = format!("{directory}/log-{}", run.seed);
         fs::write(&file, "a line").unwrap();
         assert_eq!(fs::read_to_string(&file).unwrap(), "a line");
+        // Regression test: the run took its renamed file for one of the host.
+        let renamed = format!("{file}.old");
+        fs::rename(&file, &renamed).unwrap();
+        assert_eq!(fs::read_to_string(&renamed).unwrap(), "a line");
+        fs::remove_file(renamed).unwrap();
         String::new()
     });
 }

@@ -137,6 +137,25 @@ pub(crate) unsafe extern "C" fn open64(path: *const c_char, flags: c_int, mode: 
     file
 }
 
+/// A file stays readable, or hidden, under its new name.
+///
+/// # Safety
+/// As in libc.
+#[unsafe(no_mangle)]
+pub(crate) unsafe extern "C" fn rename(from: *const c_char, to: *const c_char) -> c_int {
+    // SAFETY: the caller's arguments, passed on.
+    let result = unsafe { libc::renameat(libc::AT_FDCWD, from, libc::AT_FDCWD, to) };
+    if let Some(inside) = (result == 0).then(isolated).flatten() {
+        // SAFETY: the caller's C strings.
+        let (from, to) = unsafe { (CStr::from_ptr(from), CStr::from_ptr(to)) };
+        let written = &mut inside.runtime().host.borrow_mut().written;
+        let is_own = written.remove(from);
+        written.remove(to);
+        written.extend(is_own.then(|| to.to_owned()));
+    }
+    result
+}
+
 /// Fills `buffer` if `file` stands for a device of random bytes. Returns whether it does.
 ///
 /// # Safety

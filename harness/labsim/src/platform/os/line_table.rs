@@ -24,7 +24,8 @@ pub(crate) fn read(wanted: Wanted<'_>, all_rows: bool) -> Result<Addresses, &'st
     let ((code, _), (_, base)) =
         machine_code::text().zip(machine_code::headers()).ok_or("the machine code was not found")?;
     let mut search = Search { wanted, all_rows, files: FxHashMap::default(), found: BTreeMap::new() };
-    search.program(&file).map_err(|_| "the debug information of the test program cannot be read")?;
+    let unreadable = "the debug information cannot be read, as when the linker has --compress-debug-sections";
+    search.program(&file).map_err(|_| unreadable)?;
     let in_memory = search.found.into_iter().map(|(at, lines)| (base.wrapping_add(at as usize), lines));
     let found: Addresses = in_memory.filter(|(at, _)| code.as_ptr_range().contains(&(*at as _))).collect();
     if found.is_empty() {
