@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::catalogue::SolutionKind;
 use super::exercised::{self, RunsByTest};
 use super::scratch_build::{REFERENCE, Solution};
-use super::trial::{CorrectTrial, Done, Measurement, Off, Role, SeedBudget};
+use super::trial::{CorrectTrial, Done, Measurement, Off, Role, SeedBudget, WARNING};
 use crate::workspace::short_name;
 
 /// The number of seeds within which a suite should detect a safety bug.
@@ -184,14 +184,18 @@ impl Table {
         let mut page = format!(
             "# Kill matrix\n\nWhich test objects first to each known bug, and after how many seeds. `make mutants` measures it and \
              writes this page, with the whole table in [{table}]({table}).\n\n**{}**\n\n\
-             | lab | safety bugs | killed | by the first seed | within {SOON} seeds |\n|---|---|---|---|---|\n",
+             A bug counts once for each solution that it is planted in; the README counts it only once. It is killed \
+             if a test fails, or prints the warning that the bug's record expects. A warning costs no points. All \
+             tests run, including those that [a policy must name](staff/policy.md#points).\n\n\
+             | lab | safety bugs | killed | only by a warning | by the first seed | within {SOON} seeds |\n|---|---|---|---|---|---|\n",
             self.summary("bugs")
         );
         let mut labs: BTreeMap<&str, Vec<&Line>> = BTreeMap::new();
         safety.iter().for_each(|line| labs.entry(&line.lab).or_default().push(line));
         for (lab, lines) in &labs {
             let [all, first, soon] = [u32::MAX, 1, SOON].map(|within| killed(lines, within));
-            page += &format!("| {lab} | {} | {all} | {first} | {soon} |\n", lines.len());
+            let warned = lines.iter().filter(|line| line.objection == WARNING).count();
+            page += &format!("| {lab} | {} | {all} | {warned} | {first} | {soon} |\n", lines.len());
         }
         let earlier = self.0.iter().filter(|line| line.earlier).count();
         if earlier > 0 {
@@ -215,14 +219,11 @@ impl Table {
             let seeds = line.seeds.map_or("never".into(), |seeds| seeds.to_string());
             page += &format!("| {} | {} | {} | {seeds} |\n", line.name, cell(&line.what), line.test);
         }
-        let mut needed: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-        for line in &self.0 {
-            let names = line.missed_without.split_whitespace();
-            names.for_each(|name| needed.entry(name).or_default().push(&line.name));
-        }
+        let needed: BTreeSet<_> = self.0.iter().flat_map(|it| it.missed_without.split_whitespace()).collect();
         if !needed.is_empty() {
-            page += "\nBugs that go unnoticed without a certain test or rule:\n\n| test or rule | bugs |\n|---|---|\n";
-            needed.iter().for_each(|(name, bugs)| page += &format!("| {name} | {} |\n", bugs.join(", ")));
+            let count = needed.len();
+            page += &format!("\n{count} tests and rules each find a bug that no other finds. ");
+            page += "The column `missed_without` names them.\n";
         }
 
         let SeedBudget { first_seed, seeds, listed, above, turns, .. } = budget;
@@ -232,8 +233,8 @@ impl Table {
              that should find it get {listed}, and those of higher labs {above}. If only one test or one rule's oracle objects, \
              it is switched off and the bug runs again, with at least {turns} seeds.\n\nIn the table, `cpu_s` is the user and system \
              time of the suite until the first objection, and `labs` says after how many seeds other labs object; for a \
-             correct variant, how many tests each lab ran with how many seeds.\n\n[How it works](staff/how-it-works.md#how-we-know-that-the-tests-find-anything) \
-             says for how many of these bugs the report names the cause.\n\n## Correct variants\n\n\
+             correct variant, how many tests each lab ran with how many seeds.\n\n[Finding the faulty code](staff/localization.md) \
+             says how often a report names the right place.\n\n## Correct variants\n\n\
              | variant | differs in | tests and seeds |\n|---|---|---|\n"
         );
         correct
@@ -293,14 +294,15 @@ mod tests {
             line("odd", SolutionKind::Correct, None),
         ]);
         table.0[0].missed_without = "votes_2A one-vote".into();
+        table.0[1].objection = WARNING.into();
         table.0[4].test = "votes_2A".into();
         let page = page(&table);
         for part in [
             "**killed 2 of 3 safety bugs; accused 1 of 1 correct variants**",
-            "| 2A | 3 | 2 | 1 | 1 |",
+            "| 2A | 3 | 2 | 1 | 1 | 1 |",
             "| 2-b | a \\| b | votes_2A | 5 |",
             "| 3-c | a \\| b |  | never |",
-            "| one-vote | 1-a |",
+            "2 tests and rules each find a bug that no other finds. The column `missed_without` names them.",
             "- odd is correct, but votes_2A objects to it: ",
             "Not tried yet: 9-new.",
         ] {

@@ -191,7 +191,7 @@ pub(crate) struct Runnable {
 }
 
 /// The kill matrix shows this in place of a rule, if a warning has reported the bug.
-const WARNING: &str = "warning";
+pub(super) const WARNING: &str = "warning";
 
 impl RunTests for Runnable {
     fn tests_of(&self, lab: Lab) -> Vec<&str> {

@@ -6,7 +6,7 @@
 //! total score while any test is hidden, and our summary does the same.
 //!
 //! The format cannot mark a score as provisional: any score becomes the grade. So a result that is not final has
-//! none, neither for the whole nor for a test. The format requires one, so Gradescope cannot take it for a grade.
+//! none, neither for the whole nor for a test. The format requires one, and Gradescope may enter 0 instead.
 
 use serde_json::{Value, json};
 
