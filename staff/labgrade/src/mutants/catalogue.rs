@@ -340,7 +340,8 @@ impl Variant {
 
     /// Reads a variant. This is either `NAME.patch`, with a header and the difference from `solution`, or a
     /// directory `NAME`. The directory contains the header in `variant.txt`, and its own `raft/src` or the
-    /// sources of another lab. The inner error is a mistake in these files.
+    /// sources of another lab. A diff after that header changes the starter files that it names. The inner
+    /// error is a mistake in these files.
     fn read(path: &Path, solution: &Tree) -> io::Result<Result<Variant, String>> {
         let is_directory = path.is_dir();
         let text = fs::read_to_string(if is_directory { path.join("variant.txt") } else { path.to_owned() })?;
@@ -355,10 +356,11 @@ impl Variant {
             }
         }
         Ok(Variant::parse(path, header, tree).and_then(|mut variant| {
-            if !is_directory {
-                variant.tree.apply(diff).map_err(|error| format!(": {error}"))?;
-            } else if variant.tree == *solution {
+            if is_directory && variant.tree == *solution {
                 return Err(": it has no sources of any lab, such as raft/src".to_owned());
+            }
+            if !is_directory || !diff.is_empty() {
+                variant.tree.apply(diff).map_err(|error| format!(": {error}"))?;
             }
             tokio::add_where_used(&mut variant.tree.files).map_err(|error| format!(": {error}"))?;
             Ok(variant)
@@ -509,11 +511,7 @@ Labs: 2B, 2C
     #[test]
     fn a_variant_replaces_whole_directories_or_is_a_patch() {
         let place = tempfile::tempdir().unwrap();
-        let put = |name: &str, text: &str| {
-            let path = place.path().join("correct").join(name);
-            fs::create_dir_all(path.parent().unwrap()).unwrap();
-            fs::write(path, text).unwrap();
-        };
+        let put = |name: &str, text: &str| lab::stand_in::put(&place.path().join("correct"), name, text);
         let about = |name: &str| format!("Variant: {name}\nWhy it is right: it is\nDiffers in: a,\n  b\n");
         let mut solution = Tree::default();
         for name in ["raft/src/a.rs", "raft/src/b.rs", "raft/tests/t.rs"] {
@@ -537,8 +535,9 @@ Labs: 2B, 2C
         mutant("2-b", "3A");
         mutant("3-c", "2B");
         put("../3-c@fits.patch", &format!("{HEADER}{}", DIFF.replace("+b", "+c")));
-        put("fits/variant.txt", &format!("{}Mutants: yes\n", about("fits")));
-        put("fits/raft/src/a.rs", "a\n");
+        let makes_it_fit = DIFF.replace("-a", "-x").replace("+b", "+a");
+        put("fits/variant.txt", &format!("{}Mutants: yes\n\n{makes_it_fit}", about("fits")));
+        put("fits/raft/src/a.rs", "x\n");
         let mut read = Catalogue::read(place.path(), &solution).unwrap();
         assert_eq!(read.spread(), ["1-a@whole", "3-c@whole"]);
         let spread: Vec<_> = read.mutants.iter().map(|mutant| mutant.id.as_str()).collect();
