@@ -11,15 +11,8 @@ const POLICY: &str = "labs = [\"2A\"]\n[seeds]\npublished = { first = 1, count =
 /// Writes the list of the course's files, as `cargo lab new` does.
 fn hand_out(root: &Path) {
     let line = |name| format!("{:08x} {name}\n", crc32fast::hash(&fs::read(root.join(name)).unwrap()));
-    let names = ["Cargo.toml", "raft/Cargo.toml", "kvraft/Cargo.toml", "raft/tests/suite.rs"];
+    let names = ["Cargo.toml", "Cargo.lock", "raft/Cargo.toml", "kvraft/Cargo.toml", "raft/tests/suite.rs"];
     put(root, ".course-files", &(names.map(line).concat() + "00000000 docs/steps/2a.toml\n"));
-    // These trees have no lock file until they are built.
-    assert_eq!(lab(root, &["run", "2A", "--seeds", "1"]).1, Some(0));
-    put(
-        root,
-        ".course-files",
-        &(fs::read_to_string(root.join(".course-files")).unwrap() + &line("Cargo.lock")),
-    );
 }
 
 #[test]

@@ -13,21 +13,13 @@ mod watch;
 use std::path::Path;
 use std::process::{Command, Output};
 
-use lab::stand_in::{GOOD, QUICK_PROFILE, put, suite};
+use lab::stand_in::{GOOD, assert_says, put, put_workspace};
 
 /// A tree of two tiny crates. Their suites use the same messages as the labs' suites.
 fn tree(raft: &str) -> tempfile::TempDir {
     let place = tempfile::tempdir().unwrap();
     let root = place.path();
-    let workspace = "[workspace]\nresolver = \"3\"\nmembers = [\"raft\", \"kvraft\"]\n";
-    put(root, "Cargo.toml", &format!("{QUICK_PROFILE}{workspace}"));
-    for (name, tests) in [("raft", &["lab::a_2A", "lab::b_2B"][..]), ("kvraft", &["lab::c_3A"])] {
-        let package = format!("[package]\nname = \"{name}\"\nversion = \"0.1.0\"\nedition = \"2024\"\n");
-        let target = "[[test]]\nname = \"suite\"\npath = \"tests/suite.rs\"\nharness = false\n";
-        put(root, &format!("{name}/Cargo.toml"), &(package + target));
-        put(root, &format!("{name}/src/lib.rs"), if name == "raft" { raft } else { GOOD });
-        put(root, &format!("{name}/tests/suite.rs"), &suite(name, tests));
-    }
+    put_workspace(root, &[("kvraft", GOOD, &["lab::c_3A"]), ("raft", raft, &["lab::a_2A", "lab::b_2B"])]);
     for (lab, test) in [("2a", "a_2A"), ("2b", "b_2B")] {
         let title = "title = { en = \"x\", zh = \"x\" }\n";
         let step = format!("[[step]]\nwrite = []\ntests = [\"{test}\"]\n");
@@ -61,11 +53,4 @@ fn lab_with(variables: &[(&str, &str)], place: &Path, arguments: &[&str]) -> (St
     let Output { status, stdout, stderr } = ended.unwrap();
     let text = |bytes| String::from_utf8_lossy(bytes).into_owned();
     (text(&stdout) + &text(&stderr), status.code())
-}
-
-#[track_caller]
-fn assert_says(text: &str, parts: &[&str]) {
-    for part in parts {
-        assert!(text.contains(part), "{part:?} is missing in:\n{text}");
-    }
 }

@@ -237,9 +237,7 @@ mod tests {
             ("staff/mutants/1.patch", "bug"),
             ("target/debug/x", "built"),
         ] {
-            let path = place.path().join(name);
-            fs::create_dir_all(path.parent().unwrap()).unwrap();
-            fs::write(path, text).unwrap();
+            lab::stand_in::put(place.path(), name, text);
         }
         let course = Course::open(place.path());
         (place, course)

@@ -6,29 +6,12 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-pub(crate) use lab::stand_in::{GOOD, put};
-use lab::stand_in::{QUICK_PROFILE, suite};
+pub(crate) use lab::stand_in::{GOOD, assert_says, put};
+use lab::stand_in::{put_workspace, suite};
 
-/// Writes a workspace and makes it a repository. Each crate has a name, its code, and the tests of its suite.
-/// The crates are sorted by name.
+/// Writes a workspace and makes it a repository. See [`put_workspace`].
 pub(crate) fn workspace(root: &Path, crates: &[(&str, &str, &[&str])]) {
-    let names: Vec<_> = crates.iter().map(|(name, ..)| name).collect();
-    let forbids = "[workspace.lints.rust]\nunsafe_code = \"forbid\"\n";
-    let workspace = format!("[workspace]\nresolver = \"3\"\nmembers = {names:?}\n");
-    put(root, "Cargo.toml", &format!("{QUICK_PROFILE}{workspace}{forbids}"));
-    let mut lock = "version = 4\n".to_owned();
-    for (name, code, tests) in crates {
-        let package = format!("name = \"{name}\"\nversion = \"0.1.0\"\n");
-        lock += &format!("\n[[package]]\n{package}");
-        let manifest = format!(
-            "[package]\n{package}edition = \"2024\"\n[lints]\nworkspace = true\n\
-             [[test]]\nname = \"suite\"\npath = \"tests/suite.rs\"\nharness = false\n"
-        );
-        put(root, &format!("{name}/Cargo.toml"), &manifest);
-        put(root, &format!("{name}/src/lib.rs"), code);
-        put(root, &format!("{name}/tests/suite.rs"), &suite(name, tests));
-    }
-    put(root, "Cargo.lock", &lock);
+    put_workspace(root, crates);
     put(root, ".gitignore", "/target\n");
     assert!(Command::new("git").args(["init", "-q"]).current_dir(root).status().unwrap().success());
 }
@@ -72,13 +55,6 @@ pub(crate) fn run(place: &Path, code: i32, arguments: &[&str]) -> String {
     let said = [output.stdout, output.stderr].map(|it| String::from_utf8(it).unwrap()).concat();
     assert_eq!(output.status.code(), Some(code), "{arguments:?}: {said}");
     said
-}
-
-#[track_caller]
-pub(crate) fn assert_says(text: &str, parts: &[&str]) {
-    for part in parts {
-        assert!(text.contains(part), "{part:?} is missing in:\n{text}");
-    }
 }
 
 pub(crate) fn file(place: &Path, name: &str) -> String {

@@ -5,7 +5,6 @@
 //! resubmissions. The points are in the text of each submission.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::path::Path;
 
 use crate::packing::zip;
@@ -105,11 +104,7 @@ fn archive(passes: usize) -> Vec<u8> {
 
 /// Writes a system's export of the class into `class`.
 pub(super) fn export(system: System, class: &Path) -> Export {
-    let put = |name: String, bytes: &[u8]| {
-        let path = class.join(name);
-        fs::create_dir_all(path.parent().unwrap()).unwrap();
-        fs::write(path, bytes).unwrap();
-    };
+    let put = |name: String, bytes: &[u8]| crate::files::write_whole(&class.join(name), bytes).unwrap();
     let students = students();
     let mut cells = BTreeMap::new();
     for (place, student) in students.iter().enumerate() {

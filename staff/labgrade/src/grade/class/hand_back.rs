@@ -98,20 +98,9 @@ mod tests {
 
     /// All visible files in a directory, by name.
     fn files(at: &Path) -> Vec<(String, String)> {
-        let mut files = Vec::new();
-        for entry in fs::read_dir(at).unwrap() {
-            let path = entry.unwrap().path();
-            let name = path.file_name().unwrap().to_str().unwrap().to_owned();
-            if path.is_dir() {
-                files.extend(
-                    self::files(&path).into_iter().map(|(file, text)| (format!("{name}/{file}"), text)),
-                );
-            } else if !name.starts_with('.') {
-                files.push((name, fs::read_to_string(path).unwrap()));
-            }
-        }
-        files.sort();
-        files
+        let files = crate::tree::Tree::of_directory(at).unwrap().files.into_iter();
+        let visible = files.filter(|(name, _)| !name.rsplit('/').next().unwrap().starts_with('.'));
+        visible.map(|(name, bytes)| (name, String::from_utf8(bytes.to_vec()).unwrap())).collect()
     }
 
     fn member(name: &str, points: f64) -> Member {
