@@ -55,7 +55,7 @@ pub struct Events {
     /// Whether all events are kept, because the run must leave them as evidence.
     keeps_all: bool,
     /// Whether recording has ended because the run has failed. Later events are only consequences of the failure.
-    closed: bool,
+    pub(crate) closed: bool,
     hook: Option<Hook>,
     /// The state of the servers before the first event that is kept.
     before: ClusterState,

@@ -17,7 +17,7 @@
 //! | `0>1 other +data`, `0>1 vote 4 last 2/1 +pre +2` | the request has added fields: bytes, the flag of a pre-vote, a number |
 //! | `0<1 yes`, `0<1 no 5`, `0<1 other` | server 0 receives the answer of server 1; `no 5` refuses with term 5 |
 //! | `clerk1: append k ab`, `clerk1>0`, `clerk1<0`, `clerk1: returns` | a clerk begins an operation, sends a request, receives the answer, and returns |
-//! | `shows 1 term 2 vote 0 log 1,2 commit 1` | server 1 rests, and these of its variables have changed: also `applied`, `snapshot 3/2`, `next`, `match`, `role` and `timer`; `-` is nothing |
+//! | `shows 1 term 2 vote 0 log 1,2 commit 1` | server 1 rests, and these of its variables have changed: also `applied`, `snapshot 3/2`, `next`, `match`, `role`, `votes` and `timer`; `-` is nothing |
 //! | `for i 9..5`, `... {i} {i-1} ...`, `end` | the lines in between, repeated for each number |
 //! | `? QUESTION` | a question; the expected answer follows in lines that begin with `>` |
 //!
@@ -210,6 +210,7 @@ impl Script {
                 ["role", "leader"] => it.role = Some(labnode::Role::Leader),
                 ["role", "candidate"] => it.role = Some(labnode::Role::Candidate),
                 ["role", "follower"] => it.role = Some(labnode::Role::Follower),
+                ["votes", count] => it.votes = Some(number(count)),
                 ["timer", "restarted"] => it.election_due = Some(std::time::Instant::now() + self.now),
                 ["snapshot", last] => (it.snapshot_index, it.snapshot_term) = entry(last),
                 ["log", terms] => it.log_terms = list(terms),

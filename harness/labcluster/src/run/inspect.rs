@@ -9,6 +9,7 @@ use labsim::sampling;
 
 use super::{Run, panic_message};
 use crate::events::{Inspector, Values};
+use crate::oracles::DisabledRules;
 
 /// How often `inspect` may wait before its first result. A sleeping thread may hold its lock now and then.
 const TRIALS: u32 = 20;
@@ -26,7 +27,8 @@ impl Run {
     /// From now on, records the [steps](crate::events::Inspection) of the servers that show their variables.
     pub fn inspect(&self) {
         labsim::observe(|| {
-            self.shared.events.lock().inspection.is_on = labsim::is_simulated();
+            self.shared.events.lock().inspection.is_on =
+                labsim::is_simulated() && !DisabledRules::here().events();
             let (run, trials) = (Arc::downgrade(&self.shared), Cell::new(Some(TRIALS)));
             sampling::on_rest(move |node| {
                 _ = run.upgrade().and_then(|shared| Run { shared }.sample(node, &trials))
@@ -60,6 +62,8 @@ impl Run {
         let mut events = self.shared.events.lock();
         match result {
             Ok(variables) => events.rest(server, labsim::now(), variables),
+            // The panic that has failed the run may have poisoned the lock.
+            Err(_) if events.closed => {}
             Err(fault) => {
                 events.inspection.fault = Some(fault);
                 events.inspection.end();

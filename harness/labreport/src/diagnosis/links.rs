@@ -146,10 +146,10 @@ impl<'a> Chain<'a> {
         let heard = calls.iter().rev().filter(|it| it.heard.is_some());
         let refused = Vec::from_iter(heard.map_while(|it| Some((it.heard, it.refused()?.prev_log_index))));
         if refused.len() >= REFUSALS {
-            let ((_, to), (_, from)) = (refused[0], refused[refused.len() - 1]);
+            let (last, same) = (refused[0].1, refused.iter().take_while(|it| it.1 == refused[0].1).count());
             let refusals = count(refused.len(), "message");
             let text = format!(
-                "server {follower} refused {refusals} in a row from server {leader}, whose prev_log_index went from {from} to {to}"
+                "server {follower} refused {refusals} in a row from server {leader}, the last {same} with prev_log_index {last}"
             );
             return self.missing(
                 "accepted",
@@ -208,9 +208,9 @@ impl<'a> Chain<'a> {
                 text,
             );
         }
-        let own = matched
-            .get(leader)
-            .map(|own| format!(". match_index is {matched:?}, with {own} for the leader itself"));
+        let is_needed = matched.iter().filter(|it| **it >= index).count() <= matched.len() / 2;
+        let own =
+            matched.get(leader).filter(|_| is_needed).map(|own| format!(". Its own match_index is {own}"));
         let text = format!(
             "server {leader}, leader of term {term}, does not commit entry {index}: a majority has it, and it is from the \
              leader's own term, but the commit index stays at {commit} (figure 2, rules for leaders 4){}",

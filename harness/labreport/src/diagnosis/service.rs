@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use labcluster::events::cluster_state::Role;
 use labcluster::events::{Endpoint, Events, Number};
+use labcluster::oracles::rules;
 use labcluster::run::Failure;
 use labcluster::text::{count, seconds};
 
@@ -31,7 +32,7 @@ fn blamed<'a>(trail: &Trail, history: &'a History<'a>) -> impl DoubleEndedIterat
 
 /// The missing link of an operation that does not return.
 pub(super) fn stuck(failure: &Failure, events: &Events, history: &History<'_>) -> Option<Diagnosis> {
-    left_behind(failure, events).or_else(|| {
+    left_behind(failure, events, history).or_else(|| {
         let trail = Trail::of(failure, events)?;
         let operation = blamed(&trail, history).find(|it| it.returned.is_none())?;
         let last = operation.requests.last()?;
@@ -78,8 +79,8 @@ pub(super) fn stuck(failure: &Failure, events: &Events, history: &History<'_>) -
     })
 }
 
-/// A server that still repeats a call, although another group got the same answer and went on to another request.
-fn left_behind(failure: &Failure, events: &Events) -> Option<Diagnosis> {
+/// A server that still repeats a call, although another group got the same answer and soon stopped asking.
+fn left_behind(failure: &Failure, events: &Events, history: &History<'_>) -> Option<Diagnosis> {
     let (groups, mut calls) = (events.groups()?, exchanges(events));
     let server = |it: &Exchange<'_>| Endpoint::of(&it.caller()).server();
     calls.retain(|it| it.reply.is_some() && server(it).is_some());
@@ -89,17 +90,12 @@ fn left_behind(failure: &Failure, events: &Events) -> Option<Diagnosis> {
         let same = Vec::from_iter(calls.iter().filter(|it| call.repeats(it)));
         let times = 1 + same.iter().filter(|it| it.asks_as(call)).count();
         let goes_on = |other: &&&Exchange<'_>| {
-            let mut its = recent
-                .iter()
-                .filter(|it| {
-                    group(it) == group(other) && it.request.message.method == call.request.message.method
-                })
-                .peekable();
-            group(other) != group(call)
-                && its.peek().is_some()
-                && its.all(|it| it.request.bytes() != call.request.bytes())
+            let is_its = |it: &Exchange<'_>| group(it) == group(other);
+            same.iter().filter(|it| is_its(it)).nth(LOOP).is_none()
+                && server(other).is_some_and(|it| history.now.servers[it].is.role != Role::Dead)
+                && !recent.iter().any(|it| is_its(it) && it.request.bytes() == call.request.bytes())
         };
-        let other = same.iter().rfind(goes_on).filter(|_| times >= LOOP)?;
+        let other = same.iter().take(LOOP * LOOP).find(goes_on).filter(|_| times >= LOOP)?;
         let text = format!(
             "group {} is stuck: its {} got the same answer {}, after which group {} went on: {}",
             group(call)?,
@@ -108,13 +104,9 @@ fn left_behind(failure: &Failure, events: &Events) -> Option<Diagnosis> {
             group(other)?,
             call.text(None)
         );
-        Some(Diagnosis::new(
-            Kind::StuckLink,
-            "acted on",
-            server(call),
-            text,
-            call_site(events, call.request.moment.number),
-        ))
+        let origin = call_site(events, call.request.moment.number);
+        let found = Diagnosis::new(Kind::StuckLink, "acted on", server(call), text, origin);
+        Some(Diagnosis { rule: Some(&rules::ONE_OWNER), ..found })
     })
 }
 

@@ -10,6 +10,7 @@ pub(crate) enum Variable {
     Term,
     Vote,
     Role,
+    Votes,
     Snapshot,
     Log,
     Commit,
@@ -23,14 +24,15 @@ pub(crate) enum Variable {
 use Variable::*;
 
 impl Variable {
-    pub(crate) const ALL: [Variable; 11] =
-        [Term, Vote, Role, Snapshot, Log, Commit, Applied, Next, Match, Timer, Notes];
+    pub(crate) const ALL: [Variable; 12] =
+        [Term, Vote, Role, Votes, Snapshot, Log, Commit, Applied, Next, Match, Timer, Notes];
 
     pub(crate) fn name(self) -> &'static str {
         match self {
             Term => "current_term",
             Vote => "voted_for",
             Role => "role",
+            Votes => "votes",
             Snapshot => "snapshot",
             Log => "log",
             Commit => "commit_index",
@@ -48,6 +50,7 @@ impl Variable {
             Term => it.current_term.to_string(),
             Vote => format!("{:?}", it.voted_for),
             Role => it.role.map(|role| format!("{role:?}")).unwrap_or_default(),
+            Votes => it.votes.unwrap_or(0).to_string(),
             Snapshot => format!("up to {} of term {}", it.snapshot_index, it.snapshot_term),
             Log => log(it),
             Commit => it.commit_index.to_string(),
@@ -90,7 +93,11 @@ pub(super) fn before_and_after(before: &Values, after: &Rest) -> Vec<String> {
             }
             (Timer, _) => {}
             _ if old != new => changed.push(format!("{name} {old} -> {new}")),
-            _ if variable.differs(before, &Values::default()) => same.push(format!("{name} {new}")),
+            _ if variable.differs(before, &Values::default())
+                || variable == Applied && after.values.commit_index > 0 =>
+            {
+                same.push(format!("{name} {new}"))
+            }
             _ => {}
         }
     }

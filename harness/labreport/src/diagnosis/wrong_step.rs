@@ -55,7 +55,7 @@ pub(super) fn first(
             }
             let slot = match check.severity {
                 Severity::Contradiction(rules) if !is_among(rules) => {
-                    return Err(format!("contradicts what the server did: {text}"));
+                    return Err(format!("contradicts what the server did: {text} ({})", check.paper));
                 }
                 Severity::Explains(_) => &mut harmless,
                 _ => &mut found,

@@ -10,15 +10,13 @@ use crate::places::{Call, Places};
 pub(super) fn variables<'a>(object: Object<'a>, step: &Transition, is_first: bool) -> Object<'a> {
     let (before, it) = (&step.from.values, &step.to.values);
     let or_null = |value: Option<u128>| value.map_or("null".to_owned(), |it| it.to_string());
-    let mut object = object.plain("server", step.life.server);
-    if is_first || before.votes != it.votes {
-        object = object.plain("votes", or_null(it.votes.map(|it| it as u128)));
-    }
+    let object = object.plain("server", step.life.server);
     let is_new =
         |variable: &Variable| is_first || *variable == Variable::Timer || variable.differs(before, it);
     Variable::ALL.into_iter().filter(is_new).fold(object, |object, variable| {
         match (variable, variable.name()) {
             (Variable::Vote, name) => object.plain(name, or_null(it.voted_for.map(|it| it as u128))),
+            (Variable::Votes, name) => object.plain(name, or_null(it.votes.map(|it| it as u128))),
             (Variable::Role, name) => {
                 object.maybe(name, it.role.map(|_| variable.of(it).to_lowercase()).as_deref())
             }

@@ -91,7 +91,7 @@ impl<'a> Execution<'a> {
         Execution { recording, events, stretches: coverage.stretches.iter().filter(is_its).collect() }
     }
 
-    pub(super) fn lines(&self) -> impl DoubleEndedIterator<Item = Line> {
+    fn lines(&self) -> impl DoubleEndedIterator<Item = Line> {
         self.stretches.iter().flat_map(|it| it.lines.iter().copied())
     }
 

@@ -376,8 +376,10 @@ fn warnings(test: &str, runs: &[(&Notes, &str)]) -> Vec<String> {
     let mut lines = Vec::from_iter(BTreeSet::from_iter(noted.chain(printed.map(str::to_owned))));
     let missed =
         |(notes, _): &(&Notes, &str)| notes.warnings.iter().any(|it| it.kind == WarningKind::NotExercised);
-    if runs.iter().all(missed) {
-        lines.push(Warning::line(name, "it passed, but no run reached the situation that it tests"));
+    const UNTRIED: &str =
+        "it passed, but no run reached the situation that it tests. Other such tests are not named";
+    if runs.iter().all(missed) && is_new(UNTRIED) {
+        lines.push(Warning::line(name, UNTRIED));
     }
     lines
 }

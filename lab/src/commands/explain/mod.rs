@@ -76,10 +76,8 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     println!("{}", folded(&format!("{name}: {}", failure.headline), 2));
     let listing = Listing::of(&recorded.located, |file| fs::read_to_string(root.join(file)).ok());
     print!("{}", listing.text);
-    if !args.no_values && !recorded.located.places.is_empty() && !recorded.located.diagnosis.has_variables {
-        let wanted =
-            listing.values.ok_or_else(|| io::Error::other("the record has no call for the first place"));
-        if let Err(error) = wanted.and_then(|wanted| show_values(root, &selection, &seed, &wanted)) {
+    if !args.no_values && !recorded.located.diagnosis.has_variables {
+        if let Some(Err(error)) = listing.values.map(|wanted| show_values(root, &selection, &seed, &wanted)) {
             println!("\n{}", folded(&format!("The values are missing: {error}"), 2));
         }
     }

@@ -149,6 +149,20 @@ pub(super) fn vote_withheld(s: &Step<'_>) -> Wrong {
     )
 }
 
+pub(super) fn votes_miscounted(s: &Step<'_>) -> Wrong {
+    let counted =
+        s.after.votes.filter(|_| s.after.role == Some(Role::Candidate) && s.known.stood == s.term())?;
+    let has_pre_votes = s.known.arrived.iter().any(|it| *it.content == Content::Other);
+    let got = s.known.voters(s.term(), s.trace.servers).len() + 1;
+    let origin = || if s.stands { s.write(Term, Value) } else { s.write(Votes, Occasion) };
+    wrong!(
+        counted > got && !has_pre_votes,
+        origin(),
+        "counts {counted} votes in term {}, but has {got}",
+        s.term()
+    )
+}
+
 pub(super) fn leads_without_election(s: &Step<'_>) -> Wrong {
     let has_not_stood = s.takes_lead && s.known.stood < s.known.led && s.after.voted_for != Some(s.me);
     let origin = || match (s.start, s.sent.iter().rfind(|it| it.is_from_leader())) {

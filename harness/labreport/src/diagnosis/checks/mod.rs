@@ -81,7 +81,7 @@ macro_rules! checks {
 /// If several object to one step, the first counts, because the later ones may follow from it.
 pub(super) const CHECKS: &[Check] = checks! {
     disk::not_empty_at_first, Contradiction(&[&APPLIED_IN_ORDER]), [], APPLIED_IN_ORDER,
-        "figure 2: \"first index is 1\"; commitIndex and lastApplied are \"initialized to 0\"";
+        "figure 2: \"first index is 1\", so a placeholder is no entry; commitIndex and lastApplied are \"initialized to 0\"";
     disk::lost_in_restart, Unsafe, [Term], PERSIST_BEFORE_ANSWER,
         "figure 2: currentTerm, votedFor and log are \"persistent state on all servers\"";
     disk::candidacy_lost, OF_TERMS, [], PERSIST_BEFORE_ANSWER,
@@ -112,6 +112,8 @@ pub(super) const CHECKS: &[Check] = checks! {
         "section 5.4.1: \"the voter denies its vote if its own log is more up-to-date than that of the candidate\"";
     elections::vote_withheld, OF_VOTES, [Vote], ONE_VOTE,
         "figure 2: \"If votedFor is null or candidateId, and candidate's log is at least as up-to-date [..], grant vote\"";
+    elections::votes_miscounted, Unsafe, [], ELECTION_MAJORITY,
+        "section 5.2: a candidate counts votes of different servers \"for the same term\"";
     elections::leads_without_election, Unsafe, [Vote], STEP_DOWN,
         "section 5.1: a leader whose term is out of date \"immediately reverts to follower state\"";
     elections::leads_without_majority, Unsafe, [], ELECTION_MAJORITY,
@@ -128,7 +130,7 @@ pub(super) const CHECKS: &[Check] = checks! {
         "section 7: a snapshot has \"the last included index\" and \"the last included term\"";
     log::snapshot_decreases, Unsafe, [], SNAPSHOT_BOUNDARY,
         "figure 13: \"discard any existing or partial snapshot with a smaller index\"";
-    log::compaction_changes_log, Unsafe, [], SNAPSHOT_BOUNDARY,
+    log::compaction_changes_log, Unsafe, [], LOG_TRIMMED,
         "section 7: a snapshot replaces \"all log entries up through the last included index\", and no others";
     log::command_of_other_term, Unsafe, [], START_AND_STATE,
         "figure 2: each entry has the \"term when entry was received by leader\"";
@@ -149,7 +151,7 @@ pub(super) const CHECKS: &[Check] = checks! {
     log::snapshot_not_installed, OF_LOGS, [Snapshot], SNAPSHOT_BOUNDARY,
         "figure 13: \"Save snapshot file\", and \"reset state machine using snapshot contents\"";
     log::message_misquotes_log, Unsafe, [Log], CONSISTENCY_CHECK,
-        "figure 2: a message names entries of the sender's log, such as the \"term of prevLogIndex entry\"";
+        "figure 2: a request has the \"term of candidate's last log entry\", or the \"term of prevLogIndex entry\"";
     progress::progress_not_held, Contradiction(&[]), [], NO_AGREEMENT,
         "figure 2: nextIndex has, \"for each server, index of the next log entry to send to that server\"";
     progress::match_not_acknowledged, Unsafe, [], COMMIT,
