@@ -215,11 +215,20 @@ impl Cluster {
 
     /// Sends a server the list of those it is cut off from.
     fn send_partition(&mut self, server: usize) {
-        let member = &mut self.members[server];
-        let others: Vec<_> = member.cut.iter().map(usize::to_string).collect();
-        if let Some(orders) = member.process.as_mut().and_then(|process| process.stdin.as_mut()) {
+        let others: Vec<_> = self.members[server].cut.iter().map(usize::to_string).collect();
+        self.order(server, &others.join(" "));
+    }
+
+    /// Makes each sync of a server take longer, until it restarts.
+    pub(crate) fn delay_syncs(&mut self, server: usize, ms: u64) {
+        self.order(server, &format!("delay {ms}"));
+    }
+
+    fn order(&mut self, server: usize, line: &str) {
+        if let Some(orders) = self.members[server].process.as_mut().and_then(|process| process.stdin.as_mut())
+        {
             // The server may have ended by itself.
-            let _ = writeln!(orders, "{}", others.join(" "));
+            let _ = writeln!(orders, "{line}");
         }
     }
 

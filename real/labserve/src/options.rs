@@ -57,8 +57,8 @@ pub(crate) struct Args {
     /// Length of the log at which the service makes a snapshot, at most 16 MiB
     #[arg(long, value_name = "BYTES", default_value_t = 8 << 20)]
     pub(crate) max_log: usize,
-    /// How long a command waits for the store before it gets an error [default: 1.5], and --replace for a
-    /// majority [default: 3]
+    /// How long a command waits for the store before it gets an error [default: 1.5, more on a slow disk], and
+    /// --replace for a majority [default: 3]
     #[arg(long, value_name = "SECONDS", value_parser = seconds)]
     pub(crate) timeout: Option<Duration>,
     /// Takes over a journal that was copied from another server of this cluster, or written with an earlier
@@ -69,8 +69,8 @@ pub(crate) struct Args {
     /// lab 2E: see "Replace a server" in docs/show-it.md
     #[arg(long, requires = "peers", conflicts_with = "torture")]
     pub(crate) replace: bool,
-    /// Kills, pauses, cuts off and replaces three new servers for this time while clients use them, and checks
-    /// the clients' history
+    /// Kills, pauses, cuts off and replaces three new servers and slows their disks for this time while clients
+    /// use them, and checks the clients' history
     #[arg(long, value_name = "SECONDS", conflicts_with_all = ["peers", "timeout", "adopt"])]
     pub(crate) torture: Option<u64>,
     /// Set by a process that starts this one and controls it through standard input

@@ -204,10 +204,11 @@ impl View {
             let size = |name: &str| {
                 number(name).map_or(String::new(), |bytes| format!("{} kB", bytes.div_ceil(1000)))
             };
+            let disk = if number("slow_disk_sync_ms") > Some(0) { "  slow disk" } else { "" };
             // Writing to a string cannot fail.
             let _ = writeln!(
                 text,
-                "{mark} {server}       {port:<6} {role:<12} {:>4} {:>8} {:>8} {:>8} {:>9} {:>6}",
+                "{mark} {server}       {port:<6} {role:<12} {:>4} {:>8} {:>8} {:>8} {:>9} {:>6}{disk}",
                 shown("term"),
                 shown("commit_index"),
                 shown("last_applied"),

@@ -20,7 +20,7 @@ use crate::disk::identity::{GENERATIONS, Owner};
 use crate::disk::renewal::{self, Renewal};
 use crate::disk::{Disk, SAFE_REPAIR};
 use crate::limits::Limits;
-use crate::options::{Args, COMMAND_TIMEOUT};
+use crate::options::Args;
 use crate::peers::Peers;
 use crate::redis::frontend::Frontend;
 use crate::redis::info::Status;
@@ -45,6 +45,7 @@ pub(crate) fn run(me: usize, secret: Secret, directory: &Path, args: &Args) -> i
     let (for_peers, for_clients) = ports()?;
     let (disk, persister) = open_disk(directory, owner)?;
     report_errors(directory, stored_bytes(&persister) > 0);
+    report_slow_syncs(disk.clone())?;
 
     let peers = Arc::new(Peers::new(&args.peers, me, secret, disk, args.supervised));
     let latency = Duration::ZERO..=Duration::ZERO;
@@ -92,8 +93,7 @@ pub(crate) fn run(me: usize, secret: Secret, directory: &Path, args: &Args) -> i
         persister,
         disk: peers.disk.clone(),
     };
-    let frontend =
-        Frontend::new(for_clients, store, status, limits, args.timeout.unwrap_or(COMMAND_TIMEOUT))?;
+    let frontend = Frontend::new(for_clients, store, status, limits, args.timeout)?;
     if args.supervised {
         follow_supervisor(peers)?;
     }
@@ -186,6 +186,20 @@ fn report_errors(directory: &Path, has_old_data: bool) {
     }
 }
 
+/// Starts a thread that warns of a slow disk, even if its sync never ends, at most once a minute.
+fn report_slow_syncs(disk: Disk) -> io::Result<()> {
+    let watch = move || {
+        loop {
+            std::thread::sleep(Duration::from_secs(1));
+            if let Some(time) = disk.slow_sync() {
+                labchannel::complain!("warning: slow disk: a sync has taken {} ms", time.as_millis());
+                std::thread::sleep(Duration::from_secs(60));
+            }
+        }
+    };
+    spawn("slow disk", watch).map(drop)
+}
+
 /// Prints only the first errors, because one cause may log an error for each command.
 struct FirstErrors(AtomicUsize);
 
@@ -208,13 +222,17 @@ impl log::Log for FirstErrors {
 pub(crate) const READY: &str = "labserve is ready";
 
 /// Starts to execute the supervisor's orders. Each order is a line with the servers to be cut off from this
-/// one. The input ends when the supervisor ends.
+/// one, or `delay` and the milliseconds to add to each sync. The input ends when the supervisor ends.
 fn follow_supervisor(peers: Arc<Peers>) -> io::Result<()> {
     // Ends this server with its supervisor. A paused server could not read the end of its input.
     #[cfg(target_os = "linux")]
     rustix::process::set_parent_process_death_signal(Some(rustix::process::Signal::KILL))?;
     spawn("orders", move || {
         for line in io::stdin().lock().lines().map_while(Result::ok) {
+            if let Some(ms) = line.strip_prefix("delay ").and_then(|ms| ms.parse().ok()) {
+                peers.disk.delay_syncs(Duration::from_millis(ms));
+                continue;
+            }
             let named: Vec<&str> = line.split_whitespace().collect();
             (0..peers.servers()).for_each(|peer| peers.cut(peer, named.contains(&&*peer.to_string())));
         }

@@ -1,4 +1,4 @@
-//! `--torture`: clients use real servers, which are killed, paused, cut off and replaced in the meantime. The
+//! `--torture`: clients use real servers, which are killed, paused, cut off and replaced, and get slow disks. The
 //! history of the clients must be linearizable, as in Jepsen's tests.
 
 use std::fs;
@@ -33,14 +33,20 @@ const REPLACED: &str = "is being replaced";
 /// A fault of a server: its description and the function that causes it.
 type Fault = (&'static str, fn(&mut Cluster, usize));
 
-const FAULTS: [Fault; 5] = [
+const FAULTS: [Fault; 7] = [
     ("was killed", |cluster, server| cluster.kill(server)),
     ("and all others were killed", |cluster, _| (0..SERVERS).for_each(|server| cluster.kill(server))),
     ("was paused", |cluster, server| cluster.pause(server, true)),
     ("was cut off", |cluster, server| cluster.cut(server, &[(server + 1) % SERVERS, (server + 2) % SERVERS])),
     // Both servers keep the connection to the third.
     ("was cut off from one other", |cluster, server| cluster.cut(server, &[(server + 1) % SERVERS])),
+    ("got a slow disk", slow_disk),
+    ("and all others got slow disks", |cluster, _| (0..SERVERS).for_each(|it| slow_disk(cluster, it))),
 ];
+
+fn slow_disk(cluster: &mut Cluster, server: usize) {
+    cluster.delay_syncs(server, rand::random_range(100..=1000));
+}
 
 /// The test in virtual time that causes the same kinds of faults.
 fn similar_test(faults: &[Mark]) -> &'static str {
@@ -48,7 +54,7 @@ fn similar_test(faults: &[Mark]) -> &'static str {
     if any(REPLACED) {
         return "2E";
     }
-    match (any("killed"), any("paused"), any("cut off")) {
+    match (any("killed"), any("paused") || any("slow disk"), any("cut off")) {
         (false, false, false) => "concurrent_3A",
         (false, true, false) => "stalled_leader_3A",
         (false, false, true) => "many_partitions_many_clients_3A",
@@ -239,6 +245,7 @@ fn cause_faults(cluster: &mut Cluster, time: Duration, recorder: &KvRecorder) ->
         }
         cluster.pause(server, false);
         cluster.heal();
+        (0..SERVERS).for_each(|server| cluster.delay_syncs(server, 0));
         (0..SERVERS).try_for_each(|server| cluster.restart(server)).map_err(|error| error.to_string())?;
         mark("the fault is over");
         if replaces {

@@ -32,6 +32,10 @@ const MIN_OUTDATED_BYTES: usize = if cfg!(test) { 4000 } else { 4 << 20 };
 /// The frames are marked as synced after this time without a write, and at this interval while writes go on.
 const MARK_WHEN_IDLE: Duration = Duration::from_millis(100);
 const MARK_INTERVAL: Duration = Duration::from_secs(1);
+/// A mark takes a sync too. A slow disk gets one only after the time of this many syncs.
+const SLOW_SYNCS_PER_MARK: u32 = 10;
+/// A disk is slow if a sync takes longer. A vote needs two syncs, and election timeouts begin at about twice this.
+const SLOW_SYNC: Duration = Duration::from_millis(150);
 
 /// Advice for the operator of a server without a usable journal.
 pub(crate) const SAFE_REPAIR: &str = "Do not start it with an empty directory or an older copy, because a \
@@ -84,6 +88,13 @@ struct Journal {
     synced: u64,
     /// The number of writes that had a snapshot.
     snapshots: u64,
+    /// The number of writes that include the latest identity.
+    identified: u64,
+    /// The start of the sync in progress, and the duration of the last one.
+    sync_start: Option<Instant>,
+    last_sync: Duration,
+    /// A fault of the torture: each sync takes this much longer.
+    delay: Duration,
 }
 
 impl Journal {
@@ -150,6 +161,10 @@ impl Disk {
             written: 0,
             synced: 0,
             snapshots: 0,
+            identified: 0,
+            sync_start: None,
+            last_sync: Duration::ZERO,
+            delay: Duration::ZERO,
         };
         journal.start_over(state, snapshot);
         journal.writer = Some(Writer::new(Box::new(file), &std::mem::take(&mut journal.next))?);
@@ -178,6 +193,27 @@ impl Disk {
                 self.shared.has_synced.wait(&mut journal);
             }
         }
+    }
+
+    /// Like [`wait`](Self::wait), but returns false after `limit`. The disk's own thread does the writing.
+    pub(crate) fn wait_for(&self, written: u64, limit: Duration) -> bool {
+        let mut journal = self.shared.journal.lock();
+        if journal.synced < written {
+            self.ask(&mut journal);
+            self.shared.has_synced.wait_while_for(&mut journal, |journal| journal.synced < written, limit);
+        }
+        journal.synced >= written
+    }
+
+    /// The duration of the last sync or of the one in progress, if the disk is slow.
+    pub(crate) fn slow_sync(&self) -> Option<Duration> {
+        let journal = self.shared.journal.lock();
+        let current = journal.sync_start.map(|start| start.elapsed());
+        current.max(Some(journal.last_sync)).filter(|time| *time > SLOW_SYNC)
+    }
+
+    pub(crate) fn delay_syncs(&self, delay: Duration) {
+        self.shared.journal.lock().delay = delay;
     }
 
     /// Whether the first `written` writes are in the file.
@@ -226,8 +262,9 @@ impl Disk {
             let identity = journal.identity.to_bytes();
             journal.add(Kind::Identity, &identity);
             journal.written += 1;
+            journal.identified = journal.written;
         }
-        let written = journal.written;
+        let written = journal.identified;
         drop(journal);
         self.wait(written);
     }
@@ -244,7 +281,14 @@ impl Disk {
             if journal.writer.as_ref().is_some_and(Writer::needs_space) {
                 self.write(&mut journal, Writer::reserve);
             }
-            if is_idle || marked.elapsed() > MARK_INTERVAL {
+            let is_due = if journal.last_sync > SLOW_SYNC {
+                marked.elapsed() > SLOW_SYNCS_PER_MARK * journal.last_sync
+            } else {
+                is_idle || marked.elapsed() > MARK_INTERVAL
+            };
+            if !journal.writer.as_ref().is_some_and(Writer::needs_mark) {
+                marked = Instant::now();
+            } else if is_due {
                 self.write(&mut journal, Writer::mark);
                 marked = Instant::now();
             }
@@ -273,8 +317,12 @@ impl Disk {
         write: impl FnOnce(&mut Writer) -> io::Result<()>,
     ) -> bool {
         let Some(mut writer) = journal.writer.take() else { return false };
-        let is_written =
-            MutexGuard::unlocked(journal, || write(&mut writer).map_err(&self.shared.fail).is_ok());
+        let (start, delay) = (*journal.sync_start.insert(Instant::now()), journal.delay);
+        let is_written = MutexGuard::unlocked(journal, || {
+            thread::sleep(delay);
+            write(&mut writer).map_err(&self.shared.fail).is_ok()
+        });
+        (journal.sync_start, journal.last_sync) = (None, start.elapsed());
         journal.writer = is_written.then_some(writer);
         self.shared.has_synced.notify_all();
         is_written

@@ -59,7 +59,11 @@ impl Writer {
 
     /// Records that all frames are synced, so that the next start notices if one of them is missing.
     pub(super) fn mark(&mut self) -> io::Result<()> {
-        let is_marked = std::mem::replace(&mut self.marked, self.end) == self.end;
-        if is_marked { Ok(()) } else { self.file.write(0, &format::head(self.end)) }
+        self.marked = self.end;
+        self.file.write(0, &format::head(self.end))
+    }
+
+    pub(super) fn needs_mark(&self) -> bool {
+        self.marked != self.end
     }
 }

@@ -16,7 +16,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use labchannel::channel::{self, MAX_MESSAGE_BYTES, Receiver, Sender};
+use labchannel::channel::{self, IDLE, MAX_MESSAGE_BYTES, Receiver, Sender};
 use labchannel::greeting::{Ends, Keys};
 use labchannel::{Listener, Secret};
 use labcodec::Limits;
@@ -43,6 +43,8 @@ const MAX_CONNECTIONS: usize = 4;
 const RECONNECT_PAUSE: Duration = Duration::from_millis(50);
 /// A peer that cannot be reached is reported after this time, so that servers can start one after the other.
 const REPORT_AFTER: Duration = Duration::from_secs(2);
+/// How long a leader sends heartbeats while an answer waits for its disk. Then another server should lead.
+const DISK_PATIENCE: Duration = Duration::from_secs(5);
 /// Advice for the operator of a server whose journal is from before a replacement.
 const USE_SUCCESSOR: &str = "Run it only with its successor's journal. If that is lost too, see \"Replace a \
     server\" in docs/show-it.md";
@@ -304,6 +306,10 @@ impl Peers {
                 let call = link.waiting.lock().remove(&id);
                 if let Some((call, written)) = call {
                     if call.method().method == APPEND_ENTRIES {
+                        // Raft may commit on this answer, and its heartbeats would then wait for the disk.
+                        if self.disk.slow_sync().is_some() {
+                            self.disk.wait_for(written, DISK_PATIENCE);
+                        }
                         self.answered.fetch_max(written, Ordering::Release);
                     }
                     call.answer(reply.map(ByteBuf::into_vec).ok_or(RpcError::Lost));
@@ -317,7 +323,11 @@ impl Peers {
         loop {
             let batch;
             (batch, sender) = queue.pop(sender);
-            self.disk.wait(batch.after);
+            while !self.disk.wait_for(batch.after, IDLE) {
+                if self.is_cut(peer) || sender.send(&[]).is_err() {
+                    return;
+                }
+            }
             if self.is_cut(peer) || sender.send(&batch.bytes).is_err() {
                 return;
             }

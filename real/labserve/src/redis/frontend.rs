@@ -19,9 +19,10 @@ use super::info::{Counts, Status};
 use super::reply::Reply;
 use super::session::{Action, Session, Settings};
 use crate::limits::Limits;
-use crate::store::Store;
+use crate::options::COMMAND_TIMEOUT;
 use crate::store::capacity::max_bytes;
 use crate::store::job::{Job, StoreError};
+use crate::store::{Command, Store};
 use crate::threads::spawn;
 
 const LISTENER: Token = Token(0);
@@ -59,6 +60,8 @@ struct Client {
     job: Option<Arc<Job>>,
     /// The length of its keys and value.
     job_bytes: usize,
+    /// An `APPEND` gets no extra time on a slow disk, because its client might send it again.
+    appends: bool,
     /// The answer to overdue commands.
     failure: StoreError,
     /// The connection's share of `Frontend::held_bytes`.
@@ -74,8 +77,8 @@ pub(crate) struct Frontend {
     infos: Sender<(Token, Arc<Job>, Vec<String>, Counts)>,
     limits: Limits,
     settings: Settings,
-    /// How long a command waits for the store.
-    timeout: Duration,
+    /// How long a command waits for the store, if the operator has chosen that.
+    timeout: Option<Duration>,
     clients: HashMap<Token, Client>,
     /// The jobs of clients that are gone. A job gets a moment to finish, so that its clerk can be kept.
     orphans: Vec<Arc<Job>>,
@@ -92,7 +95,7 @@ impl Frontend {
         store: Arc<Store>,
         status: Status,
         limits: Limits,
-        timeout: Duration,
+        timeout: Option<Duration>,
     ) -> io::Result<Frontend> {
         listener.set_nonblocking(true)?;
         let (mut listener, poll) = (TcpListener::from_std(listener), Poll::new()?);
@@ -179,7 +182,14 @@ impl Frontend {
                 let connection = Connection::new(stream, Session::new(token.0, self.settings));
                 self.clients.insert(
                     token,
-                    Client { connection, job: None, job_bytes: 0, failure: StoreError::Late, held_bytes: 0 },
+                    Client {
+                        connection,
+                        job: None,
+                        job_bytes: 0,
+                        appends: false,
+                        failure: StoreError::Late,
+                        held_bytes: 0,
+                    },
                 );
             }
         }
@@ -241,6 +251,7 @@ impl Frontend {
                     job.client_has_left();
                 }
                 (client.job, client.job_bytes) = (Some(Arc::clone(&job)), command.bytes());
+                client.appends = matches!(command, Command::Append(..));
                 self.store.submit(command, Arc::clone(&job), move |result| {
                     results.push((token, job, result.map(Reply::from)));
                 });
@@ -273,11 +284,14 @@ impl Frontend {
 
     /// Ends the jobs and connections whose time is up.
     fn tick(&mut self) {
-        let (timeout, buffers) = (self.timeout, self.buffers());
-        let is_late =
-            |job: &Job, has_left| job.progress().elapsed() > if has_left { timeout / 3 } else { timeout };
+        let (timeout, buffers) = (self.timeout.unwrap_or(COMMAND_TIMEOUT), self.buffers());
+        let disk_time = if self.timeout.is_none() { self.store.disk_time() } else { Duration::ZERO };
+        let is_late = |job: &Job, has_left, appends| {
+            let limit = if appends { timeout } else { timeout + disk_time };
+            job.progress().elapsed() > if has_left { timeout / 3 } else { limit }
+        };
         self.orphans.retain(|job| {
-            let is_late = is_late(job, true);
+            let is_late = is_late(job, true, false);
             if is_late {
                 self.store.abandon(job);
             }
@@ -286,9 +300,11 @@ impl Frontend {
 
         let (mut late, mut over) = (Vec::new(), Vec::new());
         self.ready.insert(LISTENER);
-        for (token, Client { connection, job, .. }) in &self.clients {
+        for (token, Client { connection, job, appends, .. }) in &self.clients {
             match job {
-                Some(job) if is_late(job, connection.has_left()) => late.push((*token, Arc::clone(job))),
+                Some(job) if is_late(job, connection.has_left(), *appends) => {
+                    late.push((*token, Arc::clone(job)))
+                }
                 None if connection.is_over() || connection.is_deadlocked(buffers) => over.push(*token),
                 // Other clients may have freed memory.
                 _ if connection.can_read(buffers) || connection.can_parse(buffers) => {

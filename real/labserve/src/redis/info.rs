@@ -104,6 +104,7 @@ impl Status {
             let (id, count) = (ids[self.me], ids.iter().filter(|id| members.contains(id)).count());
             fields += &format!(" id:{id} is_member:{} members:{count}", u8::from(members.contains(&id)));
         }
+        fields += &format!(" slow_disk_sync_ms:{}", self.disk.slow_sync().unwrap_or_default().as_millis());
         let (log, snapshot) = (self.persister.state_size(), self.persister.snapshot_size());
         format!("{fields} log_bytes:{log} snapshot_bytes:{snapshot} operations:{operations}")
     }

@@ -8,6 +8,7 @@ use std::collections::VecDeque;
 use std::io;
 use std::sync::Arc;
 use std::thread::{self, Thread};
+use std::time::Duration;
 
 use labnode::Persister;
 use parking_lot::{Mutex, MutexGuard};
@@ -101,6 +102,12 @@ impl Store {
         let mut pool = self.pool.lock();
         pool.tasks.push_back((command, job, Box::new(done)));
         self.wake_thread(pool);
+    }
+
+    /// The time that a slow disk adds to a command: the sync in progress, a mark and its own sync. It has a limit,
+    /// because a sync may never end.
+    pub(crate) fn disk_time(&self) -> Duration {
+        3 * self.peers.disk.slow_sync().unwrap_or_default().min(Duration::from_secs(3))
     }
 
     /// Wakes or starts a thread if tasks are waiting, unless one is waking up already.

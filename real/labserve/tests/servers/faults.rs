@@ -93,6 +93,20 @@ fn a_server_that_has_missed_much_gets_a_snapshot() {
     });
 }
 
+/// Regression test: each vote came after its election, and the servers did not say why.
+#[test]
+fn slow_disks_are_named_and_a_dead_leader_is_replaced() {
+    let mut cluster = Cluster::new(3, &[]).started();
+    insist(&mut cluster.client(0), "SET k fast");
+    let leader = until("a server leads", || (0..3).find(|server| cluster.client(*server).info("leads") == 1));
+    (0..3).for_each(|server| cluster.order(server, "delay 400"));
+    cluster.kill(leader);
+    let other = (leader + 1) % 3;
+    insist(&mut cluster.client(other), "SET k slow");
+    assert!(cluster.client(other).info("slow_disk_sync_ms") >= 400);
+    cluster.server(other).prints("warning: slow disk");
+}
+
 #[test]
 fn a_short_torture_is_passed() {
     let directory = tempfile::tempdir().unwrap();

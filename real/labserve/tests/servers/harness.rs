@@ -178,7 +178,11 @@ impl Cluster {
 
     /// Cuts a server off from `others`, which are numbers with spaces between them.
     pub(crate) fn cut(&mut self, server: usize, others: &str) {
-        writeln!(self.server(server).child.stdin.as_mut().unwrap(), "{others}").unwrap();
+        self.order(server, others);
+    }
+
+    pub(crate) fn order(&mut self, server: usize, line: &str) {
+        writeln!(self.server(server).child.stdin.as_mut().unwrap(), "{line}").unwrap();
     }
 
     pub(crate) fn port(&self, server: usize) -> u16 {
