@@ -17,6 +17,9 @@ const MAX_SNAPSHOT_BYTES: usize = 32 << 20;
 /// The pause after a snapshot that was too long. Each attempt copies the whole state.
 const SNAPSHOT_PAUSE: Duration = Duration::from_secs(5);
 
+/// The number of commands between two checks of the log's size, while further commands wait.
+const BACKLOG_SNAPSHOT_INTERVAL: u64 = 64;
+
 pub(crate) struct Applier<M: StateMachine> {
     pub(crate) machine: M,
     pub(crate) raft: Raft,
@@ -32,7 +35,7 @@ impl<M: StateMachine> Applier<M> {
         loop {
             select! {
                 recv(messages) -> message => match message {
-                    Ok(ApplyMsg::Command { index, command }) => self.apply(index, &command),
+                    Ok(ApplyMsg::Command { index, command }) => self.apply(index, &command, messages),
                     // A waiter whose command the snapshot covers gets no reply. It notices the new term.
                     Ok(ApplyMsg::Snapshot { data, .. }) => self.machine.restore(&data),
                     Err(_) => break,
@@ -43,11 +46,15 @@ impl<M: StateMachine> Applier<M> {
         self.waiters.close();
     }
 
-    fn apply(&mut self, index: u64, command: &[u8]) {
+    fn apply(&mut self, index: u64, command: &[u8], backlog: &Receiver<ApplyMsg>) {
         let (id, op): (CommandId, M::Op) = labcodec::decode(command)
             .unwrap_or_else(|error| panic!("the command at index {index} is not from `submit`: {error}"));
         let reply = self.machine.apply(op);
         self.waiters.answer(id, reply);
+        // A backlog keeps the log too long, even after a snapshot. So its commands share one.
+        if !backlog.is_empty() && index % BACKLOG_SNAPSHOT_INTERVAL != 0 {
+            return;
+        }
         if self.max_raft_state.is_some_and(|max| self.persister.state_size() > max) {
             self.snapshot(index);
         }

@@ -4,11 +4,15 @@
 //! believes in a leader ignores candidates. In return, a leader that has lost its majority must step down,
 //! or the followers that it still reaches would never vote again. Safety does not depend on these times.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use crate::core::Core;
 use crate::election::{ELECTION_TIMEOUT_MAX, ELECTION_TIMEOUT_MIN};
 use crate::messages::RequestVoteArgs;
+use crate::progress::Progress;
+
+/// The time that a follower gets to save entries. It cannot answer later heartbeats before that either.
+const SAVE_TIME: Duration = Duration::from_millis(1500);
 
 impl Core {
     /// Makes this follower ignore candidates for the shortest election timeout.
@@ -40,10 +44,14 @@ impl Core {
         }
     }
 
-    /// Whether a majority has answered within an election timeout.
+    /// Whether a majority has answered within an election timeout, not counting the time for its disks.
     fn has_quorum(&self, now: Instant) -> bool {
         let Some(membership) = &self.membership else { return true };
-        self.quorum().agrees(|peer| peer == self.me || now < membership.answered[peer] + ELECTION_TIMEOUT_MAX)
+        let patience = |peer| {
+            let saving = self.follower(peer).is_some_and(Progress::may_be_saving).then_some(SAVE_TIME);
+            ELECTION_TIMEOUT_MAX + saving.max(self.vote_delay()).unwrap_or_default()
+        };
+        self.quorum().agrees(|peer| peer == self.me || now < membership.answered[peer] + patience(peer))
     }
 
     /// Ends the leadership if the majority is lost, or if the leader's own removal is committed (section 4.2.2).
