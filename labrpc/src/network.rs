@@ -175,8 +175,8 @@ impl Network {
         self.core.release(id)
     }
 
-    /// Drops a [held](Fate::Hold) message. Its caller learns of the loss. Returns false if no message with this id
-    /// is held.
+    /// Drops a [held](Fate::Hold) message. Its call fails at once, unless another copy can still bring a reply.
+    /// Returns false if no message with this id is held.
     pub fn discard(&self, id: MessageId) -> bool {
         self.core.discard(id)
     }

@@ -153,9 +153,14 @@ impl MessageRules {
         self.core.upgrade().inspect(|core| core.hold_in_transit(self.owner));
     }
 
-    /// [Releases](crate::Network::release) the [held](Self::held) messages, and returns their number.
+    /// [Releases](crate::Network::release) the [held](Self::held) messages, and returns their number. A message
+    /// whose fate another thread is deciding right now is released as soon as it is held.
     pub fn release(&self) -> usize {
         let Some(core) = self.core.upgrade() else { return 0 };
+        let mut state = core.state.lock();
+        let sent = state.messages;
+        state.released.insert(self.owner, sent);
+        drop(state);
         self.held().into_iter().filter(|id| core.release(*id)).count()
     }
 

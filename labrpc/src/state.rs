@@ -40,8 +40,10 @@ pub(crate) struct State {
     pools: Vec<Weak<Pool>>,
     /// Held messages, each with the owner of its rule; `None` once the network has ended.
     pub(crate) held: Option<LiteMap<MessageId, (Packet, Owner)>>,
+    /// For each owner, the number of messages that had been sent when it last released all of its own.
+    pub(crate) released: LiteMap<Owner, u64>,
     calls: u64,
-    messages: u64,
+    pub(crate) messages: u64,
     last_number: u64,
 }
 

@@ -68,6 +68,11 @@ impl<E: Send + 'static> Timer<E> {
         Ok(())
     }
 
+    /// Whether an event that `which` selects is scheduled.
+    pub(crate) fn has(&self, which: impl Fn(&E) -> bool) -> bool {
+        self.state.lock().queue.iter().any(|entry| which(&entry.event))
+    }
+
     /// Removes the events that `which` selects, and returns them in order.
     pub(crate) fn take(&self, which: impl Fn(&E) -> bool) -> Vec<E> {
         let mut state = self.state.lock();

@@ -176,6 +176,14 @@ impl Core {
         let (fate, owner) = rules.decide(&packet.envelope());
         let is_request = packet.reply.is_none();
         let loss = if is_request { faults.request_loss } else { faults.reply_loss };
+        let sent = packet.id;
+        let hold = |packet: Packet| {
+            let id = packet.id;
+            // The rules ran without the lock, so their owner may have released its messages meanwhile.
+            if sent.0 < self.hold(packet, owner) {
+                self.release(id);
+            }
+        };
         // The delay of each copy is drawn unless it is fixed.
         let (copies, delay) = match fate {
             Fate::Default if draws.chance(loss) && happens(MessageFault::Loss) => {
@@ -190,11 +198,11 @@ impl Core {
             Fate::Delay(delay) => (0, Some(delay.min(DELAY_MAX))),
             Fate::Duplicate(copies) => (copies, Some(Duration::ZERO)),
             Fate::Drop(notice) => return self.lose(&packet, Reason::Intercepted, notice, Duration::ZERO),
-            Fate::Hold => return self.hold(packet, owner),
+            Fate::Hold => return hold(packet),
             Fate::Keep => {
                 let copy = self.copy(&packet, 1);
                 self.carry(packet, Some(Duration::ZERO), true, treatment, draws);
-                return self.hold(copy, owner);
+                return hold(copy);
             }
         };
         let copies: Vec<Packet> = (1..=copies).map(|copy| self.copy(&packet, copy)).collect();
@@ -305,8 +313,8 @@ impl Core {
     }
 
     /// Holds a message. The lock covers both the event and the change, so an observer that has seen `Held`
-    /// can release the message.
-    fn hold(&self, packet: Packet, owner: Owner) {
+    /// can release the message. Returns the owner's number in [`State::released`].
+    fn hold(&self, packet: Packet, owner: Owner) -> u64 {
         let mut guard = self.state.lock();
         let state = &mut *guard;
         let ended = state.held.is_none();
@@ -314,6 +322,7 @@ impl Core {
         if let Some(held) = &mut state.held {
             held.insert(packet.id, (packet, owner));
         }
+        state.released.get(&owner).copied().unwrap_or(0)
     }
 
     /// Holds the messages that are on their way.
@@ -325,12 +334,19 @@ impl Core {
         }
     }
 
-    /// Drops a held message, and fails its call. Returns false if no message with this id is held.
+    /// Drops a held message, and fails its call if nothing else is left of it. Returns false if it is not held.
     pub(crate) fn discard(&self, id: crate::MessageId) -> bool {
         let mut state = self.state.lock();
         let Some((packet, _)) = state.held.as_mut().and_then(|held| held.remove(&id)) else { return false };
+        state.observe(&packet, Step::Dropped(Reason::Intercepted));
+        let Call { id: call, route, .. } = &*packet.call;
+        let goes_on =
+            state.held.iter().flat_map(|held| held.values()).any(|(other, _)| other.call.id == *call)
+                || state.link(route).pending.get_mut(*call).is_some_and(|pending| pending.running > 0);
         drop(state);
-        self.lose(&packet, Reason::Intercepted, Notice::AtOnce, Duration::ZERO);
+        if !goes_on && !self.timer.has(|due| matches!(due, Due::Arrive(other) if other.call.id == *call)) {
+            self.end(route, *call, RpcError::Lost);
+        }
         true
     }
 

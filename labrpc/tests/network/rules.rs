@@ -111,9 +111,31 @@ fn a_message_on_its_way_can_be_held_copied_and_discarded() {
     let [original] = rules.held()[..] else { panic!("{:?}", rules.held()) };
     let copy = world.network.duplicate(original).unwrap();
     assert!(world.network.discard(original) && !world.network.discard(original));
-    assert_eq!((call.wait(), world.started()), (Err(RpcError::Lost), 0));
+    // The call once failed with the first of its copies.
+    let answer = received(call);
+    assert!(answer.recv_timeout(Duration::from_millis(100)).is_err());
+    let last = world.network.duplicate(copy).unwrap();
+    rules.add(Priority::Normal, "hold", |_| Some(Fate::Hold));
     assert!(world.network.release(copy));
-    until(|| world.started() == 1);
+    until(|| rules.held().len() == 2);
+    assert!(world.network.discard(last) && world.network.discard(rules.held()[0]));
+    assert_eq!((answer.recv().unwrap(), world.started()), (Err(RpcError::Lost), 1));
+}
+
+/// A sender that was preempted while the rules were asked once left its message held for ever.
+#[test]
+fn a_release_includes_a_message_that_is_about_to_be_held() {
+    let world = World::new();
+    let rules = world.network.rules();
+    let meanwhile = rules.clone();
+    rules.add(Priority::Normal, "hold", move |_| {
+        meanwhile.clear();
+        meanwhile.release();
+        Some(Fate::Hold)
+    });
+    let call = world.calls.next(&Number(1));
+    assert_eq!(rules.held(), []);
+    assert_eq!(call.wait(), Ok(Number(2)));
 }
 
 #[test]
