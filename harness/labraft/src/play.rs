@@ -5,7 +5,7 @@ use std::io::Write as _;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use labrecord::play::{Beginning, Note, OWN_SCENARIOS, Order};
+use labrecord::play::{Beginning, Note, OWN_SCENARIOS, Order, read_scenario};
 use labtest::observe;
 
 use crate::scene::language::{Author, Line, Scenario};
@@ -85,7 +85,7 @@ pub(crate) fn run_each_file() {
 }
 
 fn run_file(path: &Path, file: &str) -> Result<(), String> {
-    let text = fs::read_to_string(path).map_err(|error| format!("{file}: {error}"))?;
+    let text = read_scenario(path, file)?;
     let beginning = Beginning::of(file, &text)?;
     let order = Order { file: file.to_owned(), text, notes: None, pauses: false };
     if order.text.lines().filter_map(labrecord::play::words).any(|words| words[0] == "pause") {

@@ -1,9 +1,9 @@
 //! The messages between `cargo lab play` and a suite. The command sends an [`Order`] with a scenario. The suite runs it
 //! from the beginning, and leaves [`Note`]s on how far it got. So the suite keeps no state between two moves.
 
-use std::env;
 use std::ffi::OsString;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::{env, fs, io};
 
 use serde::{Deserialize, Serialize};
 
@@ -147,6 +147,31 @@ impl Beginning {
     pub fn test(&self) -> &str {
         self.take_over.as_ref().map_or(TEST, |(test, _)| test)
     }
+}
+
+/// Reads a text in UTF-8 or, if it has the byte order mark, in UTF-16, with the line ends of any system.
+pub fn read_text(path: &Path) -> io::Result<String> {
+    let bytes = fs::read(path)?;
+    let units = |unit: fn([u8; 2]) -> u16| {
+        let units = bytes[2..].chunks_exact(2).map(|pair| unit([pair[0], pair[1]]));
+        char::decode_utf16(units).collect::<Result<String, _>>().ok()
+    };
+    let text = match bytes[..] {
+        [0xff, 0xfe, ..] => units(u16::from_le_bytes),
+        [0xfe, 0xff, ..] => units(u16::from_be_bytes),
+        _ => std::str::from_utf8(&bytes).ok().map(|text| text.trim_start_matches('\u{feff}').to_owned()),
+    };
+    let text = text.ok_or_else(|| io::Error::other("it is not text in UTF-8: save it in UTF-8"))?;
+    Ok(text.replace("\r\n", "\n").replace('\r', "\n"))
+}
+
+/// Reads the scenario at `path`. The error calls it `file`.
+pub fn read_scenario(path: &Path, file: &str) -> Result<String, String> {
+    // The limit on the text is checked later. This one only keeps a wrong file from filling the memory.
+    if fs::metadata(path).is_ok_and(|file| file.len() > 10 << 20) {
+        return Err(format!("{file}: this file is too large for a scenario"));
+    }
+    read_text(path).map_err(|error| format!("{file}: {error}"))
 }
 
 /// The words of the statement in a line, the first in lower case. `None` for a comment, an indented text or an empty line.

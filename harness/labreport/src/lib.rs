@@ -200,7 +200,10 @@ impl Report {
 
     /// The beginning of a report for a run that passed, but failed a check made after it.
     pub(crate) fn when_over(run: &Run) -> Report {
-        Report { title: format!("{} failed a check after the run:\n", run.shared.name), ..Report::default() }
+        Report {
+            title: format!("{} failed a check after the run:\n", eventlog::title(run)),
+            ..Report::default()
+        }
     }
 
     /// Adds the objection of a check made after the run, also to `failure`, which is the run's failure.
@@ -333,7 +336,7 @@ pub(crate) fn of_ended(run: &Run, why: &labsim::RunReport<String>, style: Style)
     let entered: Vec<&Phase> = entered.iter().collect();
     let lives = run.shared.lives.try_lock()?;
     let events = run.shared.events.try_lock()?;
-    let mut title = format!("{} failed after {}", run.shared.name, seconds(*elapsed));
+    let mut title = format!("{} failed after {}", eventlog::title(run), seconds(*elapsed));
     if let Some(phase) = entered.last() {
         title += &format!(", in phase \"{}\"", phase.title);
     }
@@ -503,7 +506,7 @@ fn forms(mut full: Report, run: &Run, rule: Option<&Rule>, places: &Places, styl
 
 /// The first line: the test that failed, the time and the phase.
 fn title(run: &Run, at: Duration, phase: Option<&Phase>, style: Style) -> String {
-    let mut title = format!("{} failed after {}", run.shared.name, seconds(at));
+    let mut title = format!("{} failed after {}", eventlog::title(run), seconds(at));
     if let Some(phase) = phase {
         title += &format!(", in phase \"{}\"", phase.title);
     }

@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::{fs, io};
 
+pub use labrecord::play::read_text;
 use serde::de::DeserializeOwned;
 
 /// Adds the path of a file to its error.
@@ -42,22 +43,6 @@ pub(crate) fn read_results<T: DeserializeOwned + Default>(path: &Path) -> io::Re
     };
     let wrong = |error| io::Error::other(format!("{}: {error}; delete it, and begin anew", path.display()));
     serde_json::from_slice(&text).map_err(wrong)
-}
-
-/// Reads a text in UTF-8 or, if it has the byte order mark, in UTF-16, with the line ends of any system.
-pub fn read_text(path: &Path) -> io::Result<String> {
-    let bytes = fs::read(path)?;
-    let units = |unit: fn([u8; 2]) -> u16| {
-        let units = bytes[2..].chunks_exact(2).map(|pair| unit([pair[0], pair[1]]));
-        char::decode_utf16(units).collect::<Result<String, _>>().ok()
-    };
-    let text = match bytes[..] {
-        [0xff, 0xfe, ..] => units(u16::from_le_bytes),
-        [0xfe, 0xff, ..] => units(u16::from_be_bytes),
-        _ => std::str::from_utf8(&bytes).ok().map(|text| text.trim_start_matches('\u{feff}').to_owned()),
-    };
-    let text = text.ok_or_else(|| io::Error::other("it is not text in UTF-8: save it in UTF-8"))?;
-    Ok(text.replace("\r\n", "\n").replace('\r', "\n"))
 }
 
 /// The FNV-1a hash of the parts and their lengths. It does not depend on the compiler or the machine.

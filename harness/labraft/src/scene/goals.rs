@@ -8,7 +8,10 @@ use labtest::{count, seconds, servers};
 pub(super) enum Situation {
     SplitVote,
     LostEntry,
+    Figure7,
     Figure8c,
+    Figure8d,
+    Figure8e,
 }
 
 impl Situation {
@@ -16,8 +19,11 @@ impl Situation {
         match word {
             "split-vote" => Ok(Situation::SplitVote),
             "lost-entry" => Ok(Situation::LostEntry),
+            "figure-7" => Ok(Situation::Figure7),
             "figure-8c" => Ok(Situation::Figure8c),
-            _ => Err(format!("expected `split-vote`, `lost-entry` or `figure-8c`, found `{word}`")),
+            "figure-8d" => Ok(Situation::Figure8d),
+            "figure-8e" => Ok(Situation::Figure8e),
+            _ => Err(format!("expected a goal, found `{word}`: docs/scenarios.md lists them")),
         }
     }
 }
@@ -29,6 +35,8 @@ pub(super) struct Watcher {
     next: Number,
     /// Server, index and term of each entry that a leader has accepted.
     accepted: Vec<(usize, u64, u64)>,
+    /// Index and term of the entry that was at risk in figure 8 (c), and a description of that moment.
+    at_risk: Option<(u64, u64, String)>,
     /// A description of the situation, once it has occurred.
     pub(super) reached: Option<String>,
 }
@@ -43,10 +51,17 @@ impl Watcher {
         }
         self.next = events.next();
         let all = &self.state.servers;
-        let found = || match situation {
-            Situation::SplitVote => split_vote(all),
-            Situation::LostEntry => self.accepted.iter().find_map(|entry| lost_entry(all, *entry)),
-            Situation::Figure8c => (0..all.len()).find_map(|leader| figure_8c(&self.state, leader)),
+        let lost = || self.accepted.iter().find_map(|entry| lost_entry(all, *entry));
+        let at_risk = || (0..all.len()).find_map(|leader| figure_8c(&self.state, leader));
+        self.at_risk = self.at_risk.take().or_else(at_risk);
+        let found = || match (situation, &self.at_risk) {
+            (Situation::SplitVote, _) => split_vote(all),
+            (Situation::LostEntry, _) => lost(),
+            (Situation::Figure7, _) => lost().and((0..all.len()).find_map(|leader| figure_7(all, leader))),
+            (_, None) => None,
+            (Situation::Figure8c, Some((.., text))) => Some(text.clone()),
+            (Situation::Figure8d, Some((index, term, _))) => figure_8d(all, *index, *term),
+            (Situation::Figure8e, Some((index, term, _))) => figure_8e(all, *index, *term),
         };
         let dated = |text| format!("This was the state at {}. {text}", seconds(labtest::now()));
         self.reached = self.reached.take().or_else(|| found().map(dated));
@@ -79,17 +94,46 @@ fn lost_entry(all: &[Peer], (server, index, term): (usize, u64, u64)) -> Option<
     ))
 }
 
+/// Every follower has acknowledged the leader's whole log, and has nothing after it.
+fn figure_7(all: &[Peer], leader: usize) -> Option<String> {
+    let (Peer { is, progress, .. }, last) = (&all[leader], all[leader].log.last());
+    let has_all = |server: usize| progress.get(server).is_some_and(|known| known.matched == last);
+    let agrees = |server: usize| server == leader || has_all(server) && all[server].log.last() == last;
+    (is.role == Role::Leader && (0..all.len()).all(agrees)).then(|| {
+        format!("All logs equal that of server {leader}. Missing entries were sent, and extra ones replaced.")
+    })
+}
+
 /// A leader knows that a majority has an entry of an earlier term, and a server with a later entry could replace it.
-fn figure_8c(state: &ClusterState, leader: usize) -> Option<String> {
+fn figure_8c(state: &ClusterState, leader: usize) -> Option<(u64, u64, String)> {
     let is = state.servers[leader].is;
     let (index, term) = (is.role == Role::Leader).then(|| state.of_majority(leader))?;
     let later = |peer| term_at(peer, index).filter(|other| 0 < term && term < *other && *other < is.term);
     let (rival, its) =
         state.servers.iter().enumerate().find_map(|(rival, peer)| Some((rival, later(peer)?)))?;
-    Some(format!(
+    let text = format!(
         "Server {leader} leads term {}, and knows that a majority has entry {index} of term {term}. Yet it must not \
          commit it: server {rival} has an entry of term {its} there, so it can still be elected and replace it.",
         is.term
+    );
+    Some((index, term, text))
+}
+
+/// A majority has another entry in place of the one that was at risk.
+fn figure_8d(all: &[Peer], index: u64, term: u64) -> Option<String> {
+    let others = all.iter().filter(|peer| term_at(peer, index).is_some_and(|other| other != term));
+    (others.count() > all.len() / 2).then(|| {
+        format!("A majority had entry {index} of term {term}, and now has another. Copies alone make no entry safe.")
+    })
+}
+
+/// A server has applied the entry that was at risk, and an entry of a later term after it.
+fn figure_8e(all: &[Peer], index: u64, term: u64) -> Option<String> {
+    let mut keepers = all.iter().filter(|peer| term_at(peer, index) == Some(term));
+    let later = keepers.find_map(|peer| term_at(peer, peer.is.applied).filter(|later| *later > term))?;
+    Some(format!(
+        "Entry {index} of term {term} is committed, because a majority has an entry of term {later} after it. \
+         That majority votes for no server that lacks them."
     ))
 }
 

@@ -16,6 +16,8 @@ impl Scene<'_> {
             self.begin_pause();
             self.pause.iter().for_each(|pause| pause.settle());
         }
+        // The variables of the servers, with their timers, are read while all threads wait.
+        self.cfg.sleep(std::time::Duration::from_micros(1));
         let in_flight = Vec::from_iter(self.pause.iter().flat_map(|pause| pause.in_flight()));
         let held = self.stage.messages(|it| (it.place == Place::Held).then(|| it.clone()));
         let (state, contents) = self.cfg.events(|events| (events.picture(), contents(events)));

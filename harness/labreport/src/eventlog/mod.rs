@@ -65,6 +65,11 @@ pub(crate) fn is_played() -> bool {
     Order::received().is_some()
 }
 
+/// What a report calls the run: its test, or the student's scenario.
+pub(crate) fn title(run: &Run) -> String {
+    labsim::observe(|| Order::received().map_or_else(|| run.shared.name.to_string(), |order| order.file))
+}
+
 /// The file by which `cargo lab explain` finds this failure, and its contents. `None` if reports go to another directory.
 pub(crate) fn bookmark(run: &Run) -> Option<(PathBuf, String)> {
     let directory =

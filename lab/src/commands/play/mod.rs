@@ -24,7 +24,7 @@ use std::sync::{Arc, Mutex};
 use std::{env, fs, thread};
 
 use crossbeam_channel::{bounded, select};
-use labrecord::play::{Beginning, Order};
+use labrecord::play::{Beginning, Order, read_scenario};
 
 use crate::commands::debug::NEEDS_VIRTUAL_TIME;
 use crate::commands::env_vars;
@@ -34,7 +34,6 @@ use crate::engine::seed::Seed;
 use crate::engine::suite::Suite;
 use crate::engine::time::Time;
 use crate::engine::workspace::Workspace;
-use crate::system::files::{naming, read_text};
 use crate::system::{exit, signals};
 use crate::tracking::saved_results::run_to_repeat;
 use replay::{End, Replayer};
@@ -63,12 +62,15 @@ pub struct Args {
     /// Take over the test after this event; the page of a run shows the numbers
     #[arg(long, value_name = "EVENT", requires = "what")]
     at: Option<u64>,
-    /// Begin an exercise: split-vote, lost-entry or figure-8
+    /// Begin an exercise: split-vote, lost-entry, figure-7, figure-8, figure-8d or figure-8e
     #[arg(long, value_name = "NAME", conflicts_with = "what")]
     exercise: Option<String>,
     /// The number of servers in a new cluster
     #[arg(long, default_value = "5", value_parser = clap::value_parser!(u8).range(2..=9), conflicts_with_all = ["what", "exercise"])]
     servers: u8,
+    /// Let the service of a new cluster make snapshots, as in lab 2D
+    #[arg(long, conflicts_with_all = ["what", "exercise"])]
+    snapshots: bool,
     /// The port for the page [default: a free one]
     #[arg(long)]
     port: Option<u16>,
@@ -114,6 +116,9 @@ impl Args {
     /// The name and the text of the scenario to begin with.
     fn scenario(&self, root: &Path, package: Package) -> io::Result<(String, String)> {
         let new = |text| Ok(("your moves".to_owned(), text));
+        let read = |path: &Path, file: String| {
+            read_scenario(path, &file).map(|text| (file, text)).map_err(io::Error::other)
+        };
         match (&self.what, self.at, &self.exercise) {
             (Some(test), Some(event), _) => {
                 let (selection, seed) = run_to_repeat(test, self.seed.as_ref())?;
@@ -131,7 +136,7 @@ impl Args {
             (Some(file), ..) if !Path::new(file).exists() && !file.contains(['/', '.']) => {
                 Err(io::Error::other(format!("there is no file {file}. To take over a test, add --at EVENT")))
             }
-            (Some(file), ..) => Ok((file.clone(), read_scenario(Path::new(file))?)),
+            (Some(file), ..) => read(Path::new(file), file.clone()),
             (None, _, Some(name)) => {
                 let exercises = root.join(package.directory()).join("exercises");
                 let stem = |file: fs::DirEntry| Some(file.path().file_stem()?.to_str()?.to_owned());
@@ -139,19 +144,12 @@ impl Args {
                 names.sort();
                 let unknown = || io::Error::other(format!("the exercises are {}", names.join(", ")));
                 let name = names.iter().find(|it| it.eq_ignore_ascii_case(name)).ok_or_else(unknown)?;
-                Ok((format!("exercise {name}"), read_scenario(&exercises.join(format!("{name}.txt")))?))
+                read(&exercises.join(format!("{name}.txt")), format!("exercise {name}"))
             }
+            (None, ..) if self.snapshots => new(format!("servers {}\nsnapshots\npause\n", self.servers)),
             (None, ..) => new(format!("servers {}\npause\n", self.servers)),
         }
     }
-}
-
-fn read_scenario(path: &Path) -> io::Result<String> {
-    // The limit on the text is checked later. This one only keeps a wrong file from filling the memory.
-    if !fs::metadata(path).is_ok_and(|file| file.len() > 10 << 20) {
-        return read_text(path).map_err(naming(path));
-    }
-    Err(io::Error::other(format!("{}: this file is too large for a scenario", path.display())))
 }
 
 /// Runs a scenario to its end, as `cargo test` would.
@@ -183,12 +181,12 @@ fn interact(
     let (ends_runs, signal) = (running.clone(), interrupts.clone());
     thread::spawn(move || signal.recv().inspect_err(|_| ends_runs.kill_all()));
     let session = Arc::new(Mutex::new(Session::open(root, replayer, file, script, interrupts.clone())?));
-    let address = server::start(args.port, session.clone())?;
+    let [address, one_time_address] = server::start(args.port, session.clone())?;
     println!("Play in a browser: {address}\nOr type moves here; `help` lists them.");
     let has_screen = ["DISPLAY", "WAYLAND_DISPLAY"].iter().any(|name| env::var_os(name).is_some());
     if !args.no_browser && has_screen && env::var_os("SSH_CONNECTION").is_none() {
-        // The address is on the screen in any case.
-        let _ = open::that_detached(&address);
+        // The address is on the screen in any case. Other users can read the arguments of the browser.
+        let _ = open::that_detached(one_time_address);
     }
     let ((quit, has_quit), its) = (bounded(1), session.clone());
     let _stays_open = quit.clone();

@@ -54,6 +54,13 @@ fn moves(view: &View) -> String {
     (1..).zip(&view.moves).map(line).collect()
 }
 
+/// The first wrong step, or the reason why the variables are not used. It is the line before the end of the event log.
+fn diagnosis(log: &str) -> Option<String> {
+    let line: serde_json::Value = serde_json::from_str(log.lines().nth_back(1)?).ok()?;
+    let text = line["text"].as_str().or(line["fault"].as_str())?;
+    (line["kind"] == "diagnosis").then(|| format!("{text}\n"))
+}
+
 /// The view as text. `printed` is the output of the student's code that was shown before.
 fn describe(view: &View, printed: &mut String) -> String {
     if view.is_refused {
@@ -63,6 +70,7 @@ fn describe(view: &View, printed: &mut String) -> String {
     printed.clone_from(&view.output);
     text.extend(view.report.iter().map(|report| format!("{}\n", report.trim_end())));
     if let Some(position) = &view.position {
+        text.extend(diagnosis(&view.log));
         text += &position.servers;
         let width = position.messages.iter().map(|message| message.words.len()).max().unwrap_or_default();
         for (number, message) in (1..).zip(&position.messages) {

@@ -6,8 +6,8 @@
 
 use std::io::{self, Read as _};
 use std::net::{Ipv4Addr, TcpListener};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
 
 use oxhttp::Server;
 use oxhttp::model::{Body, Method, Request, Response, StatusCode};
@@ -21,24 +21,31 @@ const PAGE: &str = include_str!("../../../../harness/timeline-page/dist/play.htm
 /// The maximum length of a line, in bytes.
 const LINE_MAX: u64 = 1_000;
 const CONNECTIONS_MAX: usize = 64;
-/// The time after which a silent connection is closed.
-const IDLE_MAX: Duration = Duration::from_secs(10);
 
 /// A port of loopback that no program uses at this moment.
 pub(crate) fn free_port() -> io::Result<u16> {
     Ok(TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()?.port())
 }
 
-/// Starts the server on threads of its own. Returns the address of the page.
-pub(super) fn start(port: Option<u16>, session: Arc<Mutex<Session>>) -> io::Result<String> {
+/// Starts the server on threads of its own. Returns the address of the page, and one that leads there only once.
+pub(super) fn start(port: Option<u16>, session: Arc<Mutex<Session>>) -> io::Result<[String; 2]> {
     // The engine reaches a container only through its own network.
     let (interface, port) = match std::env::var(PUBLISHED).ok().and_then(|port| port.parse().ok()) {
         Some(port) => (Ipv4Addr::UNSPECIFIED, port),
         None => (Ipv4Addr::LOCALHOST, port.filter(|port| *port != 0).map_or_else(free_port, Ok)?),
     };
-    let secret = format!("{:016x}{:016x}", getrandom::u64()?, getrandom::u64()?);
-    let address = format!("http://127.0.0.1:{port}/{secret}/");
+    let draw = || io::Result::Ok(format!("{:016x}{:016x}", getrandom::u64()?, getrandom::u64()?));
+    let (secret, ticket) = (draw()?, draw()?);
+    let addresses = [&secret, &ticket].map(|path| format!("http://127.0.0.1:{port}/{path}/"));
+    let is_used = AtomicBool::new(false);
     let server = Server::new(move |request| {
+        if admit(request, &ticket).is_ok() && !is_used.swap(true, Ordering::Relaxed) {
+            let response = Response::builder().status(StatusCode::SEE_OTHER);
+            return response
+                .header("location", format!("/{secret}/"))
+                .body(Body::empty())
+                .expect("it is valid");
+        }
         let (status, kind, body) = answer(request, &secret, &session)
             .unwrap_or_else(|(status, why)| (status, "text/plain; charset=utf-8", Body::from(why)));
         let headers = [
@@ -47,18 +54,16 @@ pub(super) fn start(port: Option<u16>, session: Arc<Mutex<Session>>) -> io::Resu
             ("x-content-type-options", "nosniff"),
             ("x-frame-options", "DENY"),
             ("referrer-policy", "same-origin"),
-            // The library answers an idle connection with an error, which a browser may take for its next answer.
-            ("connection", "close"),
         ];
         let response = headers
             .iter()
             .fold(Response::builder().status(status), |it, (name, value)| it.header(*name, *value));
         response.body(body).expect("the headers are valid")
     });
-    let server = server.bind((interface, port)).with_global_timeout(IDLE_MAX);
-    let started = server.with_max_concurrent_connections(CONNECTIONS_MAX).spawn();
+    // With a timeout, the library sends an error on an idle connection, which a browser may take for its next answer.
+    let started = server.bind((interface, port)).with_max_concurrent_connections(CONNECTIONS_MAX).spawn();
     started.map_err(|error| io::Error::other(format!("port {port}: {error}; choose another with --port")))?;
-    Ok(address)
+    Ok(addresses)
 }
 
 type Refusal = (StatusCode, &'static str);
@@ -101,7 +106,10 @@ fn admit<'a, B>(request: &'a Request<B>, secret: &str) -> Result<&'a str, Refusa
     if !["127.0.0.1", "localhost", "[::1]"].contains(&name) {
         return Err((StatusCode::FORBIDDEN, "this page is only for 127.0.0.1 and localhost"));
     }
-    if header("origin").is_some_and(|origin| origin.strip_prefix("http://") != Some(host)) {
+    // A proxy, such as that of Codespaces, may serve the page with TLS.
+    let is_own =
+        |origin: &str| origin.strip_prefix("http://").or(origin.strip_prefix("https://")) == Some(host);
+    if !header("origin").is_none_or(is_own) {
         return Err((StatusCode::FORBIDDEN, "other pages may not use this one"));
     }
     let (given, rest) = request.uri().path().trim_start_matches('/').split_once('/').unwrap_or_default();
@@ -128,6 +136,7 @@ mod tests {
         let host = ("host", "localhost:8000");
         assert!(is_admitted("/abc/view", &[host]));
         assert!(is_admitted("/abc/view", &[host, ("origin", "http://localhost:8000")]));
+        assert!(is_admitted("/abc/view", &[host, ("origin", "https://localhost:8000")]));
         for path in ["/view", "//view", "/ab/view", "/abcd/view", "/x/abc/view"] {
             assert!(!is_admitted(path, &[host]), "{path}");
         }

@@ -33,6 +33,8 @@ pub(super) struct Session {
     /// For the files of the runs. `None` once the session is closed.
     directory: Option<TempDir>,
     interrupts: Receiver<()>,
+    /// Why the last build has failed. No move is made meanwhile, because it would run the old code.
+    build_error: Option<String>,
     pub(super) view: View,
 }
 
@@ -51,7 +53,7 @@ pub(super) struct View {
     /// Whether the last command was refused.
     pub(super) is_refused: bool,
     pub(super) output: String,
-    log: String,
+    pub(super) log: String,
 }
 
 /// Locks a session. A panic on one connection leaves it usable.
@@ -84,6 +86,7 @@ impl Session {
             kept: None,
             directory: Some(tempfile::Builder::new().prefix("play-").tempdir_in(&reports)?),
             interrupts,
+            build_error: None,
             view: View { title: file, ..View::default() },
         };
         session.view.notice = session.go_to(session.wanted)?;
@@ -103,6 +106,10 @@ impl Session {
         let words = words(line.trim()).unwrap_or_default();
         let (done, all) = (self.view.done, self.script.moves.len());
         let answer = match Vec::from_iter(words.iter().map(String::as_str))[..] {
+            ["build"] => self.build(),
+            ["save"] => self.save(None),
+            ["save", ..] => self.save(Some(&words[1..].join(" "))),
+            _ if self.build_error.is_some() => Err(refusal(self.build_error.clone().unwrap_or_default())),
             [] => Ok(String::new()),
             ["undo"] => {
                 done.checked_sub(1).map_or(Err(refusal("there is no move to undo")), |it| self.go_to(it))
@@ -113,9 +120,6 @@ impl Session {
                 Some(count) => self.go_to(count),
                 None => Err(refusal(format!("expected a number of moves from 0 to {all}"))),
             },
-            ["build"] => self.build(),
-            ["save"] => self.save(None),
-            ["save", ..] => self.save(Some(&words[1..].join(" "))),
             [verb @ ("deliver" | "discard" | "duplicate" | "delay"), number] => {
                 self.message(number).and_then(|words| self.make(format!("{verb} {words}")))
             }
@@ -217,11 +221,19 @@ impl Session {
     /// Builds the student's code again, and repeats the moves.
     fn build(&mut self) -> io::Result<String> {
         let package = self.replayer.suite.package();
-        let binary = build(&self.root, package, &self.interrupts).map_err(|not_built| match not_built {
-            NotBuilt::Errors(errors) => refusal(without_colours(&errors.join("\n\n"))),
-            NotBuilt::Stopped => refusal("the build was interrupted"),
-            NotBuilt::Trouble(error) => io::Error::other(error),
+        let binary = build(&self.root, package, &self.interrupts).map_err(|not_built| {
+            let why = match not_built {
+                NotBuilt::Errors(errors) => without_colours(&errors.join("\n\n")),
+                NotBuilt::Stopped => "it was interrupted".to_owned(),
+                NotBuilt::Trouble(error) => error.to_string(),
+            };
+            refusal(
+                &*self
+                    .build_error
+                    .insert(format!("The build has failed. Moves wait for the next `build`.\n{why}")),
+            )
         })?;
+        self.build_error = None;
         self.replayer.suite = Suite::open(binary, package, &self.root)?;
         let notice = self.go_to(self.wanted)?;
         Ok(format!("Built again, and repeated {} of {} moves. {notice}", self.view.done, self.wanted))
