@@ -38,8 +38,10 @@ export class App {
   clients: readonly string[];
   selected: Message | undefined;
   hovered: Message | undefined;
-  /** The first log index shown; `undefined` lets the picture follow the ends of the logs. */
+  /** The first index of the fold that the reader has opened in the logs. */
   index: number | undefined;
+  /** The time at which the last move of a player began. */
+  moved: number | undefined;
   flights: Flights;
   private readonly unit: number;
   private stops: number[];
@@ -69,7 +71,7 @@ export class App {
     return new Axis(unfoldedTimes(this.run, this.folds), shortened, this.unit);
   }
 
-  /** Moves to the focus or the moment of the failure, or to the beginning if there is no failure. */
+  /** Moves to the first wrong step, the focus or the moment of the failure, or to the beginning if there is no failure. */
   private open(): void {
     const { run } = this, failure = run.failure;
     // All servers start before one of them sends a message.
@@ -78,7 +80,8 @@ export class App {
     const last = failure?.core.at(-1);
     if (last) this.step = last.to?.step ?? last.from.step;
     if (run.focus) this.step = run.focus.step;
-    if (run.focus?.trail.length && !run.focus.raft) {
+    if (run.diagnosis?.line.wrong_step) this.step = run.diagnosis.step;
+    else if (run.focus?.trail.length && !run.focus.raft) {
       const steps = focusSteps(run);
       return this.frame(run.times[steps[0]!]!, run.times[steps.at(-1)!]!);
     }
@@ -96,11 +99,15 @@ export class App {
     this.frame(from, to);
   }
 
-  /** Moves to the end of the run, with its last `count` messages in view. */
-  toEnd(count: number): void {
-    const { run } = this;
+  /** Moves to the end of the run, and shows what has changed after the step `since`, with `count` messages before it. */
+  toMove(since: number, began: number, count: number): void {
+    const { run } = this, sent = run.messages.map(message => message.sent.step);
     this.step = Math.max(run.times.length - 1, 0);
-    this.frame(run.messages.at(-count)?.sent.t ?? 0, run.duration);
+    this.moved = began;
+    const changes = run.servers.flatMap(server => [server.state, ...server.cells.values()]).flatMap(it => it.steps)
+      .filter(step => step > since).sort((a, b) => a - b);
+    const [first, last] = [changes[0], changes.at(-1)].map(step => above(sent, step ?? this.step)) as [number, number];
+    this.frame(run.messages[first - count]?.sent.t ?? 0, run.messages[last + run.servers.length]?.sent.t ?? run.duration);
   }
 
   /** Brings a period into view, with some room around it. */
@@ -142,7 +149,7 @@ export class App {
     this.axis = this.axisOf(this.axis.shortened);
     this.setView({ from: view.from + this.u - u, to: view.to + this.u - u });
   }
-  showLogsOf(peer: number): void { this.peer = peer; this.scrollLogs(undefined); }
+  showLogsOf(peer: number): void { this.peer = peer; this.openLogs(undefined); }
 
   moveTo(step: number): void {
     this.step = Math.min(Math.max(step, 0), Math.max(this.run.times.length - 1, 0));
@@ -163,7 +170,7 @@ export class App {
 
   select(message: Message | undefined): void { this.selected = message; this.changed(); }
   hover(message: Message | undefined): void { if (this.hovered !== message) { this.hovered = message; this.changed(); } }
-  scrollLogs(index: number | undefined): void { this.index = index; this.changed(); }
+  openLogs(index: number | undefined): void { this.index = index; this.changed(); }
 
   setFilter(change: (filter: Filter) => void): void { change(this.filter); this.refilter(); this.changed(); }
   showClients(all: boolean): void {

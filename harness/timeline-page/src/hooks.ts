@@ -40,7 +40,7 @@ export function hooks(app: App, painted: () => { drawn: Drawn | undefined; cells
       const { drawn, cells } = painted();
       return {
         lanes: drawn?.lanes.lanes.length ?? 0, cells: cells?.rows.reduce((sum, row) => sum + row.cells.length, 0) ?? 0,
-        pointers: cells?.rows.filter(row => row.next !== undefined).length ?? 0,
+        pointers: cells?.rows.filter(row => row.progress !== undefined).length ?? 0,
         arrows: (drawn?.arrows ?? []).map(a => ({ id: a.message.line.id, type: a.message.line.type, kind: kindOf(app.run, a.message), fate: a.message.fate, x: (a.x1 + a.x2) / 2, y: (a.y1 + a.y2) / 2 })),
         singly: drawn?.singly ?? true,
         captions: drawn?.captions.map(caption => caption.lines.join(" ")) ?? [],

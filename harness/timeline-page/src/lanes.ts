@@ -17,6 +17,8 @@ export const THIN = 13;
 export const HEADING = 17;
 /** The least and the greatest distance between two servers. */
 const GAP_MIN = 20, GAP_MAX = 90;
+/** The least distance if there are no captions and no members to write between the lanes. */
+const GAP_BARE = 8;
 
 /** A lane with a `group` stands for all servers of that folded group. */
 export interface Lane { party: Party; top: number; height: number; group?: Group }
@@ -30,7 +32,7 @@ export interface Lanes { lanes: Lane[]; groups: GroupBand[]; height: number; of:
 export function lanesOf(run: Run, others: readonly string[], height: number, folds = new Set<Fold>()): Lanes {
   const least = spaced(run, others, folds, 0).height, gaps = spaced(run, others, folds, 1).height - least;
   const gap = Math.floor((height - least) / Math.max(gaps, 1));
-  return spaced(run, others, folds, Math.min(Math.max(gap, GAP_MIN), GAP_MAX));
+  return spaced(run, others, folds, Math.min(Math.max(gap, run.raft && !run.membership && run.clients.length === 0 ? GAP_BARE : GAP_MIN), GAP_MAX));
 }
 
 /** The lanes with this distance between servers. Clients are twice as far, to leave room for captions. */
@@ -66,11 +68,8 @@ export function spaced(run: Run, others: readonly string[], folds: Folds, gap: n
 export interface Arrow { message: Message; x1: number; y1: number; x2: number; y2: number; broken: boolean }
 type Segment = Pick<Arrow, "x1" | "y1" | "x2" | "y2">;
 
-/**
- * How far the arrow of a message that is lost at once reaches, as a fraction of the way. It still shows where the
- * message was going.
- */
-const STUB = 0.45;
+/** The arrow of a message that has not arrived ends this many pixels before its receiver, so that no other lane seems meant. */
+const SHORT = 2;
 
 /** The arrow of a message; `undefined` if the sender or the receiver has no lane. */
 export function arrowOf(run: Run, message: Message, lanes: Lanes, scale: Scale): Arrow | undefined {
@@ -80,10 +79,10 @@ export function arrowOf(run: Run, message: Message, lanes: Lanes, scale: Scale):
   const y1 = down ? a.top + a.height : a.top, y2 = down ? b.top : b.top + b.height;
   const x1 = scale.x(message.sent.t);
   if (message.fate === "delivered") return { message, x1, y1, x2: scale.x(message.end!.t), y2, broken: false };
-  if (message.fate === "on its way") return { message, x1, y1, x2: scale.x(run.duration), y2: y1 + (y2 - y1) * 0.9, broken: true };
-  const t = message.end!.t - message.sent.t;
+  const short = down ? y2 - SHORT : y2 + SHORT;
+  if (message.fate === "on its way") return { message, x1, y1, x2: scale.x(run.duration), y2: short, broken: true };
   const x2 = Math.max(scale.x(message.end!.t), x1 + Math.min(14, Math.abs(y2 - y1) * 0.2));
-  return { message, x1, y1, x2, y2: y1 + (y2 - y1) * (t > 0 ? 0.8 : STUB), broken: true };
+  return { message, x1, y1, x2, y2: short, broken: true };
 }
 
 /** The part of an arrow's line that lies between 0 and `width`. Arrows never point to the left. */

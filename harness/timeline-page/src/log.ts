@@ -9,6 +9,8 @@ export type Party = number | string;
 export type Numeral = number | string;
 /** Index, term, and command as text. The command is `null` if only the term is known. A configuration also has its members. */
 export type Entry = [index: Numeral, term: Numeral, command: string | null, members?: number[]];
+/** The last index and the term of a series of entries with one term. */
+export type Series = [last: Numeral, term: Numeral];
 export type Role = "follower" | "candidate" | "leader" | "dead";
 
 /** The part that a server plays in its lab. */
@@ -22,6 +24,12 @@ export interface Head {
   play: string;
   /** One entry for each server. Empty in logs of earlier releases. */
   cast: Actor[];
+}
+
+/** A server's own variables, as its `inspect` shows them. */
+export interface Variables {
+  current_term: Numeral; voted_for: number | null; role: Role | null; votes: Numeral | null; commit_index: Numeral; last_applied: Numeral;
+  next_index: Numeral[]; match_index: Numeral[]; snapshot: Series; log: Series[]; time_left: Numeral | null; notes: string;
 }
 
 interface Common { t: number; n: number }
@@ -53,6 +61,8 @@ export type Line = Common & (
   | { kind: "phase"; title: string }
   | { kind: "op"; id: number; client: string; op: string; key: string; value?: string }
   | { kind: "op-end"; id: number; value: string | null }
+  | { kind: "variables"; server: number } & Partial<Variables>
+  | { kind: "diagnosis"; text?: string; wrong_step?: boolean; server?: number; event?: number; details?: string[]; fault?: string }
   | LogLine
   | FailureLine
   | EndLine
@@ -109,6 +119,8 @@ const optional = (check: Check): Check => v => v == null || check(v);
 const listOf = (check: Check): Check => v => Array.isArray(v) && v.every(check);
 const record = (fields: Record<string, Check>): Check => v => typeof v === "object" && v !== null
   && Object.entries(fields).every(([name, check]) => check((v as Record<string, unknown>)[name]));
+const ifPresent = (check: Check): Check => v => v === undefined || check(v);
+const series: Check = v => Array.isArray(v) && numeral(v[0]) && numeral(v[1]);
 const cast = listOf(record({ name: text, group: optional(text), raft: optional(truth) }));
 const focus = optional(record({
   event: optional(number), subject: optional(text), calls: optional(numbers), raft: optional(truth),
@@ -148,6 +160,11 @@ const MUST: Record<Line["kind"], Record<string, Check>> = {
   op: { id: number, client: text, op: text, key: text },
   "op-end": { id: number },
   line: { thread: text, level: text, target: text, text },
+  variables: {
+    server: number, log: ifPresent(listOf(series)), snapshot: ifPresent(series), next_index: ifPresent(listOf(numeral)),
+    match_index: ifPresent(listOf(numeral)), role: optional(text), time_left: optional(numeral),
+  },
+  diagnosis: { event: optional(number), details: optional(listOf(text)), fault: optional(text) },
   failure: { text },
   end: { ok: truth },
 };

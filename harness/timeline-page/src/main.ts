@@ -1,30 +1,33 @@
 // The main program of the page. It unpacks the log, builds the model, and updates pictures and panels when the reader
 // does something.
 import { App } from "./app.ts";
-import { type CellsView, CELL, cellUnder, cellsOf } from "./cells.ts";
-import { byId, h, prepare } from "./dom.ts";
+import type { CellsView } from "./cells.ts";
+import { byId, h } from "./dom.ts";
 import { hooks } from "./hooks.ts";
 import { keyboard } from "./keyboard.ts";
 import { spaced } from "./lanes.ts";
 import { unpack } from "./load.ts";
 import { parse } from "./log.ts";
 import { modelOf } from "./model.ts";
-import { cellsHeight, paintCells } from "./paint/cells.ts";
+import { arePeers } from "./moment.ts";
+import { OVERVIEW } from "./paint/overview.ts";
 import { theme } from "./paint/theme.ts";
-import { cellCard } from "./panels/cards.ts";
 import { detail } from "./panels/detail.ts";
+import { grid, neededWidth } from "./panels/grid.ts";
 import { head } from "./panels/head.ts";
 import { help } from "./panels/help.ts";
 import { LanesPanel } from "./panels/lanes.ts";
 import { List } from "./panels/list.ts";
 import { progress, raftChoice } from "./panels/progress.ts";
-import { hideTip, showTip } from "./panels/tip.ts";
 import { tools } from "./panels/tools.ts";
 import { trail } from "./panels/trail.ts";
 
+/** The height of a row of the grid, in pixels. */
+const LOG_HEIGHT = 39;
+
 class Page {
   private readonly panel: LanesPanel;
-  private readonly cells = byId<HTMLCanvasElement>("cells");
+  private readonly cells = byId("cells");
   private readonly lanes = byId("lanes");
   private readonly logs = byId("logs");
   private readonly list: List;
@@ -44,7 +47,6 @@ class Page {
     this.list = new List(byId("list"), app);
     this.updateTools = tools(byId("tools"), app, openHelp, () => this.list.refill());
     keyboard(app, openHelp, this.list);
-    this.pointer();
     app.watch(() => this.draw());
     const again = () => { this.look = theme(); this.draw(); };
     new ResizeObserver(() => this.draw()).observe(this.lanes);
@@ -75,19 +77,26 @@ class Page {
     // list of calls below matters more.
     const most = innerHeight * (app.run.focus?.trail.length && !app.showsRaft ? 0.38 : 0.5);
     const roomy = spaced(app.run, app.clients, app.folds, app.showsRaft ? 32 : 62);
-    const wanted = `${Math.min(roomy.height, most)}px`;
+    // Every log should be in view too.
+    const logs = app.showsRaft ? LOG_HEIGHT * (app.run.servers.filter(it => arePeers(app.run, it.number, app.peer)).length + 1) : 0;
+    const wanted = `${Math.max(0, Math.min(roomy.height, most, innerHeight - this.lanes.offsetTop - OVERVIEW - logs))}px`;
     if (this.lanes.style.flexBasis !== wanted) this.lanes.style.flexBasis = wanted;
     // Read all sizes before changing anything, so that the browser computes the layout only once.
     const width = this.lanes.clientWidth, height = this.lanes.clientHeight, logsWidth = Math.max(this.logs.clientWidth - 16, 0);
     this.list.follow();
     this.panel.paint(look, width, height);
-    const { failure } = app.run, wrong = failure?.line.index === undefined ? undefined : Number(failure.line.index);
-    this.cellsView = cellsOf(app.run, app.step, logsWidth, app.index, failure && app.step >= (failure.evidence[0] ?? failure.moment.step) ? wrong : undefined, app.peer);
-    paintCells(prepare(this.cells, logsWidth, cellsHeight(this.cellsView)), this.cellsView, look, logsWidth, wrong);
     this.updateTools();
-    const shown = `${app.step} ${app.selected?.place} ${app.peer} ${[...app.folds]}`;
+    const shown = `${app.step} ${app.selected?.place} ${app.peer} ${[...app.folds]} ${app.index} ${logsWidth}`;
     if (shown !== this.detailed) {
       this.detailed = shown;
+      const { run, step, peer } = app, wrong = run.failure?.line.index;
+      this.cellsView = grid(this.cells, run, logsWidth, {
+        step, since: step - 1, peer, selected: app.selected ?? run.about.get(step)?.[0], wrong: wrong === undefined ? undefined : Number(wrong),
+        opened: app.index, open: index => app.openLogs(index),
+      });
+      // Many differences take room from the other panels. It is not given back, so that the page stays calm.
+      const needed = neededWidth(this.cellsView);
+      if (app.showsRaft && needed > logsWidth) this.logs.style.minWidth = `min(70vw, ${needed + this.logs.offsetWidth - logsWidth}px)`;
       this.updateTrail();
       progress(byId("progress"), app);
       detail(byId("detail"), app);
@@ -104,23 +113,6 @@ class Page {
       const address = this.app.address();
       if (location.hash !== address) history.replaceState(null, "", address);
     }, 250);
-  }
-
-  private pointer(): void {
-    const { app, cells } = this;
-    cells.addEventListener("pointermove", e => {
-      const box = cells.getBoundingClientRect();
-      const hit = this.cellsView && cellUnder(this.cellsView, e.clientX - box.left, e.clientY - box.top);
-      if (hit) showTip(e, cellCard(hit)); else hideTip();
-    });
-    cells.addEventListener("pointerleave", () => hideTip());
-    cells.addEventListener("wheel", e => {
-      const by = e.shiftKey ? e.deltaY || e.deltaX : e.deltaX;
-      if (by === 0 || !this.cellsView) return;
-      e.preventDefault();
-      app.scrollLogs(Math.max(1, this.cellsView.first + Math.sign(by) * Math.max(1, Math.round(Math.abs(by) / CELL))));
-    }, { passive: false });
-    cells.addEventListener("dblclick", () => app.scrollLogs(undefined));
   }
 }
 

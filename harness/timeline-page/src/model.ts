@@ -3,9 +3,9 @@
 // A step consists of all log lines with the same number `n`: an event and its effects. A position in the run is the
 // index of a step, from 0. Everything that changes is stored as a list of changes by step, so that binary search finds
 // the state at any moment.
-import { Changes } from "./changes.ts";
+import { Changes, above } from "./changes.ts";
 import { type Focus, focusOf } from "./focus.ts";
-import type { EndLine, Entry, FailureLine, Line, LineOf, Log, LogLine, Numeral, Party, Role, SendLine } from "./log.ts";
+import type { EndLine, Entry, FailureLine, Line, LineOf, Log, LogLine, Numeral, Party, Role, SendLine, Variables } from "./log.ts";
 
 export interface Moment { step: number; t: number }
 export type Fate = "delivered" | "dropped" | "on its way";
@@ -40,6 +40,8 @@ export interface State {
   role: Role; term: Numeral; voted_for: number | null | undefined; leader: number | null | undefined;
   commit: Numeral; applied: Numeral | null; first: number; last: number;
 }
+/** The variables of a server, and the time at which they were read. */
+export interface Own extends Variables { t: number }
 export interface Cell { term: Numeral; command: string | null; members?: number[] }
 export interface Progress { next: Numeral; match: Numeral; term: Numeral }
 /** A period in which a server's role and term stay the same. */
@@ -56,7 +58,10 @@ export interface Server {
   group?: Group;
   /** Whether it runs a Raft. */
   raft: boolean;
+  /** The state that the messages imply. */
   state: Changes<State>;
+  /** `undefined` while they are not known. */
+  own: Changes<Own | undefined>;
   alive: Changes<boolean>;
   frozen: Changes<boolean>;
   cells: Map<number, Changes<Cell | null>>;
@@ -110,6 +115,12 @@ export interface Run {
   /** The time of each log line in `lines`. */
   lineTimes: number[];
   failure?: { line: FailureLine; moment: Moment; evidence: number[]; core: Operation[] };
+  /** The first wrong step or the stuck link, and the step at which it shows. */
+  diagnosis?: { line: LineOf<"diagnosis">; step: number };
+  /** The entries whose commands are known, by `entryKey`. */
+  entries: Map<string, Cell>;
+  /** The indexes of configurations, and those with two commands in one term. They are never folded. */
+  notable: Set<number>;
   end?: EndLine;
   /** The messages that each step concerns, because they were sent, delivered or dropped in it. */
   about: Map<number, Message[]>;
@@ -129,6 +140,13 @@ export function linesOf(run: Run, step: number): Line[] {
   return run.log.lines.slice(run.starts[step] ?? 0, run.starts[step + 1] ?? 0);
 }
 
+/** Identifies an entry in the Raft of a server. */
+export const entryKey = (run: Run, server: number, index: number, term: Numeral): string => `${index} ${term} ${run.log.head.cast[server]?.group}`;
+
+const UNSET: Variables = {
+  current_term: 0, voted_for: null, role: null, votes: null, commit_index: 0, last_applied: 0, next_index: [], match_index: [],
+  snapshot: [0, 0], log: [], time_left: null, notes: "",
+};
 const NOBODY: State = {
   role: "dead", term: 0, voted_for: undefined, leader: undefined, commit: 0, applied: null, first: 1, last: 0,
 };
@@ -146,7 +164,7 @@ class Builder {
     this.run = {
       log, servers: [], clients: [], messages: [], calls: new Map(), numbers: [], times: [], starts: [], links: new Changes(),
       phases: [], operations: new Map(), operationsOf: new Map(), lines: [], lineTimes: [], about: new Map(), duration: 0, applies: false, raft: false,
-      requests: [], membership: false, groups: [], activities: new Map(), topics: [],
+      requests: [], membership: false, groups: [], activities: new Map(), topics: [], entries: new Map(), notable: new Set(),
     };
     for (let i = 0; i < Math.min(log.head.servers, SERVERS_MAX); i++) this.server(i);
   }
@@ -156,6 +174,7 @@ class Builder {
     const { lines } = run.log;
     for (let i = 0; i < lines.length; i++) {
       const line = lines[i]!;
+      if (line.kind === "variables") { this.variables(line); continue; }
       const last = run.times.length - 1;
       // In real time, two threads may record their events in a different order from the one in which they read the
       // clock.
@@ -189,7 +208,7 @@ class Builder {
     for (let i = servers.length; i <= number; i++) {
       servers.push({
         number: i, name: this.run.log.head.cast[i]?.name ?? `server ${i}`, raft: false,
-        state: new Changes(), alive: new Changes(), frozen: new Changes(), cells: new Map(), progress: new Map(),
+        state: new Changes(), own: new Changes(), alive: new Changes(), frozen: new Changes(), cells: new Map(), progress: new Map(),
         lacks: new Changes(), members: new Changes(), reconfigured: [], outside: [], bands: [], dead: [], still: [],
       });
     }
@@ -199,7 +218,7 @@ class Builder {
   private take(line: Line): void {
     const { run, now } = this;
     switch (line.kind) {
-      case "start": { const s = this.server(line.server); s?.alive.set(now.step, true); s?.frozen.set(now.step, false); this.closeSpan(s?.dead); this.closeSpan(s?.still); break; }
+      case "start": { const s = this.server(line.server); s?.own.set(now.step, undefined); s?.alive.set(now.step, true); s?.frozen.set(now.step, false); this.closeSpan(s?.dead); this.closeSpan(s?.still); break; }
       case "crash": { const s = this.server(line.server); s?.alive.set(now.step, false); s?.frozen.set(now.step, false); this.closeSpan(s?.still); s?.dead.push({ from: now.t, to: Infinity, how: line.how ?? "" }); break; }
       case "freeze": { const s = this.server(line.server); s?.frozen.set(now.step, true); s?.still.push({ from: now.t, to: Infinity }); break; }
       case "thaw": { const s = this.server(line.server); s?.frozen.set(now.step, false); this.closeSpan(s?.still); break; }
@@ -225,10 +244,19 @@ class Builder {
       case "op-end": { const op = run.operations.get(line.id); if (op) { op.to = now; op.value = line.value ?? null; } break; }
       case "line": run.lines.push({ line, moment: now }); run.lineTimes.push(now.t); break;
       case "failure": run.failure = { line, moment: now, evidence: [], core: [] }; break;
+      case "diagnosis": run.diagnosis = { line, step: this.stepBefore(line.event ?? line.n) }; break;
       case "end": run.end = line; break;
       case "says": if (Number(line.term) > 0) run.raft = true; break;
       case "save": case "compact": case "apply": case "apply-snapshot": case "initial": break;
     }
+  }
+
+  private stepBefore(event: number): number { return Math.max(0, above(this.run.numbers, event - 1) - 1); }
+
+  /** The line has the number of the next event, but shows the effects of the earlier ones. */
+  private variables({ kind: _, n, server, ...changed }: LineOf<"variables">): void {
+    const own = this.server(server)?.own;
+    own?.set(this.stepBefore(n), { ...UNSET, ...own.last, ...changed });
   }
 
   private closeSpan(spans: Span[] | undefined): void {
@@ -343,6 +371,9 @@ class Builder {
       let cell = server.cells.get(index);
       if (!cell) server.cells.set(index, cell = new Changes());
       cell.set(this.now.step, { term, command, ...(members && { members }) });
+      const key = entryKey(this.run, number, index, term), known = this.run.entries.get(key);
+      if (members || known && command !== null && known.command !== command) this.run.notable.add(index);
+      if (command !== null) this.run.entries.set(key, cell.last!);
       index++;
     }
     this.cut(server, index, Infinity);
@@ -367,6 +398,11 @@ class Builder {
 
   private finish(server: Server): void {
     for (const span of [...server.bands, ...server.dead, ...server.still, ...server.outside]) span.to = Math.min(span.to, this.run.duration);
+    // The variables end early in a long run. They are out of date once the server acts again.
+    const read = server.own.last && server.own.steps.at(-1);
+    const later = read !== undefined && this.run.messages.find(({ from, sent, original }) =>
+      from === server.number && sent.step > read && !original && server.alive.at(sent.step));
+    if (later) server.own.set(later.sent.step, undefined);
     const { groups, log, raft } = this.run, actor = log.head.cast[server.number];
     server.raft = actor?.raft ?? raft;
     if (actor?.group == null) return;

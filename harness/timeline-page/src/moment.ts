@@ -1,7 +1,7 @@
 // The state of a run at one moment, and the changes that a step made.
 import type { Line, LineOf, Numeral } from "./log.ts";
 import { setOf } from "./members.ts";
-import { type Cell, type Message, type Operation, type Progress, type Run, type Server, type State, linesOf } from "./model.ts";
+import { type Cell, type Message, type Operation, type Own, type Progress, type Run, type Server, type State, linesOf } from "./model.ts";
 
 export interface ServerNow extends State {
   number: number;
@@ -17,16 +17,22 @@ export interface ServerNow extends State {
   changed: boolean;
   /** The latest configuration in its log; `null` if it is unknown, `undefined` if the members are fixed. */
   members: number[] | null | undefined;
+  /** Its own variables. If they are known, they replace the inferred state. */
+  own: Own | undefined;
 }
 
 export function serverAt(run: Run, server: Server, step: number): ServerNow {
-  const state = server.state.at(step);
+  const state = server.state.at(step), own = server.own.at(step);
   const alive = server.alive.at(step) ?? false;
   return {
     ...(state ?? { role: "dead", term: 0, voted_for: undefined, leader: undefined, commit: 0, applied: null, first: 1, last: 0 }),
+    ...(own && {
+      term: own.current_term, voted_for: own.voted_for, commit: own.commit_index, applied: own.last_applied,
+      first: Number(own.snapshot[0]) + 1, last: Number((own.log.at(-1) ?? own.snapshot)[0]), ...(own.role && { role: own.role }),
+    }),
     ...(alive ? {} : { role: "dead" as const }),
     number: server.number, alive, frozen: server.frozen.at(step) ?? false, group: groupOf(run, server.number, step),
-    name: server.name, raft: server.raft,
+    name: server.name, raft: server.raft, own,
     known: state !== undefined, changed: server.state.changedAt(step), members: server.members.at(step),
   };
 }
@@ -73,6 +79,11 @@ export function leadersAt(run: Run, step: number): ServerNow[] {
 
 /** The leader's progress with a follower. Values from an earlier term do not count. */
 export function progressAt(run: Run, leader: ServerNow, follower: number, step: number): Progress | undefined {
+  if (leader.own) {
+    const peer = run.servers[follower]!, place = peer.group?.servers.indexOf(peer) ?? follower;
+    const next = leader.own.next_index[place], match = leader.own.match_index[place];
+    return next === undefined || match === undefined ? undefined : { next, match, term: leader.term };
+  }
   const progress = run.servers[leader.number]?.progress.get(follower)?.at(step);
   return progress?.term === leader.term ? progress : undefined;
 }
@@ -89,6 +100,17 @@ export function inView(run: Run, clients: readonly string[], from: number, to: n
     }
     while (end < all.length && all[end]!.from.t <= to) end++;
     return all.slice(first, end);
+  });
+}
+
+/** Describes the changes of a server's own variables in a step. */
+export function ownEffects({ own }: Server, step: number): string[] {
+  const before = own.at(step - 1), now = own.at(step);
+  if (!before || !now) return [];
+  const names = ["current_term", "voted_for", "role", "votes", "commit_index", "last_applied", "next_index", "match_index", "notes"] as const;
+  return names.flatMap(name => {
+    const [old, young] = [before, now].map(it => JSON.stringify(it[name]));
+    return old === young ? [] : `${name} ${old} \u2192 ${young}`;
   });
 }
 

@@ -76,6 +76,18 @@ export function fields(message: Message): [name: string, value: string][] {
   return out;
 }
 
+/** The fields that a solution has added to one of the paper's messages, each as it prints itself: `conflict_index: 4`. */
+export function ownFields(message: Message): string[] {
+  const known = new Set(["candidate_id", "leader_id", ...fields(message).map(([name]) => name)]), parts = [""];
+  let depth = 0;
+  for (const [token] of (message.line.text ?? "").matchAll(/"(?:[^"\\]|\\.)*"|./g)) {
+    if (")]}".includes(token)) depth--;
+    if (depth === 1 && token === ",") parts.push(""); else if (depth > 0) parts[parts.length - 1] += token;
+    if ("([{".includes(token)) depth++;
+  }
+  return parts.map(part => part.trim()).filter(part => part.includes(":") && !known.has(part.split(":", 1)[0]!));
+}
+
 function entryList(entries: Entry[], count: number): string {
   if (count === 0) return "none: a heartbeat";
   const left = count - entries.length;

@@ -8,7 +8,7 @@ import { gunzipSync } from "node:zlib";
 import { type Browser, type Page, chromium } from "playwright-core";
 import type { Timeline } from "../src/hooks.ts";
 import { parse } from "../src/log.ts";
-import { HOSTILE, Script, large, lostShard, pageOf, replication, votedTwice } from "./script.ts";
+import { HOSTILE, Script, large, longLogs, lostShard, pageOf, replication, votedTwice } from "./script.ts";
 
 const program = process.env["CHROMIUM"];
 const skip = program ? false : "CHROMIUM is not set; no page was opened";
@@ -49,6 +49,21 @@ describe("in a browser", { skip }, () => {
     await settled(page);
     return seen(page);
   }
+
+  test("a failure opens at the first wrong step, with the student's own values and all seven logs in view", async () => {
+    const { page, complaints, close } = await open(longLogs().text);
+    await page.setViewportSize({ width: 1366, height: 768 });
+    assert.equal((await press(page)).cursor.t, 1000);
+    assert.equal(await page.textContent("#source"), "Your own variables");
+    assert.match(await page.locator("#progress").innerText(), /server 2\s+901\s+900/);
+    assert.equal(await page.textContent("#server-5 .snapshot"), "snapshot up to 390 of term 39");
+    assert.equal(await page.locator("img").count(), 0);
+    assert.ok(await page.locator(".grid").evaluate(it => it.getBoundingClientRect().bottom <= innerHeight && it.scrollWidth <= it.clientWidth));
+    await press(page, "Home");
+    assert.match((await page.textContent("#source"))!, /^Inferred from messages/);
+    assert.deepEqual(complaints, []);
+    await close();
+  });
 
   test("a run is drawn with lanes, arrows and cells, without any network request", async () => {
     const { page, complaints, requests, close } = await open(replication().text);

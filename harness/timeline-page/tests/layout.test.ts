@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as address from "../src/address.ts";
 import { Axis, usualFlight } from "../src/axis.ts";
-import { cellUnder, cellsOf, CELL, HEAD, LABEL, ROW } from "../src/cells.ts";
+import { CELL, cellsOf, widthOf } from "../src/cells.ts";
 import { Changes } from "../src/changes.ts";
 import { everything, shown, stops } from "../src/filter.ts";
 import { Flights, arrowOf, distance, lanesOf, clipped } from "../src/lanes.ts";
 import { parse } from "../src/log.ts";
 import { modelOf } from "../src/model.ts";
 import { Scale, all, fit, pan, reveal, ticks, zoom } from "../src/view.ts";
-import { Script, replication, votedTwice } from "./script.ts";
+import { Script, longLogs, replication, votedTwice } from "./script.ts";
 
 const runOf = (script: Script) => modelOf(parse(script.text));
 const evenly = (length: number) => new Axis([length], false, 1000);
@@ -64,6 +64,7 @@ test("arrows lead from lane to lane, and those of lost messages do not arrive", 
     const arrives = arrow.y2 === to.top || arrow.y2 === to.top + to.height;
     assert.equal(arrives, message.fate === "delivered");
     assert.equal(arrow.broken, !arrives);
+    assert.ok(arrow.y2 >= to.top - 2 && arrow.y2 <= to.top + to.height + 2, "a loss is drawn at its receiver");
     assert.ok(arrow.x2 >= arrow.x1);
   }
   const [first, second] = lanes.lanes;
@@ -116,15 +117,28 @@ test("heartbeats and appends are told apart, their replies too", () => {
 });
 
 test("the cells show term, commitment and the leader's pointers", () => {
-  const run = runOf(replication()), step = run.times.length - 1, view = cellsOf(run, step, LABEL + 20 * CELL, undefined);
+  const run = runOf(replication()), step = run.times.length - 1, view = cellsOf(run, 20 * CELL, { step, since: step });
   assert.deepEqual(view.rows.map(row => row.cells.length), [3, 3, 3]);
-  assert.deepEqual(view.rows.map(row => row.next), [undefined, 4, 4]);
-  assert.deepEqual(view.rows.map(row => row.match), [undefined, 3, 3]);
+  assert.deepEqual(view.rows.map(row => row.progress?.next), [undefined, 4, 4]);
+  assert.deepEqual(view.rows.map(row => row.progress?.match), [undefined, 3, 3]);
   assert.ok(view.rows[0]!.cells.every(cell => cell.term === 1 && cell.committed && cell.applied));
-  const hit = cellUnder(view, LABEL + 1.5 * CELL, HEAD + ROW / 2)!;
-  assert.deepEqual([hit.row.server.number, hit.cell.index], [0, 2]);
-  assert.equal(cellUnder(view, 3, HEAD + 3), undefined);
-  assert.equal(cellUnder(view, LABEL + 10 * CELL, HEAD + 3), undefined);
+});
+
+test("a thousand entries fold, and each difference between the logs begins in a column of its own", () => {
+  const run = runOf(longLogs()), step = run.times.length - 1, { columns, rows } = cellsOf(run, 830, { step, since: step });
+  assert.ok(widthOf(columns, CELL) <= 830);
+  assert.deepEqual(columns.map(column => column.from), [0, ...columns.slice(0, -1).map(column => column.to + 1)]);
+  for (const index of [500, 701, 901, 1000]) assert.ok(columns.some(({ from, to }) => from === index && to === index), `${index}`);
+  const terms = (index: number) => rows.map(row => row.cells.find(cell => cell.from <= index && index <= cell.to)?.term);
+  assert.deepEqual(terms(500), [40, 40, 40, 40, 41, 40, 40]);
+  assert.deepEqual(terms(950), [50, 50, undefined, 45, 50, 50, 50]);
+});
+
+test("variables that have ended give way to the inferred state", () => {
+  const s = new Script(2);
+  s.also("variables", { n: s.n + 1, server: 0, current_term: 7 }).send(0, 1, "RequestVote", { term: 8 });
+  const run = runOf(s.state(0, { term: 8 }).end());
+  assert.deepEqual([1, 2].map(step => cellsOf(run, 500, { step, since: step }).rows[0]!.server.term), [7, 8]);
 });
 
 test("a link carries the position, and nothing else is taken from it", () => {

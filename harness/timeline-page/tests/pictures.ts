@@ -17,7 +17,7 @@ import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { type Page, chromium } from "playwright-core";
 import type { Timeline } from "../src/hooks.ts";
-import { SOLUTIONS, press, start } from "./player.ts";
+import { press, start } from "./player.ts";
 import { pageOf } from "./script.ts";
 
 declare const window: { timeline: Timeline };
@@ -96,9 +96,9 @@ try {
     console.log(`${path}: ${Math.ceil(picture.length / 1000)} kB`);
     await page.close();
   }
-  // The exercise of figure 8, at its goal, with the next heartbeats in flight.
-  const player = await start(browser, process.env["CARGO_LAB"]!, "--exercise", "figure-8");
-  await press(player.page, ...SOLUTIONS["figure-8"]!, ["t", 0], ["d", "append 0 -> 1"]);
+  // Figure 7: server 1 is repaired, and the leader has just gone back for server 6.
+  const player = await start(browser, process.env["CARGO_LAB"]!, "--exercise", "figure-7");
+  await press(player.page, ["d", "append 0 -> 1"], ["d"], ["d"], ["d"], ["d", "append 0 -> 3"], ["d"], ["d", "append 0 -> 2"], ["d"], ["d", "append 0 -> 6"], ["d"]);
   await player.page.screenshot({ path: join(target, "play.png") });
   await player.close();
 } finally {

@@ -37,7 +37,7 @@ describe("cargo lab play", { skip }, () => {
   }
 
   test("an ordinary election and a commit reach no goal", async () => {
-    for (const name of Object.keys(SOLUTIONS)) await playing(["--exercise", name], async page => {
+    for (const name of ["split-vote", "lost-entry", "figure-8"]) await playing(["--exercise", name], async page => {
       await press(page, ["t", 0], ["s"], ["c", 0], ["S"], ["k", 0], ["S"], ["k", 0], ["S"]);
       assert.ok(await page.locator(".entry.committed").count() >= 3);
       assert.notEqual(await page.textContent("h1"), "Goal reached");
@@ -73,8 +73,58 @@ describe("cargo lab play", { skip }, () => {
     assert.match((await page.textContent(".entry"))!, /<img\/src=x>/);
   }));
 
+  test("the grid shows the check of the chosen message, and next_index as it goes back", () => playing(["--exercise", "figure-7"], async page => {
+    const logs = await Promise.all([0, 1, 2, 3, 4, 5, 6].map(async server => (await page.locator(`#server-${server} .entry b`).allTextContents()).join("")));
+    assert.deepEqual(logs, ["1114455666", "111445566", "1114", "11144556666", "111445566677", "1114444", "11122233333"]);
+    assert.equal(await page.textContent("#source"), "Your own variables");
+    await page.click("text=append 0 -> 6");
+    assert.match((await page.textContent(".caption"))!, /checks index 10 for term 6.*Server 6 has term 3/);
+    await press(page, ["d"]);
+    assert.match((await page.textContent(".chosen .own"))!, /conflict/);
+    await press(page, ["d"]);
+    assert.match((await page.textContent("#server-6 mark"))!, /^next_index 11\u2192\d$/);
+    await press(page, ["s"]);
+    assert.deepEqual([await page.locator("#server-6 .fresh").count(), await page.locator("#server-6 .removed").count()], [7, 1]);
+  }));
+
+  test("each outcome of figure 8 misses the goal of the other", async () => {
+    for (const [name, other] of [["figure-8d", "figure-8e"], ["figure-8e", "figure-8d"]]) await playing(["--exercise", name!], async page => {
+      await press(page, ...SOLUTIONS[other!]!, ["c", 4], ["S"]);
+      assert.match((await page.textContent("h1"))!, /^Reach figure 8/);
+    });
+  });
+
+  test("a timer runs only with its server's clock, and a candidate shows its votes", () => playing([], async page => {
+    const left = async () => parseInt((await page.textContent("#server-4 .timer"))!), first = await left();
+    await press(page, ["s"], ["t", 0], ["d", "vote 0 -> 1"], ["d"]);
+    assert.ok(Math.abs(first - 50 - await left()) <= 1);
+    assert.equal(await page.textContent("#server-0 mark"), "votes 1\u21922");
+  }));
+
+  test("a discard acts within its move, and only on its own copy", () => playing(["--servers", "3"], async page => {
+    await type(page, "timeout 0", "duplicate vote 0 -> 1", "discard vote 0 -> 1 nth 2", "delay vote 0 -> 2", "sleep 0ms", "deliver vote 0 -> 1 in 1",
+      "delay vote-reply 1 -> 0", "sleep 30ms");
+    assert.equal(await page.textContent("#server-0 .role"), "candidate");
+    await type(page, "deliver vote-reply 1 -> 0", "sleep 20ms", "start 0 x", "discard append 0 -> 1 holds x");
+    assert.equal(await page.locator("#messages code", { hasText: "append 0 -> 1" }).count(), 1, "the leader has sent it again");
+  }));
+
+  test("the button restarts a server on its side of a partition", () => playing([], async page => {
+    await type(page, "partition 2 3 4 | 0 1");
+    const sides = () => page.locator("#servers .no").allTextContents(), before = await sides();
+    await click(page, ["k", 1], ["k", 0], ["k", 3], ["k", 1], ["k", 3], ["k", 0]);
+    assert.deepEqual(await sides(), before);
+  }));
+
+  test("a follower behind the leader's snapshot is due an InstallSnapshot", () => playing(["--snapshots", "--servers", "3"], async page => {
+    await type(page, "timeout 0", "sleep 20ms", "cut 2", "start 0 a b c d e f g h i j k l", "sleep 250ms");
+    assert.equal(await page.textContent("#server-0 .snapshot"), "snapshot up to 9 of term 1");
+    assert.match((await page.textContent("#server-2 .plan"))!, /^InstallSnapshot up to 9/);
+  }));
+
   test("the animation makes moves until it is stopped", () => playing([], async page => {
     await page.keyboard.press("a");
+    await page.waitForSelector(".traveller");
     await page.waitForSelector("#move-2");
     await page.keyboard.press("a");
     await page.waitForSelector("#animate[aria-pressed=false]");
@@ -86,9 +136,9 @@ describe("cargo lab play", { skip }, () => {
       await playing([], page => type(page, "timeout 0", "sleep 20ms", "start 0 x", `save ${name}`));
       const saved = readFileSync(`${ROOT}/${file}`, "utf8");
       for (const [more, code, said] of [
-        ["", 0, /holds/], ["expect not leads 0", 1, /txt:7/], ["deliver vote 0 -> 9", 2, /txt:7: expected a server from 0 to 4/], ["start 1 y", 3, /txt:7: no verdict/],
+        ["", 0, /holds/], ["expect not leads 0", 1, /txt failed after.*txt:7/s], ["deliver vote 0 -> 9", 2, /txt:7: expected a server from 0 to 4/], ["start 1 y", 3, /txt:7: no verdict/],
       ] as const) {
-        writeFileSync(`${ROOT}/${file}`, saved + more);
+        writeFileSync(`${ROOT}/${file}`, "\ufeff" + saved + more, code === 0 ? "utf16le" : "utf8");
         const ran = run("play", file);
         assert.match(ran.stdout + ran.stderr, said);
         assert.equal(ran.status, code);
@@ -114,7 +164,7 @@ describe("cargo lab play", { skip }, () => {
       assert.deepEqual(upTo(await eventsOf(address)), upTo(events(readFileSync(path("log"), "utf8"))));
       assert.ok(await page.locator("#messages code").count() > 0);
       await type(page, "restart all", "sleep 2000ms");
-      assert.equal(await page.locator("#servers .leader").count(), 1);
+      assert.equal(await page.locator("#servers .server.leader").count(), 1);
       assert.equal(await page.locator("#servers .dead").count(), 0, "the test has stopped crashing servers");
     });
   });

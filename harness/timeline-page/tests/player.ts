@@ -19,7 +19,7 @@ export async function start(browser: Browser, program: string, ...options: strin
     });
     process.on("error", failed).on("exit", () => failed(new Error(said)));
   });
-  const page = await browser.newPage({ viewport: { width: 1300, height: 850 } });
+  const page = await browser.newPage({ viewport: { width: 1366, height: 768 } });
   const complaints: string[] = [];
   page.on("console", message => complaints.push(message.text())).on("pageerror", error => complaints.push(error.message));
   await page.goto(address);
@@ -45,7 +45,8 @@ async function placeOf(page: Page, words: string): Promise<number> {
 
 export async function click(page: Page, ...moves: Move[]): Promise<void> {
   for (const [key, target] of moves) {
-    const owner = target === undefined ? "all" : typeof target === "number" ? `server-${target}` : `message-${await placeOf(page, target)}`;
+    const owner = target === undefined ? "all" : typeof target === "number" ? "server" : `message-${await placeOf(page, target)}`;
+    if (typeof target === "number") await page.click(`#choose-${target}`);
     await page.click(`[id="${owner}-${key}"]`);
     await idle(page);
   }
@@ -75,6 +76,9 @@ export async function type(page: Page, ...lines: string[]): Promise<void> {
 export const SOLUTIONS: Record<string, Move[]> = {
   "split-vote": [["t", 0], ["t", 1], ["d", "vote 0 -> 2"], ["d", "vote 1 -> 3"]],
   "lost-entry": [["t", 0], ["s"], ["i", 0], ["c", 0], ["t", 1], ["s"], ["c", 1], ["s"], ["i", 0], ["t", 1], ["s"]],
+  "figure-7": [["s"], ["c", 0], ["s"]],
+  "figure-8d": [["i", 0], ["i", 4], ["t", 4], ["s"], ["t", 4], ["s"]],
+  "figure-8e": [["c", 0], ["s"]],
   "figure-8": [
     ["t", 0], ["s"], ["p", 0], ["p", 1], ["c", 0], ["s"], ["t", 4], ["s"], ["i", 4], ["c", 4],
     ["p", 2], ["p", 3], ["t", 0], ["s"], ["t", 0], ["s"],

@@ -70,6 +70,22 @@ const command = (index: number): string => "`" + 100 * index + "`";
 const entriesOf = (from: number, to: number, term: number): Entry[] =>
   Array.from({ length: Math.max(0, to - from + 1) }, (_, i) => [from + i, term, command(from + i)]);
 
+/** Seven servers show their variables, with up to 1,000 entries. The leader's match_index for server 2 is wrong. */
+export function longLogs(): Script {
+  const s = new Script(7), common = Array.from({ length: 39 }, (_, i) => [10 * (i + 1), i + 1]), end = [[900, 40], [1000, 50]];
+  const tails = [end, [[900, 40], [999, 50]], [[700, 40]], [[900, 40], [1000, 45]], [[499, 40], [500, 41], ...end], end, end];
+  s.wait(1000).deliver(s.send(0, 2, "AppendEntries", { term: 50, prev_log_index: 900, prev_log_term: 40, count: 100 }));
+  s.state(0, { role: "leader", term: 50 }).also("progress", { server: 0, follower: 2, next: 701, match: 700 });
+  const event = s.n + 1;
+  tails.forEach((tail, server) => s.also("variables", {
+    n: event, server, current_term: 50, role: server === 0 ? "leader" : "follower", commit_index: 400, last_applied: 400, time_left: 300_000,
+    snapshot: server === 5 ? [390, 39] : [0, 0], log: server === 5 ? tail : [...common, ...tail],
+    next_index: [0, 1000, 901, 901, 1001, 1001, 1001], match_index: [0, 999, 900, 0, 0, 1000, 1000],
+  }));
+  s.wait(5000).line("phase", { title: "later" }).line("diagnosis", { text: "first wrong step: <img src=x>", wrong_step: true, server: 0, event });
+  return s.also("failure", { text: "no agreement" }).end(false);
+}
+
 /** An election, won by server 0. */
 function elect(s: Script, term: number, leader = 0, last = 0): void {
   s.line("says", { server: leader, term: term - 1, is_leader: false });

@@ -39,8 +39,9 @@ export class ArrowPen extends Pen {
     g.strokeStyle = g.fillStyle = look[kind];
     g.globalAlpha = strong ? 1 : faint ? 0.55 : message.why === "CallOver" ? 0.4 : 0.9;
     g.lineWidth = strong ? 3 : kind === "heartbeat" ? 1 : 1.5;
-    // Replies are dashed, delayed messages are dotted, and copies have long dashes.
-    g.setLineDash(message.original ? [9, 3] : message.delay > 0 || message.held ? [2, 4] : message.reply ? [5, 3] : []);
+    // Replies are dashed, delayed messages are dotted, and copies have long dashes. A pause holds every message.
+    const isHeld = message.held && (app.moved === undefined || !message.end);
+    g.setLineDash(message.original ? [9, 3] : message.delay > 0 || isHeld ? [2, 4] : message.reply ? [5, 3] : []);
     // The browser computes every dash, also outside the canvas, and a late message may span many screens.
     const line = clipped(arrow, this.width);
     g.beginPath();

@@ -38,6 +38,7 @@ export function paintTimeline(g: CanvasRenderingContext2D, app: App, look: Theme
   g.rect(GUTTER, 0, width - GUTTER, frame.height);
   g.clip();
   picture.axis();
+  picture.move();
   servers.groups();
   for (const server of run.servers) servers.server(server);
   const activities = new ActivityPen(g, look, frame).activities();
@@ -94,6 +95,16 @@ class Picture extends Pen {
       if (from >= GUTTER) g.fillRect(from, 2, 1, 16);
       this.label(phase.title, Math.max(from, GUTTER) + 4, 10, Math.min(to, width) - Math.max(from, GUTTER) - 8, look.ink, FONT);
     });
+  }
+
+  /** Shades the time of a player's last move. */
+  move(): void {
+    const { g, scale, app, width } = this;
+    if (app.moved === undefined) return;
+    const from = Math.max(scale.x(app.moved), GUTTER), to = Math.min(scale.x(app.t), width);
+    g.fillStyle = "#ffd70016";
+    g.fillRect(from, 0, to - from, this.height);
+    this.plate("last move", Math.min(from + 4, to - 64), this.height - 8, 70);
   }
 
   operations(): void {

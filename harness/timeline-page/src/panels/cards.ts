@@ -1,5 +1,4 @@
-// The cards that appear when the pointer is on a server, an operation or a log entry.
-import type { CellHit } from "../cells.ts";
+// The cards that appear when the pointer is on a server, an activity or an operation.
 import { h } from "../dom.ts";
 import { majority, setOf } from "../members.ts";
 import type { Activity, Operation } from "../model.ts";
@@ -16,7 +15,7 @@ export function serverCard(server: ServerNow, t: number): HTMLElement {
   const role = !server.known ? "not started" : !server.alive ? "crashed" : server.frozen ? `${server.role}, frozen` : server.role;
   return h("div", { class: "card" }, h("h2", {}, `${server.name} at ${seconds(t)}: ${role}`),
     h("table", {}, ...rows.map(([name, value]) => h("tr", {}, h("th", {}, name), h("td", {}, String(value))))),
-    h("div", { class: "fate" }, "as far as can be known from outside"));
+    h("div", { class: "fate" }, server.own ? "your own variables" : "as far as can be known from outside"));
 }
 
 /** The card of a folded group, or of a server whose terms are not shown. */
@@ -35,10 +34,4 @@ export function operationCard({ line, from, to, value }: Operation): HTMLElement
   return h("div", { class: "card" }, h("h2", {}, `${line.client}: ${line.op}`),
     h("table", {}, ...rows.map(([name, text]) => h("tr", {}, h("th", {}, name), h("td", {}, text)))),
     h("div", { class: "fate" }, to ? `from ${seconds(from.t)} to ${seconds(to.t)}` : `from ${seconds(from.t)}; had not returned at the end`));
-}
-
-export function cellCard({ row, cell }: CellHit): HTMLElement {
-  const state = cell.kind === "snapshot" ? "in its snapshot" : `${cell.committed ? "known to be committed" : "not known to be committed"}${cell.applied ? ", applied" : ""}`;
-  return h("div", { class: "card" }, h("h2", {}, `${row.server.name}, index ${cell.index}`),
-    h("div", {}, cell.kind === "entry" ? `term ${cell.term}: ${cell.command ?? "command not known"}` : cell.kind === "unknown" ? "an entry, not known which" : ""), h("div", { class: "fate" }, state));
 }

@@ -2,7 +2,7 @@
 import type { App } from "../app.ts";
 import { h } from "../dom.ts";
 import { type Message, linesOf } from "../model.ts";
-import { effects } from "../moment.ts";
+import { effects, ownEffects } from "../moment.ts";
 import { kindOf, party, seconds, sentence, stepSentence } from "../words.ts";
 import { card } from "./card.ts";
 
@@ -20,6 +20,7 @@ export function detail(element: HTMLElement, app: App): void {
     const done = effects(run, step, server.number).filter(text => !text.startsWith("applies") && !text.startsWith("hands"));
     return done.map(text => h("li", {}, `${server.name}: ${text}`));
   });
+  const own = (app.showsRaft ? run.servers : []).flatMap(server => ownEffects(server, step).map(text => h("li", {}, `${server.name}: ${text}`)));
   const lone = fails && failure.line.servers?.length === 1 ? failure.line.servers[0] : undefined;
   const heard = lone === undefined ? answered(app) : lastTo(app, lone);
   const shown = selected ?? about[0] ?? heard;
@@ -29,6 +30,7 @@ export function detail(element: HTMLElement, app: App): void {
     h("h2", {}, `Event ${run.numbers[step] ?? 0}, ${seconds(app.t)}`),
     h("ul", {}, ...told),
     ...(debug === "" ? [] : [h("div", { class: "soft" }, "your variables here: ", h("code", {}, `${debug} --print --at ${run.numbers[step] ?? 0}`))]),
+    ...(own.length > 0 ? [h("h3", {}, "your variables changed"), h("ul", {}, ...own)] : []),
     ...(changes.length > 0 ? [h("h3", {}, "it changed (inferred)"), h("ul", {}, ...changes)] : []),
     ...(fails && about.length === 0 ? before(app) : []),
     ...(shown ? [h("h3", { class: "soft" }, title), card(run, shown, true)] : []),

@@ -4,7 +4,7 @@ import { h } from "../dom.ts";
 import { counted, seconds, stepSentence } from "../words.ts";
 
 export function head(element: HTMLElement, app: App): void {
-  const { run } = app, { head, notes } = run.log, { failure } = run;
+  const { run } = app, { head, notes } = run.log, { failure, diagnosis } = run;
   const passed = run.end?.ok === true;
   element.className = failure ? "failed" : passed ? "passed" : "";
   const lines = failure?.line.text.trim().split("\n") ?? [];
@@ -24,6 +24,8 @@ export function head(element: HTMLElement, app: App): void {
     h("h1", {}, title),
     rule !== undefined && h("p", {}, h("b", {}, `Rule ${rule}: `), `${failure?.line.says ?? ""} `,
       h("span", { class: "soft" }, `(${failure?.line.paper ? `${failure.line.paper}; ` : ""}docs/rules/${rule}.md tells the usual causes)`)),
+    diagnosis?.line.text !== undefined && h("details", { id: "diagnosis" },
+      h("summary", {}, h("button", { class: "chip", click: () => app.moveTo(diagnosis.step) }, diagnosis.line.text)), h("pre", {}, diagnosis.line.details?.join("\n"))),
     where !== "" && h("p", { class: "soft" }, where),
     places.length > 0 && h("details", { id: "places", open: true },
       h("summary", {}, clear === true ? "in your code" : "in your code (no single place stands out)"),

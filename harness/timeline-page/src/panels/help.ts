@@ -5,7 +5,7 @@ import type { Run } from "../model.ts";
 export const KEYS: [keys: string, meaning: string][] = [
   ["\u2190 \u2192", "one event back or on, of those that the filters show; with Shift ten"],
   ["Home End", "the first and the last event"],
-  ["f", "back to the first view: the failure, or what led to it"],
+  ["f", "back to the first view: the first wrong step, the failure, or what led to it"],
   ["e E", "the next and the one before of the events that show the failure, in turn"],
   ["c", "follow the selected call: request sent, delivered, reply sent, delivered"],
   ["Esc", "select nothing"],
@@ -25,7 +25,7 @@ const PICTURES: [what: string, meaning: string][] = [
   ["arrow", "a message, from its sending to its delivery. The box on it has the request and its reply"],
   ["#1, #2", "the calls that concern the failure, as listed below the lanes. Repeats are drawn once"],
   ["dashed, open head", "a reply; one that says no"],
-  ["ends in a cross", "lost; hover to see why"],
+  ["ends in a cross", "lost on its way to that lane; hover to see why"],
   ["dotted, long dashes", "delayed or held back; a copy that the network made"],
   ["ends in a ring", "it came when the caller no longer waited"],
   ["ticks under a lane", "log lines, red for warnings and errors; \u270e notes made with log::info!(target: \"note\", ...)"],
@@ -40,7 +40,7 @@ const RAFT_PICTURES: typeof PICTURES = [
   ["coloured lane", "one colour per term: a leader is tall and framed, a candidate hatched, a follower thin"],
   ["grey lane", "a leader, while terms are folded away. The button Raft shows them"],
   ["V, A, S, h", "RequestVote, AppendEntries with entries, InstallSnapshot; a heartbeat, if pointed at"],
-  ["cells", "the logs at the cursor, inferred from what servers said and sent. A wrong server may have another log; cargo lab debug shows the real one"],
+  ["cells", "the logs at the cursor: your own variables, or else inferred from messages, as the line above them says. Click the indexes of a fold to open it"],
 ];
 
 /** Only for runs whose members can change. */

@@ -41,6 +41,6 @@ export function progress(element: HTMLElement, app: App): void {
     }));
   element.replaceChildren(...members(run, step), ...leaders.flatMap(leader => [
     h("h3", {}, `What leader ${leader.number} knows of its followers, in term ${leader.term}`),
-    h("div", { class: "soft" }, `inferred from messages: its own log ends at ${leader.last}, commit_index ${leader.commit}${quorum(leader)}`), table(leader),
+    h("div", { class: "soft" }, `${leader.own ? "your own variables" : "inferred from messages"}: its own log ends at ${leader.last}, commit_index ${leader.commit}${quorum(leader)}`), table(leader),
   ]), leaders.length === 0 ? h("p", { class: "soft" }, "No server leads at this moment.") : "");
 }

@@ -2,19 +2,26 @@
 import { App } from "../app.ts";
 import { byId, h } from "../dom.ts";
 import { parse } from "../log.ts";
-import { modelOf } from "../model.ts";
+import { type Message, type Run, modelOf } from "../model.ts";
 import { theme } from "../paint/theme.ts";
+import { grid } from "../panels/grid.ts";
 import { LanesPanel } from "../panels/lanes.ts";
 import { type Action, GENERAL, type Now, OF_MESSAGE, OF_SERVER, serversOf } from "./actions.ts";
 import * as panels from "./panels.ts";
 import { Session, type View } from "./session.ts";
 
-/** The time between two moves of the animation, in milliseconds. */
-const FRAME_MS = 350;
-/** How many of the last messages the timeline shows. */
-const IN_VIEW = 32;
+/** In the animation: the time in which a message travels, and the rest after it, in milliseconds. */
+const TRAVEL_MS = 450, REST_MS = 250;
+/** How many messages the timeline shows before the changes of a move. */
+const CONTEXT = 12;
 /** A run without events, for one that has lost its process. */
 const NO_LOG = '{"schema":"raft-labs-event-log","version":1}';
+
+/** The last step before the last move, and the time at which that move began. The suite logs each statement first. */
+function lastMove(run: Run): [since: number, began: number] {
+  const moment = run.lines.findLast(({ line }) => line.target === "suite::scene")?.moment;
+  return moment ? [moment.step - 1, moment.t] : [run.times.length - 1, run.duration];
+}
 
 class Page {
   private readonly session = new Session(view => this.show(view), why => this.notice(why, true));
@@ -25,6 +32,8 @@ class Page {
   private server = 0;
   /** The place of the chosen message in the list. */
   private message = 0;
+  /** The first index of the fold that is open. */
+  private opened: number | undefined;
   /** Identifies the animation that runs, if any. */
   private animation: object | undefined;
 
@@ -38,28 +47,43 @@ class Page {
     });
     addEventListener("keydown", event => this.key(event));
     addEventListener("focus", () => void this.session.refresh());
+    addEventListener("resize", () => this.render());
     new ResizeObserver(() => this.paint()).observe(byId("lanes"));
     matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => this.paint());
     void this.session.refresh();
   }
 
-  private send(line: (now: Now) => string | undefined): Promise<boolean> {
+  private send(line: (now: Now) => string | undefined, sequel?: () => string | undefined): Promise<boolean> {
     this.animation = undefined;
     return this.session.send(() => {
       const text = this.now && line(this.now);
       if (text === "build") this.notice("Building\u2026", false);
       return text;
-    });
+    }, sequel);
+  }
+
+  private act<T>(action: Action<T>, find: (now: Now) => T | undefined): void {
+    let target: T | undefined;
+    void this.send(now => (target = find(now)) === undefined ? undefined : action.line(target, now), () => action.sequel?.(target!, this.now!));
+  }
+
+  private get selected(): Message | undefined {
+    const id = this.now?.view.position?.messages[this.message]?.id;
+    return this.now?.run.messages.findLast(message => message.line.id === id);
   }
 
   private async animate(): Promise<void> {
     const mine = this.animation = this.animation ? undefined : {};
     this.render();
     while (mine && this.animation === mine) {
-      const hadReached = this.now?.view.position?.goal?.reached;
-      const position = await this.session.send(() => "next") && this.now?.view.position;
-      if (!position || position.goal?.reached !== hadReached) this.animation = undefined;
-      await new Promise(done => setTimeout(done, FRAME_MS));
+      const headline = (): string | null | undefined => document.querySelector("h1")?.textContent, before = headline();
+      const oldest = this.message = this.now?.view.position?.messages.findIndex(it => !it.is_aside) ?? -1;
+      this.render();
+      if (oldest >= 0 && this.selected) await panels.travel(this.selected, TRAVEL_MS);
+      if (this.animation !== mine) break;
+      // A goal, a wrong step and a failure each end the animation.
+      if (!await this.session.send(() => "next") || headline() !== before) this.animation = undefined;
+      await new Promise(done => setTimeout(done, REST_MS));
     }
     this.render();
   }
@@ -67,23 +91,32 @@ class Page {
   private show(view: View): void {
     const isSame = this.now?.view.log === view.log && this.now.view.done === view.done;
     const run = isSame ? this.now!.run : modelOf(parse(view.log || NO_LOG));
+    // The servers are Rafts even before a message shows it.
+    for (const it of [run, ...run.servers]) it.raft = true;
     const isNews = !isSame || JSON.stringify(this.now?.view.moves) !== JSON.stringify(view.moves);
+    const earlier = this.selected;
     this.now = { view, run };
     this.notice(view.notice.trim(), view.is_refused);
     if (!isNews) return;
+    // If the chosen message has arrived, its answer is chosen, so that one key follows an exchange.
+    const waiting = view.position?.messages ?? [], [since, began] = lastMove(run);
+    const answer = run.messages.find(it => it.sent.step > since && it.from === earlier?.to && it.to === earlier.from);
+    this.message = [earlier, answer].map(it => waiting.findIndex(({ id }) => id === it?.line.id)).find(place => place >= 0) ?? 0;
     const app = new App(run);
     // The rules of the pause would have lanes.
     app.clients = [];
-    if (!run.failure) app.toEnd(IN_VIEW);
+    if (!run.failure) app.toMove(since, began, CONTEXT);
     app.watch(() => this.paint());
     (this.lanes ??= new LanesPanel(app)).app = app;
-    byId("head").className = view.report !== null ? "failed" : view.position?.goal?.reached ? "passed" : "";
+    byId("head").className = view.report !== null || run.diagnosis?.line.wrong_step ? "failed" : view.position?.goal?.reached ? "passed" : "";
     byId("head").replaceChildren(...panels.head(this.now));
     byId("output").textContent = panels.output(this.now);
     this.render();
     // `scrollIntoView` would also move a narrow page away from the buttons.
     const moves = byId("moves");
     moves.scrollTop = byId(`move-${view.done}`).offsetTop - byId("move-0").offsetTop - moves.clientHeight / 2;
+    const list = byId("messages"), chosen = list.querySelector<HTMLElement>(".chosen");
+    if (chosen) list.scrollTop = chosen.offsetTop - list.offsetTop + chosen.offsetHeight - list.clientHeight;
     this.paint();
   }
 
@@ -101,20 +134,23 @@ class Page {
     if (!this.now) return;
     const { view, run } = this.now, waiting = view.position?.messages ?? [], focused = document.activeElement?.id;
     this.message = Math.max(0, Math.min(this.message, waiting.length - 1));
-    const item = (isChosen: boolean, ...parts: HTMLElement[]): HTMLElement => h("div", { class: isChosen ? "item chosen" : "item" }, ...parts);
+    const server = serversOf(run)[this.server], width = byId("servers").clientWidth, wrong = run.failure?.line.index;
     const isAnimated = this.animation !== undefined;
-    byId("tools").replaceChildren(this.buttons("all", GENERAL, undefined, () => {}), h("span", {},
+    byId("tools").replaceChildren(h("span", {}, h("b", {}, `server ${this.server}:`), ...server ? this.buttons("server", view.position ? OF_SERVER : [], server) : []),
+      h("span", {}, ...this.buttons("all", GENERAL, null)), h("span", {},
       h("button", { id: "animate", class: isAnimated ? "on" : "", "aria-pressed": String(isAnimated), title: "repeat next (a)", click: () => void this.animate() }, "animate"),
       h("button", { id: "keys", click: () => this.dialog.showModal() }, "? keys")));
-    byId("servers").replaceChildren(h("h2", {}, "Servers"), ...serversOf(run).map(server => {
-      const buttons = this.buttons(`server-${server.number}`, view.position ? OF_SERVER : [], server, () => { this.server = server.number; });
-      return item(server.number === this.server, ...panels.server(run, server, buttons));
-    }));
+    grid(byId("servers"), run, width, {
+      step: run.times.length - 1, since: view.done > 0 ? lastMove(run)[0] : run.times.length - 1, selected: this.selected, wrong: wrong === undefined ? undefined : Number(wrong),
+      opened: this.opened, open: index => { this.opened = index; this.render(); },
+      choice: { server: this.server, choose: number => { if (number !== this.server) this.choose(() => { this.server = number; }, "servers"); } },
+    });
     const sent = new Map(run.messages.map(message => [message.line.id, message]));
     byId("messages").replaceChildren(h("h2", {}, waiting.length > 0 || !view.position ? "Messages in flight" : "No message is in flight"), ...waiting.map((it, place) => {
-      const buttons = this.buttons(`message-${place}`, OF_MESSAGE, it, () => { this.message = place; }), message = sent.get(it.id);
-      return item(place === this.message, h("div", {}, h("code", {}, h("b", {}, it.words)), it.is_aside && h("i", {}, "put aside"), buttons),
-        h("div", { class: "soft", title: message?.line.text ?? "" }, message ? panels.content(message) : it.content));
+      const buttons = h("span", { class: "actions" }, ...this.buttons(`message-${place}`, OF_MESSAGE, it)), message = sent.get(it.id);
+      return h("div", { class: place === this.message ? "item chosen" : "item", click: () => { this.message = place; this.render(); } },
+        h("div", {}, h("code", {}, h("b", {}, it.words)), it.is_aside && h("i", {}, "put aside"), buttons),
+        h("div", { class: "soft" }, ...message ? panels.content(message) : [it.content]));
     }));
     byId("moves").replaceChildren(...["the beginning", ...view.moves].map((text, count) =>
       h("button", { id: `move-${count}`, class: count === view.done ? "here" : "", click: () => void this.send(() => `goto ${count}`) }, `${String(count).padStart(3)} ${text}`)));
@@ -122,11 +158,11 @@ class Page {
   }
 
   /** The buttons for the actions on one target. */
-  private buttons<T>(name: string, actions: Action<T>[], target: T, choose: () => void): HTMLElement {
-    return h("span", { class: name === "all" ? "" : "actions" }, ...actions.map(action => h("button", {
+  private buttons<T>(name: string, actions: Action<T>[], target: T): HTMLElement[] {
+    return actions.map(action => h("button", {
       id: `${name}-${action.key}`, title: `${action.help} (${action.key})`, disabled: action.line(target, this.now!) === undefined,
-      click: () => { choose(); void this.send(now => action.line(target, now)); },
-    }, action.label(target))));
+      click: () => this.act(action, () => target),
+    }, action.label(target)));
   }
 
   private key(event: KeyboardEvent): void {
@@ -145,9 +181,9 @@ class Page {
     const general = find(GENERAL), ofServer = find(OF_SERVER), ofMessage = find(OF_MESSAGE);
     if (Object.hasOwn(own, key)) own[key]!();
     else if (/^\d$/.test(key) && Number(key) < (this.now?.run.servers.length ?? 0)) this.choose(() => { this.server = Number(key); }, "servers");
-    else if (general) void this.send(now => general.line(undefined, now));
-    else if (ofServer) void this.send(now => { const it = serversOf(now.run)[this.server]; return it && ofServer.line(it, now); });
-    else if (ofMessage) void this.send(now => { const it = now.view.position?.messages[this.message]; return it && ofMessage.line(it, now); });
+    else if (general) this.act(general, () => null);
+    else if (ofServer) this.act(ofServer, now => serversOf(now.run)[this.server]);
+    else if (ofMessage) this.act(ofMessage, now => now.view.position?.messages[this.message]);
     else return;
     event.preventDefault();
   }

@@ -16,11 +16,14 @@ export class Session {
   /**
    * Sends a line when all earlier ones are answered. `line` is called only then, so that a quick second key acts on the
    * result of the first. It returns `undefined` if there is nothing to send. Resolves to whether the line was accepted.
+   * If so, the line of `sequel` follows before any other.
    */
-  send(line: () => string | undefined): Promise<boolean> {
+  send(line: () => string | undefined, sequel?: () => string | undefined): Promise<boolean> {
+    const post = async (body: string | undefined): Promise<boolean> => body !== undefined && this.exchange({ method: "POST", body });
     return this.enqueue(async () => {
-      const body = line();
-      return body !== undefined && this.exchange({ method: "POST", body });
+      const isAccepted = await post(line());
+      if (isAccepted) await post(sequel?.());
+      return isAccepted;
     });
   }
 
