@@ -1,7 +1,7 @@
 // The main program of the page of `cargo lab play`. It shows the latest view, and turns clicks and keys into lines.
 import { App } from "../app.ts";
 import { byId, h } from "../dom.ts";
-import { parse } from "../log.ts";
+import { type Log, parse } from "../log.ts";
 import { type Message, type Run, modelOf } from "../model.ts";
 import { theme } from "../paint/theme.ts";
 import { grid } from "../panels/grid.ts";
@@ -21,6 +21,14 @@ const NO_LOG = '{"schema":"raft-labs-event-log","version":1}';
 function lastMove(run: Run): [since: number, began: number] {
   const moment = run.lines.findLast(({ line }) => line.target === "suite::scene")?.moment;
   return moment ? [moment.step - 1, moment.t] : [run.times.length - 1, run.duration];
+}
+
+/** Parses a log. Most of its lines are those of the log before, which need not be parsed again. */
+function parseAfter(before: Now | undefined, text: string): Log {
+  const [head, ...lines] = text.split("\n"), old = before?.view.log.trimEnd().split("\n").slice(1) ?? [];
+  if (before?.run.log.lines.length !== old.length) return parse(text);
+  const same = Math.max(0, lines.findIndex((line, i) => line !== old[i])), rest = parse([head, ...lines.slice(same)].join("\n"));
+  return { ...rest, lines: before.run.log.lines.slice(0, same).concat(rest.lines) };
 }
 
 class Page {
@@ -90,7 +98,7 @@ class Page {
 
   private show(view: View): void {
     const isSame = this.now?.view.log === view.log && this.now.view.done === view.done;
-    const run = isSame ? this.now!.run : modelOf(parse(view.log || NO_LOG));
+    const run = isSame ? this.now!.run : modelOf(parseAfter(this.now, view.log || NO_LOG));
     // The servers are Rafts even before a message shows it.
     for (const it of [run, ...run.servers]) it.raft = true;
     const isNews = !isSame || JSON.stringify(this.now?.view.moves) !== JSON.stringify(view.moves);
@@ -152,9 +160,20 @@ class Page {
         h("div", {}, h("code", {}, h("b", {}, it.words)), it.is_aside && h("i", {}, "put aside"), buttons),
         h("div", { class: "soft" }, ...message ? panels.content(message) : [it.content]));
     }));
-    byId("moves").replaceChildren(...["the beginning", ...view.moves].map((text, count) =>
-      h("button", { id: `move-${count}`, class: count === view.done ? "here" : "", click: () => void this.send(() => `goto ${count}`) }, `${String(count).padStart(3)} ${text}`)));
+    this.listMoves(view);
     if (focused) document.getElementById(focused)?.focus({ preventScroll: true });
+  }
+
+  /** Changes only the buttons that differ, because laying out a long list takes much of a move's time. */
+  private listMoves({ moves, done }: View): void {
+    const list = byId("moves"), buttons = [...list.children];
+    ["the beginning", ...moves].forEach((move, count) => {
+      const text = `${String(count).padStart(3)} ${move}`;
+      const button = buttons[count] ?? list.appendChild(h("button", { id: `move-${count}`, click: () => void this.send(() => `goto ${count}`) }));
+      if (button.textContent !== text) button.textContent = text;
+      button.classList.toggle("here", count === done);
+    });
+    for (const button of buttons.slice(moves.length + 1)) button.remove();
   }
 
   /** The buttons for the actions on one target. */
