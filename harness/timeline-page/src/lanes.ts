@@ -18,7 +18,7 @@ export const HEADING = 17;
 /** The least and the greatest distance between two servers. */
 const GAP_MIN = 20, GAP_MAX = 90;
 /** The least distance if there are no captions and no members to write between the lanes. */
-const GAP_BARE = 8;
+const GAP_BARE = 12;
 
 /** A lane with a `group` stands for all servers of that folded group. */
 export interface Lane { party: Party; top: number; height: number; group?: Group }

@@ -24,6 +24,8 @@ import { trail } from "./panels/trail.ts";
 
 /** The height of a row of the grid, in pixels. */
 const LOG_HEIGHT = 39;
+/** The height that the lanes never give up for the grid. */
+const LANES_MIN = 260;
 
 class Page {
   private readonly panel: LanesPanel;
@@ -79,7 +81,7 @@ class Page {
     const roomy = spaced(app.run, app.clients, app.folds, app.showsRaft ? 32 : 62);
     // Every log should be in view too.
     const logs = app.showsRaft ? LOG_HEIGHT * (app.run.servers.filter(it => arePeers(app.run, it.number, app.peer)).length + 1) : 0;
-    const wanted = `${Math.max(0, Math.min(roomy.height, most, innerHeight - this.lanes.offsetTop - OVERVIEW - logs))}px`;
+    const wanted = `${Math.min(roomy.height, most, Math.max(LANES_MIN, innerHeight - this.lanes.offsetTop - OVERVIEW - logs))}px`;
     if (this.lanes.style.flexBasis !== wanted) this.lanes.style.flexBasis = wanted;
     // Read all sizes before changing anything, so that the browser computes the layout only once.
     const width = this.lanes.clientWidth, height = this.lanes.clientHeight, logsWidth = Math.max(this.logs.clientWidth - 16, 0);

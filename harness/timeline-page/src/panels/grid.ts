@@ -148,7 +148,7 @@ class Grid {
     if (!append || !receiver) return h("div", { class: "caption" });
     const { message: { from, to, line }, prev, last } = append, [sign, words] = this.check(receiver);
     return h("div", { class: "caption" }, this.options.selected?.reply && "The request of this reply: ", h("b", {}, `AppendEntries ${from} \u2192 ${to}`),
-      ` checks index ${prev} for term ${line.prev_log_term}, and carries ${entries(prev + 1, last)}. ${sign} Server ${to} ${words}.`);
+      ` checks index ${prev} for term ${line.prev_log_term}, and carries ${entries(prev + 1, last)}. ${sign}\u00a0Server ${to} ${words}.`);
   }
 
   legend(): HTMLElement {
