@@ -121,6 +121,8 @@ pub(super) fn of(failure: &Failure, events: &Events) -> Option<Diagnosis> {
             Decided::On(types) => {
                 arrivals().find(|it| it.content.name().is_some_and(|name| types.contains(&name)))?.handler()
             }
+            // After a restart, the order also depends on what was restored.
+            Decided::BySender if matches!(last.what, EventKind::Apply { life, .. } if life.incarnation > 0) => return None,
             Decided::BySender => match (&last.what, Message::of(last)) {
                 (EventKind::Apply { .. } | EventKind::ApplySnapshot { .. }, _) => {
                     Origin::Sender(last.clone())

@@ -145,6 +145,10 @@ impl<'a> Chain<'a> {
         let calls = self.calls(leader, Some(follower));
         let heard = calls.iter().rev().filter(|it| it.heard.is_some());
         let refused = Vec::from_iter(heard.map_while(|it| Some((it.heard, it.refused()?.prev_log_index))));
+        let next = self.values(leader).and_then(|it| it.next_index.get(follower).copied());
+        // There, the handler cannot go back any further.
+        let is_at_snapshot =
+            next.zip(self.values(leader)).is_some_and(|(next, it)| next <= it.snapshot_index + 1);
         if refused.len() >= REFUSALS {
             let (last, same) = (refused[0].1, refused.iter().take_while(|it| it.1 == refused[0].1).count());
             let refusals = count(refused.len(), "message");
@@ -155,7 +159,7 @@ impl<'a> Chain<'a> {
                 "accepted",
                 &rules::NO_AGREEMENT,
                 leader,
-                self.origin(Origin::Handler, refused[0].0),
+                if is_at_snapshot { Origin::Unknown } else { self.origin(Origin::Handler, refused[0].0) },
                 text,
             );
         }
@@ -168,8 +172,11 @@ impl<'a> Chain<'a> {
              sent nothing beyond that since {}",
             seconds(self.due)
         );
-        // A snapshot that is sent again shows that its answer had no effect.
-        let answered = calls.iter().rfind(|it| it.heard.is_some()).filter(|it| it.installed().is_some());
+        // A snapshot that is sent again shows that its answer had no effect, unless next_index has moved on.
+        let answered = calls
+            .iter()
+            .rfind(|it| it.heard.is_some())
+            .filter(|it| it.installed() >= Some(next.unwrap_or(0)));
         let origin = answered.map_or_else(
             || self.origin(Origin::Sender, Some(latest.sent)),
             |it| self.origin(Origin::Handler, it.heard),

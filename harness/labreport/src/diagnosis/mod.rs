@@ -25,18 +25,18 @@ use crate::message_text;
 pub(crate) use finding::{Blame, Diagnosis, Kind, Origin};
 pub(crate) use variable::Variable;
 
-/// Returns the diagnosis, and the reason why the variables were not used, if there is one. With `has_place`, a panic or
-/// a thread that hangs already gives a place, and only an unsafe step can come before it.
+/// Returns the diagnosis, and the reason why the variables were not used, if there is one. With `is_strict`, only an
+/// unsafe step counts, because nothing has failed, or a panic or a thread that hangs already gives a place.
 pub(crate) fn of(
     events: &Events,
     failure: Option<&Failure>,
-    has_place: bool,
+    is_strict: bool,
 ) -> (Option<Diagnosis>, Option<String>) {
-    let (found, fault) = match wrong_step::first(events, failure, has_place || failure.is_none()) {
+    let (found, fault) = match wrong_step::first(events, failure, is_strict) {
         Ok(found) => (found, None),
         Err(fault) => (None, Some(fault)),
     };
-    let Some(failure) = failure.filter(|_| found.is_none() && !has_place) else { return (found, fault) };
+    let Some(failure) = failure.filter(|_| found.is_none() && !is_strict) else { return (found, fault) };
     let steps =
         if fault.is_some() || events.inspection().is_full { &[][..] } else { &events.inspection().steps };
     let mut found = History::with(events, |history| {

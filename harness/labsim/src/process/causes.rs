@@ -152,7 +152,7 @@ impl Causes {
                 (
                     !finding.is_root,
                     finding.explains.is_none(),
-                    finding.places.is_empty(),
+                    !finding.is_root && finding.places.is_empty(),
                     Reverse(tests),
                     test,
                 )

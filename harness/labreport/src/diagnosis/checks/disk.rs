@@ -47,6 +47,16 @@ pub(super) fn promise_not_saved(s: &Step<'_>) -> Wrong {
     )
 }
 
+pub(super) fn snapshot_not_saved(s: &Step<'_>) -> Wrong {
+    let is_unsaved = s.before.snapshot_index < s.after.snapshot_index && s.transition.saves.is_empty();
+    wrong!(
+        is_unsaved,
+        s.write(Snapshot, Lost),
+        "cut its log at index {}, and saved nothing",
+        s.after.snapshot_index
+    )
+}
+
 pub(super) fn lost_in_restart(s: &Step<'_>) -> Wrong {
     let ((start, (term, index)), earlier) = (s.start?, &s.transition.from.values);
     let messages = Vec::from_iter(s.transition.events.iter().filter_map(Message::of));
@@ -72,6 +82,15 @@ pub(super) fn lost_in_restart(s: &Step<'_>) -> Wrong {
         _ if has_voted && earlier.voted_for != s.after.voted_for => Vote,
         Some((lost, _)) if lost == earlier.snapshot_index => Snapshot,
         Some(_) => Log,
+        None if s.after.snapshot_index > 0
+            && matches!(start.what, EventKind::Start { snapshot_bytes: 0, .. }) =>
+        {
+            return wrong!(
+                true,
+                s.write(Snapshot, Lost),
+                "restarted with a log that was cut, and no snapshot on its disk"
+            );
+        }
         None => return None,
     };
     let [old, new] = [earlier, s.after].map(|it| variable.of(it));

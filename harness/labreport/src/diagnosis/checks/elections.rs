@@ -184,7 +184,11 @@ pub(super) fn leads_without_majority(s: &Step<'_>) -> Wrong {
     let votes =
         (s.takes_lead && !s.trace.members_can_change).then(|| s.known.voters(term, servers).len() + 1)?;
     let last = s.known.arrived.iter().rfind(|it| matches!(it.content, Content::RequestVoteReply(_)));
-    let origin = last.map_or_else(|| s.write(Term, Value), Message::handler);
+    let origin = match last.filter(|_| s.before.current_term == term) {
+        _ if s.before.role != s.after.role => s.write(Role, Occasion),
+        Some(reply) => reply.handler(),
+        None => s.write(Term, Value),
+    };
     wrong!(
         votes <= servers / 2,
         origin,

@@ -1,6 +1,6 @@
 //! The checks of the log and the snapshot, and of the messages that describe them.
 
-use labcluster::events::{AppendEntries, Content, EventKind, InstallSnapshot, Values};
+use labcluster::events::{AppendEntries, Content, Event, EventKind, InstallSnapshot, Values};
 
 use super::super::finding::{Blame::*, Origin};
 use super::super::step::{Message, Step};
@@ -184,6 +184,37 @@ pub(super) fn compaction_changes_log(s: &Step<'_>) -> Wrong {
         "had {} before its snapshot up to index {base}, and has {} now",
         at(s.before, index),
         at(s.after, index)
+    )
+}
+
+pub(super) fn follower_appends(s: &Step<'_>) -> Wrong {
+    let is_quiet =
+        s.arrived.is_empty() && s.sent.is_empty() && s.before.snapshot_index == s.after.snapshot_index;
+    let has_grown = s.before.end().0 < s.after.end().0 && s.known.led < s.before.current_term.max(1);
+    wrong!(
+        is_quiet && has_grown,
+        s.write(Log, Occasion),
+        "appended entry {}, although it does not lead",
+        s.after.end().0
+    )
+}
+
+pub(super) fn compaction_misplaced(s: &Step<'_>) -> Wrong {
+    let base = Some(s.after.snapshot_index).filter(|it| *it > s.before.snapshot_index)?;
+    let ends_there = |event: &Event| match (&event.what, event.seen().arrival.map(|it| it.request)) {
+        (EventKind::Snapshot { index, .. }, _) => *index == base,
+        (_, Some(Content::InstallSnapshot(it))) => it.last_included_index == base,
+        _ => false,
+    };
+    let mut events = s.trace.steps[..=s.position]
+        .iter()
+        .rev()
+        .filter(|it| it.life == s.transition.life)
+        .flat_map(|it| &it.events);
+    wrong!(
+        !events.any(ends_there),
+        s.write(Snapshot, Occasion),
+        "cut its log at index {base}, where none of its snapshots ends"
     )
 }
 

@@ -64,6 +64,8 @@ const OF_TERMS: Severity = Explains(&[
 const OF_PROGRESS: Severity = Explains(&[&NO_AGREEMENT, &RPC_BUDGET, &APPLIED_IN_ORDER, &SNAPSHOT_BOUNDARY]);
 const OF_LOGS: Severity =
     Explains(&[&NO_AGREEMENT, &RPC_BUDGET, &ACKNOWLEDGED, &CONSISTENCY_CHECK, &PERSIST_BEFORE_ANSWER]);
+const OF_SNAPSHOTS: Severity =
+    Explains(&[&SNAPSHOT_BOUNDARY, &SNAPSHOT_BOUNDS, &APPLIED_IN_ORDER, &LOG_TRIMMED]);
 
 macro_rules! checks {
     ($($module:ident::$function:ident, $severity:expr, $needs:expr, $rule:ident, $paper:literal;)*) => {
@@ -130,6 +132,12 @@ pub(super) const CHECKS: &[Check] = checks! {
         "section 7: a snapshot has \"the last included index\" and \"the last included term\"";
     log::snapshot_decreases, Unsafe, [], SNAPSHOT_BOUNDARY,
         "figure 13: \"discard any existing or partial snapshot with a smaller index\"";
+    log::follower_appends, Unsafe, [], START_AND_STATE,
+        "section 1: \"log entries only flow from the leader to other servers\"";
+    log::compaction_misplaced, OF_SNAPSHOTS, [], LOG_TRIMMED,
+        "section 7: the last included index is that of \"the last entry the state machine had applied\"";
+    disk::snapshot_not_saved, OF_SNAPSHOTS, [], LOG_TRIMMED,
+        "section 7: \"Once a server completes writing a snapshot, it may delete all log entries\" that it covers";
     log::compaction_changes_log, Unsafe, [], LOG_TRIMMED,
         "section 7: a snapshot replaces \"all log entries up through the last included index\", and no others";
     log::command_of_other_term, Unsafe, [], START_AND_STATE,

@@ -28,7 +28,7 @@ pub(super) fn progress_not_held(s: &Step<'_>) -> Wrong {
         s.sent.iter().find(|it| matches!(it.content, Content::AppendEntries(it) if it.term == s.term()))?;
     let (next, matched) = (&s.after.next_index, &s.after.match_index);
     let is_odd = [next, matched].iter().any(|it| !it.is_empty() && it.len() != s.trace.servers)
-        || next.get(sent.peer) == Some(&0);
+        || s.takes_lead && next.get(sent.peer) == Some(&0);
     wrong!(
         is_odd && s.leads(),
         Origin::Unknown,
@@ -87,7 +87,8 @@ pub(super) fn match_decreases(s: &Step<'_>) -> Wrong {
 pub(super) fn next_out_of_range(s: &Step<'_>) -> Wrong {
     followers(s, &s.after.next_index).find_map(|(peer, next)| {
         let (matched, last) = (s.after.match_index.get(peer).copied().unwrap_or(0), s.after.end().0);
-        let is_stuck = next <= matched && s.stays(&|it| it.next_index.get(peer).is_some_and(|next| *next <= matched));
+        // A follower that needs the snapshot may have any such value.
+        let is_stuck = (next == 0 || s.after.snapshot_index < next) && next <= matched && s.stays(&|it| it.next_index.get(peer).is_some_and(|next| *next <= matched));
         let has_moved = s.takes_lead || s.before.next_index != s.after.next_index;
         let origin = || if has_moved { progress_write(s, Next) } else { s.write(Match, Occasion) };
         wrong!(is_stuck || next > last + 1, origin(), "has next_index[{peer}] = {next}, with match_index[{peer}] = {matched} and a log that ends at {last}")
