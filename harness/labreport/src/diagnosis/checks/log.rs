@@ -201,6 +201,7 @@ pub(super) fn follower_appends(s: &Step<'_>) -> Wrong {
 
 pub(super) fn compaction_misplaced(s: &Step<'_>) -> Wrong {
     let base = Some(s.after.snapshot_index).filter(|it| *it > s.before.snapshot_index)?;
+    s.transition.events.iter().find(|it| matches!(it.what, EventKind::Snapshot { .. }))?;
     let ends_there = |event: &Event| match (&event.what, event.seen().arrival.map(|it| it.request)) {
         (EventKind::Snapshot { index, .. }, _) => *index == base,
         (_, Some(Content::InstallSnapshot(it))) => it.last_included_index == base,

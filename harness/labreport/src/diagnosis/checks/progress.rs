@@ -106,13 +106,18 @@ fn own_commit(s: &Step<'_>) -> Option<u64> {
         .filter(|it| *it > s.before.commit_index.max(s.known.told_committed).max(s.before.snapshot_index))
 }
 
+/// The same for a leader. A step that began in an earlier term may have committed in that one.
+fn leaders_commit(s: &Step<'_>) -> Option<u64> {
+    own_commit(s).filter(|_| s.leads() && s.before.current_term == s.term())
+}
+
 /// The number of servers that have the leader's log up to this index, as far as it knows.
 fn holders(s: &Step<'_>, index: u64) -> usize {
     1 + s.others().filter(|peer| s.known.acknowledged(s.known.led, *peer) >= Some(index)).count()
 }
 
 pub(super) fn commit_without_majority(s: &Step<'_>) -> Wrong {
-    let index = own_commit(s).filter(|_| s.leads() && !s.trace.members_can_change)?;
+    let index = leaders_commit(s).filter(|_| !s.trace.members_can_change)?;
     let (holders, servers) = (holders(s, index), s.trace.servers);
     let is_early = holders <= servers / 2 && !is_committed_elsewhere(s);
     wrong!(
@@ -123,7 +128,7 @@ pub(super) fn commit_without_majority(s: &Step<'_>) -> Wrong {
 }
 
 pub(super) fn commit_of_older_term(s: &Step<'_>) -> Wrong {
-    let index = own_commit(s).filter(|it| s.leads() && holders(s, *it) < s.trace.servers)?;
+    let index = leaders_commit(s).filter(|it| holders(s, *it) < s.trace.servers)?;
     let term = s.after.term_at(index).filter(|term| *term != s.term())?;
     wrong!(
         !is_committed_elsewhere(s),
