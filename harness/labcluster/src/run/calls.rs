@@ -67,7 +67,10 @@ impl Run {
         // There is always enough time: a call that does not return fails the run earlier.
         let _ = self.wait_until(self.shared.limits.test, no_visitor);
         incarnation.node().crash_hard();
-        self.lives(|lives| lives.calls.retain(|call| !is_into_it(&call)));
+        self.lives(|lives| {
+            lives.calls.retain(|call| !is_into_it(&call));
+            lives.powerless.push(Arc::downgrade(incarnation));
+        });
     }
 
     /// Among the threads of living servers, the one that has spent the most time on checking the clock or yielding
@@ -89,6 +92,9 @@ impl Run {
         let is_due = |it: &&Arc<Incarnation>| it.died().is_some_and(|died| now >= died + END_LIMIT);
         let due: Vec<_> = self.lives(|lives| lives.all.iter().filter(is_due).cloned().collect());
         let line = |it: Arc<Incarnation>| {
+            if self.lives(|lives| lives.powerless.iter().any(|other| other.as_ptr() == Arc::as_ptr(&it))) {
+                return None;
+            }
             let threads = it.node().alive();
             let of_node = |thread: &String| (it.node().name().to_string(), thread.clone());
             self.lives(|lives| lives.overdue.extend(threads.iter().map(of_node)));

@@ -128,6 +128,8 @@ pub struct Lives {
     pub births: Vec<(Range<u64>, Arc<Incarnation>)>,
     /// Threads found to be running long after their server was killed: the name of the node and the name of the thread.
     pub overdue: Vec<(String, String)>,
+    /// The lives that a power cut has ended. A thread that remains there is the network's, and `kill` was never called.
+    pub(crate) powerless: Vec<std::sync::Weak<Incarnation>>,
     /// The calls into servers' code that have not returned, oldest first.
     pub calls: Vec<Call>,
     pub(super) calls_made: u64,
