@@ -175,10 +175,14 @@ impl Network {
         self.core.release(id)
     }
 
-    /// Drops a [held](Fate::Hold) message. Its call fails at once, unless another copy can still bring a reply.
-    /// Returns false if no message with this id is held.
+    /// Drops a [held](Fate::Hold) message. Its call fails 20 ms later. Returns false if no message with this id is held.
     pub fn discard(&self, id: MessageId) -> bool {
         self.core.discard(id)
+    }
+
+    /// As [`discard`](Self::discard), but the call fails at once, and only if no other copy can still bring a reply.
+    pub fn discard_now(&self, id: MessageId) -> bool {
+        self.core.discard_now(id)
     }
 
     /// Makes a copy of a [held](Fate::Hold) message, which is held too, and returns its id. Returns `None` if no

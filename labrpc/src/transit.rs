@@ -334,8 +334,15 @@ impl Core {
         }
     }
 
-    /// Drops a held message, and fails its call if nothing else is left of it. Returns false if it is not held.
+    /// Loses a held message. Returns false if it is not held.
     pub(crate) fn discard(&self, id: crate::MessageId) -> bool {
+        let held = self.state.lock().held.as_mut().and_then(|held| held.remove(&id));
+        held.map(|(packet, _)| self.lose(&packet, Reason::Intercepted, Notice::AtOnce, Duration::ZERO))
+            .is_some()
+    }
+
+    /// Drops a held message, and fails its call if nothing else is left of it. Returns false if it is not held.
+    pub(crate) fn discard_now(&self, id: crate::MessageId) -> bool {
         let mut state = self.state.lock();
         let Some((packet, _)) = state.held.as_mut().and_then(|held| held.remove(&id)) else { return false };
         state.observe(&packet, Step::Dropped(Reason::Intercepted));

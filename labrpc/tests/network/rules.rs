@@ -110,7 +110,7 @@ fn a_message_on_its_way_can_be_held_copied_and_discarded() {
     rules.hold_in_transit();
     let [original] = rules.held()[..] else { panic!("{:?}", rules.held()) };
     let copy = world.network.duplicate(original).unwrap();
-    assert!(world.network.discard(original) && !world.network.discard(original));
+    assert!(world.network.discard_now(original) && !world.network.discard_now(original));
     // The call once failed with the first of its copies.
     let answer = received(call);
     assert!(answer.recv_timeout(Duration::from_millis(100)).is_err());
@@ -118,7 +118,7 @@ fn a_message_on_its_way_can_be_held_copied_and_discarded() {
     rules.add(Priority::Normal, "hold", |_| Some(Fate::Hold));
     assert!(world.network.release(copy));
     until(|| rules.held().len() == 2);
-    assert!(world.network.discard(last) && world.network.discard(rules.held()[0]));
+    assert!(world.network.discard_now(last) && world.network.discard_now(rules.held()[0]));
     assert_eq!((answer.recv().unwrap(), world.started()), (Err(RpcError::Lost), 1));
 }
 

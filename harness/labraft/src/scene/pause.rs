@@ -108,6 +108,7 @@ impl Pause {
                 match action {
                     Action::Deliver => _ = network.release(id),
                     Action::Discard => _ = network.discard(id),
+                    Action::DiscardNow => _ = network.discard_now(id),
                     Action::Duplicate => self.aside.extend(network.duplicate(id)),
                     Action::Delay => _ = self.aside.insert(id),
                 }

@@ -137,7 +137,11 @@ impl Session {
     }
 
     /// Adds a statement after the moves that are done. If it does not apply, nothing changes.
-    fn make(&mut self, statement: String) -> io::Result<String> {
+    fn make(&mut self, mut statement: String) -> io::Result<String> {
+        // In a file, a plain `discard` keeps its earlier meaning.
+        if statement.starts_with("discard ") && !statement.starts_with("discard now ") {
+            statement.insert_str("discard ".len(), "now ");
+        }
         let position = self.view.position.as_ref();
         let position = position.ok_or_else(|| {
             refusal("the run has failed. Change your code and `build`, or go back with `undo`")
