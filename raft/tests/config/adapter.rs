@@ -1,4 +1,4 @@
-//! The only code of the suite that uses the types of the `raft` crate. A change to one of them compiles this file
+//! With `wire`, the only code of the suite that uses the types of the `raft` crate. A change to one of them compiles this file
 //! again, and no test.
 
 use std::any::Any;
@@ -8,10 +8,9 @@ use crossbeam_channel::Sender;
 use labnode::{ApplyMsg, NotLeader, Persister, Start, State};
 use labraft::{AppendFields, Contract, Peer, Solution, VoteFields};
 use labrpc::{AnyMessage, Client, Method, Service};
-use labtest::events::{Content, raft_decoder};
+use labtest::events::Content;
 use raft::{
     AppendEntriesArgs, InstallSnapshotArgs, LogEntry, Raft, RaftClient, RaftService, RequestVoteArgs,
-    RequestVoteReply,
 };
 
 use super::Config;
@@ -58,7 +57,7 @@ impl Solution for Adapter {
     }
 
     fn decode(&self, method: &Method, message: &dyn AnyMessage) -> Content {
-        neutral(method, message)
+        crate::wire::neutral(method, message)
     }
 
     fn commands(&self, message: &dyn AnyMessage) -> Vec<Vec<u8>> {
@@ -86,16 +85,6 @@ impl Solution for Adapter {
         let reply = RaftClient::new(to.clone()).append_entries(&args).wait().ok()?;
         (reply.term == args.term).then_some(reply.success)
     }
-}
-
-/// Translates a message to the paper's terms.
-pub(crate) fn neutral(method: &Method, message: &dyn AnyMessage) -> Content {
-    raft_decoder!(raft)(method, message)
-}
-
-/// A procedure with the types of RequestVote, and an empty request of it.
-pub(crate) fn vote_request_of(procedure: &'static str) -> (Method, Box<dyn AnyMessage>) {
-    (Method::new::<RequestVoteArgs, RequestVoteReply>("raft", procedure), Box::<RequestVoteArgs>::default())
 }
 
 /// A service that takes Raft's requests, and whose replies cannot be decoded.
