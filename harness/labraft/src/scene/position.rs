@@ -11,7 +11,7 @@ use super::pattern::{pattern, words_for};
 
 impl Scene<'_> {
     /// Pauses the cluster if it is not paused, and describes it.
-    pub(crate) fn position(mut self) -> Position {
+    pub fn position(mut self) -> Position {
         if !self.scenario.is_paused() {
             self.begin_pause();
             self.pause.iter().for_each(|pause| pause.settle());
