@@ -48,6 +48,8 @@ pub struct Transition {
     /// The messages that it received and sent, and its other events. After a restart, they begin in its earlier life.
     pub events: Vec<Event>,
     pub saves: Vec<Save>,
+    /// The last of them that replaced the snapshot on the disk, and the size of the new one.
+    pub snapshot_save: Option<(Save, usize)>,
 }
 
 /// A server at a moment at which its threads rest.
@@ -77,6 +79,8 @@ struct Server {
     last: Rest,
     events: Vec<Event>,
     saves: Vec<Save>,
+    snapshot_save: Option<(Save, usize)>,
+    snapshot_on_disk: Vec<u8>,
 }
 
 impl std::ops::Deref for Values {
@@ -157,7 +161,11 @@ impl Inspection {
                 (Step::Delivered, _, Party::Server(life)) => life,
                 _ => return,
             },
-            Crash { life, .. } => return self.server(life.server).inspector = None,
+            Crash { life, .. } => {
+                // The crash may undo the last save.
+                self.server(life.server).snapshot_on_disk.clear();
+                return self.server(life.server).inspector = None;
+            }
             Start { life, .. } | Accept { life, .. } | Snapshot { life, .. } => *life,
             Apply { life, .. } | ApplySnapshot { life, .. } | State { life, .. } => *life,
             _ => return,
@@ -170,9 +178,14 @@ impl Inspection {
         }
     }
 
-    pub(super) fn save(&mut self, save: Save) {
+    pub(super) fn save(&mut self, save: Save, snapshot: &[u8]) {
         if self.is_on {
-            self.server(save.server).saves.push(save);
+            let server = self.server(save.server);
+            server.saves.push(save);
+            if server.snapshot_on_disk != snapshot {
+                snapshot.clone_into(&mut server.snapshot_on_disk);
+                server.snapshot_save = Some((save, snapshot.len()));
+            }
         }
     }
 
@@ -186,7 +199,8 @@ impl Inspection {
         let from = mem::replace(&mut server.last, to.clone());
         if !(is_same && server.events.is_empty() && server.saves.is_empty()) {
             let (events, saves) = (mem::take(&mut server.events), mem::take(&mut server.saves));
-            self.steps.push(Transition { life, from, to, events, saves });
+            let snapshot_save = server.snapshot_save.take();
+            self.steps.push(Transition { life, from, to, events, saves, snapshot_save });
         }
     }
 }

@@ -247,7 +247,7 @@ impl Events {
     /// Records that a server writes to its disk.
     pub(crate) fn saved(&mut self, at: Duration, server: usize, place: Place, state: &[u8], snapshot: &[u8]) {
         let save = Save { before: self.next, at, server, place, state_bytes: state.len() };
-        self.inspection.save(save);
+        self.inspection.save(save, snapshot);
         if !self.closed {
             self.origins.save(save, state, snapshot);
             coverage::checkpoint(self.next);

@@ -18,7 +18,7 @@
 //! | `0<1 yes`, `0<1 no 5`, `0<1 other` | server 0 receives the answer of server 1; `no 5` refuses with term 5 |
 //! | `clerk1: append k ab`, `clerk1>0`, `clerk1<0`, `clerk1: returns` | a clerk begins an operation, sends a request, receives the answer, and returns |
 //! | `shows 1 term 2 vote 0 log 1,2 commit 1` | server 1 rests, and these of its variables have changed: also `applied`, `snapshot 3/2`, `next`, `match`, `role`, `votes` and `timer`; `-` is nothing |
-//! | `saves 1` | server 1 writes to its disk |
+//! | `saves 1`, `saves 1 abc` | server 1 writes to its disk, which then has no snapshot, or this one |
 //! | `for i 9..5`, `... {i} {i-1} ...`, `end` | the lines in between, repeated for each number |
 //! | `? QUESTION` | a question; the expected answer follows in lines that begin with `>` |
 //!
@@ -232,8 +232,9 @@ impl Script {
         match words[..] {
             [] | ["#", ..] => {}
             ["shows", server, ref changes @ ..] => self.shows(number(server), changes),
-            ["saves", server] => {
-                self.recorder.saved(self.now, number(server), std::panic::Location::caller(), &[], &[])
+            ["saves", server, ref snapshot @ ..] => {
+                let place = std::panic::Location::caller();
+                self.recorder.saved(self.now, number(server), place, &[], snapshot.concat().as_bytes())
             }
             ["servers", count] => {
                 self.recorder.inspection.is_on = true;

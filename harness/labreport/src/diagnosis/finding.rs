@@ -1,6 +1,6 @@
 //! [`Diagnosis`]: a fact that explains a failure, and the code that it points to.
 
-use labcluster::events::{Event, Number};
+use labcluster::events::{Event, Number, Place};
 use labcluster::rule::Rule;
 
 use super::variable::Variable;
@@ -19,6 +19,9 @@ pub(crate) struct Diagnosis {
     /// The report cites the step of the guide that teaches this rule.
     pub(crate) rule: Option<&'static Rule>,
     pub(crate) origin: Origin,
+    /// The contract's type of the message that is due. If the thread that makes it still wakes, no wake-up was lost, and
+    /// that thread is the first place.
+    pub(crate) overdue: Option<&'static str>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -45,6 +48,8 @@ pub(crate) enum Origin {
     Sender(Event),
     /// The tested lab's line that made the call of this event.
     Call(Event),
+    /// This call of the persister.
+    Save(Place),
     /// The code that starts a server in this event.
     Start(Event),
     /// This function of the contract, or its call if it belongs to an earlier lab.
@@ -85,6 +90,7 @@ impl Diagnosis {
             details: Vec::new(),
             rule: None,
             origin,
+            overdue: None,
         }
     }
 

@@ -114,6 +114,7 @@ impl<'a> Chain<'a> {
         let (votes, asked) =
             (Vec::from_iter(calls.iter().filter(is_vote)), self.origin(Origin::Call, Some(election.begun)));
         let voters = linked.iter().filter(|it| votes.iter().any(|vote| vote.to == ***it)).count();
+        let mut overdue = None;
         let (origin, did) =
             match linked.iter().find(|it| election.asked.iter().all(|(asked, _)| asked != **it)) {
                 _ if is_led => return None,
@@ -121,21 +122,25 @@ impl<'a> Chain<'a> {
                     self.origin(Origin::Handler, votes.last()?.heard),
                     "got the votes of a majority, and did not lead".to_owned(),
                 ),
-                Some(other) => (asked, format!("never asked server {other} for its vote")),
+                Some(other) => (asked, format!("and never asked server {other} for its vote")),
                 None => {
                     let is_idle = election.begun.at + 2 * PATIENCE < self.due
                         && calls.iter().all(|it| {
                             it.from != server || it.request.term() <= Some(term) && it.sent.at < self.due
                         });
+                    overdue = Some("RequestVoteArgs");
                     (is_idle && now.servers[server].is.term == term)
-                        .then_some((asked, "has not stood again".to_owned()))?
+                        .then_some((asked, "and has not stood again".to_owned()))?
                 }
             };
         let text = format!(
             "there is no leader. Server {server} stood in term {term} at {}, {did}",
             seconds(election.begun.at)
         );
-        self.missing("appended", &rules::ELECTION_MAJORITY, server, origin, text)
+        Some(Diagnosis {
+            overdue,
+            ..self.missing("appended", &rules::ELECTION_MAJORITY, server, origin, text)?
+        })
     }
 
     /// The links "sent" and "accepted".
@@ -287,7 +292,9 @@ impl<'a> Chain<'a> {
                 call.and_then(|it| if it.to == server { it.arrived } else { it.heard }),
             )
         };
-        self.missing("applied", &rules::APPLY, server, origin.unwrap_or_else(told), text)
+        let overdue = matches!(origin, Some(Origin::Write(_, Variable::Commit, _))).then_some("ApplyMsg");
+        let origin = origin.unwrap_or_else(told);
+        Some(Diagnosis { overdue, ..self.missing("applied", &rules::APPLY, server, origin, text)? })
     }
 }
 

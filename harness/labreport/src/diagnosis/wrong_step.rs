@@ -106,7 +106,7 @@ fn diagnosis(check: &Check, step: &Step<'_>, text: String, origin: Origin, event
 mod tests {
     use std::cell::RefCell;
 
-    use labcluster::events::script;
+    use labcluster::events::{Event, EventKind, script};
     use labcluster::oracles::rules;
 
     use super::*;
@@ -119,10 +119,9 @@ mod tests {
             let (name, rule) = question.split_once(' ').unwrap_or((question, ""));
             let mut failure = Failure::new("it is wrong", Default::default());
             failure.objection.rule = rules::named(rule);
-            failure
-                .objection
-                .evidence
-                .extend(script.events.iter().rfind(|it| it.seen().answer.is_some()).map(|it| it.number));
+            let is_output =
+                |it: &&Event| it.seen().answer.is_some() || matches!(it.what, EventKind::Apply { .. });
+            failure.objection.evidence.extend(script.events.iter().rfind(is_output).map(|it| it.number));
             tried.borrow_mut().push(name.to_owned());
             let found = match first(&script.recorder, Some(&failure), false) {
                 Ok(found) => found,

@@ -46,7 +46,7 @@ fn window(origin: &Origin, events: &Events) -> Range<Number> {
         }
         Origin::Sender(event) | Origin::Call(event) => (event.number.saturating_sub(WINDOW), event.number),
         // No line is needed, but the record also finds the sources.
-        Origin::Function(_) => return 0..1,
+        Origin::Function(_) | Origin::Save(_) => return 0..1,
         Origin::Start(event) => (event.number + 1, event.number + 1),
     };
     // The code after the failure has the last label.
@@ -116,11 +116,25 @@ impl<'a> Execution<'a> {
             Origin::Function(name) => {
                 self.recording.sources.contract(name).map(|it| (it, "gave this result".to_owned()))
             }
+            Origin::Save(place) => {
+                self.recording.sources.known_line(&place.to_string()).map(|it| (it, "saved".to_owned()))
+            }
             Origin::Call(_) => self.call_site().map(|it| (it, "made the call".to_owned())),
             Origin::Executor(event) => self.executor(event).map(|it| (it.first, String::new())),
             Origin::Unknown | Origin::Thread(_) => None,
         };
         Vec::from_iter(found)
+    }
+
+    /// Whether the thread that waits at this line makes messages of this type, and has a timer or ran in this execution.
+    /// An event loop does everything, so it singles out nothing.
+    pub(super) fn wakes_for(&self, waits_at: Line, has_timer: bool, message: &str) -> bool {
+        let sources = &self.recording.sources;
+        let waits_in = sources.function_of(waits_at);
+        let thread = self.stretches.iter().rfind(|it| it.lines.iter().any(|it| waits_in.has(*it)));
+        let ran = self.stretches.iter().filter(|it| thread.is_some_and(|its| its.thread == it.thread));
+        let mut lines = ran.flat_map(|it| &it.lines).chain(has_timer.then_some(&waits_at));
+        !self.publishes() && lines.any(|it| sources.find(sources.function_of(*it), message).is_some())
     }
 
     /// The function that got a message. The contract fixes the names of its type, its result and its procedure. A

@@ -48,13 +48,17 @@ pub(super) fn promise_not_saved(s: &Step<'_>) -> Wrong {
 }
 
 pub(super) fn snapshot_not_saved(s: &Step<'_>) -> Wrong {
-    let is_unsaved = s.before.snapshot_index < s.after.snapshot_index && s.transition.saves.is_empty();
+    let base = Some(s.after.snapshot_index).filter(|it| *it > s.before.snapshot_index)?;
     wrong!(
-        is_unsaved,
-        s.write(Snapshot, Lost),
-        "cut its log at index {}, and saved nothing",
-        s.after.snapshot_index
+        s.transition.snapshot_save.is_none(),
+        s.write(Snapshot, Occasion),
+        "cut its log at index {base}, and saved no new snapshot"
     )
+}
+
+pub(super) fn snapshot_erased(s: &Step<'_>) -> Wrong {
+    let (save, bytes) = s.transition.snapshot_save?;
+    wrong!(bytes == 0, Origin::Save(save.place), "replaced the snapshot on its disk by an empty one")
 }
 
 pub(super) fn lost_in_restart(s: &Step<'_>) -> Wrong {
@@ -82,19 +86,19 @@ pub(super) fn lost_in_restart(s: &Step<'_>) -> Wrong {
         _ if has_voted && earlier.voted_for != s.after.voted_for => Vote,
         Some((lost, _)) if lost == earlier.snapshot_index => Snapshot,
         Some(_) => Log,
-        None if s.after.snapshot_index > 0
-            && matches!(start.what, EventKind::Start { snapshot_bytes: 0, .. }) =>
-        {
-            return wrong!(
-                true,
-                s.write(Snapshot, Lost),
-                "restarted with a log that was cut, and no snapshot on its disk"
-            );
-        }
         None => return None,
     };
     let [old, new] = [earlier, s.after].map(|it| variable.of(it));
     wrong!(true, s.write(variable, Lost), "restarted with {} {new}, and had {old} before", variable.name())
+}
+
+pub(super) fn restart_without_snapshot(s: &Step<'_>) -> Wrong {
+    let has_none = matches!(s.start?.0.what, EventKind::Start { snapshot_bytes: 0, .. });
+    wrong!(
+        has_none && s.after.snapshot_index > 0 && s.transition.snapshot_save.is_none(),
+        s.write(Snapshot, Lost),
+        "restarted with a log that was cut, and no snapshot on its disk"
+    )
 }
 
 pub(super) fn candidacy_lost(s: &Step<'_>) -> Wrong {

@@ -124,12 +124,14 @@ pub(super) fn own_vote_missing(s: &Step<'_>) -> Wrong {
 }
 
 pub(super) fn vote_for_older_log(s: &Step<'_>) -> Wrong {
-    let (request, _) = s.exchange().filter(|(_, reply)| reply.is_vote())?;
+    let (request, _) = s.exchanges().find(|(_, reply)| reply.is_vote())?;
     let (Content::RequestVote(it), (index, term)) = (request.content, s.before.end()) else { return None };
+    // Only the leader of a later term can have shortened the log within this step.
+    let may_shorten = |it: &Message<'_>| it.acknowledges().is_some() && it.asked_in() > term;
     let is_repeated = s.before.current_term == it.term && s.before.voted_for == Some(request.peer);
     let is_older = (it.last_log_term, it.last_log_index) < (term, index) && !is_repeated;
     wrong!(
-        is_older,
+        is_older && !s.sent.iter().any(may_shorten) && s.after.has(index, term),
         request.handler(),
         "voted for a log that is older than its own, which ends with entry {index} of term {term}"
     )

@@ -86,6 +86,8 @@ pub(super) const CHECKS: &[Check] = checks! {
         "figure 2: \"first index is 1\", so a placeholder is no entry; commitIndex and lastApplied are \"initialized to 0\"";
     disk::lost_in_restart, Unsafe, [Term], PERSIST_BEFORE_ANSWER,
         "figure 2: currentTerm, votedFor and log are \"persistent state on all servers\"";
+    disk::restart_without_snapshot, OF_SNAPSHOTS, [], LOG_TRIMMED,
+        "section 7: the snapshot is written to \"stable storage, then the entire log up to that point is discarded\"";
     disk::candidacy_lost, OF_TERMS, [], PERSIST_BEFORE_ANSWER,
         "figure 2: currentTerm is \"persistent state on all servers\"";
     disk::restart_skips_entries, Unsafe, [], APPLIED_IN_ORDER,
@@ -138,6 +140,8 @@ pub(super) const CHECKS: &[Check] = checks! {
         "section 7: the last included index is that of \"the last entry the state machine had applied\"";
     disk::snapshot_not_saved, OF_SNAPSHOTS, [], LOG_TRIMMED,
         "section 7: \"Once a server completes writing a snapshot, it may delete all log entries\" that it covers";
+    disk::snapshot_erased, OF_SNAPSHOTS, [], LOG_TRIMMED,
+        "section 7: only \"once a server completes writing a snapshot\" may it delete \"any prior snapshot\"";
     log::compaction_changes_log, Unsafe, [], LOG_TRIMMED,
         "section 7: a snapshot replaces \"all log entries up through the last included index\", and no others";
     log::command_of_other_term, Unsafe, [], START_AND_STATE,
@@ -182,6 +186,8 @@ pub(super) const CHECKS: &[Check] = checks! {
         "figure 2: \"If commitIndex > lastApplied: increment lastApplied\"";
     progress::commit_not_held, Contradiction(&[&COMMIT, &APPLY, &STATE_MACHINE]), [], APPLY,
         "figure 2: leaderCommit is the \"leader's commitIndex\", and a server applies no entry beyond its own";
+    progress::other_command_applied, Explains(&[&STATE_MACHINE]), [Log], APPLY,
+        "figure 2: \"apply log[lastApplied] to state machine\"";
     disk::promise_not_saved, Unsafe, [], PERSIST_BEFORE_ANSWER,
         "figure 2: \"Updated on stable storage before responding to RPCs\"";
 };

@@ -1,6 +1,7 @@
 //! The checks of `next_index`, `match_index`, `commit_index` and `last_applied`.
 
 use labcluster::events::{Content, EventKind};
+use labcluster::oracles::rules;
 
 use super::super::finding::{Blame::*, Origin};
 use super::super::step::Step;
@@ -183,5 +184,20 @@ pub(super) fn applied_out_of_range(s: &Step<'_>) -> Wrong {
         s.write(Applied, Value),
         "moved last_applied from {old} to {new}, with commit_index {}",
         s.after.commit_index
+    )
+}
+
+/// Variables show no commands, so this relies on the oracle that has objected to one.
+pub(super) fn other_command_applied(s: &Step<'_>) -> Wrong {
+    let objection = &s.trace.failure?.objection;
+    let applied = objection.evidence.last().filter(|_| objection.rule == Some(&rules::STATE_MACHINE))?;
+    let event = s.transition.events.iter().find(|it| it.number == *applied)?;
+    let EventKind::Apply { index, command, .. } = &event.what else { return None };
+    let term = s.after.term_at(*index)?;
+    let mut committed = s.trace.steps.iter().map(|it| &it.to.values).filter(|it| it.commit_index >= *index);
+    wrong!(
+        committed.all(|it| it.has(*index, term)),
+        Origin::Sender(event.clone()),
+        "has the committed entry {index} of term {term}, but applied another command: {command}"
     )
 }
