@@ -32,6 +32,8 @@ pub fn table(picture: &ClusterState, answers: &[Answer]) -> String {
     let has_terms = picture.reads || answers.iter().any(says_term);
     let header = if has_terms { format!("              term{header}") } else { String::new() };
     let mut out = format!("server  state{header}\n");
+    // A test connects its servers after it has started all of them.
+    let is_starting = !has_terms && picture.cast.is_none() && picture.groups.is_empty();
     let mut remarks = Vec::from_iter(picture.reads.then(|| INFERRED.to_owned()));
     for (server, peer) in picture.servers.iter().enumerate() {
         let answer = answers.get(server).copied().unwrap_or(Answer::NotAsked);
@@ -52,7 +54,7 @@ pub fn table(picture: &ClusterState, answers: &[Answer]) -> String {
         let state = match role {
             Role::Dead => "crashed".to_string(),
             _ if peer.frozen => format!("{name}, frozen"),
-            _ if !is_linked => format!("{name}, cut off"),
+            _ if !is_linked && !is_starting => format!("{name}, cut off"),
             _ => name.to_string(),
         };
         match answer {
@@ -197,7 +199,7 @@ state() of server 1 does not answer
         assert_eq!(table(&picture, &[says]), expected);
         // Regression test: a server of lab 0, which has no terms, was shown as a follower in term 0.
         let says = Answer::Says(State { term: 0, is_leader: false });
-        let picture = ClusterState { groups: vec![vec![0]], ..picture };
+        // Regression test: the starter, which panics before the test connects it, was shown as cut off.
         assert_eq!(table(&picture, &[says]), "server  state\n0       running\n");
     }
 
