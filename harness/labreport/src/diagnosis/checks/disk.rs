@@ -8,6 +8,7 @@ use super::super::step::{Message, Step};
 use super::super::variable::Variable::{self, *};
 use super::Wrong;
 use super::log::first_lost;
+use crate::history::gets_snapshot;
 
 pub(super) fn not_empty_at_first(s: &Step<'_>) -> Wrong {
     let (start, _) = s.start.filter(|_| s.arrived.is_empty() && !s.leads())?;
@@ -49,8 +50,10 @@ pub(super) fn promise_not_saved(s: &Step<'_>) -> Wrong {
 
 pub(super) fn snapshot_not_saved(s: &Step<'_>) -> Wrong {
     let base = Some(s.after.snapshot_index).filter(|it| *it > s.before.snapshot_index)?;
+    // The snapshots of the test's service differ from index to index. A test that calls `snapshot` itself may repeat one.
+    let differs = s.transition.events.iter().any(|it| gets_snapshot(s.me, base, it));
     wrong!(
-        s.transition.snapshot_save.is_none(),
+        s.transition.saves.is_empty() || differs && s.transition.snapshot_save.is_none(),
         s.write(Snapshot, Occasion),
         "cut its log at index {base}, and saved no new snapshot"
     )
