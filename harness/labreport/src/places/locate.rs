@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use labcluster::events::{Endpoint, Event, EventKind, Events, MessageStep, Number, Party, Transition};
 use labrpc::Step;
+use labsim::ThreadDump;
 use labsim::coverage::{Coverage, Line, Stretch};
 
 use super::recording::Recording;
@@ -21,6 +22,10 @@ const INPUTS_MAX: usize = 64;
 
 /// A line, and its action as the end of a sentence.
 pub(super) type Found = (Line, String);
+
+pub(super) fn has_timer(thread: &ThreadDump) -> bool {
+    thread.state.contains(", until ")
+}
 
 fn message(event: &Event) -> Option<&MessageStep> {
     if let EventKind::Message(message) = &event.what { Some(message) } else { None }
@@ -126,14 +131,12 @@ impl<'a> Execution<'a> {
         Vec::from_iter(found)
     }
 
-    /// Whether the thread that waits at this line makes messages of this type, and has a timer or ran in this execution.
-    /// An event loop does everything, so it singles out nothing.
-    pub(super) fn wakes_for(&self, waits_at: Line, has_timer: bool, message: &str) -> bool {
+    /// Whether this thread makes messages of this type, and has a timer or ran in this execution. An event loop does
+    /// everything, so it singles out nothing.
+    pub(super) fn wakes_for(&self, thread: &ThreadDump, waits_at: Line, message: &str) -> bool {
         let sources = &self.recording.sources;
-        let waits_in = sources.function_of(waits_at);
-        let thread = self.stretches.iter().rfind(|it| it.lines.iter().any(|it| waits_in.has(*it)));
-        let ran = self.stretches.iter().filter(|it| thread.is_some_and(|its| its.thread == it.thread));
-        let mut lines = ran.flat_map(|it| &it.lines).chain(has_timer.then_some(&waits_at));
+        let ran = self.stretches.iter().filter(|it| Some(it.thread) == thread.number);
+        let mut lines = ran.flat_map(|it| &it.lines).chain(has_timer(thread).then_some(&waits_at));
         !self.publishes() && lines.any(|it| sources.find(sources.function_of(*it), message).is_some())
     }
 
