@@ -52,14 +52,15 @@ fn started(s: &Step<'_>) -> impl Iterator<Item = u64> {
 }
 
 pub(super) fn command_of_other_term(s: &Step<'_>) -> Wrong {
-    let index = started(s).find(|it| s.after.term_at(*it).is_some_and(|term| term != s.term()))?;
+    let index = started(s)
+        .find(|it| *it > s.before.end().0 && s.after.term_at(*it).is_some_and(|term| term != s.term()))?;
     wrong!(true, s.write(Log, Occasion), "accepted a command in term {} as {}", s.term(), at(s.after, index))
 }
 
 pub(super) fn command_not_held(s: &Step<'_>) -> Wrong {
     let (index, last) = (started(s).last()?, s.after.end().0);
     wrong!(
-        index > last,
+        index >= s.after.snapshot_index && s.after.term_at(index) != Some(s.term()),
         Origin::Function("start"),
         "returned index {index} from `start`, with a log that ends at {last}"
     )
