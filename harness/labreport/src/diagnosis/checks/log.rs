@@ -59,8 +59,9 @@ pub(super) fn command_of_other_term(s: &Step<'_>) -> Wrong {
 
 pub(super) fn command_not_held(s: &Step<'_>) -> Wrong {
     let (index, last) = (started(s).last()?, s.after.end().0);
+    let is_older = index <= s.before.end().0 && s.after.term_at(index).is_some_and(|term| term != s.term());
     wrong!(
-        index >= s.after.snapshot_index && s.after.term_at(index) != Some(s.term()),
+        index > last || is_older,
         Origin::Function("start"),
         "returned index {index} from `start`, with a log that ends at {last}"
     )
