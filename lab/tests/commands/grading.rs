@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use crate::{assert_says, lab, tree};
+use crate::{assert_says, lab, output, tree};
 use lab::stand_in::{GOOD, SLIPS, put};
 
 const POLICY: &str = "labs = [\"2A\"]\n[seeds]\npublished = { first = 1, count = 4 }\nderived = 0\n";
@@ -41,8 +41,7 @@ fn run_watch_and_doctor_say_what_the_grader_would_refuse_or_ignore() {
     }
     assert_eq!(lab(root, &["doctor"]).1, Some(1));
     put(root, "student.toml", POLICY);
-    let (said, code) = lab(root, &["run", "--policy", "student.toml"]);
-    assert_eq!(code, Some(1), "{said}");
+    let said = output(root, "run --policy student.toml", 1);
     assert_says(&said, &["0 of 1 points for what the policy publishes, because the grader would refuse"]);
 }
 
@@ -131,8 +130,7 @@ fn a_policy_limits_the_cpu_time_of_a_test() {
     let place = tree(spins);
     put(place.path(), "kvraft/src/lib.rs", "not_written!();");
     put(place.path(), "student.toml", &format!("{POLICY}[limits]\nrun_s = 1\ntest_s = 1\n"));
-    let (said, code) = lab(place.path(), &["run", "--policy", "student.toml"]);
-    assert_eq!(code, Some(1), "{said}");
+    let said = output(place.path(), "run --policy student.toml", 1);
     let parts = ["FAILED  a_2A", "used more than 1 s of CPU time together", "\n0 of 1 points"];
     assert_says(&said, &parts);
 }

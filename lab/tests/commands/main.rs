@@ -47,6 +47,14 @@ fn lab(place: &Path, arguments: &[&str]) -> (String, Option<i32>) {
     lab_with(&[], place, arguments)
 }
 
+/// Runs a command line, and checks its exit code. Returns its standard output and standard error together.
+#[track_caller]
+fn output(place: &Path, line: &str, code: i32) -> String {
+    let (said, ended) = lab(place, &Vec::from_iter(line.split(' ')));
+    assert_eq!(ended, Some(code), "{line}: {said}");
+    said
+}
+
 /// Like [`lab`], with these environment variables.
 fn lab_with(variables: &[(&str, &str)], place: &Path, arguments: &[&str]) -> (String, Option<i32>) {
     let ended = command(place, arguments).envs(variables.iter().copied()).output();

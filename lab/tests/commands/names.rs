@@ -5,7 +5,7 @@ use std::path::Path;
 
 use lab::stand_in::{GOOD, put, suite};
 
-use crate::{assert_says, lab, tree};
+use crate::{assert_says, lab, output, tree};
 
 /// Regression test: `run 3` ran only `persist3_2C` and passed, and `run 3A` was refused.
 #[test]
@@ -42,8 +42,7 @@ fn commands_take_mits_names_and_the_staffs() {
         ("run 8", 2, "`8` is not a lab"),
         ("run TestPersst33C", 2, "did you mean TestPersist33C?"),
     ] {
-        let (said, code) = lab(root, &Vec::from_iter(line.split(' ')));
-        assert!(code == Some(expected) && said.contains(part), "{line}: {said}");
+        assert_says(&output(root, line, expected), &[part]);
     }
 }
 
@@ -132,7 +131,6 @@ fn tests_that_share_a_short_name_are_told_apart() {
         ("explain y::a_2A 5", 0, "cargo lab debug y::a_2A 5"),
         ("stress y::a_2A --seeds 1", 1, "cargo lab replay y::a_2A "),
     ] {
-        let (said, exit) = lab(root, &Vec::from_iter(command.split(' ')));
-        assert!(exit == Some(code) && said.contains(part), "{command}: {exit:?}\n{said}");
+        assert_says(&output(root, command, code), &[part]);
     }
 }

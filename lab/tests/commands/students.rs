@@ -5,7 +5,7 @@ use std::io::{BufRead as _, BufReader};
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
-use crate::{assert_says, command, lab, lab_with, tree};
+use crate::{assert_says, command, lab, lab_with, output, tree};
 use lab::stand_in::{GOOD, put};
 
 /// `b_2B` fails with every seed from 5 upwards, for one of two reasons.
@@ -35,8 +35,7 @@ fn a_closed_pipe_prints_no_panic() {
 #[test]
 fn passing_tests_are_listed_and_counted() {
     let place = tree(GOOD);
-    let (said, code) = lab(place.path(), &["run"]);
-    assert_eq!(code, Some(0), "{said}");
+    let said = output(place.path(), "run", 0);
     assert_says(&said, &["ok      a_2A", "20 seeds", "ok      c_3A", "5 seeds"]);
     assert_says(
         &said,
@@ -55,8 +54,7 @@ fn a_failure_is_recorded_and_can_be_replayed() {
     let place = tree(BAD);
     // Keep the number of failures below the limit at which a test is given up. Above it, the number of runs
     // would depend on whether the first pass is reported in time.
-    let (said, code) = lab(place.path(), &["run", "b_2B", "a_2A", "--first-seed", "1", "--seeds", "11"]);
-    assert_eq!(code, Some(1), "{said}");
+    let said = output(place.path(), "run b_2B a_2A --first-seed 1 --seeds 11", 1);
     assert_says(&said, &["ok      a_2A", "FAILED  b_2B", "7 of 11 seeds failed", "seed 5: index 5 is lost"]);
     assert_says(
         &said,
@@ -68,23 +66,19 @@ fn a_failure_is_recorded_and_can_be_replayed() {
     assert_says(&said, &[&format!("page    {}", page.display())]);
     assert!(page.is_file() && !reports.join("lab.b_2B-seed-6.ndjson").exists());
 
-    let (said, code) = lab(place.path(), &["replay", "b_2B", "7@ab12", "--log", "debug"]);
-    assert_eq!(code, Some(1), "{said}");
+    let said = output(place.path(), "replay b_2B 7@ab12 --log debug", 1);
     assert_says(&said, &["logged at Ok(\"debug\")", "index 7 is lost", "report  ", "log     ", "page    "]);
     assert!(!said.contains("was found with build"), "{said}");
     let report = fs::read_to_string(reports.join("lab.b_2B-seed-7.txt")).unwrap();
     assert!(report.contains("index 7 is lost"), "{report}");
-    let (said, code) = lab(place.path(), &["replay", "b_2B", "4@cd34"]);
-    assert_eq!(code, Some(0), "{said}");
+    let said = output(place.path(), "replay b_2B 4@cd34", 0);
     assert_says(&said, &["note: seed 4 was found with build cd34; this is build ab12: the run may differ\n"]);
 
     // Without a seed, the command replays the last failure.
-    let (said, code) = lab(place.path(), &["replay", "B_2b"]);
-    assert_eq!(code, Some(1), "{said}");
+    let said = output(place.path(), "replay B_2b", 1);
     assert_says(&said, &["index 5 is lost", "b_2B failed last with seed 5\n"]);
     put(place.path(), "raft/src/lib.rs", GOOD);
-    let (said, code) = lab(place.path(), &["replay", "b_2B"]);
-    assert_eq!(code, Some(0), "{said}");
+    let said = output(place.path(), "replay b_2B", 0);
     assert_says(&said, &["b_2B failed last with seed 5; the code has changed since"]);
 }
 
@@ -107,8 +101,7 @@ fn waiting_for_other_test_runs_is_reported() {
 fn each_cause_is_reported_once() {
     let place =
         tree("pub fn behave(_: &str, _: u64) -> (u64, String) { (1, \"not yet implemented\".into()) }\n");
-    let (said, code) = lab(place.path(), &["run", "2A", "2B", "--first-seed", "3", "--seeds", "1"]);
-    assert_eq!(code, Some(1), "{said}");
+    let said = output(place.path(), "run 2A 2B --first-seed 3 --seeds 1", 1);
     // It appears once when the test fails and once in the final report.
     assert_eq!(said.matches("not yet implemented").count(), 2, "{said}");
     assert_says(&said, &["FAILED  a_2A", "FAILED  b_2B", "seed 3: a panic at the same place as "]);
@@ -121,9 +114,7 @@ fn different_failures_under_one_rule_have_their_own_reports() {
     let place = tree(
         "pub fn behave(test: &str, _: u64) -> (u64, String) { (1, format!(\"{test} lags\\nrule one\")) }\n",
     );
-    let (said, code) =
-        lab(place.path(), &["run", "2A", "2B", "--all-reports", "--first-seed", "3", "--seeds", "1"]);
-    assert_eq!(code, Some(1), "{said}");
+    let said = output(place.path(), "run 2A 2B --all-reports --first-seed 3 --seeds 1", 1);
     assert_says(
         &said,
         &["lab::a_2A: FAILED with seed 3\nlab::a_2A lags", "lab::b_2B: FAILED with seed 3\nlab::b_2B lags"],
@@ -136,8 +127,7 @@ fn different_failures_under_one_rule_have_their_own_reports() {
 fn runs_killed_by_the_system_are_inconclusive() {
     let place =
         tree("pub fn behave(_: &str, seed: u64) -> (u64, String) { (2 * (seed % 2), \"killed\".into()) }\n");
-    let (said, code) = lab(place.path(), &["run", "2A", "--first-seed", "1", "--seeds", "2"]);
-    assert_eq!(code, Some(3), "{said}");
+    let said = output(place.path(), "run 2A --first-seed 1 --seeds 2", 3);
     assert_says(&said, &["unknown a_2A", "seed 1: killed", "2A        1       0       0        1        1"]);
 }
 
@@ -145,8 +135,7 @@ fn runs_killed_by_the_system_are_inconclusive() {
 fn status_shows_results_and_whether_the_sources_have_changed() {
     let place = tree(BAD);
     lab(place.path(), &["run", "a_2A", "b_2B", "--first-seed", "1", "--seeds", "6"]);
-    let (said, code) = lab(place.path(), &["status"]);
-    assert_eq!(code, Some(0), "{said}");
+    let said = output(place.path(), "status", 0);
     assert_says(
         &said,
         &["2A  1 of 1 steps", "FAILED  2B.1", "b_2B, seed 5: index 5 is lost", "Next is 2B.1, T:\nDo it"],
@@ -156,8 +145,7 @@ fn status_shows_results_and_whether_the_sources_have_changed() {
     assert_says(&said, &["\"step\": \"2A.1\"", "\"state\": \"stale\""]);
     assert!(!said.contains("2B.1"), "{said}");
     fs::remove_dir_all(place.path().join("docs/steps")).unwrap();
-    let (said, code) = lab(place.path(), &["status"]);
-    assert_eq!(code, Some(2), "{said}");
+    let said = output(place.path(), "status", 2);
     assert_says(&said, &["this tree has no docs/steps"]);
 }
 
@@ -167,8 +155,7 @@ fn a_published_policy_says_what_is_run_and_what_it_scores() {
     let policy =
         "labs = [\"2A\", \"2B\"]\npoints = 2.0\n[seeds]\npublished = { first = 3, count = 4 }\nderived = 0\n";
     put(place.path(), "student.toml", policy);
-    let (said, code) = lab(place.path(), &["run", "--policy", "student.toml"]);
-    assert_eq!(code, Some(1), "{said}");
+    let said = output(place.path(), "run --policy student.toml", 1);
     assert_says(&said, &["2 of 4 seeds failed", "seed 5:", "2 of 4 points"]);
     assert!(!said.contains("c_3A"), "{said}");
 }
@@ -195,12 +182,8 @@ fn mistakes_on_the_command_line_are_explained() {
         assert_says(&said, &[hint]);
     }
     assert!(!place.path().join("target").exists(), "nothing was built for that");
-    let (said, code) = lab(Path::new("/"), &["run"]);
-    assert_eq!(code, Some(2));
-    assert_says(&said, &["this directory is not in a tree of the labs: change into yours, or make one"]);
     put(place.path(), "raft/src/lib.rs", "no Rust");
-    let (said, code) = lab(place.path(), &["run", "2A"]);
-    assert_eq!(code, Some(2));
+    let said = output(place.path(), "run 2A", 2);
     assert_says(&said, &["raft/src/lib.rs", "error: the tests of raft do not compile; see above"]);
 }
 
@@ -231,8 +214,7 @@ fn each_variable_is_used_or_reported() {
 
 #[test]
 fn help_fits_a_screen() {
-    let (said, code) = lab(Path::new("/"), &["--help"]);
-    assert_eq!(code, Some(0));
+    let said = output(Path::new("/"), "--help", 0);
     assert!(said.lines().count() <= 24 && said.lines().all(|line| line.chars().count() <= 80), "{said}");
 }
 
@@ -255,8 +237,7 @@ fn shells_learn_the_command_line() {
 #[test]
 fn stress_groups_failures_by_cause_and_continues() {
     let place = tree(BAD);
-    let (said, code) = lab(place.path(), &["stress", "2B", "2A", "--seeds", "20"]);
-    assert_eq!(code, Some(1), "{said}");
+    let said = output(place.path(), "stress 2B 2A --seeds 20", 1);
     let causes = "FAILED  b_2B: 16 of 20 seeds
       14 x  failure at raft/src/lib.rs:1:1
             seeds 5, 6, 7, 8, 9, ..
@@ -268,15 +249,13 @@ fn stress_groups_failures_by_cause_and_continues() {
             cargo lab replay b_2B 10
 ";
     assert_says(&said, &[causes, "40 seeds were tried in all, 16 of them failed", "40 runs in "]);
-    let (said, code) = lab(place.path(), &["stress", "2B", "2A", "--seeds", "25"]);
-    assert_eq!(code, Some(1), "{said}");
+    let said = output(place.path(), "stress 2B 2A --seeds 25", 1);
     assert_says(&said, &["40 runs of this build are known already", "10 runs in ", "b_2B: 21 of 25 seeds"]);
     let (said, _) = lab(place.path(), &["stress", "2B", "2A", "--seeds", "4", "--fresh"]);
     assert_says(&said, &["8 runs in ", "8 seeds were tried in all, 0 of them failed"]);
     // Another build starts without results.
     put(place.path(), "raft/src/lib.rs", GOOD);
-    let (said, code) = lab(place.path(), &["stress", "2B", "2A", "--seeds", "3"]);
-    assert_eq!(code, Some(0), "{said}");
+    let said = output(place.path(), "stress 2B 2A --seeds 3", 0);
     assert_says(&said, &["6 runs in "]);
 }
 
@@ -284,8 +263,7 @@ fn stress_groups_failures_by_cause_and_continues() {
 fn stress_ends_with_the_first_failure_if_asked() {
     // Only one seed fails. Otherwise another seed that runs at the same time could fail first.
     let place = tree(&BAD.replace("seed < 5", "seed != 5"));
-    let (said, code) = lab(place.path(), &["stress", "2B", "--until-fail"]);
-    assert_eq!(code, Some(1), "{said}");
+    let said = output(place.path(), "stress 2B --until-fail", 1);
     // Only a failure ends this command. Results that arrive until all processes have ended also count.
     assert_says(&said, &["            seeds 5", "cargo lab replay b_2B 5"]);
 }

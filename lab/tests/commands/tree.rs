@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use crate::{assert_says, lab_with};
+use crate::{assert_says, lab_with, output, put};
 
 /// Runs the command without the git settings of this machine's user. Returns its standard output and standard
 /// error, and whether it succeeded.
@@ -44,8 +44,7 @@ fn an_empty_directory_is_filled_and_others_are_left_alone() {
     let place = tempfile::tempdir().unwrap();
     let at = place.path();
     fs::create_dir_all(at.join("empty")).unwrap();
-    fs::create_dir_all(at.join("full")).unwrap();
-    fs::write(at.join("full/thesis.txt"), "mine").unwrap();
+    put(at, "full/thesis.txt", "mine");
     let (said, done) = lab(&at.join("empty"), &["new", "."], &[]);
     assert!(done && !said.contains("cd ."), "{said}");
     for (name, why) in [
@@ -106,8 +105,7 @@ fn an_update_replaces_only_the_courses_files_and_can_be_undone() {
     fs::write(&list, format!("{older}{} raft/tests/suite.rs\n{} old/tool.rs\n", sum("older"), sum("tool")))
         .unwrap();
     fs::write(&suite, "older").unwrap();
-    fs::create_dir(tree.join("old")).unwrap();
-    fs::write(tree.join("old/tool.rs"), "tool").unwrap();
+    put(&tree, "old/tool.rs", "tool");
     fs::remove_dir_all(tree.join("shardkv")).unwrap();
     fs::remove_dir_all(tree.join("membership")).unwrap();
     // Add a student's changes.
@@ -156,10 +154,9 @@ fn command_tree_and_update_name_the_release() {
 #[test]
 fn outside_a_tree_the_error_says_how_to_create_one() {
     let place = tempfile::tempdir().unwrap();
-    for arguments in [&["update"][..], &["run", "2A"]] {
-        let (said, done) = lab(place.path(), arguments, &[]);
-        assert!(!done);
-        assert_says(&said, &["make one: cargo lab new my-raft"]);
+    let error = "is not in a tree of the labs: change into yours, or make one: cargo lab new my-raft";
+    for command in ["update", "run 2A"] {
+        assert_says(&output(place.path(), command, 2), &[error]);
     }
 }
 

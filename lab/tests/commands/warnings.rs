@@ -1,13 +1,12 @@
 //! Every command shows the warnings of runs that pass. Regression test: only `cargo test` did.
 
-use crate::{assert_says, lab, tree};
+use crate::{assert_says, lab, output, tree};
 use lab::stand_in::WARNS;
 
 #[test]
 fn run_status_and_stress_show_warnings_and_tests_that_tested_nothing() {
     let place = tree(WARNS);
-    let (said, code) = lab(place.path(), &["run", "2A", "2B", "--first-seed", "1", "--seeds", "5"]);
-    assert_eq!(code, Some(0), "{said}");
+    let said = output(place.path(), "run 2A 2B --first-seed 1 --seeds 5", 0);
     assert_says(
         &said,
         &[
@@ -32,8 +31,7 @@ fn run_status_and_stress_show_warnings_and_tests_that_tested_nothing() {
 
 #[test]
 fn watch_shows_warnings() {
-    let (said, code) = lab(tree(WARNS).path(), &["watch", "--once"]);
-    assert_eq!(code, Some(0), "{said}");
+    let said = output(tree(WARNS).path(), "watch --once", 0);
     assert_says(
         &said,
         &["warning: a_2A: it is odd (in 10 of 20 runs", "warning: b_2B: no run reached the situation"],

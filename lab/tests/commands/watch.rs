@@ -3,7 +3,7 @@
 use std::io::{BufRead as _, BufReader};
 use std::process::Stdio;
 
-use crate::{assert_says, command, lab, tree};
+use crate::{assert_says, command, lab, output, tree};
 use lab::stand_in::{GOOD, LACKS_2E, put, put_optional_lab, suite};
 
 /// `b_2B` fails with every seed.
@@ -13,9 +13,7 @@ const BAD: &str = "pub fn behave(test: &str, _: u64) -> (u64, String) {
 
 #[track_caller]
 fn assert_once(raft: &str, code: i32, parts: &[&str]) {
-    let (said, ended) = lab(tree(raft).path(), &["watch", "--once"]);
-    assert_eq!(ended, Some(code), "{said}");
-    assert_says(&said, parts);
+    assert_says(&output(tree(raft).path(), "watch --once", code), parts);
 }
 
 #[test]
@@ -47,11 +45,7 @@ fn an_optional_lab_runs_only_if_it_is_named() {
     put_optional_lab(root);
     let steps = std::fs::read_to_string(root.join("docs/steps/2a.toml")).unwrap();
     put(root, "membership/steps/2e.toml", &steps.replace("a_2A", "e_2E"));
-    let said = |command: &str, code| {
-        let (said, ended) = lab(root, &Vec::from_iter(command.split(' ')));
-        assert_eq!(ended, Some(code), "{command}: {said}");
-        said
-    };
+    let said = |command: &str, code| output(root, command, code);
     for command in ["watch --once", "watch 2B --once", "run", "run 2", "stress --seeds 1", "status --json"] {
         let said = said(command, 0);
         assert!(!said.contains("2E") && !said.contains("membership"), "{command}: {said}");
