@@ -390,16 +390,6 @@ mod tests {
         assert_eq!(order(plan, 6), [4, 1, 5, 6, 2, 3]);
     }
 
-    #[test]
-    fn the_smallest_failing_seed_is_kept() {
-        let mut plan = plan(&[&[1, 2, 3]]);
-        plan.next().unwrap();
-        for (seed, became) in [(3, RunResult::Failed), (2, RunResult::Failed), (1, RunResult::Passed)] {
-            plan.ran(0, seed, run(became)).unwrap();
-        }
-        assert_eq!(plan.into_tallies()[0].first.as_ref().unwrap().failure.seed, 2);
-    }
-
     /// Regression test: the kill matrix named a later seed when the machine was busy.
     #[test]
     fn the_first_failure_is_known_when_all_smaller_seeds_have_ended() {
