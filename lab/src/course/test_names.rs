@@ -19,9 +19,7 @@ mod tests {
     #[test]
     fn functions_and_scenarios_are_tests_but_mentions_are_not() {
         let place = tempfile::tempdir().unwrap();
-        let put = |name: &str, text: &str| {
-            crate::system::files::write_whole(&place.path().join("raft/tests").join(name), text).unwrap();
-        };
+        let put = |name, text| crate::stand_in::put(&place.path().join("raft/tests"), name, text);
         put("suite.rs", "mod lab_2b;\r\n#[test]\r\nfn top_2A() {}\r\n");
         put(
             "lab_2b.rs",

@@ -324,10 +324,7 @@ mod tests {
     #[test]
     fn only_suites_with_a_selected_test_are_built() {
         let place = tempfile::tempdir().unwrap();
-        let put = |package: &str, tests: &str| {
-            crate::system::files::write_whole(&place.path().join(package).join("tests/suite.rs"), tests)
-                .unwrap();
-        };
+        let put = |package, tests| crate::stand_in::put(&place.path().join(package), "tests/suite.rs", tests);
         put("raft", "fn basic_agree_2B() {}\nfn figure8_2C() {}\n");
         put("kvraft", "fn basic_3A() {}\nfn one_client_3A() {}\n");
         put("ping", "fn first_L0() {}\n");

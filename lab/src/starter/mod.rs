@@ -100,14 +100,13 @@ fn keep_labs(
 
 /// Removes everything of the labs that are not released, except their declarations.
 fn withhold(tree: &mut Files, release: &Release) -> Result<(), StarterError> {
-    let pages = |lab: Lab| lab.package().pages().map(str::to_owned).chain([lab.guide()]);
-    let needed: Vec<String> = release.labs.iter().copied().flat_map(pages).collect();
+    let needed: Vec<String> = release.labs.iter().copied().flat_map(pages::pages_of).collect();
     for lab in Lab::all().filter(|lab| !release.labs.contains(lab)) {
         let name = format!("{}/lab.toml", lab.package().directory());
         if let Some(declaration) = tree.remove(&name) {
             tree.insert(format!("{DECLARATIONS}/{name}"), declaration);
         }
-        for page in pages(lab).filter(|it| !needed.contains(it)) {
+        for page in pages::pages_of(lab).filter(|it| !needed.contains(it)) {
             tree.retain(|name, _| !name.starts_with("docs/") || name.rsplit('/').next() != Some(&page));
         }
     }

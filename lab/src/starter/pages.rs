@@ -45,7 +45,7 @@ pub(super) fn fit(tree: &mut Files, syllabus: Syllabus) {
 }
 
 /// The names of the pages about a lab.
-fn pages_of(lab: Lab) -> impl Iterator<Item = String> {
+pub(super) fn pages_of(lab: Lab) -> impl Iterator<Item = String> {
     lab.package().pages().map(str::to_owned).chain([lab.guide()])
 }
 

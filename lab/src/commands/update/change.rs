@@ -148,10 +148,8 @@ mod tests {
         let place = tempfile::tempdir().unwrap();
         let tree = place.path();
         let names = ["a/replaced", "b/removed", "c/d/added"];
-        fs::create_dir(tree.join("a")).unwrap();
-        fs::create_dir(tree.join("b")).unwrap();
-        fs::write(tree.join(names[0]), "old").unwrap();
-        fs::write(tree.join(names[1]), "gone").unwrap();
+        crate::stand_in::put(tree, names[0], "old");
+        crate::stand_in::put(tree, names[1], "gone");
         let before = texts(tree, names);
         let changes = names.map(str::to_owned).into_iter().zip([file("new"), None, file("more")]).collect();
         make(tree, &changes).unwrap();

@@ -265,10 +265,6 @@ impl App {
         self.errors.is_empty() && self.reports.is_empty() && self.remark.is_none()
     }
 
-    pub(crate) fn show_remark(&mut self, remark: String) {
-        self.remark = Some(remark);
-    }
-
     pub(crate) fn title(&self, at: At) -> &str {
         &self.course.step(at).words(self.language).title
     }

@@ -97,7 +97,7 @@ fn on_screen(mut app: App) -> io::Result<ExitCode> {
             Some(Action::Browse(page)) => {
                 // A browser that has started may still be invisible to the user, for example on a remote
                 // machine. So show the path too.
-                app.show_remark(match open::that_detached(&page) {
+                app.remark = Some(match open::that_detached(&page) {
                     Ok(()) => format!("a browser opens {}", page.display()),
                     Err(_) => format!("no browser can be started here; the page is {}", page.display()),
                 });
@@ -125,7 +125,7 @@ fn on_screen(mut app: App) -> io::Result<ExitCode> {
 /// Shows a file in a pager, from its beginning or its end.
 fn read(screen: &mut Screen, app: &mut App, file: &Path, at_end: bool) {
     if let Err(error) = screen.page(file, at_end) {
-        app.show_remark(format!("no pager can be started ({error}); the text is {}", file.display()));
+        app.remark = Some(format!("no pager can be started ({error}); the text is {}", file.display()));
     }
 }
 
