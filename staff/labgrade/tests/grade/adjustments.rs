@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::course::{assert_says, file, put, run};
+use crate::course::{assert_says, empty, file, put, run};
 use crate::rosters::{STORED, grades};
 
 const ROSTER: &str = "Name,Login,Team,Last modified (submission)\nAmy Lee,amy,red,\nAl Fox,al,red,\n\
@@ -18,8 +18,7 @@ fn adjust(place: &Path, code: i32, out: &str, rows: &str) -> String {
 
 #[test]
 fn adjustments_follow_the_late_deduction_and_outlast_their_options() {
-    let place = tempfile::tempdir().unwrap();
-    let place = place.path();
+    let place = &*empty();
     let rows = "red,+1,neat\nal,−2,absent\nBob Ray,\"1,5\",appeal\ncat,-3,copied\njo,1,talk\n";
     assert_says(&adjust(place, 0, "a", rows), &["the adjustment of jo has no effect"]);
     assert_says(&file(place, "back/amy/grade.md"), &["5 of 4 points", "neat", "al gets -2: absent"]);
@@ -56,8 +55,7 @@ fn a_doubtful_row_is_refused_before_anything_is_written() {
 /// Regression test: `merge` changed grades silently, overwrote the staff's gradebook, and left a stale report to hand back.
 #[test]
 fn merging_again_names_the_changes_and_keeps_the_staffs_files_from_students() {
-    let place = tempfile::tempdir().unwrap();
-    let place = place.path();
+    let place = &*empty();
     run(place, 0, &["merge", STORED, "--out", "out", "--hand-back", "back"]);
     assert_says(&file(place, "back/bob/grade.md"), &["cargo lab replay second_vote_2A 1"]);
     put(place, "out/gradebook.csv", "ours");

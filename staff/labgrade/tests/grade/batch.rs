@@ -6,7 +6,9 @@ use std::os::unix::fs::symlink;
 use std::path::Path;
 use std::process::{Child, ChildStderr, Command, Stdio};
 
-use crate::course::{GOOD, assert_says, copy_of_program, file, labgrade, put, run, shared_course, signal};
+use crate::course::{
+    GOOD, assert_says, copy_of_program, file, labgrade, put, run, said, shared_course, signal,
+};
 use crate::packing::{packings, zip};
 
 /// Code that fails `a_2A` with seed 3 and `b_2B` with all seeds, so it gets no points for them.
@@ -47,9 +49,7 @@ fn start(mut batch: Command) -> (Child, BufReader<ChildStderr>) {
 
 #[test]
 fn a_class_becomes_a_table() {
-    let place = tempfile::tempdir().unwrap();
-    let place = place.path();
-    let _alone = shared_course(place);
+    let place = &*shared_course();
     class(place);
     let said = batch(place, 0, &["--out", "out"]);
     assert_says(&said, &["5 submissions: 4 graded, 1 refused. Median: 1 points."]);
@@ -110,9 +110,7 @@ fn a_class_becomes_a_table() {
 /// table, with exit code 0.
 #[test]
 fn every_submission_has_a_row() {
-    let place = tempfile::tempdir().unwrap();
-    let place = place.path();
-    let _alone = shared_course(place);
+    let place = &*shared_course();
     let files = [("raft/src/lib.rs", GOOD), ("kvraft/src/lib.rs", GOOD)];
     let packings = packings(&files);
     let (_, tar_gz) = packings.iter().find(|(ending, _)| *ending == ".tar.gz").unwrap();
@@ -147,9 +145,7 @@ fn every_submission_has_a_row() {
 /// files.
 #[test]
 fn an_interrupted_batch_leaves_a_table_and_continues() {
-    let place = tempfile::tempdir().unwrap();
-    let place = place.path();
-    let _alone = shared_course(place);
+    let place = &*shared_course();
     // The second submission computes until it is stopped.
     let endless =
         "pub fn behave(_: &str, _: u64) -> (u64, &'static str) { loop { std::hint::spin_loop() } }\n";
@@ -182,9 +178,7 @@ fn an_interrupted_batch_leaves_a_table_and_continues() {
 /// new build of the workspace broke the rest of a batch.
 #[test]
 fn a_batch_goes_on_after_a_new_build_of_the_program() {
-    let place = tempfile::tempdir().unwrap();
-    let place = place.path();
-    let _alone = shared_course(place);
+    let place = &*shared_course();
     put(place, "class/amy/raft/src/lib.rs", GOOD);
     put(place, "class/bob/raft/src/lib.rs", GOOD);
     let program = copy_of_program(place);
@@ -201,9 +195,7 @@ fn a_batch_goes_on_after_a_new_build_of_the_program() {
 
 #[test]
 fn merge_combines_the_shards_of_a_class_and_names_gaps() {
-    let place = tempfile::tempdir().unwrap();
-    let place = place.path();
-    let _alone = shared_course(place);
+    let place = &*shared_course();
     class(place);
     let shard = |out, part| batch(place, 0, &["--labs", "3A", "--out", out, "--shard", part]);
     let merge = |code, from: &[&str]| run(place, code, &[&["merge", "--out", "all"], from].concat());
@@ -238,9 +230,7 @@ fn merge_combines_the_shards_of_a_class_and_names_gaps() {
 /// Regression test: after a resubmission, `result.json` and `gradebook.csv` kept the old grade without a word.
 #[test]
 fn earlier_files_are_renewed_or_named_and_the_staffs_are_kept() {
-    let place = tempfile::tempdir().unwrap();
-    let place = place.path();
-    let _alone = shared_course(place);
+    let place = &*shared_course();
     let with = |more: &str| {
         batch(place, 0, &Vec::from_iter("--labs 2A --out out".split(' ').chain(more.split(' '))))
     };
@@ -284,17 +274,13 @@ fn commit(at: &Path, time: &str) {
     let time = [("GIT_COMMITTER_DATE", time), ("GIT_AUTHOR_DATE", time)];
     let settings = ["-c", "user.name=x", "-c", "user.email=x@example.org"];
     for arguments in [&["init", "--quiet"][..], &["add", "-A"], &["commit", "--quiet", "-m", "x"]] {
-        let mut git = Command::new("git");
-        let status = git.args(settings).args(arguments).envs(time).current_dir(at).status().unwrap();
-        assert!(status.success(), "{arguments:?}");
+        said(Command::new("git").args(settings).args(arguments).envs(time).current_dir(at), 0);
     }
 }
 
 #[test]
 fn clones_are_graded_as_of_a_time_or_late_and_reports_are_handed_back() {
-    let place = tempfile::tempdir().unwrap();
-    let place = place.path();
-    let _alone = shared_course(place);
+    let place = &*shared_course();
     let deadline = "[deadline]\ndue = 2026-12-01T23:59:00+01:00\npoints_per_day = 0.25\n";
     put(place, "policy.toml", &format!("{}{deadline}", file(place, "policy.toml")));
     put(place, "roster.csv", "Name,Login\nAmy Lee,amy\nBo Li,bo\n");
@@ -331,9 +317,7 @@ fn clones_are_graded_as_of_a_time_or_late_and_reports_are_handed_back() {
 /// Regression test: a student who had finished in time and gone on to the next lab lost all points.
 #[test]
 fn of_a_late_clone_the_commit_with_the_most_points_counts() {
-    let place = tempfile::tempdir().unwrap();
-    let place = place.path();
-    let _alone = shared_course(place);
+    let place = &*shared_course();
     let deadline = "[deadline]\ndue = 2026-12-01T23:59:00+01:00\npoints_per_day = 0.25\ndays_max = 2\n";
     put(place, "policy.toml", &format!("{}{deadline}", file(place, "policy.toml")));
     for (name, text, day) in
@@ -361,9 +345,7 @@ fn of_a_late_clone_the_commit_with_the_most_points_counts() {
 
 #[test]
 fn the_name_of_a_submission_cannot_control_a_terminal() {
-    let place = tempfile::tempdir().unwrap();
-    let place = place.path();
-    let _alone = shared_course(place);
+    let place = &*shared_course();
     put(place, "class/amy\u{1b}[2J\u{9b}.pdf", "%PDF");
     symlink("nowhere", place.join("class/bo\u{1b}]0;x\u{7}.zip")).unwrap();
     let said = batch(place, 3, &["--labs", "2A", "--out", "out"]);

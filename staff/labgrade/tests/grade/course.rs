@@ -1,6 +1,7 @@
 //! Small courses: workspaces of tiny crates, whose suites answer a grader like the labs' suites.
 
 use std::fs;
+use std::ops::Deref;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -8,6 +9,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 pub(crate) use lab::stand_in::{GOOD, assert_says, put};
 use lab::stand_in::{put_workspace, suite};
+use tempfile::TempDir;
 
 /// Writes a workspace and makes it a repository. See [`put_workspace`].
 pub(crate) fn workspace(root: &Path, crates: &[(&str, &str, &[&str])]) {
@@ -18,8 +20,33 @@ pub(crate) fn workspace(root: &Path, crates: &[(&str, &str, &[&str])]) {
 
 const TESTS: [&str; 2] = ["lab::a_2A", "lab::b_2B"];
 
+/// The temporary directory of a test, with the lock of the shared course if it uses that.
+pub(crate) struct Place {
+    directory: TempDir,
+    _alone: Option<MutexGuard<'static, ()>>,
+}
+
+impl Deref for Place {
+    type Target = Path;
+
+    fn deref(&self) -> &Path {
+        self.directory.path()
+    }
+}
+
+pub(crate) fn empty() -> Place {
+    Place { directory: tempfile::tempdir().unwrap(), _alone: None }
+}
+
+/// A directory with a course and a policy of its own.
+pub(crate) fn course() -> Place {
+    let place = empty();
+    put_course(&place);
+    place
+}
+
 /// Writes a course of two crates into `place`, and a policy beside it.
-pub(crate) fn course(place: &Path) {
+fn put_course(place: &Path) {
     workspace(&place.join("course"), &[("kvraft", GOOD, &["lab::c_3A"]), ("raft", GOOD, &TESTS)]);
     let policy = "secret = \"sixteen bytes or more\"\nlabs = [\"2A\", \"2B\", \"3A\"]\nhidden = \"hidden\"\n\
                   [seeds]\npublished = { first = 1, count = 4 }\nderived = 2\n[test.b_2B]\npoints = 2.0\n";
@@ -29,16 +56,16 @@ pub(crate) fn course(place: &Path) {
 
 /// Like [`course`], but all tests share the course and what the grader has built of it. So only one of them
 /// runs at a time, until it drops the result.
-pub(crate) fn shared_course(place: &Path) -> MutexGuard<'static, ()> {
+pub(crate) fn shared_course() -> Place {
     static ALONE: Mutex<()> = Mutex::new(());
-    let alone = ALONE.lock().unwrap_or_else(PoisonError::into_inner);
+    let place = Place { _alone: Some(ALONE.lock().unwrap_or_else(PoisonError::into_inner)), ..empty() };
     let shared = Path::new(env!("CARGO_TARGET_TMPDIR"));
-    course(shared);
+    put_course(shared);
     for name in ["policy.toml", "hidden/raft/tests/suite.rs"] {
-        put(place, name, &file(shared, name));
+        put(&place, name, &file(shared, name));
     }
     symlink(shared.join("course"), place.join("course")).unwrap();
-    alone
+    place
 }
 
 /// A command that runs the program in `place`, on the course there.
@@ -51,9 +78,15 @@ pub(crate) fn labgrade(place: &Path, arguments: &[&str]) -> Command {
 /// Runs the program. Returns its output followed by its messages, and fails if it has another exit code.
 #[track_caller]
 pub(crate) fn run(place: &Path, code: i32, arguments: &[&str]) -> String {
-    let output = labgrade(place, arguments).output().unwrap();
+    said(&mut labgrade(place, arguments), code)
+}
+
+/// Like [`run`], for any command.
+#[track_caller]
+pub(crate) fn said(command: &mut Command, code: i32) -> String {
+    let output = command.output().unwrap();
     let said = [output.stdout, output.stderr].map(|it| String::from_utf8(it).unwrap()).concat();
-    assert_eq!(output.status.code(), Some(code), "{arguments:?}: {said}");
+    assert_eq!(output.status.code(), Some(code), "{command:?}: {said}");
     said
 }
 

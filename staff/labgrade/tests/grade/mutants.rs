@@ -6,7 +6,7 @@ use std::os::unix::process::ExitStatusExt as _;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use crate::course::{GOOD, assert_says, file, labgrade, put, run, workspace};
+use crate::course::{GOOD, assert_says, empty, file, labgrade, put, run, workspace};
 use lab::stand_in::put_optional_lab;
 
 const SOURCE: &str = "\
@@ -61,8 +61,7 @@ fn mutants(root: &Path, code: i32, arguments: &[&str]) -> String {
 
 #[test]
 fn the_matrix_is_measured_and_kept() {
-    let place = tempfile::tempdir().unwrap();
-    let root = place.path();
+    let root = &*empty();
     solution(root);
 
     let said = mutants(root, 0, &["late", "same", "reference", "--control", "3"]);
@@ -126,8 +125,7 @@ fn the_matrix_is_measured_and_kept() {
 
 #[test]
 fn an_optional_lab_has_mutants_and_runs_only_on_solutions_that_have_it() {
-    let place = tempfile::tempdir().unwrap();
-    let root = place.path();
+    let root = &*empty();
     workspace(root, &[("raft", &format!("{SOURCE}pub fn with_members() {{}}\n"), &["lab::holds_2A"])]);
     put_optional_lab(root);
     put(root, "staff/mutants/1-late.patch", &mutant("safety", "_seed < 4").replace("2A", "2E"));
@@ -149,8 +147,7 @@ fn an_optional_lab_has_mutants_and_runs_only_on_solutions_that_have_it() {
 /// A thousand seeds take hours, so a run with more seeds must continue where the last one stopped.
 #[test]
 fn a_run_with_more_seeds_continues_the_last_one() {
-    let place = tempfile::tempdir().unwrap();
-    let root = place.path();
+    let root = &*empty();
     solution(root);
     put_odd_variant(root);
     let odd = |code, arguments: &[&str]| {
@@ -168,8 +165,7 @@ fn a_run_with_more_seeds_continues_the_last_one() {
 /// The compiler's incremental data may be wrong after a build that was stopped.
 #[test]
 fn data_of_a_stopped_build_is_not_used() {
-    let place = tempfile::tempdir().unwrap();
-    let root = place.path();
+    let root = &*empty();
     solution(root);
     let unclean = root.join("target/mutants/build.unclean");
     mutants(root, 0, &["late"]);
@@ -197,8 +193,7 @@ fn data_of_a_stopped_build_is_not_used() {
 
 #[test]
 fn errors_in_arguments_and_headers_are_named() {
-    let place = tempfile::tempdir().unwrap();
-    let root = place.path();
+    let root = &*empty();
     solution(root);
     let refused = |arguments: &[&str], why| assert_says(&mutants(root, 2, arguments), &[why]);
     refused(&["no-such-name"], "no mutant and no variant has such a name");

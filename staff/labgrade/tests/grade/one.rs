@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use serde_json::{Value, json};
 
 use crate::course::{
-    GOOD, assert_says, copy_of_program, course, file, labgrade, put, run, shared_course, signal,
+    GOOD, assert_says, copy_of_program, course, empty, file, labgrade, put, run, said, shared_course, signal,
 };
 
 /// Grades a submission. Returns the complete JSON.
@@ -35,8 +35,7 @@ fn fields<const N: usize>(results: &Value, test: &str, names: [&str; N]) -> [Val
 
 #[test]
 fn an_optional_lab_is_graded_from_the_crate_that_it_extends() {
-    let place = tempfile::tempdir().unwrap();
-    let place = place.path();
+    let place = &*empty();
     crate::course::workspace(&place.join("course"), &[("raft", GOOD, &["lab::a_2A"])]);
     lab::stand_in::put_optional_lab(&place.join("course"));
     put(place, "policy.toml", "labs = [\"2A\", \"2E\"]\n[seeds]\nderived = 0\n");
@@ -52,9 +51,7 @@ fn an_optional_lab_is_graded_from_the_crate_that_it_extends() {
 /// All of this is one test, because the steps share build results.
 #[test]
 fn a_submission_becomes_a_score() {
-    let place = tempfile::tempdir().unwrap();
-    let place = place.path();
-    course(place);
+    let place = &*course();
 
     // A correct submission gets full marks. Files that do not belong to the student are ignored, with a note.
     put(place, "good/raft/src/lib.rs", GOOD);
@@ -169,9 +166,7 @@ fn a_submission_becomes_a_score() {
 /// Regression test: such tests were left out in silence.
 #[test]
 fn hidden_tests_that_would_not_run_are_refused() {
-    let place = tempfile::tempdir().unwrap();
-    let place = place.path();
-    course(place);
+    let place = &*course();
     put(place, "policy.toml", &file(place, "policy.toml").replace(", \"3A\"", ""));
     for (more, why) in
         [(&["extra::h_2b"][..], "extra::h_2b belongs to no lab"), (&[], "these files add no test")]
@@ -188,9 +183,7 @@ fn hidden_tests_that_would_not_run_are_refused() {
 /// Regression test: the copy named hidden tests, and had all tests if none of `only` was left.
 #[test]
 fn the_students_copy_of_a_policy_has_only_tests_that_they_have() {
-    let place = tempfile::tempdir().unwrap();
-    let place = place.path();
-    course(place);
+    let place = &*course();
     let policy = file(place, "policy.toml");
     let copy = |code, only: &str| {
         put(place, "policy.toml", &format!("only = {only}\n{policy}[test.h_2B]\npoints = 3.0\n"));
@@ -208,8 +201,7 @@ const ENDLESS: &str = "#![allow(long_running_const_eval)]\n\
 #[test]
 fn nothing_that_one_submission_built_is_there_for_the_next() {
     const MARK: &str = "a text of the first submission";
-    let place = tempfile::tempdir().unwrap();
-    let (place, _alone) = (place.path(), shared_course(place.path()));
+    let place = &*shared_course();
     let is_left = || {
         let files = files_below(&place.join("course/target/grade/target"));
         files.iter().any(|file| String::from_utf8_lossy(&fs::read(file).unwrap()).contains(MARK))
@@ -228,9 +220,7 @@ fn nothing_that_one_submission_built_is_there_for_the_next() {
 /// be refused because of that.
 #[test]
 fn data_of_a_stopped_build_is_not_used() {
-    let place = tempfile::tempdir().unwrap();
-    let place = place.path();
-    course(place);
+    let place = &*course();
     let graded = |name: &str, raft: &str| {
         put(place, &format!("{name}/raft/src/lib.rs"), raft);
         put(place, &format!("{name}/kvraft/src/lib.rs"), GOOD);
@@ -271,9 +261,7 @@ fn data_of_a_stopped_build_is_not_used() {
 /// tried again.
 #[test]
 fn a_build_that_the_machine_stops_is_no_zero() {
-    let place = tempfile::tempdir().unwrap();
-    let place = place.path();
-    course(place);
+    let place = &*course();
     // A personal configuration that breaks every build that uses it.
     let config = "[build]\nrustc-wrapper = \"/nowhere/wrapper\"\nbuild-dir = \"/nowhere/build\"\ntarget-dir = \"/nowhere/target\"\n";
     put(place, "home/config.toml", config);
@@ -293,10 +281,7 @@ fn a_build_that_the_machine_stops_is_no_zero() {
         let mut command = Command::new("sh");
         command.args(["-c", &format!("trap '' XFSZ; ulimit -f {limit}; exec \"$0\" \"$@\"")]);
         command.arg(grader.get_program()).args(grader.get_args()).current_dir(place);
-        let output = command.env("LABGRADE_COURSE", "course").env("CARGO_HOME", place.join("home")).output();
-        let output = output.unwrap();
-        let said = String::from_utf8(output.stderr).unwrap();
-        assert_eq!(output.status.code(), Some(code), "{said}");
+        said(command.env("LABGRADE_COURSE", "course").env("CARGO_HOME", place.join("home")), code);
         assert_says(&file(place, &format!("{out}/class.csv")), &[row]);
     }
 }
@@ -308,9 +293,7 @@ fn files_below(directory: &Path) -> Vec<PathBuf> {
 
 #[test]
 fn errors_before_grading_are_named_and_leave_no_score() {
-    let place = tempfile::tempdir().unwrap();
-    let place = place.path();
-    course(place);
+    let place = &*course();
     put(place, "bad.toml", "labs = [\"9Z\"]\n");
     put(place, "good/raft/src/lib.rs", GOOD);
     let grade = |policy: &str, submission: &str| {

@@ -2,12 +2,11 @@
 
 use lab::stand_in::suite;
 
-use crate::course::{GOOD, assert_says, course, file, put, run, workspace};
+use crate::course::{GOOD, assert_says, course, empty, file, put, run, workspace};
 
 #[test]
 fn an_added_test_counts_only_once_the_policy_has_points_for_its_lab() {
-    let place = tempfile::tempdir().unwrap();
-    let place = place.path();
+    let place = &*empty();
     let tests = ["lab::moved::c_3A", "mixed_faults::mixed_faults_3A"];
     workspace(&place.join("course"), &[("kvraft", GOOD, &tests), ("raft", GOOD, &["lab::a_2A"])]);
     // The hidden suite is a copy from before one test was added and another was moved.
@@ -37,9 +36,7 @@ fn an_added_test_counts_only_once_the_policy_has_points_for_its_lab() {
 /// Regression test: `policy student` published a policy that the grader refused after the deadline.
 #[test]
 fn every_command_refuses_an_unknown_test_before_it_builds() {
-    let place = tempfile::tempdir().unwrap();
-    let place = place.path();
-    course(place);
+    let place = &*course();
     put(place, "class/amy/raft/src/lib.rs", GOOD);
     put(place, "policy.toml", &file(place, "policy.toml").replace("b_2B", "bb_2B"));
     for line in [

@@ -6,18 +6,10 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use crate::course::{assert_says, file, put};
+use crate::course::{assert_says, file, put, said};
 
 const TOP: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
 const WORK: &str = "labs-2026/mapreduce/src/worker.rs";
-
-#[track_caller]
-fn said(command: &mut Command, code: i32) -> String {
-    let output = command.output().unwrap();
-    let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
-    assert_eq!(output.status.code(), Some(code), "{said}");
-    said
-}
 
 #[track_caller]
 fn git(place: &Path, arguments: &str) -> String {

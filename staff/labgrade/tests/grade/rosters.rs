@@ -1,7 +1,7 @@
 //! Rosters that once gave wrong grades without a word. `stored/` holds the results of an earlier release for
 //! four submissions: amy has 4 points and bob 2. The deadline is 2026-12-26 23:59, and a day costs one point.
 
-use crate::course::{assert_says, file, put, run};
+use crate::course::{assert_says, empty, file, put, run};
 
 pub(crate) const STORED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/grade/stored");
 const TIMES: [&str; 2] = ["--times", "Handed in"];
@@ -16,8 +16,7 @@ fn merge(roster: &str, options: &[&str], code: i32) -> String {
 /// The gradebook, which is empty if the exit code is not 0, and the output.
 #[track_caller]
 fn merged(roster: &str, options: &[&str], code: i32) -> (String, String) {
-    let place = tempfile::tempdir().unwrap();
-    let place = place.path();
+    let place = &*empty();
     put(place, "roster.csv", roster);
     let said =
         run(place, code, &[&["merge", STORED, "--out", "out", "--roster", "roster.csv"], options].concat());

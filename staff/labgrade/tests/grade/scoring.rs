@@ -25,8 +25,7 @@ fn grade(place: &Path, code: &str, scoring: &str, more: &str) -> String {
 
 #[test]
 fn a_rule_fails_its_own_tests_and_costs_a_part_of_the_others() {
-    let place = tempfile::tempdir().unwrap();
-    let (place, _alone) = (place.path(), shared_course(place.path()));
+    let place = &*shared_course();
     assert_says(&grade(place, SLIPS, "by-test", ""), &[" 0 of 5 points"]);
     assert!(place.join("to/amy/cause-1.timeline.html").is_file());
     // `b_2B` breaks two rules, and the lost command in `c_3A` stays a failure.
@@ -78,8 +77,7 @@ const LEAKS: &str = r#"pub fn behave(test: &str, seed: u64) -> (u64, String) {
 /// The list of formats comes from the program, so a new format is searched too.
 #[test]
 fn no_output_for_students_has_a_secret_seed_a_hidden_test_or_a_dead_link() {
-    let place = tempfile::tempdir().unwrap();
-    let (place, _alone) = (place.path(), shared_course(place.path()));
+    let place = &*shared_course();
     let refusal = run(place, 2, &["grade", "--format", "?"]);
     let formats =
         refusal.split("possible values: ").nth(1).unwrap().split(']').next().unwrap().replace(' ', "");

@@ -10,9 +10,8 @@ fn solution(name: &str) -> String {
     GOOD.to_owned() + &String::from_iter(functions)
 }
 
-/// A course with starter files, and a class in which Amy has copied its solution.
+/// Adds starter files to the course, and a class in which Amy has copied its solution.
 fn class(place: &Path) {
-    course(place);
     put(place, "course/raft/src/lib.rs", &solution("ours"));
     for name in ["raft", "kvraft"] {
         put(place, &format!("course/staff/handout/{name}/src/lib.rs"), GOOD);
@@ -24,8 +23,7 @@ fn class(place: &Path) {
 
 #[test]
 fn the_staff_hear_of_a_copy_of_the_courses_solution() {
-    let place = tempfile::tempdir().unwrap();
-    let place = place.path();
+    let place = &*course();
     class(place);
     run(place, 0, &["batch", "class", "--labs", "2A", "--out", "out"]);
     let overview = file(place, "out/class.md");
@@ -35,8 +33,7 @@ fn the_staff_hear_of_a_copy_of_the_courses_solution() {
 
 #[test]
 fn a_class_is_laid_out_with_the_starter_and_the_solution() {
-    let place = tempfile::tempdir().unwrap();
-    let place = place.path();
+    let place = &*course();
     class(place);
     put(place, "class/cy.rar", "Rar!\x1a\x07\x00");
     let command = ["similarity", "class", "--labs", "2A", "--out", "out"];
