@@ -47,13 +47,9 @@ mod tests {
     use super::super::super::results::{State, tests::example};
     use super::*;
 
-    fn render(results: &Results) -> String {
-        super::render(&StudentView::of(results))
-    }
-
     #[test]
     fn the_last_two_lines_are_feedback_and_scores() {
-        let text = render(&Results { state: State::Graded, ..example() });
+        let text = render(&StudentView::of(&Results { state: State::Graded, ..example() }));
         let lines: Vec<&str> = text.lines().rev().take(2).collect();
         let scores: Value = serde_json::from_str(lines[0]).unwrap();
         assert_eq!(scores, json!({ "scores": { "2B": 2.0 } }));
@@ -64,7 +60,7 @@ mod tests {
         assert_eq!(failed["passed"], false);
         assert!(failed["hint"].as_str().unwrap().contains("29 of 30"));
         for state in [State::Unfinished, State::Incomplete] {
-            assert!(render(&Results { state, ..example() }).ends_with("{\"scores\":{}}\n"));
+            assert!(render(&StudentView::of(&Results { state, ..example() })).ends_with("{\"scores\":{}}\n"));
         }
     }
 }

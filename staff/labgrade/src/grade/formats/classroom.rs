@@ -62,13 +62,13 @@ mod tests {
     use super::super::super::results::tests::example;
     use super::*;
 
-    fn render(results: &Results) -> String {
-        super::render(&StudentView::of(results))
+    fn parsed(results: &Results) -> Value {
+        serde_json::from_str(&render(&StudentView::of(results))).unwrap()
     }
 
     #[test]
     fn the_format_is_the_reporters() {
-        let value: Value = serde_json::from_str(&render(&example())).unwrap();
+        let value = parsed(&example());
         let tests = value["tests"].as_array().unwrap();
         let score: f64 = tests.iter().map(|test| test["score"].as_f64().unwrap()).sum();
         assert_eq!((score, value["max_score"].as_f64(), &value["status"]), (2.0, Some(8.0), &json!("error")));
@@ -85,7 +85,7 @@ mod tests {
         results.state = State::Graded;
         results.release = Some("2001.1".to_owned());
         results.tests = vec![example().tests.remove(0)];
-        let value: Value = serde_json::from_str(&render(&results)).unwrap();
+        let value = parsed(&results);
         assert_eq!((&value["status"], &value["release"]), (&json!("pass"), &json!("2001.1")));
     }
 
@@ -93,7 +93,7 @@ mod tests {
     fn a_result_without_tests_gets_one() {
         let mut results = Results::unfinished("a", "b");
         let status = |results: &Results| -> (Value, Value) {
-            let value: Value = serde_json::from_str(&render(results)).unwrap();
+            let value = parsed(results);
             (value["status"].clone(), value["tests"][0]["status"].clone())
         };
         assert_eq!(status(&results), (json!("error"), json!("error")));

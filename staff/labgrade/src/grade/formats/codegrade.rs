@@ -21,13 +21,12 @@ mod tests {
     use super::super::super::results::tests::example;
     use super::*;
 
-    fn render(results: &Results) -> String {
-        super::render(&StudentView::of(results))
-    }
-
     #[test]
     fn the_output_is_one_line_with_a_share() {
-        assert_eq!(render(&example()), "{\"points\":\"2/8\",\"tag\":\"points\"}\n");
-        assert_eq!(render(&Results::unfinished("a", "b")), "{\"points\":\"0/1\",\"tag\":\"points\"}\n");
+        assert_eq!(render(&StudentView::of(&example())), "{\"points\":\"2/8\",\"tag\":\"points\"}\n");
+        assert_eq!(
+            render(&StudentView::of(&Results::unfinished("a", "b"))),
+            "{\"points\":\"0/1\",\"tag\":\"points\"}\n"
+        );
     }
 }

@@ -69,33 +69,31 @@ mod tests {
     use super::super::super::results::tests::example;
     use super::*;
 
-    fn render(results: &Results) -> Result<String, SerializeError> {
-        super::render(&StudentView::of(results))
+    fn parsed(results: &Results) -> Report {
+        Report::deserialize_from_str(&render(&StudentView::of(results)).unwrap()).unwrap()
     }
 
     #[test]
     fn junit_readers_accept_the_file() {
-        let text = render(&example()).unwrap();
-        let report = Report::deserialize_from_str(&text).unwrap();
+        let report = parsed(&example());
         assert_eq!((report.tests, report.failures, report.errors), (4, 2, 1));
         let cases = &report.test_suites[0].test_cases;
         assert_eq!(report.test_suites[0].name.as_str(), "2B");
         assert_eq!(cases[0].name.as_str(), "basic_agree_2B");
         let TestCaseStatus::NonSuccess { kind, message, description, .. } = &cases[1].status else {
-            panic!("{text}");
+            panic!("{cases:?}");
         };
         assert_eq!(*kind, NonSuccessKind::Failure);
-        assert!(message.as_ref().unwrap().as_str().contains("`<b>&\"'` at index 2"), "{text}");
-        assert!(description.as_ref().unwrap().as_str().contains("</script>]]><b>hostile</b>"), "{text}");
+        assert!(message.as_ref().unwrap().as_str().contains("`<b>&\"'` at index 2"), "{cases:?}");
+        assert!(description.as_ref().unwrap().as_str().contains("</script>]]><b>hostile</b>"), "{cases:?}");
     }
 
     #[test]
     fn a_missing_verdict_is_an_error() {
-        let text = render(&Results::unfinished("a", "b")).unwrap();
-        let report = Report::deserialize_from_str(&text).unwrap();
+        let report = parsed(&Results::unfinished("a", "b"));
         assert_eq!((report.tests, report.errors), (1, 1));
         let refused = Results { state: State::Refused("no".into()), ..Results::unfinished("a", "b") };
-        let report = Report::deserialize_from_str(&render(&refused).unwrap()).unwrap();
+        let report = parsed(&refused);
         assert_eq!((report.tests, report.failures), (1, 1));
     }
 }

@@ -56,12 +56,8 @@ mod tests {
     use super::super::super::results::tests::example;
     use super::*;
 
-    fn render(results: &Results) -> String {
-        super::render(&StudentView::of(results))
-    }
-
     fn parsed(results: &Results) -> Value {
-        serde_json::from_str(&render(results)).unwrap()
+        serde_json::from_str(&render(&StudentView::of(results))).unwrap()
     }
 
     #[test]
