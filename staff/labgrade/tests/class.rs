@@ -57,9 +57,7 @@ fn student_files(below: &Path) -> Files {
 
 fn lay(files: &[(impl AsRef<str>, impl AsRef<[u8]>)], at: &Path) {
     for (name, bytes) in files {
-        let path = at.join(name.as_ref());
-        fs::create_dir_all(path.parent().unwrap()).unwrap();
-        fs::write(path, bytes).unwrap();
+        lab::system::files::write_whole(&at.join(name.as_ref()), bytes).unwrap();
     }
 }
 

@@ -120,32 +120,28 @@ fn lines(text: &[u8]) -> Vec<Vec<String>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    fn tree(files: &[(&str, String)]) -> Tree {
-        let files = files.iter().map(|(name, text)| (format!("raft/src/{name}"), text.as_bytes().into()));
-        Tree { files: files.collect() }
-    }
+    use crate::tree::tests::tree;
 
     #[test]
     fn layout_and_comments_do_not_change_the_digest() {
-        let course = tree(&[("lib.rs", "mod raft;\nfn given() {}\n".into())]);
+        let course = tree(&[("lib.rs", "mod raft;\nfn given() {}\n")]);
         let work = |name: &'static str| {
             (0..30).map(move |n| format!("fn f{n}(x: u64) -> u64 {{ x + {n} * {name} }}\n"))
         };
         let one = of(
-            &tree(&[("lib.rs", format!("mod raft;\nfn given() {{}}\n{}", work("7").collect::<String>()))]),
+            &tree(&[("lib.rs", &format!("mod raft;\nfn given() {{}}\n{}", work("7").collect::<String>()))]),
             &course,
         );
         assert_eq!(one.len(), 32);
         let text: String = work("7")
             .map(|line| format!("/// Mine.\n{} // and mine\n", line.replace("{ ", "{\n    ")))
             .collect();
-        let again = tree(&[("lib.rs", "mod raft;".into()), ("other.rs", text), ("old.rs", "half( ".into())]);
+        let again = tree(&[("lib.rs", "mod raft;"), ("other.rs", &text), ("old.rs", "half( ")]);
         assert_eq!(of(&again, &course), one);
-        let other = tree(&[("lib.rs", work("8").collect())]);
+        let other = tree(&[("lib.rs", &String::from_iter(work("8")))]);
         assert_ne!(of(&other, &course), one);
         // Students who have written hardly anything are not compared.
         assert_eq!(of(&course, &course), "");
-        assert_eq!(of(&tree(&[("lib.rs", work("7").take(3).collect())]), &course), "");
+        assert_eq!(of(&tree(&[("lib.rs", &String::from_iter(work("7").take(3)))]), &course), "");
     }
 }

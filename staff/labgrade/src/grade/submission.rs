@@ -375,7 +375,6 @@ fn loose(found: &[SubmittedFile], given: Given<'_>) -> Result<Submission, Refusa
 
 #[cfg(test)]
 mod tests {
-    use std::fs;
     use std::io::Cursor;
     use std::os::unix::fs::symlink;
     use std::path::Path;
@@ -385,9 +384,10 @@ mod tests {
 
     use lab::grading::submission::{DEPTH_MAX, FILES_MAX, TEXT_MAX};
 
-    use super::super::unpack;
     use super::*;
+    use crate::files::write_whole;
     use crate::packing::{packings, tar, zip};
+    use crate::tree::tests::tree;
 
     const ENTRY: &str = "raft/src/lib.rs";
     const GOOD: [(&str, &str); 3] =
@@ -395,9 +395,7 @@ mod tests {
     const TAKEN: [&str; 3] = ["kvraft/src/lib.rs", "raft/src/a/mod.rs", "raft/src/lib.rs"];
 
     fn put(root: &Path, name: &str, text: impl AsRef<[u8]>) {
-        let path = root.join(name);
-        fs::create_dir_all(path.parent().unwrap()).unwrap();
-        fs::write(path, text).unwrap();
+        write_whole(&root.join(name), text).unwrap();
     }
 
     fn directory(files: &[(&str, &str)]) -> tempfile::TempDir {
@@ -408,7 +406,7 @@ mod tests {
 
     fn starter() -> Tree {
         let files = ["raft/src/lib.rs", "raft/src/messages.rs", "raft/src/raft.rs", "kvraft/src/lib.rs"];
-        Tree { files: files.map(|name| (name.to_owned(), b"starter"[..].into())).into() }
+        tree(&files.map(|name| (name, "starter")))
     }
 
     /// Locates the files for an assignment of Raft.
@@ -417,7 +415,7 @@ mod tests {
     }
 
     fn at(path: &Path) -> Result<Submission, Refusal> {
-        locate(&unpack::read(&unpack::SubmissionSource::at(path).parts)?, &[], &starter())
+        locate(&unpack::read(&SubmissionSource::at(path).parts)?, &[], &starter())
     }
 
     /// The result for a single file with these bytes.
@@ -442,7 +440,7 @@ mod tests {
         let (starter, graded) = (Tree { files: starter.into() }, [Package::named("mapreduce").unwrap()]);
         let taken = |files: &[(&str, &str)]| {
             let place = directory(files);
-            let found = unpack::read(&unpack::SubmissionSource::at(place.path()).parts)?;
+            let found = unpack::read(&SubmissionSource::at(place.path()).parts)?;
             super::locate(&found, Given { trees: &[], starter: &starter, graded: &graded })
         };
         let [lib, worker] = ["lib.rs", "worker.rs"].map(|name| format!("{DIR}/{name}"));
@@ -479,10 +477,6 @@ mod tests {
             ("target/debug/huge", ""),
             ("README.md", "the starter's"),
         ]);
-        let tree = |files: &[(&str, &str)]| {
-            let files = files.iter().map(|(name, text)| ((*name).to_owned(), text.as_bytes().into()));
-            Tree { files: files.collect() }
-        };
         let course =
             [("raft/tests/suite.rs", "[package]"), ("raft/Cargo.toml", "[package]"), ("README.md", "ours")];
         let course = [tree(&course), tree(&[("README.md", "the starter's")])];
@@ -490,12 +484,9 @@ mod tests {
         let packed = directory(&[]);
         put(packed.path(), "x.zip", zip(&files));
         for path in [place.path().to_owned(), packed.path().join("x.zip")] {
-            let submission = locate(
-                &unpack::read(&unpack::SubmissionSource::at(&path).parts).unwrap(),
-                &course,
-                &starter(),
-            )
-            .unwrap();
+            let submission =
+                locate(&unpack::read(&SubmissionSource::at(&path).parts).unwrap(), &course, &starter())
+                    .unwrap();
             assert_eq!(names(&submission), TAKEN);
             let ignored = submission.notes.iter().filter_map(|note| note.split(' ').next());
             let mut ignored: Vec<_> = ignored.collect();
@@ -590,10 +581,7 @@ mod tests {
             ("raft/src/messages.rs", "2"),
             ("raft/src/raft.rs", "1"),
         ];
-        let files = taken.files.iter();
-        let files: Vec<_> =
-            files.map(|(name, text)| (name.as_str(), std::str::from_utf8(text).unwrap())).collect();
-        assert_eq!(files, expected);
+        assert_eq!(taken.files, tree(&expected).files);
         assert_eq!(zipped(zip(&[("kvraft/src/lib.rs", "")])).unwrap_err(), Refusal::NoEntry);
         assert_eq!(zipped(zip(&[("README", "")])).unwrap_err(), Refusal::NoEntry);
     }

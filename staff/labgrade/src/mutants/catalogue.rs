@@ -11,6 +11,7 @@ use std::{fs, io};
 use serde::{Deserialize, Serialize};
 
 use super::records;
+use crate::grade::text::naming;
 use crate::labs::Lab;
 use crate::tree::Tree;
 use lab::starter::student_files::{is_shared_with_solution, is_student_file, student_dirs};
@@ -410,8 +411,7 @@ fn stem(path: &Path) -> String {
 }
 
 fn entries(directory: &Path) -> io::Result<Vec<PathBuf>> {
-    let entries = fs::read_dir(directory)
-        .map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", directory.display())))?;
+    let entries = fs::read_dir(directory).map_err(|error| naming(directory, error))?;
     let mut paths = entries.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>()?;
     paths.sort();
     Ok(paths)
@@ -419,9 +419,8 @@ fn entries(directory: &Path) -> io::Result<Vec<PathBuf>> {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Arc;
-
     use super::*;
+    use crate::tree::tests::tree;
 
     const HEADER: &str = "\
 Bug: counts copies of old entries
@@ -513,10 +512,8 @@ Labs: 2B, 2C
         let place = tempfile::tempdir().unwrap();
         let put = |name: &str, text: &str| lab::stand_in::put(&place.path().join("correct"), name, text);
         let about = |name: &str| format!("Variant: {name}\nWhy it is right: it is\nDiffers in: a,\n  b\n");
-        let mut solution = Tree::default();
-        for name in ["raft/src/a.rs", "raft/src/b.rs", "raft/tests/t.rs"] {
-            solution.files.insert(name.into(), Arc::from(*b"a\n"));
-        }
+        let solution =
+            tree(&[("raft/src/a.rs", "a\n"), ("raft/src/b.rs", "a\n"), ("raft/tests/t.rs", "a\n")]);
         put("patched.patch", &format!("{}Labs: 2A, 2B\n\n{DIFF}", about("patched")));
         put("whole/raft/src/lib.rs", "new\n");
         put("whole/variant.txt", &format!("{}Mutants: yes\n", about("whole")));

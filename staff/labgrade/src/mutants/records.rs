@@ -114,20 +114,13 @@ fn text_of<'t>(tree: &'t Tree, change: &Change<'_>) -> Result<&'t str, String> {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Arc;
-
     use super::*;
-
-    fn tree() -> Tree {
-        let mut tree = Tree::default();
-        tree.files.insert("a.rs".into(), Arc::from(*b"one\ntwo\none\nthree\n"));
-        tree
-    }
+    use crate::tree::tests::tree;
 
     /// The file after the record's patch was applied.
     fn changed(record: &str) -> Result<String, String> {
         let records = parse(record)?;
-        let mut tree = tree();
+        let mut tree = tree(&[("a.rs", "one\ntwo\none\nthree\n")]);
         tree.apply(&records[0].diff(&tree)?).unwrap();
         Ok(String::from_utf8(tree.files["a.rs"].to_vec()).unwrap())
     }

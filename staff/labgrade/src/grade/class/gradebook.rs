@@ -235,18 +235,16 @@ fn by_numbers(name: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::super::results::{State, tests::example};
+    use super::super::super::results::State;
     use super::super::roster::tests::{canvas, moodle, roster, roster_with};
     use super::super::tests::class;
     use super::*;
 
     /// A submission with this number of points, out of 8.
     fn member(name: &str, points: f64, state: State) -> Member {
-        let mut results = example();
-        results.state = state;
-        results.tests.iter_mut().for_each(|test| test.points = 0.0);
-        results.tests[0].points = points;
-        Member::new(name, Some(results))
+        super::super::tests::member(name, |results| {
+            (results.state, results.tests[0].points) = (state, points)
+        })
     }
 
     fn gradebook(roster: Roster, members: impl Into<Vec<Member>>, assignment: &str) -> (String, String) {
