@@ -243,7 +243,8 @@ mod tests {
     /// A submission with this number of points, out of 8.
     fn member(name: &str, points: f64, state: State) -> Member {
         super::super::tests::member(name, |results| {
-            (results.state, results.tests[0].points) = (state, points)
+            results.state = state;
+            results.tests[0].points = points;
         })
     }
 
