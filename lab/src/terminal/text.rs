@@ -83,11 +83,13 @@ fn shorten(line: &str, width: usize) -> String {
 }
 
 fn fold(text: &str, indent: usize, width: Option<usize>) -> String {
-    // Minimum width of the text, in columns.
-    let room = width.map_or(usize::MAX, |width| width.saturating_sub(indent).max(40));
+    // Minimum width of the text, in columns. A line's own indent takes at most half of it.
+    const ROOM_MIN: usize = 40;
+    let room = width.map_or(usize::MAX, |width| width.saturating_sub(indent).max(ROOM_MIN));
     let lines = text.lines().flat_map(|line| {
         let inner = line.len() - line.trim_start().len();
-        wrap(line.trim_start(), room - inner).into_iter().map(move |part| " ".repeat(inner) + &part)
+        let parts = wrap(line.trim_start(), room.saturating_sub(inner).max(ROOM_MIN / 2));
+        parts.into_iter().map(move |part| " ".repeat(inner) + &part)
     });
     lines.collect::<Vec<_>>().join(&format!("\n{}", " ".repeat(indent)))
 }
@@ -115,6 +117,9 @@ mod tests {
         let folded = "longer longer longer longer longer\n    longer word\n      at a.rs:1:2";
         assert_eq!(fold(&text, 4, Some(44)), folded);
         assert_eq!(fold(&text, 2, None), text.replace('\n', "\n  "));
+        // An indent that was wider than the terminal used to panic.
+        let deep = format!("{}a word", " ".repeat(50));
+        assert_eq!(fold(&deep, 4, Some(44)), deep);
     }
 
     #[test]
