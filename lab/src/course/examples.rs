@@ -5,8 +5,17 @@ use super::labs::Lab;
 use super::syllabus::Syllabus;
 
 /// The commands whose first arguments are labs or tests.
-const COMMANDS: [&str; 8] =
-    ["test", "lab run", "lab stress", "lab watch", "lab status", "lab replay", "lab debug", "lab simplify"];
+const COMMANDS: [&str; 9] = [
+    "test",
+    "lab run",
+    "lab stress",
+    "lab watch",
+    "lab status",
+    "lab replay",
+    "lab explain",
+    "lab debug",
+    "lab simplify",
+];
 
 /// Puts the first graded one of a tree's `labs`, or its first test, into the indented lines of `text` that
 /// are commands. Examples for an optional lab stay, and so does everything in a tree that begins like the

@@ -82,7 +82,8 @@ fn a_tree_of_2026_begins_with_its_first_lab_and_names_nothing_that_it_lacks() {
     let root = &place.path().join("tree");
     let page = |name: &str| fs::read_to_string(root.join(name)).unwrap();
     let help = |command: &str| (command.to_owned(), lab(root, &[command, "--help"]).0);
-    let mut texts = Vec::from(["run", "stress", "watch", "status", "replay", "debug", "simplify"].map(help));
+    let commands = ["run", "stress", "watch", "status", "replay", "explain", "debug", "simplify"];
+    let mut texts = Vec::from(commands.map(help));
     let first_pages =
         ["README.md", "docs/README.md", "docs/SUMMARY.md", "docs/running.md", "docs/zh/running.md"];
     texts.extend(first_pages.map(|name| (name.to_owned(), page(name))));
