@@ -2,6 +2,7 @@
 
 use super::super::results::{Results, State, number};
 use super::super::text::first_line;
+use super::super::view::StudentView;
 
 /// The points before and after, with the reasons. `is_forced` says whether the staff asked for the regrade.
 pub(super) fn change(before: &Results, after: &Results, is_forced: bool) -> String {
@@ -27,7 +28,7 @@ fn why(before: &Results, after: &Results, is_forced: bool) -> String {
 
 /// The points as the student's report shows them.
 pub(super) fn points(results: &Results) -> String {
-    number((results.final_points() + results.adjustments.iter().map(|it| it.points).sum::<f64>()).max(0.0))
+    number(StudentView::of(results).points)
 }
 
 pub(super) fn line(results: &Results) -> String {
@@ -38,5 +39,19 @@ pub(super) fn line(results: &Results) -> String {
         State::Unread(why) => format!("could not be read: {}", first_line(why)),
         State::Incomplete => format!("{points}; some tests were not judged"),
         State::Unfinished => "the grader did not finish".to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::super::results::{Adjustment, tests::example};
+    use super::*;
+
+    /// Regression test: the line counted an adjustment that the student's report left out.
+    #[test]
+    fn only_final_grades_are_adjusted() {
+        let adjustments = vec![Adjustment { points: 3.0, reason: "one underflow".into() }];
+        let results = |state| Results { state, adjustments: adjustments.clone(), ..example() };
+        assert_eq!([State::Graded, State::Incomplete].map(|state| points(&results(state))), ["5", "2"]);
     }
 }
