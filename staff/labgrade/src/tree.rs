@@ -99,7 +99,7 @@ impl Tree {
     /// in `a/raft/...`. Lines may have moved since the diff was made, but all of them must exist. After an error,
     /// which says why the diff cannot be applied, the tree is unchanged.
     pub(crate) fn apply(&mut self, diff: &str) -> Result<(), String> {
-        let mut changed = BTreeMap::new();
+        let mut files = self.files.clone();
         for patch in PatchSet::parse(diff, ParseOptions::unidiff()) {
             let patch = patch.map_err(|error| format!("this is not a unified diff: {error}"))?;
             let (from, to) = match patch.operation().strip_prefix(1) {
@@ -115,11 +115,10 @@ impl Tree {
             let text = patch.patch().as_text().ok_or_else(no_text)?;
             let before = match &from {
                 Some(name) => {
-                    let bytes =
-                        self.files.get(name).ok_or_else(|| format!("{name}: there is no such file"))?;
+                    let bytes = files.get(name).ok_or_else(|| format!("{name}: there is no such file"))?;
                     std::str::from_utf8(bytes).map_err(|_| no_text())?
                 }
-                None if self.files.contains_key(&file) => {
+                None if files.contains_key(&file) => {
                     return Err(format!("{file}: the diff creates this file, but it exists"));
                 }
                 None => "",
@@ -128,18 +127,15 @@ impl Tree {
             if from == to && after == before {
                 return Err(format!("{file}: applying the diff changes nothing"));
             }
-            changed.extend(from.map(|name| (name, None)));
-            changed.extend(to.map(|name| (name, Some(after.into_bytes().into()))));
+            if let Some(name) = from {
+                files.remove(&name);
+            }
+            files.extend(to.map(|name| (name, after.into_bytes().into())));
         }
-        if changed.is_empty() {
+        if files == self.files {
             return Err("the diff changes no file".to_owned());
         }
-        for (name, contents) in changed {
-            match contents {
-                Some(contents) => self.files.insert(name, contents),
-                None => self.files.remove(&name),
-            };
-        }
+        self.files = files;
         Ok(())
     }
 
@@ -243,6 +239,15 @@ deleted file mode 100644
 ";
         it.apply(&format!("{DIFF}{more}")).unwrap();
         assert_eq!(it, tree(&[("raft/src/a.rs", "one\ndeux\nthree\n"), ("new", "n\n"), ("other", "y\n")]));
+    }
+
+    /// Regression test: the second part was applied to the original file, so the first was lost.
+    #[test]
+    fn a_patch_may_change_a_file_twice() {
+        let mut it = tree(&[("raft/src/a.rs", "one\ntwo\nthree\nfour\n")]);
+        it.apply(&format!("{DIFF}--- a/raft/src/a.rs\n+++ b/raft/src/a.rs\n@@ -4 +4 @@\n-four\n+4\n"))
+            .unwrap();
+        assert_eq!(it, tree(&[("raft/src/a.rs", "one\ndeux\nthree\n4\n")]));
     }
 
     #[test]
