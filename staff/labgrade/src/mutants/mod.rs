@@ -16,7 +16,8 @@ use std::process::ExitCode;
 use std::{fs, io};
 
 use crate::files::write_whole;
-use crate::tree::fingerprint;
+use crate::tree::{Tree, fingerprint};
+use crate::workspace::Workspace;
 pub(crate) use args::Args;
 use catalogue::{Catalogue, Mutant, SolutionKind, Variant};
 use scratch_build::{Bench, REFERENCE, Solution};
@@ -24,8 +25,10 @@ use table::{Line, Table};
 
 /// Runs the command. Returns an error if it could not get any results.
 pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
-    let bench = Bench::set_up(args)?;
-    let mut catalogue = Catalogue::read(&bench.root.join("staff/mutants"), &bench.reference)?;
+    let root = Workspace::find()?.root().to_owned();
+    let mut reference = Tree::of_workspace(&root)?;
+    reference.files.retain(|name, _| !name.starts_with("staff/mutants/"));
+    let mut catalogue = Catalogue::read(&root.join("staff/mutants"), &reference)?;
     if let Some(asked) = &args.print {
         let is_asked =
             |it: &&Mutant| it.id == *asked || it.variant.is_none() && asked.parse() == Ok(it.number);
@@ -34,6 +37,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
         print!("{}", mutant.diff);
         return Ok(ExitCode::SUCCESS);
     }
+    let bench = Bench::set_up(args, root, reference)?;
     let unfit = if args.check { Vec::new() } else { catalogue.spread() };
     let variants = catalogue.variants.clone();
     catalogue.variants.insert(0, Variant::reference(REFERENCE, bench.reference.clone()));

@@ -28,7 +28,6 @@ use crate::labs::{Lab, Package};
 use crate::progress::ProgressLine;
 use crate::suite::{RunOptions, Suite};
 use crate::tree::{Scratch, Tree, fingerprint};
-use crate::workspace::Workspace;
 
 /// The name of the reference solution in the list of correct solutions.
 pub(super) const REFERENCE: &str = "reference";
@@ -102,8 +101,7 @@ pub(super) struct Bench<'a> {
 }
 
 impl<'a> Bench<'a> {
-    pub(super) fn set_up(args: &'a Args) -> io::Result<Bench<'a>> {
-        let root = Workspace::find()?.root().to_owned();
+    pub(super) fn set_up(args: &'a Args, root: PathBuf, reference: Tree) -> io::Result<Bench<'a>> {
         let out = args.out.clone().unwrap_or_else(|| root.join("target/mutants"));
         fs::create_dir_all(&out)?;
         let out = out.canonicalize()?;
@@ -114,8 +112,6 @@ impl<'a> Bench<'a> {
         fs::create_dir_all(out.join("binaries"))?;
         fs::remove_dir_all(out.join("binaries"))?;
         fs::create_dir(out.join("binaries"))?;
-        let mut reference = Tree::of_workspace(&root)?;
-        reference.files.retain(|name, _| !name.starts_with("staff/mutants/"));
         if let Some(rule) = args.without.as_ref().filter(|rule| *rule != "all" && !is_watched(rule)) {
             let known = WATCHED.join(", ");
             return Err(io::Error::other(format!(

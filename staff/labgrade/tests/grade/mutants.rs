@@ -191,6 +191,18 @@ fn data_of_a_stopped_build_is_not_used() {
     assert!(!unclean.exists() && !kept.join("left").exists());
 }
 
+/// Regression test: `--print` was refused during the hours that a matrix takes.
+#[test]
+fn a_patch_is_printed_while_a_matrix_runs() {
+    let root = &*empty();
+    solution(root);
+    put(root, "target/mutants/lock", "");
+    let lock = fs::File::open(root.join("target/mutants/lock")).unwrap();
+    rustix::fs::flock(&lock, rustix::fs::FlockOperation::LockExclusive).unwrap();
+    assert_says(&mutants(root, 2, &["late"]), &["another run is at work"]);
+    assert_says(&mutants(root, 0, &["--print", "1"]), &[&diff("_seed < 4")]);
+}
+
 #[test]
 fn errors_in_arguments_and_headers_are_named() {
     let root = &*empty();
