@@ -285,7 +285,7 @@ bench_stores: ## writes per second of the store of lab 3 beside etcd, in one run
 	$(CARGO) build --quiet --release -p labserve
 	$(CARGO) run --quiet --release --manifest-path staff/stores/Cargo.toml --target-dir target/stores
 
-check_store: ## CHECKS="differential programs faults pipelines": `cargo lab serve` with real clients and beside a real Redis; needs redis-server 7.0, curl, python3 and npm
+check_store: ## CHECKS="differential programs faults pipelines slow_disk": `cargo lab serve` with real clients and beside a real Redis; needs redis-server 7.0, curl, python3 and npm
 	staff/stores/check $(CHECKS)
 
 fuzz_store: ## N=60: fuzzes each of the three parsers of `cargo lab serve` for N seconds; needs cargo-fuzz

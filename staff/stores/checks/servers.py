@@ -58,14 +58,17 @@ class Connection:
         self.socket.sendall(line.encode() + b"\r\n")
         return self.answer()
 
+    def info(self, field: str) -> int:
+        return int(self.ask("INFO").split(f"\n{field}:".encode())[1].split()[0])
+
 
 class Cluster:
-    """Three servers with default settings, which can be killed and cut off."""
+    """Servers with default settings, which can be killed and cut off."""
 
-    def __init__(self, directory: Path, address_bytes: int) -> None:
+    def __init__(self, directory: Path, address_bytes: int, size: int) -> None:
         self.directory, self.address_bytes = directory, address_bytes
-        ports = free_ports(6)
-        self.peers, self.ports = ports[:3], ports[3:]
+        ports = free_ports(2 * size)
+        self.peers, self.ports = ports[:size], ports[size:]
         self.processes: dict[int, subprocess.Popen[bytes]] = {}
         (directory / "secret").write_text("s" * 32)
 
@@ -73,14 +76,15 @@ class Cluster:
         peers = ",".join(f"127.0.0.1:{port}" for port in self.peers)
         options = ["--supervised", "--secret-file=secret", f"--peers={peers}", f"--me={server}"]
         options += [f"--directory={server}", f"--redis=127.0.0.1:{self.ports[server]}"]
-        self.processes[server] = subprocess.Popen(
+        process = self.processes[server] = subprocess.Popen(
             [PROGRAM, *options],
             cwd=self.directory,
             stdin=subprocess.PIPE,
             stderr=subprocess.PIPE,
             preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_AS, (self.address_bytes, self.address_bytes)),
         )
-        until(f"server {server} listens", lambda: listens(self.ports[server]))
+        until(f"server {server} listens", lambda: process.poll() is not None or listens(self.ports[server]))
+        assert process.poll() is None, f"server {server} did not start: {process.communicate()[1].decode()}"
 
     def kill(self, server: int) -> None:
         process = self.processes.pop(server)
@@ -89,11 +93,14 @@ class Cluster:
         errors = process.communicate()[1]
         assert not has_ended, f"server {server} has ended by itself: {errors.decode()}"
 
-    def cut(self, server: int, others: list[int]) -> None:
+    def order(self, server: int, line: str) -> None:
         orders = self.processes[server].stdin
         assert orders
-        orders.write(" ".join(map(str, others)).encode() + b"\n")
+        orders.write(line.encode() + b"\n")
         orders.flush()
+
+    def cut(self, server: int, others: list[int]) -> None:
+        self.order(server, " ".join(map(str, others)))
 
     def leader(self) -> int:
         """Waits until a write succeeds on every server, and returns the one that leads."""
@@ -102,7 +109,7 @@ class Cluster:
         def is_settled() -> bool:
             clients = {server: Connection(self.ports[server]) for server in self.processes}
             writes = all(client.ask("SET settled yes") == b"+OK\r\n" for client in clients.values())
-            leaders[:] = [server for server, client in clients.items() if b"leads:1" in client.ask("INFO")]
+            leaders[:] = [server for server, client in clients.items() if client.info("leads")]
             return writes and len(leaders) == 1
 
         until("the cluster has a leader", is_settled)
@@ -114,11 +121,11 @@ class Cluster:
 
 
 @contextmanager
-def cluster(address_bytes: int = resource.RLIM_INFINITY) -> Iterator[Cluster]:
+def cluster(address_bytes: int = resource.RLIM_INFINITY, size: int = 3) -> Iterator[Cluster]:
     # On the disk that the tree is on, and not in memory. A server ends with this process at the latest.
     with tempfile.TemporaryDirectory(dir=ROOT / "target") as directory:
-        servers = Cluster(Path(directory), address_bytes)
-        for server in range(3):
+        servers = Cluster(Path(directory), address_bytes, size)
+        for server in range(size):
             servers.start(server)
         servers.leader()
         try:
