@@ -137,6 +137,9 @@ pub(crate) struct GradedTest {
     /// The key of the breach by which it failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) cause: Option<String>,
+    /// The rules that the run of `seed` had broken before that breach, whose example may be another run.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) after: Vec<String>,
     /// Everything that went wrong in its runs, including slips after which they passed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) breaches: Vec<Breach>,
@@ -296,6 +299,7 @@ impl GradedTest {
             diagnosis: None,
             report: String::new(),
             cause: None,
+            after: Vec::new(),
             breaches: Vec::new(),
             places: BTreeMap::new(),
             traces: String::new(),

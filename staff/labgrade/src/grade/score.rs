@@ -113,6 +113,7 @@ impl Trial {
             Outcome::Failed(first) => {
                 (test.seed, test.report) = (Some(first.failure.seed), report(&first.report));
                 test.cause = Some(headline(&first.key));
+                test.after = first.after.iter().map(|rule| headline(rule)).collect();
                 let place = first.place.as_ref().map(|at| Place { at: headline(at), is_certain: true });
                 test.places.extend(test.cause.clone().zip(place));
                 if let Signature::Diagnosis { name, .. } = &first.cause {

@@ -60,6 +60,21 @@ fn a_rule_fails_its_own_tests_and_costs_a_part_of_the_others() {
     assert!(!place.join("to/amy/cause-1.timeline.html").exists(), "it is of the earlier grade");
 }
 
+/// Regression test: if an earlier seed had passed despite the same rule, the command stopped at another failure.
+#[test]
+fn the_command_of_a_failed_test_skips_the_earlier_slips_of_its_own_run() {
+    let code = r#"pub fn behave(_: &str, seed: u64) -> (u64, &'static str) {
+        match seed {
+            2 => (1, "slips terms-never-go-back\nit commits too early\nrule commit-rule"),
+            _ => (0, "slips one-vote-per-term,commit-rule"),
+        }
+    }"#;
+    let place = &*shared_course();
+    grade(place, code, "by-rule", "");
+    let command = "to see it again: LAB_WITHOUT=terms-never-go-back cargo lab replay b_2B 2@rust-";
+    assert_says(&file(place, "to/amy/grade.md"), &[command]);
+}
+
 /// Code that writes `PLANTED` and the seed into every text that a run with a secret seed or a hidden test can give.
 /// The runs of `c_3A` end as `LAST` says. `b_2B` also fails with a published seed, so that the grade has a page.
 const LEAKS: &str = r#"pub fn behave(test: &str, seed: u64) -> (u64, String) {

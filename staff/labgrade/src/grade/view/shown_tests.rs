@@ -55,7 +55,7 @@ impl<'a> ShownTests<'a> {
     fn failure(&self, test: &'a GradedTest, seed: u64, breach: Option<&Breach>, texts: [&str; 2]) -> Failure {
         let [headline, report] = texts.map(str::to_owned);
         if self.results.is_published(seed) {
-            let command = self.command(test, seed, breach.filter(|it| it.example.seed == seed));
+            let command = self.command(test, seed, breach);
             return Failure::Published { seed, headline, report, command };
         }
         let rule = breach.and_then(|it| it.example.rule.as_deref());
@@ -65,6 +65,7 @@ impl<'a> ShownTests<'a> {
     /// The command that repeats a run up to a breach, in the student's tree.
     fn command(&self, test: &'a GradedTest, seed: u64, breach: Option<&Breach>) -> String {
         let Results { built_with, memory_mib, .. } = self.results;
+        let after = breach.filter(|it| it.example.seed == seed).map_or(&test.after, |it| &it.after);
         let processor = built_with.split_whitespace().rev().nth(1);
         let platform = processor.map(|processor| format!("@{}", Platform::of(built_with, processor)));
         let seed = format!("{seed}{}", platform.unwrap_or_default());
@@ -72,8 +73,7 @@ impl<'a> ShownTests<'a> {
         let memory = memory_mib
             .filter(|_| breach.is_none_or(|it| it.example.rule.is_none()))
             .map(|mib| format!("LAB_MEMORY={mib} "));
-        memory.unwrap_or_default()
-            + &replay_command(self.name(test), &seed, breach.map_or(&[], |it| &it.after))
+        memory.unwrap_or_default() + &replay_command(self.name(test), &seed, after)
     }
 
     fn warnings(&self, test: &'a GradedTest) -> impl Iterator<Item = &'a CountedWarning> {
