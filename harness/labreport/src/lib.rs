@@ -292,9 +292,9 @@ pub fn failure(run: &Run, style: Style) -> Box<Report> {
 /// Makes the report of a run that ended in a deadlock. The run is over, so the servers cannot be asked. Returns `None`
 /// if a thread was stopped while it recorded an event.
 pub(crate) fn deadlock(run: &Run, why: &Objection, at: Duration, style: Style) -> Option<Box<Report>> {
-    drop((run.shared.phases.try_lock()?, run.shared.lives.try_lock()?));
-    let picture = run.shared.events.try_lock()?.picture();
-    run.shared.progress.try_lock()?.failure = Some(Failure::new(why.clone(), at));
+    drop((run.lock_after_end(&run.shared.phases)?, run.lock_after_end(&run.shared.lives)?));
+    let picture = run.lock_after_end(&run.shared.events)?.picture();
+    run.lock_after_end(&run.shared.progress)?.failure = Some(Failure::new(why.clone(), at));
     let about = if picture.servers.is_empty() { String::new() } else { table::table(&picture, &[]) };
     Some(failure_with(run, &[about], style))
 }
@@ -328,14 +328,14 @@ fn failure_with(run: &Run, about: &[String], style: Style) -> Box<Report> {
     })
 }
 
-/// Makes the report of a run that was ended from outside, as far as this is possible without waiting for a lock.
+/// Makes the report of a run that was ended from outside.
 pub(crate) fn of_ended(run: &Run, why: &labsim::RunReport<String>, style: Style) -> Option<Report> {
     let labsim::RunReport { result: Err(ended), panics, elapsed, .. } = why else { return None };
     // A thread that held a lock was stopped for good. In that case we cannot make a report.
-    let entered = run.shared.phases.try_lock()?;
+    let entered = run.lock_after_end(&run.shared.phases)?;
     let entered: Vec<&Phase> = entered.iter().collect();
-    let lives = run.shared.lives.try_lock()?;
-    let events = run.shared.events.try_lock()?;
+    let lives = run.lock_after_end(&run.shared.lives)?;
+    let events = run.lock_after_end(&run.shared.events)?;
     let mut title = format!("{} failed after {}", eventlog::title(run), seconds(*elapsed));
     if let Some(phase) = entered.last() {
         title += &format!(", in phase \"{}\"", phase.title);
@@ -371,8 +371,8 @@ pub(crate) fn of_end(ended: &labsim::RunFailure, at: Duration) -> Failure {
 /// recorded an event.
 pub(crate) fn record(run: &Run, report: &labsim::RunReport<String>) -> Option<Objection> {
     let ended = report.result.as_ref().err()?;
-    let progress = run.shared.progress.try_lock()?;
-    let events = run.shared.events.try_lock()?;
+    let progress = run.lock_after_end(&run.shared.progress)?;
+    let events = run.lock_after_end(&run.shared.events)?;
     let about = |failure: &Failure| {
         let About { servers, .. } = About::of(failure, &events);
         Objection { servers, text: failure.text(), ..failure.objection.clone() }
@@ -420,11 +420,11 @@ pub(crate) fn afterwards(
     places: &Places,
     style: Style,
 ) -> Forms {
-    if let (Some(trim), Some(events)) = (run.trim(), run.shared.events.try_lock()) {
+    if let (Some(trim), Some(events)) = (run.trim(), run.lock_after_end(&run.shared.events)) {
         let needed = required_faults::needed(trim, events.kept(), preempted);
         report.needed = format!("\n{}", style.wrap_prose(&needed));
     }
-    let (rule, is_safety) = run.shared.progress.try_lock().map_or((None, false), |mut progress| {
+    let (rule, is_safety) = run.lock_after_end(&run.shared.progress).map_or((None, false), |mut progress| {
         let Some(failure) = &mut progress.failure else { return (None, false) };
         let rule = failure.objection.rule;
         let is_safety = rule.is_some_and(rules::is_of_safety);
@@ -475,7 +475,8 @@ pub(crate) fn afterwards(
 
 /// Adds the parts that belong to the lab, which differ between the forms.
 fn forms(mut full: Report, run: &Run, rule: Option<&Rule>, places: &Places, style: Style) -> Forms {
-    let (progress, events) = (run.shared.progress.try_lock(), run.shared.events.try_lock());
+    let (progress, events) =
+        (run.lock_after_end(&run.shared.progress), run.lock_after_end(&run.shared.events));
     // A run that was ended from outside has not recorded a failure.
     let ended = Failure::new(Objection::default(), Duration::ZERO);
     let failure = progress.as_ref().and_then(|progress| progress.failure.as_ref()).unwrap_or(&ended);

@@ -58,11 +58,11 @@ fn finding(run: &Run, objection: &Objection, places: Places, is_simulated: bool)
     finding
 }
 
-/// The warnings and measurements of a run, and the diagnosis of its failure. A thread that was stopped for good may
-/// hold a lock, so this waits for none.
+/// The warnings and measurements of a run, and the diagnosis of its failure.
 pub fn notes(run: &Run) -> labsim::Notes {
-    let notes = run.shared.notes.try_lock().map(|notes| notes.clone()).unwrap_or_default();
-    let diagnosis = run.shared.progress.try_lock().and_then(|progress| progress.failure.as_ref()?.diagnosis);
+    let notes = run.lock_after_end(&run.shared.notes).map(|notes| notes.clone()).unwrap_or_default();
+    let diagnosis =
+        run.lock_after_end(&run.shared.progress).and_then(|progress| progress.failure.as_ref()?.diagnosis);
     labsim::Notes { diagnosis: diagnosis.map(str::to_owned), ..notes }
 }
 
@@ -76,7 +76,7 @@ fn write_output(
     report: &mut labsim::RunReport<String>,
 ) -> (Places, Option<String>) {
     let files = judge(run, &mut made, style, report);
-    let overdue = run.shared.lives.try_lock().map_or_else(Vec::new, |lives| lives.overdue.clone());
+    let overdue = run.lock_after_end(&run.shared.lives).map_or_else(Vec::new, |lives| lives.overdue.clone());
     let deadlock = if let Err(labsim::RunFailure::Stuck(at_lock, others)) = &report.result {
         let keeps = |thread: &&ThreadDump| at_lock.iter().any(|waits| waits.waits_for(thread));
         report.waiting = others.iter().filter(keeps).cloned().collect();

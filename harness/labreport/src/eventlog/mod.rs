@@ -128,12 +128,11 @@ fn render(
     stuck: &[ThreadDump],
     places: &Places,
 ) -> Option<Rendered> {
-    // A thread of the run may have been stopped while it held one of these locks. It will never release the lock.
-    let progress = run.shared.progress.try_lock()?;
-    let mut events = run.shared.events.try_lock()?;
+    let progress = run.lock_after_end(&run.shared.progress)?;
+    let mut events = run.lock_after_end(&run.shared.events)?;
     // Recording is still open if the run was ended from outside.
     events.close();
-    let lines = run.shared.lines.try_lock()?;
+    let lines = run.lock_after_end(&run.shared.lines)?;
     // A run that was ended from outside has not recorded a failure.
     let ended = report.result.as_ref().err().map(|why| crate::of_end(why, report.elapsed));
     let failure = progress.failure.as_ref().or(ended.as_ref());

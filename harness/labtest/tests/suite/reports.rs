@@ -342,6 +342,30 @@ fn a_run_that_is_ended_from_outside_is_reported_too() {
     }
 }
 
+#[test]
+fn bad_with_busy_recorder() {
+    failing(|run, _| {
+        let (shared, (locked, is_locked)) = (run.shared.clone(), crossbeam_channel::bounded(0));
+        thread::spawn(move || {
+            let mut events = shared.events.lock();
+            locked.send(()).unwrap();
+            loop {
+                thread::sleep(Duration::from_millis(5));
+                parking_lot::MutexGuard::bump(&mut events);
+            }
+        });
+        is_locked.recv().unwrap();
+        panic!("it fails");
+    });
+}
+
+/// Regression test: a failure in real time had no log and no page if a thread was just recording an event.
+#[test]
+fn a_thread_that_outlives_a_run_in_real_time_does_not_cost_its_log() {
+    let failed = Failed::new("bad_with_busy_recorder", &[("LAB_TIME", "real")]);
+    failed.says(&["it fails", "as a page for a browser: ", "event by event: "]);
+}
+
 /// In real time, everything except an exact replay works in the same way.
 #[test]
 fn a_failure_in_real_time_is_reported_too() {
