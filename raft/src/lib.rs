@@ -24,7 +24,7 @@
 //!
 //! Three parts only make it faster, and the labs require none: `read_index` serves reads without the log, and
 //! `messages_if_idle` and `try_hand_over` pass a single command on without waking replicators or applier.
-//! Nor do they require `election::vote_delay`, which lengthens the election timeout on slow disks.
+//! Nor do they require `election::vote_delay`, which lengthens lab 2E's election timeout on slow disks.
 //!
 //! The optional lab 2E is in `membership`, with its functions and its thread in `raft::supervisor`. Without it,
 //! all peers are members, and no rule in that folder has any effect.
