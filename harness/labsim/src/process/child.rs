@@ -472,13 +472,13 @@ mod tests {
 
     #[test]
     fn a_child_that_never_stops_writing_is_late() {
-        let mut command = Command::new("yes");
-        let mut child = command.process_group(0).stdout(Stdio::piped()).spawn().unwrap();
-        let output = File::from(OwnedFd::from(child.stdout.take().unwrap()));
+        let mut child = Command::new("sleep").arg("60").process_group(0).spawn().unwrap();
+        // Unlike a pipe, this is never empty, however busy the machine is.
+        let output = File::open("/dev/zero").unwrap();
         let result = File::open("/dev/null").unwrap();
         let got = collect(&child, output, result, Instant::now() + Duration::from_millis(50)).unwrap();
         kill_group(&child);
         child.wait().unwrap();
-        assert!(got.late.is_some() && got.output.into_text().starts_with("y\ny\n"));
+        assert!(got.late.is_some());
     }
 }
