@@ -476,9 +476,9 @@ mod tests {
         // Unlike a pipe, this is never empty, however busy the machine is.
         let output = File::open("/dev/zero").unwrap();
         let result = File::open("/dev/null").unwrap();
-        let got = collect(&child, output, result, Instant::now() + Duration::from_millis(50)).unwrap();
+        let got = collect(&child, output, result, Instant::now() + Duration::from_secs(1)).unwrap();
         kill_group(&child);
         child.wait().unwrap();
-        assert!(got.late.is_some());
+        assert!(got.late.is_some() && got.output.into_text().starts_with("\0\0"));
     }
 }
