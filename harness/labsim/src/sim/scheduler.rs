@@ -307,6 +307,12 @@ impl Scheduler {
         self.block(me, Waiting { deadline, stalled: true, ..Waiting::default() }, false);
     }
 
+    /// Whether a thread of `node` is in a stall. A stall may outlast the setting that caused it.
+    pub(crate) fn has_stalled_thread(&self, node: NodeId) -> bool {
+        let mut timed = self.timers.iter().map(|&(_, id)| self.thread(id));
+        timed.any(|slot| slot.node == node && matches!(slot.state, State::Waiting(it) if it.stalled))
+    }
+
     /// Whether the node of `id` has [`Stalls`].
     pub(crate) fn may_stall(&self, id: ThreadId) -> bool {
         self.node(self.thread(id).node).stalls.is_some()

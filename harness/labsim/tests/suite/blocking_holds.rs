@@ -157,3 +157,49 @@ fn signals_stalls_and_freezes_are_not_reported() {
     };
     check("blocking_holds::signals_stalls_and_freezes_are_not_reported", body, |found| assert_eq!(found, []));
 }
+
+/// Regression test: a holder was blamed if its wait timed out during a stall that had outlasted `set_stalls`.
+#[test]
+fn a_stall_in_progress_is_not_reported() {
+    let body = || {
+        let holds = |it: &Locks| {
+            let _guard = it.mutex.lock();
+            let (sender, receiver) = sync::mpsc::channel();
+            thread::spawn(move || {
+                labsim::preemption_point();
+                sender.send(()).unwrap();
+            });
+            while receiver.recv_timeout(Duration::from_millis(2)).is_err() {}
+        };
+        let actors: [Actor; 2] = [("holds", 2, holds), ("asks", 5, |it| drop(it.mutex.lock()))];
+        for _ in 0..10 {
+            play("stalls", &actors, |node| {
+                sleep(1);
+                node.set_stalls(2, Duration::from_millis(50));
+                sleep(3);
+                node.set_stalls(0, Duration::ZERO);
+            });
+        }
+    };
+    check("blocking_holds::a_stall_in_progress_is_not_reported", body, |found| assert_eq!(found, []));
+}
+
+#[test]
+fn a_hold_that_outlasts_a_stall_is_reported() {
+    let body = || {
+        let actors: [Actor; 3] = [
+            ("holds", 0, |it| keep::<1, _>(it.mutex.lock())),
+            ("stalls", 2, |_| labsim::preemption_point()),
+            ("asks", 4, |it| drop(it.mutex.lock())),
+        ];
+        play("stalls", &actors, |node| {
+            sleep(1);
+            node.set_stalls(1, Duration::from_millis(10));
+            sleep(2);
+            node.set_stalls(0, Duration::ZERO);
+        });
+    };
+    check("blocking_holds::a_hold_that_outlasts_a_stall_is_reported", body, |found| {
+        assert_eq!(found.len(), 1)
+    });
+}

@@ -138,7 +138,7 @@ impl BlockingHolds {
         let mut here: Option<Rc<Place>> = None;
         for waiter in waiters.iter_mut().filter(|waiter| waiter.node == node) {
             let delay = scheduler.idle() - began.max(waiter.since);
-            if delay == 0 {
+            if delay == 0 || scheduler.has_stalled_thread(node) {
                 continue;
             }
             let suspect = waiter.suspect(me.id);
