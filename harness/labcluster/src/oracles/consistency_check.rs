@@ -59,7 +59,12 @@ impl ConsistencyCheck {
             let instead = match log.terms_at(follower, index)[..] {
                 // Only leaders make entries, and no server leads term 0.
                 _ if term == 0 => "no entry has term 0".into(),
-                [] => format!("it has never received an entry {index}"),
+                [] => match log.own_term_at(follower, index) {
+                    Some(own) => {
+                        format!("it made its own entry {index} in term {own}, and has received no other")
+                    }
+                    None => format!("it has never received an entry {index}"),
+                },
                 [other] => format!("the only entry {index} that it received is from term {other}"),
                 _ => format!("every entry {index} that it received is from another term"),
             };

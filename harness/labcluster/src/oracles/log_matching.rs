@@ -62,9 +62,17 @@ impl LogMatching {
 
     /// The terms of all entries at an index that messages have brought to a server.
     pub(crate) fn terms_at(&self, server: usize, index: u64) -> Vec<u64> {
+        self.all_at(index).filter(|known| known.reached & bit(server) != 0).map(|known| known.term).collect()
+    }
+
+    /// The latest term in which the server has itself made an entry at this index.
+    pub(crate) fn own_term_at(&self, server: usize, index: u64) -> Option<u64> {
+        self.all_at(index).filter(|known| known.maker == server).map(|known| known.term).max()
+    }
+
+    fn all_at(&self, index: u64) -> impl Iterator<Item = &Known> {
         let others = self.others.range((index, 0)..=(index, u64::MAX)).map(|(_, known)| known);
-        let all = self.first.get(index).into_iter().chain(others);
-        all.filter(|known| known.reached & bit(server) != 0).map(|known| known.term).collect()
+        self.first.get(index).into_iter().chain(others)
     }
 
     fn known(&self, index: u64, term: u64) -> Option<&Known> {
