@@ -4,12 +4,16 @@
 
 mod common;
 
+use std::fs::File;
 use std::hint::black_box;
+use std::io::Write;
 use std::process::Command;
+use std::sync::Mutex;
 use std::thread;
+use std::time::Duration;
 
 use common::{fails_saying, is_inner};
-use labsim::{Finding, RunFailure, Test, coverage};
+use labsim::{Finding, RunFailure, RunReport, Test, coverage};
 
 #[global_allocator]
 static ALLOC: labsim::Alloc = labsim::Alloc;
@@ -123,4 +127,93 @@ fn tests_that_are_selected_by_their_exact_names_print_their_own_reports() {
     let (tests, closing) = out.split_once("\ntest result: FAILED").unwrap();
     assert_eq!(tests.matches("to see it again").count(), 2, "{out}");
     assert!(!closing.contains("cause") && !errors.contains("FAILED"), "{out}{errors}");
+}
+
+#[test]
+fn the_announcement_leaves_the_verdict_beside_the_name_of_its_test() {
+    let mut merged = Command::new("sh");
+    merged.args(["-c", "\"$0\" bad_odd --test-threads 1 2>&1"]).arg(std::env::current_exe().unwrap());
+    if labsim::unsupported().is_none() {
+        let out = String::from_utf8(merged.env("LABSIM_INNER", "1").output().unwrap().stdout).unwrap();
+        assert!(out.contains("(reports follow the last test)\ntest bad_odd ... FAILED\n"), "{out}");
+    }
+}
+
+/// The file to which each counted run of [`bad_wasteful`] adds a sign.
+const RUNS_FILE: &str = "RUNS_FILE";
+
+fn bad_wasteful(name: &str, is_counted: bool) {
+    let Some(file) = std::env::var_os(RUNS_FILE) else { return };
+    let finding = || {
+        let repeat_with = labsim::repetition().is_none().then(String::new);
+        Some(Finding { repeat_with, is_provisional: true, is_root: true, ..Finding::default() })
+    };
+    let note = move |_: &mut _| {
+        if is_counted {
+            File::options().append(true).create(true).open(file).unwrap().write_all(b"+").unwrap();
+        }
+    };
+    Test::new(name).runs(4).finding(finding).after(note).run(|_| labsim::fail(String::new()));
+}
+
+#[test]
+fn bad_waste_1() {
+    bad_wasteful("bad_waste_1", false);
+}
+
+#[test]
+fn bad_waste_2() {
+    bad_wasteful("bad_waste_2", true);
+}
+
+/// Both runs are equally long, so the first test stands for the cause.
+#[test]
+fn after_a_failure_a_test_that_names_its_mistake_at_the_first_seed_makes_no_further_runs() {
+    if labsim::unsupported().is_some() {
+        return;
+    }
+    let file = std::env::temp_dir().join(format!("labsim-runs-{}", std::process::id()));
+    let mut command = Command::new(std::env::current_exe().unwrap());
+    command.args(["bad_waste", "--test-threads=1"]).env("LABSIM_INNER", "1").env(RUNS_FILE, &file);
+    command.output().unwrap();
+    let runs = std::fs::read_to_string(&file).unwrap();
+    std::fs::remove_file(file).unwrap();
+    assert_eq!(runs, "+");
+}
+
+/// Fails after a thread has waited long: for a lock, or else for a signal. The report counts the threads with a stack.
+fn bad_wait(name: &str, is_for_lock: bool) {
+    if !is_inner() {
+        return;
+    }
+    let count = |report: &mut RunReport<String>| {
+        let text = format!("{} at a lock, {} elsewhere\n", report.stuck.len(), report.waiting.len());
+        report.result = Err(RunFailure::Reported(text));
+    };
+    Test::new(name).after(count).run(move |_| {
+        let lock: &Mutex<()> = Box::leak(Box::default());
+        let _held = lock.lock().unwrap();
+        thread::spawn(move || if is_for_lock { drop(lock.lock()) } else { thread::park() });
+        thread::sleep(Duration::from_secs(5));
+        labsim::diagnose_locks();
+        labsim::fail(String::new())
+    });
+}
+
+#[test]
+fn bad_wait_for_lock() {
+    bad_wait("bad_wait_for_lock", true);
+}
+
+#[test]
+fn bad_wait_for_signal() {
+    bad_wait("bad_wait_for_signal", false);
+}
+
+#[test]
+fn a_diagnosis_of_locks_reads_no_stack_unless_a_thread_waits_for_a_lock() {
+    if labsim::unsupported().is_none() {
+        fails_saying("bad_wait_for_signal", &[], &["0 at a lock, 0 elsewhere"]);
+        fails_saying("bad_wait_for_lock", &[], &["1 at a lock"]);
+    }
 }

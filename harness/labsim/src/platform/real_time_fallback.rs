@@ -5,7 +5,7 @@ use std::alloc::{GlobalAlloc, Layout, System};
 use std::time::Duration;
 
 use crate::sim::options::Options;
-use crate::sim::report::{NoAnswer, RunReport, ThreadDump};
+use crate::sim::report::{Examined, NoAnswer, RunReport, ThreadDump};
 
 /// The system's allocator. Without a simulation, no other is needed.
 #[derive(Clone, Copy, Debug, Default)]
@@ -75,7 +75,7 @@ pub(crate) fn eprint(text: &str) {
     eprint!("{text}");
 }
 
-pub(crate) fn diagnose() {}
+pub(crate) fn diagnose(_examined: Examined) {}
 
 pub(crate) fn trace_event(_value: u64) {}
 

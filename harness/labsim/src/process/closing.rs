@@ -11,7 +11,7 @@ use std::{fs, io, mem};
 use super::causes::{self, Cause};
 use super::failure::Failure;
 use super::finding::Finding;
-use super::terminal::show;
+use super::terminal::{interrupts_line_of_test, show};
 
 /// Whether a process can print after the last line of the test harness. On Windows, it ends without calling back.
 pub(super) const IS_POSSIBLE: bool = cfg!(unix);
@@ -59,6 +59,11 @@ pub(super) fn add_note(note: String) {
     collected().notes.push(note);
 }
 
+/// Whether a test of this process has failed, and has left its report to the end.
+pub(super) fn has_failure() -> bool {
+    !COLLECTED.lock().unwrap_or_else(PoisonError::into_inner).symptoms.is_empty()
+}
+
 /// Whether this process meets the symptom for the first time.
 pub(super) fn is_new_symptom(finding: &Finding) -> bool {
     let mut collected = collected();
@@ -88,14 +93,18 @@ fn announce(failure: &Failure) {
             if collected.announced == Announced::None { "  (reports follow the last test)\n" } else { "" };
         collected.announced = announced;
         // The test harness may have begun a line.
-        show(format!("\n{}{hint}", outline(failure)).trim_end());
+        show(format!("\n{}{hint}", outline(failure, "")).trim_end());
+        if interrupts_line_of_test() {
+            // Begin that line again, so that the verdict stands beside the test's name.
+            let _ = write!(io::stderr(), "test {} ... ", failure.test);
+        }
     }
 }
 
-/// The test, the finding and the place.
-fn outline(failure: &Failure) -> String {
+/// The test, the finding and the place. `remark` follows the place.
+fn outline(failure: &Failure, remark: &str) -> String {
     let finding = failure.finding();
-    let place = finding.places.first().map_or_else(String::new, |(_, place)| format!("  {place}\n"));
+    let place = finding.places.first().map_or_else(String::new, |(_, place)| format!("  {place}{remark}\n"));
     format!("{} FAILED: {}\n{place}", failure.short_name(), headline(finding))
 }
 
@@ -115,9 +124,9 @@ extern "C" fn close() {
         return notes.iter().for_each(|note| show(note));
     }
     let mut causes = causes::of(failures, Failure::examine);
-    for (position, cause) in causes.iter_mut().enumerate().take(CAUSES_MAX) {
-        if gets_report(position, cause) {
-            cause.example.write_files();
+    for position in 0..causes.len().min(CAUSES_MAX) {
+        if gets_report(&causes, position) {
+            causes[position].example.write_files();
         }
     }
     if let Some((file, contents)) = &causes[0].example.finding().bookmark {
@@ -128,9 +137,20 @@ extern "C" fn close() {
     let _ = out.write_all(text(&causes).as_bytes()).and_then(|()| out.flush());
 }
 
-/// A cause that is neither the best nor a mistake by itself is most likely a consequence. It gets only an outline.
-fn gets_report(position: usize, cause: &Cause) -> bool {
-    position == 0 || cause.example.finding().is_root
+/// Whether a cause gets more than an outline. After the best one, it must be a mistake by itself, and no consequence.
+/// It must also explain another symptom than those before it, because one mistake can show in several wrong steps.
+fn gets_report(causes: &[Cause], position: usize) -> bool {
+    let finding = causes[position].example.finding();
+    let explains_the_same = |better: &Cause| better.example.finding().explains == finding.explains;
+    position == 0 || finding.is_root && !causes[..position].iter().any(explains_the_same)
+}
+
+/// A remark if a better cause shows the same place. Both causes stay, because one function may have two mistakes.
+fn remark_on_place(causes: &[Cause], position: usize) -> String {
+    let place = |cause: &Cause| cause.example.finding().places.first().map(|(_, place)| place.clone());
+    let own = place(&causes[position]);
+    let same = causes[..position].iter().position(|better| place(better) == own);
+    same.map_or_else(String::new, |better| format!(", as cause {}: it may be the same mistake", better + 1))
 }
 
 /// The last lines of the output. `causes` begins with the most useful one.
@@ -140,7 +160,7 @@ fn text(causes: &[Cause]) -> String {
     }
     let shown = || causes.iter().enumerate().take(CAUSES_MAX).rev();
     // The runs may have printed much, so that comes before all reports.
-    let reported = shown().filter(|(position, cause)| gets_report(*position, cause));
+    let reported = shown().filter(|(position, _)| gets_report(causes, *position));
     let mut text = String::from_iter(reported.map(|(_, cause)| output_of(&cause.example)));
     let tests = causes.iter().map(|cause| cause.tests).sum();
     text += &format!("{} failed, with {}", counted(tests, "test"), counted(causes.len(), "cause"));
@@ -151,10 +171,10 @@ fn text(causes: &[Cause]) -> String {
     for (position, cause) in shown() {
         let Cause { example, tests, .. } = cause;
         let _ = writeln!(text, "\n==== cause {}, in {} ====", position + 1, counted(*tests, "test"));
-        if gets_report(position, cause) {
+        if gets_report(causes, position) {
             let _ = writeln!(text, "{}", example.excerpt().trim_end());
         } else {
-            text += &outline(example);
+            text += &outline(example, &remark_on_place(causes, position));
         }
         let _ = writeln!(text, "next: {}", example.next_command());
     }
@@ -196,7 +216,7 @@ mod tests {
     fn each_mistake_gets_a_report_and_the_most_frequent_comes_last() {
         let failures = vec![
             failure("m::a", 1, "term", "count"),
-            with_root(failure("m::b", 2, "no leader", "tick"), "timer"),
+            with_root(failure("m::b", 2, "two leaders", "tick"), "timer"),
             with_root(failure("m::c", 3, "no leader", "vote"), "vote withheld"),
             with_root(failure("m::d", 4, "no leader", "vote"), "vote withheld"),
         ];
@@ -236,5 +256,24 @@ next: explain m::c
         assert!(single.starts_with(&format!("{output}{whole_report}")), "{single}");
         let several = closing(vec![talks, failure("b", 2, "vote", "")]);
         assert!(several.starts_with(&format!("{output}2 tests failed")), "{several}");
+    }
+
+    #[test]
+    fn a_second_mistake_with_the_same_symptom_gets_an_outline() {
+        let text = closing(vec![
+            with_root(failure("a", 1, "no leader", "tick"), "timer"),
+            with_root(failure("b", 2, "no leader", "vote"), "vote withheld"),
+        ]);
+        let outline =
+            "==== cause 2, in 1 test ====\nb FAILED: no leader is wrong\n  at src/a.rs:1:2 in `vote`\n";
+        assert!(text.contains(outline) && text.contains("the report of a\n"), "{text}");
+    }
+
+    #[test]
+    fn a_cause_at_the_place_of_a_better_one_says_so() {
+        let mut second = failure("b", 2, "commit", "append");
+        second.finding_mut().places[0].0 = "append, with another rule".into();
+        let text = closing(vec![failure("a", 1, "log", "append"), second]);
+        assert!(text.contains("in `append`, as cause 1: it may be the same mistake\n"), "{text}");
     }
 }

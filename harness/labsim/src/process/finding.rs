@@ -26,9 +26,11 @@ pub struct Finding {
     pub repeat_with: Option<String>,
     /// The text for another attempt, if that run differs.
     pub fallback: Option<String>,
-    /// Whether that run may give another symptom, so that it is needed even if this one is known.
+    /// Whether that run may give another symptom, so that it is needed even if this one is known. A root does not need
+    /// it.
     pub is_provisional: bool,
-    /// Whether this is the mistake itself, and no consequence. Such a cause always gets a report.
+    /// Whether this is the mistake itself, and no consequence. Such a cause gets a report, unless a better one
+    /// [explains](Self::explains) the same symptom.
     pub is_root: bool,
     /// The symptom that this failure would have without its diagnosis. Other failures of which only that is known are
     /// counted with it.

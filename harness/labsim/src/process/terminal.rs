@@ -1,11 +1,47 @@
 //! The user's terminal.
 
 use std::io::Write;
+use std::{env, thread};
 
 /// Prints a line immediately. The test harness would hide the output of a passing test.
 pub(crate) fn show(line: &str) {
     // An error cannot be reported anywhere.
     let _ = writeln!(std::io::stderr(), "{line}");
+}
+
+/// Whether [`show`] lands between a test's name and its verdict. With one thread, the test harness prints the name
+/// before it runs the test.
+pub(super) fn interrupts_line_of_test() -> bool {
+    let words = Vec::from_iter(env::args());
+    let option = |name: &str| {
+        let at = words.iter().position(|word| word.starts_with(name))?;
+        words[at].split_once('=').map(|(_, value)| value.to_owned()).or(words.get(at + 1).cloned())
+    };
+    let has_one_thread = match option("--test-threads").or(env::var("RUST_TEST_THREADS").ok()) {
+        Some(threads) => threads == "1",
+        None => thread::available_parallelism().is_ok_and(|processors| processors.get() == 1),
+    };
+    let is_quiet = words.iter().any(|word| word == "-q" || word == "--quiet");
+    let prints_names = option("--format").map_or(!is_quiet, |format| format == "pretty");
+    has_one_thread && prints_names && are_streams_merged()
+}
+
+/// Whether standard output and standard error go to the same terminal, pipe or file.
+#[cfg(unix)]
+fn are_streams_merged() -> bool {
+    use std::os::fd::{AsFd, BorrowedFd};
+    use std::os::unix::fs::MetadataExt;
+
+    let identity = |stream: BorrowedFd<'_>| {
+        let metadata = std::fs::File::from(stream.try_clone_to_owned().ok()?).metadata().ok()?;
+        Some((metadata.dev(), metadata.ino()))
+    };
+    identity(std::io::stdout().as_fd()) == identity(std::io::stderr().as_fd())
+}
+
+#[cfg(not(unix))]
+fn are_streams_merged() -> bool {
+    false
 }
 
 /// The width of the terminal in columns; `None` if standard output is not a terminal.

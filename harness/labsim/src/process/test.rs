@@ -314,6 +314,12 @@ struct Terminal {
     reports: Reports,
 }
 
+impl Terminal {
+    fn have_all_passed(&self) -> bool {
+        self.results.lock().unwrap_or_else(PoisonError::into_inner).iter().all(|(_, ended)| ended.finished.ok)
+    }
+}
+
 impl Sink for Terminal {
     /// Every seed before the first failing one is run, so the failure shown has the smallest seed.
     fn take(&self, seed: u64, ended: Ended) -> bool {
@@ -342,7 +348,14 @@ fn in_children(test: &Test, vars: &EnvVars, real: bool, reports: Reports) -> Res
         None => (fresh_seed(), vars.runs.unwrap_or(if real { 1 } else { test.runs })),
     };
     let (seeds, terminal) = (test.seeds(real, vars.check), Terminal { results: Mutex::default(), reports });
-    seeds.run((0..runs).map(|number| first.wrapping_add(number.into())), &terminal);
+    let mut numbers = (0..runs).map(|number| first.wrapping_add(number.into()));
+    if runs > 1 && closing::has_failure() {
+        // This test will probably fail at its first seed too, and runs beside that one would be wasted.
+        seeds.run(numbers.by_ref().take(1), &terminal);
+    }
+    if terminal.have_all_passed() {
+        seeds.run(numbers, &terminal);
+    }
     let mut results = terminal.results.into_inner().unwrap_or_else(PoisonError::into_inner);
     let chosen = results.iter_mut().min_by_key(|(seed, ended)| (ended.finished.ok, seed.wrapping_sub(first)));
     let Some((seed, ended)) = chosen else { return Ok(()) };
@@ -365,8 +378,8 @@ fn print_output(output: &str) {
 /// Returns the text that a failed test prints itself. It is empty if the end of the process will speak for the test.
 fn report_failure(seeds: &Seeds<'_>, seed: u64, ended: &mut Ended, reports: Reports) -> String {
     let Ended { finished, output, .. } = ended;
-    // Two mistakes may have the same symptom, until a repetition tells them apart.
-    seeds.repeat(seed, finished, &|finding| finding.is_provisional);
+    // Two mistakes may have the same symptom, until a repetition tells them apart. A root already names its mistake.
+    seeds.repeat(seed, finished, &|finding| finding.is_provisional && !finding.is_root);
     let shared = Failure::new(seeds, seed, finished).filter(|failure| match reports {
         Reports::All => false,
         Reports::ByCause => closing::IS_POSSIBLE || !closing::is_new_symptom(failure.finding()),

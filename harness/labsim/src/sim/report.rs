@@ -396,3 +396,11 @@ impl fmt::Display for PanicNote {
         )
     }
 }
+
+/// The cases in which the threads of a failed run are examined.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Examined {
+    Always,
+    /// Only if one of them seems to wait for a lock.
+    IfAtLock,
+}

@@ -30,7 +30,11 @@ pub(super) fn run_once(
         labreport::explain(run);
         labreport::places::finish(run);
         let report = labreport::failure(run, style);
-        labsim::diagnose();
+        if labsim::is_draft() && !may_hang_elsewhere(run) {
+            labsim::diagnose_locks();
+        } else {
+            labsim::diagnose();
+        }
         abandon(run);
         Err(report)
     };
@@ -44,6 +48,19 @@ pub(super) fn run_once(
     lives.iter().for_each(|incarnation| incarnation.node().crash_hard());
     drop((subjects, lives, births));
     outcome
+}
+
+/// Whether a thread that waits for something other than a lock may explain the failure: one in a call into a server, or
+/// one of a killed server. Threads that wait never explain a wrong message.
+fn may_hang_elsewhere(run: &Run) -> bool {
+    // This runs as an observer, because only a draft asks, and its run must equal the one that is shown.
+    labsim::observe(|| {
+        let progress = run.shared.progress.try_lock();
+        let rule = progress.and_then(|progress| progress.failure.as_ref()?.objection.rule);
+        let lives = run.shared.lives.try_lock();
+        !rule.is_some_and(rules::is_of_safety)
+            && lives.is_none_or(|lives| !lives.calls.is_empty() || !lives.overdue.is_empty())
+    })
 }
 
 /// Runs the body, on its own thread.

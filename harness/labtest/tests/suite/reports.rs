@@ -297,6 +297,23 @@ fn threads_that_wait_with_a_lock_held_are_shown() {
     ]);
 }
 
+/// Without `--exact`, the first run of a test is a draft, which examines fewer threads than the run that is shown.
+#[test]
+fn a_draft_finds_a_held_lock_and_is_the_same_run() {
+    if time_is_real() {
+        return;
+    }
+    let mut command = std::process::Command::new(env::current_exe().unwrap());
+    command.args(["reports::bad_naps", "reports::bad_vote"]);
+    let ended = command.envs([(INNER, "1"), ("LAB_SEED", "7"), ("LAB_TIMELINE", "never")]).output().unwrap();
+    let output = String::from_utf8(ended.stdout).unwrap();
+    assert!(
+        output.contains("with 2 causes") && output.contains("holds a lock that other threads need"),
+        "{output}"
+    );
+    assert!(!output.contains("differed"), "{output}");
+}
+
 #[test]
 fn the_printed_report_fits_on_a_screen_and_keeps_the_cause() {
     if time_is_real() {

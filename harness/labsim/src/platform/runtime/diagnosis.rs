@@ -31,6 +31,11 @@ fn futex_of(runtime: &Runtime, id: ThreadId) -> Option<usize> {
     }
 }
 
+/// Whether a thread seems to wait for a lock, judged without its stack.
+pub(crate) fn seems_at_lock(runtime: &Runtime, id: ThreadId) -> bool {
+    futex_of(runtime, id).and_then(LockWait::at_futex).is_some()
+}
+
 /// Separates threads that wait for a lock from others, by their stacks.
 pub(crate) fn waits(runtime: &Runtime, stacks: &[(ThreadId, Backtrace)]) -> Waits {
     let mut waits = Waits::default();

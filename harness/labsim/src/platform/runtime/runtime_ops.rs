@@ -17,6 +17,7 @@ use crate::platform::os::unlock_points::UnlockPoints;
 use crate::platform::os::{backtrace, raw};
 use crate::sim::ids::{Nanos, NodeId, ThreadId};
 use crate::sim::policy::Points;
+use crate::sim::report::Examined;
 use crate::sim::scheduler::{Scheduler, Stop, Waiting};
 
 /// Clock readings after each wait that take almost no time, because a program reads the clock several times
@@ -382,13 +383,13 @@ impl Inside {
     /// Ends the run after a panic of the first thread. Threads that have waited for long may be the cause, so
     /// the report shows them.
     pub(crate) fn end_in_panic(&self) -> ! {
-        self.diagnose();
+        self.diagnose(Examined::Always);
         self.end(Ending::Panicked)
     }
 
     /// Records the threads that have waited for long and those that hold the locks, unless this was done
     /// before.
-    pub(crate) fn diagnose(&self) {
+    pub(crate) fn diagnose(&self, examined: Examined) {
         let runtime = self.runtime();
         if runtime.waits.borrow().is_some() {
             return;
@@ -399,7 +400,10 @@ impl Inside {
                 suspects.push(holder);
             }
         }
-        self.record_stacks(suspects);
+        let seems_at_lock = |id: &ThreadId| diagnosis::seems_at_lock(runtime, *id);
+        if examined == Examined::Always || suspects.iter().any(seems_at_lock) {
+            self.record_stacks(suspects);
+        }
         let stacks = runtime.stacks_shown.take();
         *runtime.waits.borrow_mut() = Some(diagnosis::waits(runtime, &stacks));
     }

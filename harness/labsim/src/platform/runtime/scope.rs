@@ -11,7 +11,7 @@ use super::state::HAS_BEGUN;
 use super::thread::Thread;
 use crate::platform::os::{heap, raw};
 use crate::sim::ids::{Nanos, NodeId, ThreadId};
-use crate::sim::report::ThreadDump;
+use crate::sim::report::{Examined, ThreadDump};
 use crate::sim::scheduler::{Stalls, State};
 
 /// A scope of the calling thread. It ends when this is dropped.
@@ -92,9 +92,9 @@ pub(crate) fn eprint_raw(text: &str) {
     }
 }
 
-pub(crate) fn diagnose() {
+pub(crate) fn diagnose(examined: Examined) {
     if let Some(inside) = Inside::enter() {
-        inside.diagnose();
+        inside.diagnose(examined);
     }
 }
 
