@@ -169,6 +169,12 @@ pub fn is_tolerable(rule: &Rule) -> bool {
     is_watched && ![&LEADER_COMPLETENESS, &STATE_MACHINE].contains(&rule)
 }
 
+/// The name of the rule whose step of the guide gives the advice for a failure: that of its finding, or else the broken
+/// one. Almost any mistake can prevent agreement, so only a finding leads to the step that teaches [`NO_AGREEMENT`].
+pub fn to_teach<'a>(of_finding: Option<&'a str>, broken: Option<&'a str>) -> Option<&'a str> {
+    of_finding.or(broken.filter(|rule| *rule != NO_AGREEMENT.id))
+}
+
 /// The rule with this name.
 pub fn named(name: &str) -> Option<&'static Rule> {
     RULES.into_iter().chain(CHECKED).find(|rule| rule.id == name)
@@ -236,5 +242,12 @@ mod tests {
                 assert!(page.contains(part), "{} lacks {part:?}", rule.id);
             }
         }
+    }
+
+    #[test]
+    fn a_finding_chooses_the_advice_and_a_mere_symptom_gives_none() {
+        let (symptom, commit) = (Some(NO_AGREEMENT.id), Some(COMMIT.id));
+        assert_eq!([to_teach(None, commit), to_teach(commit, symptom)], [commit; 2]);
+        assert_eq!([to_teach(None, symptom), to_teach(symptom, commit)], [None, symptom]);
     }
 }

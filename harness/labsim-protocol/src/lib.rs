@@ -24,7 +24,7 @@
 //! | result with notes | 16 plus its [`Status`] | the same, followed by [`Notes`]. Only if [`variable::NOTES`] is set |
 //! | end | 4 | nonce, kind, number of results, 0, 0, 0, 0 |
 //! | waiting | 6 | nonce, kind, 0, 0, 0, 0, 0. Only if [`variable::SHOWS`] is set |
-//! | notes | | number of warnings, plus 256 times the number of measurements, plus 65,536 times that of slips; the [`WarningKind`] and the text of each warning; the diagnosis; the name, unit and thousandths of each [`Measurement`]; the rule and the headline of each [`Slip`]. A text is its length and its bytes |
+//! | notes | | number of warnings, plus 256 times the number of measurements, plus 65,536 times that of slips, plus 2^24 if there is a taught rule; the [`WarningKind`] and the text of each warning; the diagnosis; the name, unit and thousandths of each [`Measurement`]; the rule and the headline of each [`Slip`]; the [taught rule](Notes::taught_rule), if there is one. A text is its length and its bytes |
 //!
 //! The test contains the code under test, so readers treat all input as hostile: every length is bounded.
 //!
@@ -61,6 +61,8 @@ pub mod variable {
     pub const NOTES: &str = "LABSIM_NOTES";
     /// The program also reads the [`Measurement`](crate::Measurement)s in the notes. Earlier tests ignore this.
     pub const MEASUREMENTS: &str = "LABSIM_MEASUREMENTS";
+    /// The program also reads the [taught rule](crate::Notes::taught_rule) in the notes. Earlier tests ignore this.
+    pub const TAUGHT_RULE: &str = "LABSIM_TAUGHT_RULE";
     /// The program scores by rule. A run continues after a [`Slip`](crate::Slip), and lists it in its notes.
     pub const BY_RULE: &str = "LABSIM_BY_RULE";
     /// The record of a failure also contains the harness's log of the run.
@@ -171,6 +173,9 @@ pub struct Notes {
     pub measurements: Vec<Measurement>,
     /// The first slip under each rule, in the order in which they happened.
     pub slips: Vec<Slip>,
+    /// The rule of the harness's finding in a run that failed. The advice comes from the step of the guide that teaches
+    /// this rule. The run may have failed under another one.
+    pub taught_rule: Option<String>,
 }
 
 /// A broken rule that did not end its run, because the program [scores by rule](variable::BY_RULE).
@@ -330,14 +335,16 @@ impl Notes {
     pub fn requested(&self, is_set: impl Fn(&str) -> bool) -> Option<Notes> {
         let measurements =
             if is_set(variable::MEASUREMENTS) { self.measurements.clone() } else { Vec::new() };
-        is_set(variable::NOTES).then(|| Notes { measurements, ..self.clone() })
+        let taught_rule = self.taught_rule.clone().filter(|_| is_set(variable::TAUGHT_RULE));
+        is_set(variable::NOTES).then(|| Notes { measurements, taught_rule, ..self.clone() })
     }
 
     fn write(&self, bytes: &mut Vec<u8>) {
         let warnings = &self.warnings[..self.warnings.len().min(WARNINGS_MAX)];
         let measurements = &self.measurements[..self.measurements.len().min(MEASUREMENTS_MAX)];
         let slips = &self.slips[..self.slips.len().min(SLIPS_MAX)];
-        put(bytes, &((slips.len() << 16 | measurements.len() << 8 | warnings.len()) as u64));
+        let rules = usize::from(self.taught_rule.is_some());
+        put(bytes, &((rules << 24 | slips.len() << 16 | measurements.len() << 8 | warnings.len()) as u64));
         for Warning { kind, text } in warnings {
             put(bytes, &(*kind as u64, cut(text, NOTE_MAX)));
         }
@@ -348,15 +355,20 @@ impl Notes {
         for Slip { rule, headline } in slips {
             put(bytes, &(cut(rule, NOTE_MAX), cut(headline, NOTE_MAX)));
         }
+        if let Some(rule) = &self.taught_rule {
+            put(bytes, cut(rule, NOTE_MAX));
+        }
     }
 
     fn read(from: &mut dyn Read) -> io::Result<Notes> {
         let counts: u64 = fixed(from)?;
-        let (count, measurements, slips) = (counts & 0xff, counts >> 8 & 0xff, counts >> 16);
+        let (count, measurements, slips, rules) =
+            (counts & 0xff, counts >> 8 & 0xff, counts >> 16 & 0xff, counts >> 24);
         for (count, max, what) in [
             (count, WARNINGS_MAX, "warnings"),
             (measurements, MEASUREMENTS_MAX, "measurements"),
             (slips, SLIPS_MAX, "slips"),
+            (rules, 1, "taught rules"),
         ] {
             if count > max as u64 {
                 return Err(io::Error::other(format!("it sent {count} {what} at once")));
@@ -376,7 +388,9 @@ impl Notes {
             |_| Ok(Measurement { name: note(from)?, unit: note(from)?, thousandths: fixed(from)? });
         let measurements = (0..measurements).map(measurement).collect::<io::Result<_>>()?;
         let slips = (0..slips).map(|_| Ok(Slip { rule: note(from)?, headline: note(from)? }));
-        Ok(Notes { warnings, diagnosis, measurements, slips: slips.collect::<io::Result<_>>()? })
+        let slips = slips.collect::<io::Result<_>>()?;
+        let taught_rule = (rules == 1).then(|| note(from)).transpose()?;
+        Ok(Notes { warnings, diagnosis, measurements, slips, taught_rule })
     }
 }
 
@@ -471,9 +485,18 @@ mod tests {
         assert_eq!(all.notes.unwrap().measurements[0].value(), 2.0);
     }
 
+    /// A program of an earlier release would refuse it.
+    #[test]
+    fn the_taught_rule_is_sent_only_on_request() {
+        let notes = Notes { taught_rule: Some("step-down".into()), ..Notes::default() };
+        assert_eq!(notes.requested(|name| name != variable::TAUGHT_RULE), Some(Notes::default()));
+        assert_eq!(notes.requested(|_| true), Some(notes));
+    }
+
     #[test]
     fn a_message_is_read_whole_or_not_at_all() {
-        let mut notes = Notes { diagnosis: Some("idle".into()), ..Notes::default() };
+        let (diagnosis, taught_rule) = (Some("idle".into()), Some("step-down".into()));
+        let mut notes = Notes { diagnosis, taught_rule, ..Notes::default() };
         for kind in [WarningKind::Suspicious, WarningKind::NotExercised, WarningKind::Skipped] {
             notes.warn(kind, "läuft");
             notes.measure("läuft", "ms", 1.5);
@@ -495,6 +518,7 @@ mod tests {
             (&[0x200, 9, 3, u64::MAX, 0, 0], "bytes at once"),
             (&[0x210, 9, 3, 0, 0, 0, 17], "17 warnings at once"),
             (&[0x210, 9, 3, 0, 0, 0, 65 << 8], "65 measurements at once"),
+            (&[0x210, 9, 3, 0, 0, 0, 2 << 24], "2 taught rules at once"),
             (&[0x210, 9, 3, 0, 0, 0, 1, 3], "unknown kind of warning: 3"),
             (&[0x210, 9, 3, 0, 0, 0, 1, 0, 1001], "more than 1008 bytes at once"),
         ] {

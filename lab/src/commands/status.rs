@@ -11,6 +11,7 @@ pub use crate::tracking::step_order::Done;
 use crate::course::labs::Lab;
 use crate::course::steps::{LabSteps, Language};
 use crate::engine::workspace::Workspace;
+use crate::outcome::verdict::FailedSeed;
 use crate::outcome::warnings::Warnings;
 use crate::terminal::text::folded;
 use crate::tracking::saved_results::{Progress, Sources, State};
@@ -119,7 +120,13 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
         print!("{}", optional_labs(&course, language)?);
     }
     match next {
-        Some(at) => print!("{}", advice(&course, at, language)),
+        Some(at) => {
+            let failure = labs[at.lab].steps[at.step].tests.iter().find_map(|test| match &test.state {
+                State::Failed(failure) => Some(failure),
+                _ => None,
+            });
+            print!("{}", advice(&course, at, failure, language));
+        }
         None if optional.is_some() => println!("All steps from this lab on are done."),
         None => {
             let left_over = course.left_over(&progress, &sources);
@@ -195,13 +202,19 @@ fn shown(labs: &[LabStatus], open: impl Fn(Lab) -> bool) -> String {
     text
 }
 
-/// The advice for the next step.
-fn advice(course: &StepOrder, at: At, language: Language) -> String {
+/// The advice for the next step. If its failure leads to an earlier step, the advice includes the task of that one.
+fn advice(course: &StepOrder, at: At, failure: Option<&FailedSeed>, language: Language) -> String {
     let (name, lab, step) = (course.name(at), course.lab(at), course.step(at));
     let words = step.words(language);
     let named = if lab.is_optional() { format!(" {lab}") } else { String::new() };
+    let earlier = failure.map(|failure| course.advising(failure, at)).filter(|advising| *advising != at);
+    let earlier = earlier.map_or_else(String::new, |earlier| {
+        let task = folded(&course.step(earlier).words(language).task, 0);
+        format!("For the broken rule, see {}\n{task}\n\n", course.citation(earlier, language))
+    });
     format!(
-        "Next is {name}, {}:\n{}\n\n  cargo lab watch{named}    runs its tests whenever you save, and has hints\n  cargo lab run {}\n",
+        "Next is {name}, {}:\n{}\n\n{earlier}  cargo lab watch{named}    runs its tests whenever you save, and has \
+         hints\n  cargo lab run {}\n",
         words.title,
         folded(&words.task, 0),
         step.tests.join(" ")
@@ -211,10 +224,9 @@ fn advice(course: &StepOrder, at: At, language: Language) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::outcome::verdict::FailedSeed;
 
     fn failed() -> State {
-        State::Failed(FailedSeed { seed: 7, rule: None, headline: "it is wrong".into() })
+        State::Failed(FailedSeed { seed: 7, rule: None, headline: "it is wrong".into(), taught_rule: None })
     }
 
     #[test]
@@ -278,5 +290,17 @@ mod tests {
         let json = serde_json::to_value(&labs).unwrap();
         assert_eq!(json[0]["steps"][0]["tests"][1]["state"], "failed");
         assert_eq!(json[0]["steps"][0]["tests"][1]["seed"], 7);
+    }
+
+    #[test]
+    fn a_failure_adds_the_task_of_the_step_that_teaches_its_finding() {
+        let course = StepOrder::read(std::path::Path::new(".."), None).unwrap();
+        let (at, _) = course.find("backup_2B").unwrap();
+        let taught_rule = Some("election-by-majority".into());
+        let failure =
+            FailedSeed { seed: 7, rule: Some("no-agreement".into()), headline: String::new(), taught_rule };
+        let text = advice(&course, at, Some(&failure), Language::English);
+        assert!(text.contains("For the broken rule, see docs/lab-2a.md, step 2A.4"), "{text}");
+        assert!(!advice(&course, at, None, Language::English).contains("broken rule"));
     }
 }

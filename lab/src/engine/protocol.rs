@@ -17,6 +17,8 @@ pub const ASKS: (&str, &str) = (variable::JUDGE, "2");
 const _: () = assert!(labsim_protocol::VERSION == 2);
 /// The environment variable that makes a suite send warnings and diagnoses.
 pub const ASKS_FOR_NOTES: (&str, &str) = (variable::NOTES, "1");
+/// The environment variable that makes a suite add the rule of its finding to them.
+pub(crate) const ASKS_FOR_TAUGHT_RULE: (&str, &str) = (variable::TAUGHT_RULE, "1");
 /// The environment variable that tells a suite that its preflight has found nothing.
 pub const PASSED_PREFLIGHT: (&str, &str) = (variable::PREFLIGHT_RESULT, "");
 /// How often a run is tried while it is inconclusive.
@@ -150,7 +152,7 @@ fn run_of(result: SeedResult) -> FinishedRun {
         .or_else(|_| Objection::decode_with_log(&record).map(|(objection, log)| (objection, None, Some(log))))
         // A process that died has left no valid record.
         .unwrap_or_else(|_| (Objection::new(&text), None, None));
-    let Notes { warnings, diagnosis, measurements, slips } =
+    let Notes { warnings, diagnosis, measurements, slips, taught_rule } =
         notes.unwrap_or_else(|| notes_of_earlier_release(&output));
     FinishedRun {
         became,
@@ -161,6 +163,7 @@ fn run_of(result: SeedResult) -> FinishedRun {
         elapsed,
         warnings,
         diagnosis,
+        taught_rule,
         measurements,
         slips,
         log,

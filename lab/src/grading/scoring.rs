@@ -93,7 +93,8 @@ mod tests {
     /// The deductions for tests with these labs, points and broken rules.
     fn deducted(labs: &[(&str, f64, &str)]) -> String {
         let breach = |rule: &str| {
-            let example = FailedSeed { seed: 1, rule: Some(rule.into()), headline: String::new() };
+            let example =
+                FailedSeed { seed: 1, rule: Some(rule.into()), headline: String::new(), taught_rule: None };
             Breach { key: rule.into(), example, after: Vec::new(), is_deducted: false }
         };
         let breaches =

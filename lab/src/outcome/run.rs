@@ -22,6 +22,8 @@ pub struct FinishedRun {
     pub warnings: Vec<Warning>,
     /// The name of the hint that has recognised a mistake in a run that failed.
     pub diagnosis: Option<String>,
+    /// The [rule of the finding](labsim_protocol::Notes::taught_rule) in a run that failed.
+    pub taught_rule: Option<String>,
     /// Empty unless the suite was [asked for them](labsim_protocol::variable::MEASUREMENTS).
     pub measurements: Vec<Measurement>,
     /// The broken rules after which the run continued. Empty unless it was [scored by
@@ -54,6 +56,7 @@ impl FinishedRun {
             elapsed: Duration::ZERO,
             warnings: Vec::new(),
             diagnosis: None,
+            taught_rule: None,
             measurements: Vec::new(),
             slips: Vec::new(),
             log: None,
@@ -76,7 +79,8 @@ impl FinishedRun {
         let Some(at) = self.slips.iter().position(|slip| rules.contains(&slip.rule)) else { return };
         let objection = FinishedRun::objection_of(&self.slips[at]);
         self.slips.truncate(at);
-        (self.became, self.text, self.diagnosis) = (RunResult::Failed, objection.text.clone(), None);
+        (self.became, self.text) = (RunResult::Failed, objection.text.clone());
+        (self.diagnosis, self.taught_rule) = (None, None);
         *self.objection = objection;
     }
 

@@ -165,7 +165,7 @@ impl Outcome<'_> {
 
 impl FirstFailure {
     pub fn of(seed: u64, run: FinishedRun) -> FirstFailure {
-        let (failure, cause) = (FailedSeed::new(seed, &run.objection), Signature::of(&run));
+        let (failure, cause) = (FailedSeed::of(seed, &run), Signature::of(&run));
         let (key, after) = (run.objection.key(), run.slips_before(&run.objection));
         let Objection { text, place, .. } = *run.objection;
         #[allow(deprecated)]

@@ -1,6 +1,6 @@
 //! The verdict on a test, and the stored form of a failure.
 
-use labrecord::Objection;
+use labrecord::{Objection, rules};
 use serde::{Deserialize, Serialize};
 
 use crate::outcome::run::{FinishedRun, RunResult};
@@ -21,6 +21,9 @@ pub struct FailedSeed {
     /// The broken rule, if there is one. It is also the name of its page in `docs/rules`.
     pub rule: Option<String>,
     pub headline: String,
+    /// The rule of the harness's finding, if it has one. It may differ from the broken rule.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub taught_rule: Option<String>,
 }
 
 /// The maximum length of a headline, in characters. The harness's own are shorter, but a panic message may be
@@ -32,7 +35,7 @@ impl TestVerdict {
     pub fn of(seed: u64, run: &FinishedRun) -> TestVerdict {
         match run.became {
             RunResult::Passed => TestVerdict::Passed,
-            RunResult::Failed => TestVerdict::Failed(FailedSeed::new(seed, &run.objection)),
+            RunResult::Failed => TestVerdict::Failed(FailedSeed::of(seed, run)),
             RunResult::Unknown => TestVerdict::Unknown(run.text.clone()),
         }
     }
@@ -45,7 +48,16 @@ impl FailedSeed {
             headline.truncate(end);
             headline += "...";
         }
-        FailedSeed { seed, rule: objection.rule.clone(), headline }
+        FailedSeed { seed, rule: objection.rule.clone(), headline, taught_rule: None }
+    }
+
+    pub(crate) fn of(seed: u64, run: &FinishedRun) -> FailedSeed {
+        FailedSeed { taught_rule: run.taught_rule.clone(), ..FailedSeed::new(seed, &run.objection) }
+    }
+
+    /// The rule whose step of the guide gives the advice.
+    pub(crate) fn rule_to_teach(&self) -> Option<&str> {
+        rules::to_teach(self.taught_rule.as_deref(), self.rule.as_deref())
     }
 }
 
@@ -57,5 +69,13 @@ mod tests {
     fn long_headlines_are_cut() {
         let long = FailedSeed::new(1, &Objection::new("ä".repeat(2 * HEADLINE_MAX))).headline;
         assert_eq!(long.chars().count(), HEADLINE_MAX + 3);
+    }
+
+    #[test]
+    fn a_failure_without_a_finding_is_stored_as_in_earlier_releases() {
+        let stored = r#"{"seed":1,"rule":"step-down","headline":"no"}"#;
+        let failure: FailedSeed = serde_json::from_str(stored).unwrap();
+        assert_eq!(failure.rule_to_teach(), Some("step-down"));
+        assert_eq!(serde_json::to_string(&failure).unwrap(), stored);
     }
 }

@@ -148,6 +148,16 @@ impl Progress {
         self.tests.entry(test.to_owned()).and_modify(|known| known.warnings.merge(&tally.warnings));
     }
 
+    /// Stores the finding of a failure's recorded run in the tree at `root`. That run has read the servers' variables,
+    /// so it may have found more than the first one.
+    pub(crate) fn store_finding(root: &Path, test: &str, repeated: &FailedSeed) -> io::Result<()> {
+        let mut progress = Progress::read(root)?;
+        let stored = progress.tests.get_mut(test).and_then(|known| known.failure.as_mut());
+        let Some(stored) = stored.filter(|stored| stored.seed == repeated.seed) else { return Ok(()) };
+        stored.taught_rule.clone_from(&repeated.taught_rule);
+        progress.write()
+    }
+
     fn known(&self, test: &str) -> impl Iterator<Item = &Known> {
         // Only a shared name needs a search.
         let exact = self.tests.get(test);
@@ -234,7 +244,7 @@ mod tests {
     use super::*;
 
     fn failure(seed: u64) -> FailedSeed {
-        FailedSeed { seed, rule: None, headline: "it is wrong".into() }
+        FailedSeed { seed, rule: None, headline: "it is wrong".into(), taught_rule: None }
     }
 
     #[test]
@@ -325,6 +335,19 @@ mod tests {
             tally.count(seed, FinishedRun { became: RunResult::Passed, ..FinishedRun::unknown("") });
             progress.note_tally("a_2A", 1, &tally);
             assert_eq!(progress.of("a_2A", 1), state);
+        }
+    }
+
+    #[test]
+    fn a_recorded_run_adds_its_finding_to_the_failure_of_its_seed() {
+        let place = tempfile::tempdir().unwrap();
+        let mut progress = Progress::read(place.path()).unwrap();
+        progress.note("a_2A", 1, 0, Some(failure(7)));
+        progress.write().unwrap();
+        let found = |seed| FailedSeed { taught_rule: Some("step-down".into()), ..failure(seed) };
+        for (seed, stored) in [(8, failure(7)), (7, found(7))] {
+            Progress::store_finding(place.path(), "a_2A", &found(seed)).unwrap();
+            assert_eq!(Progress::read(place.path()).unwrap().of("a_2A", 1), State::Failed(stored));
         }
     }
 }

@@ -3,12 +3,12 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use labrecord::rules;
 use serde::Serialize;
 
 use crate::course::labs::Lab;
 use crate::course::names::Names;
 use crate::course::steps::{LabSteps, Language, Step};
+use crate::outcome::verdict::FailedSeed;
 use crate::tracking::saved_results::{Progress, Sources, State};
 
 /// All labs that have steps, except the optional ones that the user has not named.
@@ -88,16 +88,13 @@ impl StepOrder {
         self.all().find_map(|at| Some((at, self.step(at).tests.iter().position(|it| it == test)?)))
     }
 
-    /// The last step that teaches a rule, up to `reached` and within its crate. The `GuideStep` of a report is
-    /// chosen in the same way.
-    pub(crate) fn teaching(&self, rule: &str, reached: At) -> Option<At> {
-        // Almost any mistake can prevent agreement, so this rule alone points to no step.
-        if rule == rules::NO_AGREEMENT.id {
-            return None;
-        }
+    /// The step whose task and hints help with a failure in the step `reached`: the last one that teaches its rule, up
+    /// to `reached` and within its crate, or else `reached` itself. A report cites the same step.
+    pub(crate) fn advising(&self, failure: &FailedSeed, reached: At) -> At {
+        let Some(rule) = failure.rule_to_teach() else { return reached };
         let package = self.lab(reached).package();
         let mut steps = self.all().filter(|at| *at <= reached && self.lab(*at).package() == package);
-        steps.rfind(|at| self.step(*at).rules.iter().any(|taught| taught == rule))
+        steps.rfind(|at| self.step(*at).rules.iter().any(|taught| taught == rule)).unwrap_or(reached)
     }
 
     /// The path of the lab's guide, with the name and title of the step.

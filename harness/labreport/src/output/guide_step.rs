@@ -114,6 +114,7 @@ mod tests {
     #[test]
     fn a_broken_rule_leads_back_to_its_step_but_not_ahead() {
         let early = |rule| cited("\n", "start_appends_2B", Some(rule));
+        assert!(early("no-wait-with-lock").starts_with("step 2 of docs/lab-2a.md"));
         assert!(early("one-vote-per-term").contains("docs/lab-2a.md"));
         assert!(early("commit-rule").starts_with("the test belongs to step 1 of docs/lab-2b.md"));
     }

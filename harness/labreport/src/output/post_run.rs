@@ -46,6 +46,9 @@ pub fn complete(
         (None, Some(log)) => objection.encode_with_log(&log),
         (None, None) => objection.encode(),
     };
+    if let Some(mut notes) = run.lock_after_end(&run.shared.notes) {
+        notes.taught_rule = places.findings.rule().map(|rule| rule.id.to_owned());
+    }
     Some(Finding { excerpt, ..finding(run, &objection, places, report.simulated) })
 }
 
@@ -74,7 +77,7 @@ struct Output {
     places: Places,
     /// The event log, if it is to be attached to the record.
     log: Option<String>,
-    /// The shortest form of the report, if the full one is in a file.
+    /// The report without a command: its shortest form if the full one is in a file.
     excerpt: Option<String>,
 }
 
@@ -142,14 +145,16 @@ fn write_output(
     };
     let forms = afterwards(failure_report, run, &run.preemptions(report), &stuck, &places, style);
     report.stuck.clear();
+    // The end of the output names the next command itself.
+    let mut excerpt = forms.full.clone() + &style.paint(&written);
     if let Some(command) = explain_command(run).filter(|_| report.simulated && !places.all.is_empty()) {
         written += &format!("the lines that ran, and your values: {command}\n");
     }
-    let (mut failure_report, mut excerpt) = (forms.full, None);
+    let mut failure_report = forms.full;
     if length == Length::Short {
         if let Some(Ok(path)) = run.write_report(".report.txt", || format!("{}\n{written}", forms.for_file)) {
             let report_line = format!("the full report: {}\n", path.display());
-            excerpt = Some(forms.excerpt + &style.paint(&format!("{report_line}{page_line}")));
+            excerpt = forms.excerpt + &style.paint(&format!("{report_line}{page_line}"));
             written.insert_str(0, &report_line);
             failure_report = forms.short;
         }
@@ -158,7 +163,7 @@ fn write_output(
         failure_report += &style.paint(&format!("\n{written}"));
     }
     report.result = Err(labsim::RunFailure::Reported(failure_report));
-    Output { places, log, excerpt }
+    Output { places, log, excerpt: Some(excerpt) }
 }
 
 /// Calls the checks that follow a run. Returns one line for each file that they have written. A run that was ended from

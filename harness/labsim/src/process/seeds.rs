@@ -177,6 +177,7 @@ impl Seeds<'_> {
         if is_same {
             (first.text, first.finding) = (again.text, again.finding);
             (first.is_draft, first.repeated_with) = (again.is_draft, repetition);
+            first.notes.taught_rule = again.notes.taught_rule;
         }
         is_same
     }

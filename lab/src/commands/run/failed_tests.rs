@@ -15,7 +15,7 @@ pub(super) struct FailedTest<'a> {
     /// Its name in commands.
     pub(super) name: &'a str,
     pub(super) first: &'a FirstFailure,
-    /// The guide and its step, unless the test belongs to no step.
+    /// The guide and the step that helps with the failure, unless the test belongs to no step.
     pub(super) guide: Option<String>,
 }
 
@@ -31,7 +31,9 @@ pub(super) fn in_order<'a>(
         let lab =
             course.and_then(|it| it.names.syllabus().labs_then_others().position(|lab| lab == test.lab));
         let step = course.and_then(|it| it.find(test.short_name()));
-        let guide = course.zip(step).map(|(course, (at, _))| course.citation(at, Language::of_user()));
+        let guide = course.zip(step).map(|(course, (at, _))| {
+            course.citation(course.advising(&first.failure, at), Language::of_user())
+        });
         failed.push((
             (lab, step.is_none(), step),
             FailedTest { test, name: selection.name_of(test), first, guide },

@@ -1,5 +1,6 @@
 //! Prints the failure reports after all runs. The report of the earliest step goes to the screen, and all go to a file.
 
+use std::path::Path;
 use std::{env, io};
 
 use super::failed_tests::{FailedTest, overview};
@@ -11,6 +12,7 @@ use crate::outcome::breach::replay_command;
 use crate::outcome::verdict::TestVerdict;
 use crate::system::files::write_whole;
 use crate::terminal::text::counted;
+use crate::tracking::saved_results::Progress;
 
 /// The maximum number of recorded runs. The harness keeps this number of timeline pages.
 const RECORDED_MAX: usize = 32;
@@ -21,6 +23,7 @@ const OUTPUT_LINES_MAX: usize = 5;
 
 /// Prints reports, for which it repeats and records runs.
 pub(super) struct Reports<'a> {
+    pub(super) root: &'a Path,
     pub(super) selection: &'a Selection,
     pub(super) time: Time,
     /// The policy that the first runs had.
@@ -66,12 +69,20 @@ impl Reports<'_> {
     }
 
     /// Returns `None` in real time, where a failure may not repeat.
-    fn record(&self, FailedTest { test, first, .. }: &FailedTest<'_>) -> io::Result<Option<Recorded>> {
+    fn record(&self, FailedTest { test, name, first, .. }: &FailedTest<'_>) -> io::Result<Option<Recorded>> {
         let mut variables = vec![("LAB_TIME", self.time.to_string())];
         variables.extend(self.policy.iter().flat_map(|policy| policy.variables_of_replay(&first.after)));
         let suite = self.selection.suite(test);
         let recording = Recording { suite, test: &test.name, seed: first.failure.seed.into(), variables };
-        (self.time == Time::Sim).then(|| recording.make_with_notice()).transpose()
+        if self.time != Time::Sim {
+            return Ok(None);
+        }
+        let recorded = recording.make_with_notice()?;
+        if let TestVerdict::Failed(repeated) = &recorded.verdict {
+            // If the results cannot be stored, the command has already warned of that.
+            let _ = Progress::store_finding(self.root, name, repeated);
+        }
+        Ok(Some(recorded))
     }
 }
 
@@ -116,7 +127,8 @@ fn describe(failed: &FailedTest<'_>, text: &str, recorded: Option<&Recorded>) ->
         }
         Some(TestVerdict::Failed(_)) | None => {}
     }
-    if !text.contains(&failed.test.lab.guide()) {
+    // The report may cite the guide of an earlier lab.
+    if !text.contains("docs/lab-") {
         text.extend(failed.guide.iter().map(|guide| format!("  guide   {guide}\n")));
     }
     if let Some(mut files) = recorded.cloned() {
@@ -170,6 +182,7 @@ mod tests {
             let all = describe(&failed, text, Some(&recorded));
             Vec::from_iter(all.lines().filter_map(|it| it.strip_prefix("  ")?.split(' ').next())).join(" ")
         };
+        assert!(!added("step 4 of docs/lab-2a.md").contains("guide"));
         assert_eq!([added(&recorded.shown), added("cut")], ["log replay", "guide report log page replay"]);
     }
 

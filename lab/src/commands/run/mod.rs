@@ -114,7 +114,8 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
         // This command also works in a tree without steps.
         let course = StepOrder::read_with(workspace.root(), None, &Vec::from_iter(Lab::all())).ok();
         let failed = failed_tests::in_order(&selection, &tallies, course.as_ref());
-        let reports = Reports { selection: &selection, time, policy: policy.as_ref() };
+        let reports =
+            Reports { root: workspace.root(), selection: &selection, time, policy: policy.as_ref() };
         // Slow failures are not simplified, because that needs many runs.
         let simplifies = time == Time::Sim && !args.no_simplify && slow_failures.is_none();
         // The search enforces all rules, so it cannot reach a failure that follows another broken rule in its run.

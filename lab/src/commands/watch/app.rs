@@ -335,8 +335,7 @@ impl App {
 
     /// The step whose task and hints help with the failure of a step. Without a failure, it is that step itself.
     pub(crate) fn advising(&self, at: At) -> At {
-        let rule = self.failure(at).and_then(|(_, failure)| failure.rule);
-        rule.and_then(|rule| self.course.teaching(&rule, at)).unwrap_or(at)
+        self.failure(at).map_or(at, |(_, failure)| self.course.advising(&failure, at))
     }
 
     /// Whether none of the step's tests is known to have passed, with any sources.
@@ -650,8 +649,20 @@ mod tests {
     #[test]
     fn a_rule_leads_neither_ahead_nor_to_a_step_of_a_mere_symptom() {
         let (_place, app, _) = app_at_end_of_2b();
-        assert_eq!(app.course.teaching("commit-rule", At { lab: 1, step: 0 }), None);
-        assert_eq!(app.course.teaching("no-agreement", app.shown()), None);
+        for (rule, reached) in [("commit-rule", At { lab: 1, step: 0 }), ("no-agreement", app.shown())] {
+            let failure = breach_of(rule).unwrap().failure;
+            assert_eq!(app.course.advising(&failure, reached), reached);
+        }
+    }
+
+    #[test]
+    fn the_rule_of_the_finding_comes_before_the_broken_rule() {
+        let (_place, mut app, tests) = app_at_end_of_2b();
+        let mut run =
+            FinishedRun { taught_rule: Some("commit-rule".into()), ..FinishedRun::unknown("it is wrong") };
+        run.objection.rule = Some("log-matching".into());
+        tried(&mut app, &tests[0], Some(FirstFailure::of(7, run)));
+        assert_eq!(app.advising(app.shown()), At { lab: 1, step: 3 });
     }
 
     /// Before a step is written, its tests may break any rule.

@@ -23,6 +23,7 @@ use crate::engine::{Engine, Over, Plan, Unit, fresh_seed, usual_seeds};
 use crate::grading::preview::Preview;
 use crate::outcome::run::{FinishedRun, RunResult};
 use crate::outcome::tally::{FirstFailure, Tally};
+use crate::outcome::verdict::TestVerdict;
 use crate::system::signals::is_closed;
 use crate::tracking::saved_results::{Progress, Sources, State};
 use crate::tracking::step_order::{At, StepOrder};
@@ -313,12 +314,23 @@ impl Work {
     }
 
     /// Repeats the failed run with everything recorded.
-    fn record(&self, selection: &Selection, place: usize, report: FailedTest, time: Time) -> io::Result<()> {
+    fn record(
+        &self,
+        selection: &Selection,
+        place: usize,
+        mut report: FailedTest,
+        time: Time,
+    ) -> io::Result<()> {
         let test = &selection.tests[place];
         // Log everything that the code writes. This does not change the run.
         let variables = vec![("LAB_TIME", time.to_string()), ("LAB_LOG", "debug".to_owned())];
         let (suite, seed) = (selection.suite(test), report.first.failure.seed);
         let recorded = Recording { suite, test: &test.name, seed: seed.into(), variables }.make()?;
+        // After a stop, the stored results belong to the next job.
+        if let (TestVerdict::Failed(repeated), false) = (&recorded.verdict, is_closed(&self.stopped)) {
+            report.first.failure.taught_rule.clone_from(&repeated.taught_rule);
+            Progress::store_finding(&self.course.root, &report.test, repeated)?;
+        }
         (self.send)(News::Failed(Box::new(FailedTest { recorded: Some(recorded), ..report })));
         Ok(())
     }

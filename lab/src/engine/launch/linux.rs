@@ -94,7 +94,7 @@ impl Running {
         let mut errors = tempfile::tempfile()?;
         let mut command = command();
         command
-            .envs([protocol::ASKS, protocol::ASKS_FOR_NOTES])
+            .envs([protocol::ASKS, protocol::ASKS_FOR_NOTES, protocol::ASKS_FOR_TAUGHT_RULE])
             // The seeds themselves go through the channel, so the variable only carries the trim.
             .envs(trim.map(|trim| ("LAB_SEED", format!("0~{trim}"))))
             .stdin(Stdio::from(OwnedFd::from(theirs)))

@@ -99,7 +99,11 @@ impl Running {
     fn run(&self, mut command: Command) -> io::Result<(Duration, Vec<u8>, Vec<u8>)> {
         let (reader, writer) = os_pipe::pipe()?;
         let mut result = tempfile::tempfile()?;
-        command.envs([(labsim_protocol::variable::WITNESS, "1"), protocol::ASKS_FOR_NOTES]);
+        command.envs([
+            (labsim_protocol::variable::WITNESS, "1"),
+            protocol::ASKS_FOR_NOTES,
+            protocol::ASKS_FOR_TAUGHT_RULE,
+        ]);
         command.stdin(result.try_clone()?).stdout(writer.try_clone()?).stderr(writer);
         let mut child = command.spawn()?;
         // The command holds the writing ends of the pipe. While they are open, the reader would wait for

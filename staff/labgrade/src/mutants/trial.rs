@@ -213,8 +213,12 @@ impl RunTests for Runnable {
 fn fail_if_warned(mut result: TestResult, words: Option<&str>) -> TestResult {
     let warning = result.warnings.iter().find(|it| words.is_some_and(|words| it.text.contains(words)));
     if let (Some(warning), TestVerdict::Passed) = (warning, &result.verdict) {
-        let failure =
-            FailedSeed { seed: warning.seed, rule: Some(WARNING.into()), headline: warning.text.clone() };
+        let failure = FailedSeed {
+            seed: warning.seed,
+            rule: Some(WARNING.into()),
+            headline: warning.text.clone(),
+            taught_rule: None,
+        };
         (result.output, result.verdict) = (warning.text.clone(), TestVerdict::Failed(failure));
     }
     result
@@ -437,7 +441,9 @@ mod tests {
                 seeds.find(|seed| seed >= failing).filter(|_| rule.is_none() || without != rule.as_deref());
             let verdict = match seed {
                 _ if test.starts_with("silent") => TestVerdict::Unknown("it hangs".into()),
-                Some(seed) => TestVerdict::Failed(FailedSeed { seed, rule, headline: "no".into() }),
+                Some(seed) => {
+                    TestVerdict::Failed(FailedSeed { seed, rule, headline: "no".into(), taught_rule: None })
+                }
                 None => TestVerdict::Passed,
             };
             let (output, untested_runs) = (format!("{test} speaks"), u64::from(test == "b_2A"));

@@ -2,6 +2,8 @@
 
 use labcluster::events::Endpoint;
 use labcluster::oracles::rules;
+use labcluster::rule::Rule;
+use labsim::ThreadDump;
 
 use crate::findings::case::Case;
 use crate::findings::finder::{Finder, Layer, Needs, Rank, Seeks, When};
@@ -31,7 +33,20 @@ fn blocker(case: &Case<'_>) -> Option<Finding> {
     let Some(culprit) = stuck.culprit(case.failure) else { return Some(Finding::cause(text)) };
     // Its place comes from its stack, so no further run has to look for an origin.
     let server = Endpoint::of(&culprit.node).server();
-    Some(Finding::new(Kind::HeldLock, "lock", server, text, Origin::Unknown).taught_by(&rules::CALLS_RETURN))
+    Some(Finding::new(Kind::HeldLock, "lock", server, text, Origin::Unknown).taught_by(rule_of(culprit)))
+}
+
+/// The rule that leads to the step in which a student writes such a wait.
+fn rule_of(culprit: &ThreadDump) -> &'static Rule {
+    let is_channel = |frame: &String| frame.contains("crossbeam-channel") || frame.contains("/mpsc");
+    if culprit.holder.is_some() {
+        // It waits for a lock itself, which any function may do.
+        &rules::CALLS_RETURN
+    } else if culprit.stack.first().is_some_and(is_channel) {
+        &rules::APPLIED_IN_ORDER
+    } else {
+        &rules::NO_WAIT_WITH_LOCK
+    }
 }
 
 #[cfg(all(test, unix))]
@@ -39,7 +54,6 @@ mod tests {
     use std::time::Duration;
 
     use labcluster::events::Events;
-    use labcluster::rule::Rule;
     use labcluster::run::Failure;
 
     use super::*;
@@ -68,5 +82,15 @@ mod tests {
             |ms| headline(&rules::NO_AGREEMENT, &delayed(ms, "send at crossbeam-channel/src/lib.rs:1:1"));
         assert_eq!(after(70), None);
         assert!(after(1000).is_some_and(|said| said.contains("on a channel while it holds a lock")));
+    }
+
+    #[test]
+    fn the_advice_depends_on_what_the_holder_waits_for() {
+        let rule = |wait| {
+            let failure = Failure::new(rules::CALLS_RETURN.broken("it is late".to_owned()), Duration::ZERO);
+            Findings::of(&Events::default(), Some(&failure), &delayed(1000, wait), true).rule()
+        };
+        assert_eq!(rule("wait at /labs/labrpc/src/client.rs:9:1"), Some(&rules::NO_WAIT_WITH_LOCK));
+        assert_eq!(rule("send at crossbeam-channel/src/lib.rs:1:1"), Some(&rules::APPLIED_IN_ORDER));
     }
 }

@@ -91,7 +91,8 @@ fn forms(mut full: Report, run: &Run, rule: Option<&Rule>, places: &Places, styl
         (run.lock_after_end(&run.shared.progress), run.lock_after_end(&run.shared.events));
     // A run that was ended from outside has not recorded a failure.
     let ended = Failure::new(Objection::default(), Duration::ZERO);
-    let failure = progress.as_ref().and_then(|progress| progress.failure.as_ref()).unwrap_or(&ended);
+    let recorded = progress.as_ref().and_then(|progress| progress.failure.as_ref());
+    let failure = recorded.unwrap_or(&ended);
     let of_raft = events.as_ref().is_none_or(|events| is_of_raft(failure, events));
     let has_raft = events.as_ref().is_some_and(|events| events.picture().reads);
     let part = |text: &str, indent| {
@@ -109,9 +110,10 @@ fn forms(mut full: Report, run: &Run, rule: Option<&Rule>, places: &Places, styl
     }
     let page =
         page.map(|rule| format!("the rule's usual causes: docs/rules/{}.md", rule.id)).unwrap_or_default();
-    let taught = places.findings.rule().or(rule);
-    let GuideStep { citation, task } =
-        GuideStep::of(run.shared.name.short(), taught.map(|it| it.id)).unwrap_or_default();
+    let taught = rules::to_teach(places.findings.rule().map(|rule| rule.id), rule.map(|rule| rule.id));
+    // A busy loop or an exceeded limit has nothing to do with the step of its test.
+    let step = recorded.and_then(|_| GuideStep::of(run.shared.name.short(), taught));
+    let GuideStep { citation, task } = step.unwrap_or_default();
     [short.step, full.step] = ["", &task].map(|task| part(&format!("{citation}{task}{page}"), 4));
     short.shorten(of_raft);
     let mut excerpt = Report { step: part(&citation, 4), ..short.clone() };
