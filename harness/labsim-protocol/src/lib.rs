@@ -118,6 +118,7 @@ pub struct Request {
 
 /// A test's answer to a [`Request`].
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[allow(clippy::large_enum_variant, reason = "nearly every message is a result")]
 pub enum Message {
     /// A run has ended.
     Result(SeedResult),
