@@ -130,6 +130,18 @@ impl Node {
         self.with(|id| platform::set_node_late_timeouts(id, max));
     }
 
+    /// Lets one thread of the node [stall](Self::set_stalls) for `duration`: the one that makes the node's `nth`
+    /// release of a lock from now on, counted from 1. Unlike other stalls, this one does not depend on the seed.
+    /// Stalls that have begun end now. In real time this does nothing.
+    pub fn stall_at_release(&self, nth: u32, duration: Duration) {
+        self.with(|id| platform::plan_node_stall(id, nth, duration));
+    }
+
+    /// Lets the stalled threads of the node go on, and cancels a [planned stall](Self::stall_at_release).
+    pub fn end_stall(&self) {
+        self.with(|id| platform::plan_node_stall(id, 0, Duration::ZERO));
+    }
+
     /// From now on, the run's [report](crate::RunReport::blocking_holds) names the places at which a thread of
     /// this node sleeps or waits while it holds a `Mutex` or an `RwLock`, if that keeps another one waiting for
     /// a millisecond or more. Visitors count as its threads. The time in which the node stalls or is frozen

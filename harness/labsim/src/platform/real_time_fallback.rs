@@ -121,6 +121,8 @@ pub(crate) fn set_node_stalls(_node: u32, _one_in: u32, _max: Duration) {}
 
 pub(crate) fn set_node_late_timeouts(_node: u32, _max: Duration) {}
 
+pub(crate) fn plan_node_stall(_node: u32, _nth: u32, _duration: Duration) {}
+
 pub(crate) fn watch_node_locks(_: u32) {}
 
 pub(crate) fn threads_on(_: u32) -> Vec<ThreadDump> {

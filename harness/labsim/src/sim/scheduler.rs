@@ -102,9 +102,18 @@ pub(crate) struct NodeSlot {
     pub(crate) stalls: Option<Stalls>,
     /// The maximum duration of the stall that follows each timeout of its threads, or 0.
     pub(crate) late_timeouts: Nanos,
+    pub(crate) planned_stall: Option<PlannedStall>,
     /// The [idle](Scheduler::idle) time at which its last stall or freeze ended.
     pub(crate) calm_since: Nanos,
     pub(crate) watches_locks: bool,
+}
+
+/// One stall at a chosen release of a lock.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct PlannedStall {
+    /// The stall follows this many further releases by the node's threads.
+    pub(crate) releases: u32,
+    pub(crate) duration: Nanos,
 }
 
 impl NodeSlot {
@@ -117,6 +126,7 @@ impl NodeSlot {
             abandoned: false,
             stalls: None,
             late_timeouts: 0,
+            planned_stall: None,
             calm_since: 0,
             watches_locks: false,
         }
@@ -307,10 +317,39 @@ impl Scheduler {
         self.block(me, Waiting { deadline, stalled: true, ..Waiting::default() }, false);
     }
 
+    /// Counts a release of a lock by the running thread, and stalls it if that was planned. Returns whether it stalls.
+    pub(crate) fn stalls_as_planned(&mut self, me: ThreadId) -> bool {
+        let node = self.thread(me).node;
+        let planned = &mut self.nodes[node.0 as usize].planned_stall;
+        planned.iter_mut().for_each(|stall| stall.releases = stall.releases.saturating_sub(1));
+        let Some(stall) = planned.take_if(|stall| stall.releases == 0) else { return false };
+        let deadline = Some(self.now.saturating_add(stall.duration));
+        self.block(me, Waiting { deadline, stalled: true, ..Waiting::default() }, false);
+        true
+    }
+
+    pub(crate) fn has_planned_stall(&self) -> bool {
+        self.nodes.iter().any(|node| node.planned_stall.is_some() && !node.crashed)
+    }
+
+    /// Replaces the planned stall of a node, and ends the stalls that have begun.
+    pub(crate) fn plan_stall(&mut self, node: NodeId, stall: Option<PlannedStall>) {
+        self.nodes[node.0 as usize].planned_stall = stall;
+        while let Some(id) = self.stalled_thread(node) {
+            self.wake(id, true);
+        }
+    }
+
     /// Whether a thread of `node` is in a stall. A stall may outlast the setting that caused it.
     pub(crate) fn has_stalled_thread(&self, node: NodeId) -> bool {
-        let mut timed = self.timers.iter().map(|&(_, id)| self.thread(id));
-        timed.any(|slot| slot.node == node && matches!(slot.state, State::Waiting(it) if it.stalled))
+        self.stalled_thread(node).is_some()
+    }
+
+    fn stalled_thread(&self, node: NodeId) -> Option<ThreadId> {
+        self.timers.iter().map(|&(_, id)| id).find(|id| {
+            let slot = self.thread(*id);
+            slot.node == node && matches!(slot.state, State::Waiting(waiting) if waiting.stalled)
+        })
     }
 
     /// Whether the node of `id` has [`Stalls`].

@@ -52,6 +52,30 @@ fn a_late_timeout_stalls_a_thread_after_its_next_release() {
 }
 
 #[test]
+fn a_planned_stall_follows_the_chosen_release_with_every_seed() {
+    Test::new("nodes::a_planned_stall_follows_the_chosen_release_with_every_seed").runs(4).run(
+        |_: RunInfo| {
+            let (node, count) = (Node::new("a"), Arc::new(Mutex::new(0)));
+            let theirs = Arc::clone(&count);
+            let work = move || {
+                // The start of a thread may release locks too.
+                thread::sleep(ms(10));
+                (0..5).for_each(|_| *std::hint::black_box(&theirs).lock() += 1);
+            };
+            node.spawn("t".into(), work).unwrap();
+            thread::sleep(ms(1));
+            node.stall_at_release(3, ms(1000));
+            thread::sleep(ms(500));
+            assert_eq!(*count.lock(), 3);
+            node.end_stall();
+            thread::sleep(ms(1));
+            assert_eq!(*count.lock(), 5);
+            String::new()
+        },
+    );
+}
+
+#[test]
 fn threads_belong_to_the_node_that_started_them() {
     Test::new("nodes::threads_belong_to_the_node_that_started_them").runs(4).run(|_: RunInfo| {
         let name = || node::current().map(|node| node.name().to_owned());

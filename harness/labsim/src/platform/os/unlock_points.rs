@@ -50,6 +50,8 @@ pub(crate) struct UnlockPoints {
     debugged: bool,
     /// Whether a node has begun to stall.
     in_use: Cell<bool>,
+    /// Whether every release calls the handler for now, because a stall is planned at a certain one.
+    sees_all: Cell<bool>,
     /// Why some or all releases are not seen.
     problem: Cell<Option<&'static str>>,
     /// The sites that threads have reached.
@@ -85,6 +87,17 @@ impl UnlockPoints {
         machine::set_all(|_| true);
     }
 
+    pub(crate) fn sees_all(&self) -> bool {
+        self.sees_all.get()
+    }
+
+    /// Sets whether every release calls the handler. Afterwards each site disarms itself at its next release.
+    pub(crate) fn see_all(&self, sees_all: bool) {
+        if !self.sees_all.replace(sees_all) && sees_all {
+            UnlockPoints::show_all();
+        }
+    }
+
     /// Disarms all sites at the end of a run.
     pub(crate) fn end() {
         machine::set_all(|_| false);
@@ -113,7 +126,7 @@ impl UnlockPoints {
     /// Called at each switch.
     #[inline]
     pub(crate) fn switched(&self, switches: u64) {
-        if self.in_use.get() && switches >= self.due.get() {
+        if self.in_use.get() && switches >= self.due.get() && !self.sees_all.get() {
             self.due.set(switches + PERIOD);
             self.begin_period();
         }

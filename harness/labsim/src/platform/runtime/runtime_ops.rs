@@ -184,10 +184,17 @@ impl Inside {
 
     /// Called when the thread has released a lock at this site.
     fn unlocked(&self, site: usize, shared: bool) {
-        // An observer must not disarm a site.
-        if self.preemptible() {
+        let points = &self.runtime().unlock_points;
+        if self.preemptible() && points.sees_all() {
+            let stalls = self.scheduler().stalls_as_planned(self.thread.id);
+            points.see_all(self.scheduler().has_planned_stall());
+            if stalls {
+                self.switch();
+            }
+        } else if self.preemptible() {
+            // An observer must not disarm a site.
             let may_stall = self.scheduler().may_stall(self.thread.id);
-            let is_armed = self.runtime().unlock_points.reached(site, shared, may_stall);
+            let is_armed = points.reached(site, shared, may_stall);
             if let late @ 1.. = self.thread.late.take() {
                 self.scheduler().stall(self.thread.id, late);
                 self.switch();

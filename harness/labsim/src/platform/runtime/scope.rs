@@ -12,7 +12,7 @@ use super::thread::Thread;
 use crate::platform::os::{heap, raw};
 use crate::sim::ids::{Nanos, NodeId, ThreadId};
 use crate::sim::report::{Examined, ThreadDump};
-use crate::sim::scheduler::{Stalls, State};
+use crate::sim::scheduler::{PlannedStall, Stalls, State};
 
 /// A scope of the calling thread. It ends when this is dropped.
 pub(crate) struct Scope {
@@ -213,6 +213,19 @@ pub(crate) fn set_node_late_timeouts(node: u32, max: Duration) {
         inside
             .scheduler()
             .set_late_timeouts(NodeId(node), u64::try_from(max.as_nanos()).unwrap_or(u64::MAX / 2));
+    }
+}
+
+/// Plans a stall at a release of a lock, counted from 1, and ends earlier ones. With `nth` 0, plans none.
+pub(crate) fn plan_node_stall(node: u32, nth: u32, duration: Duration) {
+    if let Some(inside) = Inside::enter() {
+        let duration = u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX / 2);
+        let stall = (nth > 0).then_some(PlannedStall { releases: nth, duration });
+        if stall.is_some() {
+            inside.watch_unlocks();
+        }
+        inside.scheduler().plan_stall(NodeId(node), stall);
+        inside.runtime().unlock_points.see_all(inside.scheduler().has_planned_stall());
     }
 }
 
