@@ -124,7 +124,8 @@ extern "C" fn close() {
         return notes.iter().for_each(|note| show(note));
     }
     let mut causes = causes::of(failures, Failure::examine);
-    for position in 0..causes.len().min(CAUSES_MAX) {
+    causes[0].example.retell();
+    for position in 1..causes.len().min(CAUSES_MAX) {
         if gets_report(&causes, position) {
             causes[position].example.write_files();
         }

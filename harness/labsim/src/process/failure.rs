@@ -85,6 +85,12 @@ impl Failure {
         seeds.replace_draft(seed, finished);
     }
 
+    /// Like [`write_files`](Failure::write_files), and lets the harness retell the failure first.
+    pub(super) fn retell(&mut self) {
+        let (seeds, seed, finished) = self.parts();
+        seeds.retell(seed, finished);
+    }
+
     fn parts(&mut self) -> (Seeds<'_>, u64, &mut Finished) {
         let Failure { test, seed, finished, wall_max, real, variables, output: _ } = self;
         (Seeds { test, wall_max: *wall_max, real: *real, check: false, variables }, *seed, finished)

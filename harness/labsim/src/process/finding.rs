@@ -35,4 +35,6 @@ pub struct Finding {
     /// The symptom that this failure would have without its diagnosis. Other failures of which only that is known are
     /// counted with it.
     pub explains: Option<String>,
+    /// Further facts in the harness's own encoding, for its [reteller](crate::retell_with).
+    pub facts: Option<String>,
 }

@@ -5,7 +5,8 @@
 //! [`terminal`] as a [`summary`], or to another program through the `protocol` or a [`result_file`].
 //!
 //! If several tests run, each [`failure`] is only a [`draft`] with a [`finding`]. They are grouped by [`causes`], and
-//! the [`closing`] lines of the process have a report for each.
+//! the [`closing`] lines of the process have a report for each. Before that, a harness may look for a shorter
+//! [`retelling`](mod@retelling) of the failure.
 
 pub(crate) mod build_id;
 mod causes;
@@ -28,6 +29,7 @@ pub(crate) mod preflight;
 pub(crate) mod protocol;
 mod real_time_slots;
 mod result_file;
+pub(crate) mod retelling;
 pub(crate) mod seeds;
 pub(crate) mod summary;
 pub(crate) mod terminal;

@@ -115,6 +115,7 @@ impl Socket<'_> {
         let Ended { mut finished, exit, mut output } = ended;
         if self.shows.as_deref() == Some("all") {
             self.seeds.repeat(seed, &mut finished, &|_| true);
+            self.seeds.retell(seed, &mut finished);
         }
         finished.limitation_notes().for_each(|note| output.insert_str(0, &(note + "\n")));
         let status = match exit {

@@ -15,10 +15,10 @@ use super::child::{self, Ended};
 use super::child_messages::{Finished, Task};
 #[cfg(target_os = "linux")]
 use super::cpu_slots;
-use super::draft;
 use super::finding::Finding;
 use super::real_time_slots::{alone, together};
 use super::terminal::show;
+use super::{draft, retelling};
 
 /// A process keeps its slot for several short runs until this time has passed. An ordinary run takes about as
 /// long.
@@ -153,11 +153,23 @@ impl Seeds<'_> {
 
     /// If a failed run was a draft, repeats it so that it writes its files.
     pub(crate) fn replace_draft(&self, seed: u64, first: &mut Finished) {
-        if !first.is_draft {
-            return;
+        if first.is_draft {
+            self.run_for_report(seed, first, None);
         }
-        let variables =
+    }
+
+    /// Like [`replace_draft`](Seeds::replace_draft), and lets the harness [retell](retelling) the failure.
+    pub(crate) fn retell(&self, seed: u64, first: &mut Finished) {
+        match retelling::ask(self.test, first) {
+            Some(retold) => self.run_for_report(seed, first, Some(retold)),
+            None => self.replace_draft(seed, first),
+        }
+    }
+
+    fn run_for_report(&self, seed: u64, first: &mut Finished, retold: Option<String>) {
+        let mut variables =
             Vec::from_iter(self.variables.iter().filter(|(name, _)| *name != draft::VARIABLE).cloned());
+        variables.extend(retold.map(|text| (retelling::VARIABLE, text)));
         let has_differed = first.text.ends_with(DIFFERED);
         let is_same =
             Seeds { variables: &variables, ..*self }.run_again(seed, first, first.repeated_with.clone());

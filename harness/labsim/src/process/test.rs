@@ -386,7 +386,7 @@ fn report_failure(seeds: &Seeds<'_>, seed: u64, ended: &mut Ended, reports: Repo
     });
     let Some(mut failure) = shared else {
         seeds.repeat(seed, finished, &|_| true);
-        seeds.replace_draft(seed, finished);
+        seeds.retell(seed, finished);
         write_result_file(seed, finished);
         print_output(output);
         return shown(seeds, seed, 1, finished);
