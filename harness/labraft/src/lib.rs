@@ -10,6 +10,7 @@
 //! | `testbed` | the cluster of a test, with its faults and checks |
 //! | [`scene`] | parses and runs scenarios, and holds single messages back |
 //! | `play` | the student's own scenarios, and the moves of `cargo lab play` |
+//! | `story` | searches for a few moves that show the same fault as a failed test |
 //! | `runner` | runs a test with its seeds |
 #![forbid(unsafe_code)]
 
@@ -20,6 +21,7 @@ pub mod scene;
 mod server;
 pub mod shadow;
 mod solution;
+mod story;
 mod testbed;
 
 pub use runner::{Body, Kind, Setup, run, run_own_scenarios, run_scenario};

@@ -6,11 +6,14 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use labrecord::play::{Beginning, Note, OWN_SCENARIOS, Order, read_scenario};
-use labtest::observe;
+use labtest::{Objection, observe};
 
 use crate::scene::language::{Author, Line, Scenario};
 use crate::scene::{NotSo, Scene};
 use crate::testbed::Testbed;
+
+const OUTDATED: &str =
+    "So it cannot tell whether its mistake is gone. If the other tests pass, delete the file.";
 
 impl Testbed {
     /// Lets a scenario take over this test, if the process has such an order. This does not affect the run until then.
@@ -37,18 +40,29 @@ pub(crate) fn parse(order: &Order, servers: Option<usize>) -> Result<Scenario, S
 pub(crate) fn play(cfg: &Testbed, mut scene: Scene<'_>, order: &Order) {
     let notes = Notes::begin(order);
     let begins = |line: &Line| notes.add(|| Note::Begins(line.number));
-    let outcome = match order.pauses {
+    let is_story = scene.is_story();
+    if is_story {
+        scene.keep_chronicle();
+    }
+    // A story is about one fault. Another one, or a part that is not written yet, might prevent the recovery.
+    let stops = order.pauses || is_story;
+    let outcome = match stops {
         true => scene.perform(&begins).map(|()| scene.position()),
         false => scene.complete(&begins).map(|()| Default::default()),
     };
     match outcome {
         Ok(position) => notes.add(|| Note::Reached(position)),
+        // `cargo test` has no verdict between a pass and a failure. A command that reads the notes has one.
+        Err(NotSo(line, why)) if is_story && order.notes.is_none() => cfg.fail(Objection {
+            place: Some(format!("{}:{line}", order.file)),
+            ..Objection::new(format!("the story no longer applies to your code: {why}\n{OUTDATED}"))
+        }),
         Err(NotSo(line, why)) => {
             cfg.not_exercised(format!("{}:{line}: {why}", order.file));
             notes.add(|| Note::DoesNotApply(line, why));
         }
     }
-    if order.pauses {
+    if stops {
         cfg.stop();
         cfg.check_on();
     }

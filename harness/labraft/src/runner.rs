@@ -1,13 +1,14 @@
 //! Runs a test of lab 2 with its seeds, and with the checks that its kind has.
 
 use labrecord::play::Order;
+use labrecord::story::Exploration;
 use labtest::{DEFAULT_SEEDS, Probe, Run, TestName};
 
 use crate::scene::Scene;
 use crate::scene::language::{Author, Scenario};
 use crate::solution::{self, Solution, solution};
 use crate::testbed::{Net, Testbed};
-use crate::{play, probe};
+use crate::{play, probe, story};
 
 /// Number of seeds for a test of one schedule, unless the environment sets another.
 const TARGETED_SEEDS: u32 = 8;
@@ -40,6 +41,7 @@ pub struct Setup {
 /// Runs `body` once for each seed. Panics with the report if a run fails.
 pub fn run(solution: &'static dyn Solution, name: TestName, setup: Setup, body: Body) {
     solution::install(solution);
+    labtest::retell_with(story::retell);
     let Setup { kind, servers, net, snapshots } = setup;
     let one_run = move |run: &Run| {
         let cfg = Testbed::new(run, servers, net, snapshots);
@@ -102,10 +104,19 @@ pub fn run_scenario(solution: &'static dyn Solution, name: TestName, file: &'sta
     run(solution, name, setup, Box::new(body));
 }
 
-/// Runs the scenario that this process has as its order, or else each of the student's own files.
+/// Runs the scenario, the walk or the exploration that this process has as its order, or else each of the student's own
+/// files.
 pub fn run_own_scenarios(solution: &'static dyn Solution, name: TestName) {
-    let Some(order) = Order::received() else { return play::run_each_file() };
+    let Some(order) = Order::received() else {
+        return Exploration::received()
+            .map_or_else(play::run_each_file, |exploration| story::explore(&exploration));
+    };
     let scenario = play::parse(&order, None).unwrap_or_else(|why| panic!("{why}"));
     let setup = setup_of(&scenario, Kind::Own);
-    run(solution, name, setup, Box::new(move |cfg| play::play(cfg, Scene::new(cfg, &scenario), &order)));
+    let plan = story::Plan::received();
+    let body = move |cfg: &Testbed| match &plan {
+        Some(plan) => story::walk(cfg, Scene::new(cfg, &scenario), &order, plan),
+        None => play::play(cfg, Scene::new(cfg, &scenario), &order),
+    };
+    run(solution, name, setup, Box::new(body));
 }

@@ -13,6 +13,7 @@ mod compat;
 pub mod page;
 pub mod play;
 pub mod rules;
+pub mod story;
 mod trim;
 
 use std::fmt::Display;

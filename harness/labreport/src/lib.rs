@@ -22,7 +22,7 @@ pub mod places;
 mod sort;
 
 pub use facts::stuck;
-pub use findings::explain;
+pub use findings::{explain, is_check};
 pub use output::report::{Report, failure, summary};
 pub use output::timeline_page::timeline_page;
 pub use output::{logger, post_run, style};

@@ -90,7 +90,7 @@ pub use cluster::{
 };
 pub use compat::*;
 pub use labrecord::is_in_harness;
-pub use labreport::timeline_page;
+pub use labreport::{is_check, timeline_page};
 /// The allocator that a suite installs, so that in virtual time addresses are the same in every run of a seed.
 pub use labsim::Alloc;
 /// The reason why [`what_if`] has no answer.
@@ -112,6 +112,8 @@ pub use labsim::observe;
 pub use labsim::unsupported;
 /// Runs a closure in a copy of the run, which is then discarded; `None` in real time.
 pub use labsim::what_if;
+/// Runs that a harness makes by itself, to find a shorter way to a failure.
+pub use labsim::{Finding as RunFinding, Trial, retell_with, variable};
 pub use name::TestName;
 pub use oracles::evidence::Review;
 pub use oracles::{RULES, rules};

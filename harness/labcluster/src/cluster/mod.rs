@@ -424,6 +424,14 @@ impl<N: Node> Cluster<N> {
         }
     }
 
+    /// Lets one thread of a living server stall. See [`Node::stall_at_release`](labsim::node::Node::stall_at_release).
+    pub fn stall_at_release(&self, server: usize, nth: u32, duration: Duration) {
+        if let Some((_, incarnation)) = self.node(server) {
+            self.inner.uneven.add(server);
+            incarnation.stall_at_release(nth, duration);
+        }
+    }
+
     /// Stops a living server's threads until [`thaw`](Cluster::thaw), like a machine that stalls. Messages to the
     /// server wait. Do not call the server in the meantime, because it does not answer. In real time this does nothing.
     pub fn freeze(&self, server: usize) {

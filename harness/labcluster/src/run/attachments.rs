@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use labrecord::story::Chronicle;
+
 use crate::rule::{Objection, Rule};
 
 #[derive(Default)]
@@ -15,6 +17,10 @@ pub struct Attachments {
     pub summary: Vec<String>,
     /// Whether the test has called [`forbid_waits_with_locks`](super::Run::forbid_waits_with_locks).
     pub forbids_waits_with_locks: bool,
+    /// Whether the test had made threads stall when the run failed.
+    pub has_stalls: bool,
+    /// The moves of the run, if it is that of a story or a walk.
+    pub chronicle: Chronicle,
 }
 
 /// An object that the run's reports describe. In the labs this is a [`Cluster`](crate::cluster::Cluster).

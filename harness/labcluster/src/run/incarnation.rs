@@ -97,6 +97,12 @@ impl Incarnation {
         self.node.set_stalls(one_in, max);
     }
 
+    /// See [`Node::stall_at_release`].
+    pub(crate) fn stall_at_release(&self, nth: u32, duration: Duration) {
+        self.stalls.store(true, Ordering::Relaxed);
+        self.node.stall_at_release(nth, duration);
+    }
+
     /// See [`Node::set_late_timeouts`].
     pub(crate) fn set_late_timeouts(&self, max: Duration) {
         self.stalls.fetch_or(!max.is_zero(), Ordering::Relaxed);

@@ -4,11 +4,12 @@ use std::time::Duration;
 
 use labrpc::{CallId, Envelope, Field, FieldValue, MessageId};
 use labtest::events::{Content, Endpoint, is_pre_vote};
+use serde::{Deserialize, Serialize};
 
 use crate::solution::solution;
 
 /// The paper's kinds of messages, and the pre-vote of the thesis (section 9.6).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Kind {
     Vote,
     VoteReply,
@@ -37,6 +38,10 @@ impl Kind {
         ("other", Kind::Other),
         ("other-reply", Kind::OtherReply),
     ];
+
+    pub fn is_request(self) -> bool {
+        matches!(self, Kind::Vote | Kind::Append | Kind::Snapshot | Kind::PreVote | Kind::Other)
+    }
 }
 
 /// Where a copy of a message is.

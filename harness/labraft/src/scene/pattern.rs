@@ -134,21 +134,26 @@ pub struct Pattern {
 
 /// The words of a pattern that selects `message`, and as far as possible no message with another meaning.
 pub fn words_for(message: &Message, names: &Names) -> String {
-    let Message { kind, from, to, asked_in, yes, last, .. } = *message;
-    let kinds = Kind::NAMES.iter().filter(|(_, its)| *its == kind);
-    let words = format!("{} {from} -> {to}", String::from_iter(kinds.map(|(name, _)| *name)));
+    let Message { kind, yes, last, .. } = *message;
     let last = names.commands.iter().find(|(_, command)| (command.index, command.term) == last);
     let naming = |word| last.map(|(name, _)| format!(" {word} {name}"));
     let either = |if_yes, if_no| String::from(if yes { if_yes } else { if_no });
     let details = match kind {
-        Kind::Other | Kind::OtherReply => return words,
+        Kind::Other | Kind::OtherReply => String::new(),
         Kind::VoteReply | Kind::PreVoteReply => either(" granted", " denied"),
         Kind::Append if message.commands.is_empty() => " empty".to_owned(),
         Kind::Append => naming("holds").unwrap_or(" entries".to_owned()),
         Kind::AppendReply => either(" accepted", " refused") + &naming("up-to").unwrap_or_default(),
         Kind::Vote | Kind::PreVote | Kind::Snapshot | Kind::SnapshotReply => String::new(),
     };
-    format!("{words} in {asked_in}{details}")
+    call_of(message) + &details
+}
+
+/// The words of a pattern that selects the messages with the kind, the servers and the term of `message`.
+pub(super) fn call_of(&Message { kind, from, to, asked_in, .. }: &Message) -> String {
+    let kinds = Kind::NAMES.iter().filter(|(_, its)| *its == kind);
+    let words = format!("{} {from} -> {to}", String::from_iter(kinds.map(|(name, _)| *name)));
+    if matches!(kind, Kind::Other | Kind::OtherReply) { words } else { format!("{words} in {asked_in}") }
 }
 
 /// Parses a pattern. Panics if the words are not a pattern, because they are part of a test.

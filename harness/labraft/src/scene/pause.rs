@@ -94,8 +94,13 @@ impl Pause {
         self.rules.held().into_iter().filter(|id| !self.aside.contains(id))
     }
 
-    /// Makes a move. The error says why it does not apply.
-    pub(super) fn make(&mut self, what: &Move, stage: &Stage, names: &Names) -> Result<(), String> {
+    /// Makes a move, and returns the message that it acts on. The error says why it does not apply.
+    pub(super) fn make(
+        &mut self,
+        what: &Move,
+        stage: &Stage,
+        names: &Names,
+    ) -> Result<Option<MessageId>, String> {
         let network = self.cfg.network();
         match what {
             Move::Message { action, pattern, nth } => {
@@ -112,24 +117,26 @@ impl Pause {
                     Action::Duplicate => self.aside.extend(network.duplicate(id)),
                     Action::Delay => _ = self.aside.insert(id),
                 }
-                Ok(())
+                Ok(Some(id))
             }
             Move::Timeout(name) => {
                 let server = names.server(name)?;
                 if !self.cfg.is_alive(server) {
                     return Err(format!("server {server} is crashed"));
                 }
-                self.timeout(server, stage, names).ok_or(format!("server {server} sends nothing within 8 s"))
+                self.timeout(server, stage, names)
+                    .ok_or(format!("server {server} sends nothing within 8 s"))?;
+                Ok(None)
             }
             Move::Next => match self.in_flight().next() {
                 Some(id) => {
                     network.release(id);
-                    Ok(())
+                    Ok(Some(id))
                 }
                 None => {
                     let sent = [pattern("any * -> * new")];
                     let found = self.timers_of(&sent[0], names, || stage.wait(&sent, names, PATIENCE));
-                    found.map(drop).ok_or("no server sends anything within 8 s".to_owned())
+                    found.map(|_| None).ok_or("no server sends anything within 8 s".to_owned())
                 }
             },
         }

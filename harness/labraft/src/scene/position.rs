@@ -1,13 +1,14 @@
 //! Describes the state after the last line of a scenario, for `cargo lab play`.
 
 use labrecord::play::{Goal, Position, Waiting};
+use labrpc::MessageId;
 use labtest::events::cluster_state::ClusterState;
 use labtest::events::{Content, EventKind, Events};
 use litemap::LiteMap;
 
 use super::Scene;
-use super::message::Place;
-use super::pattern::{pattern, words_for};
+use super::message::{Message, Place};
+use super::pattern::{call_of, pattern, words_for};
 
 impl Scene<'_> {
     /// Pauses the cluster if it is not paused, and describes it.
@@ -19,20 +20,14 @@ impl Scene<'_> {
         // The variables of the servers, with their timers, are read while all threads wait.
         self.cfg.sleep(std::time::Duration::from_micros(1));
         let in_flight = Vec::from_iter(self.pause.iter().flat_map(|pause| pause.in_flight()));
-        let held = self.stage.messages(|it| (it.place == Place::Held).then(|| it.clone()));
+        let held = self.held();
         let (table, contents) = self.cfg.events(|events| {
             // The table would leave out the columns for which there has been no message yet.
             let state = ClusterState { reads: true, applies: true, ..events.picture() };
             (labtest::table_with_variables(&state, &[], events.inspection()), contents(events))
         });
         let messages = held.iter().enumerate().map(|(at, message)| {
-            let words = words_for(message, &self.names);
-            let alike = pattern(&words);
-            let words = match held[..at].iter().filter(|earlier| alike.matches(earlier, &self.names)).count()
-            {
-                0 => words,
-                earlier => format!("{words} nth {}", earlier + 1),
-            };
+            let words = self.numbered(words_for(message, &self.names), &held[..at]);
             let content = contents.get(&message.id.0).cloned().unwrap_or_default();
             Waiting { id: message.id.0, words, content, is_aside: !in_flight.contains(&message.id) }
         });
@@ -42,6 +37,34 @@ impl Scene<'_> {
             servers: format!("at {}\n{table}", labtest::seconds(self.cfg.elapsed())),
             messages: messages.collect(),
             goal: self.goal_line().map(|(line, _)| Goal { task: line.objection.clone(), reached }),
+        }
+    }
+
+    /// The messages that wait, oldest first.
+    pub(crate) fn held(&self) -> Vec<Message> {
+        self.stage.messages(|message| (message.place == Place::Held).then(|| message.clone()))
+    }
+
+    pub(crate) fn has_message(&self, is_meant: impl Fn(&Message) -> bool) -> bool {
+        !self.stage.messages(|message| is_meant(message).then_some(())).is_empty()
+    }
+
+    /// The words by which a story selects a waiting message. They leave out what an answer says, because a repair may
+    /// change that.
+    pub(crate) fn words_for(&self, id: MessageId) -> Option<String> {
+        let held = self.held();
+        let at = held.iter().position(|message| message.id == id)?;
+        let words =
+            if held[at].kind.is_request() { words_for(&held[at], &self.names) } else { call_of(&held[at]) };
+        Some(self.numbered(words, &held[..at]))
+    }
+
+    /// Adds `nth` to the words for a message, if they also select some of the `earlier` ones that wait.
+    fn numbered(&self, words: String, earlier: &[Message]) -> String {
+        let alike = pattern(&words);
+        match earlier.iter().filter(|message| alike.matches(message, &self.names)).count() {
+            0 => words,
+            count => format!("{words} nth {}", count + 1),
         }
     }
 }

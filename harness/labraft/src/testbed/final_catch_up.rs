@@ -57,6 +57,15 @@ impl Testbed {
         not_checked("three leaders in a row lost their term before the last command was applied");
     }
 
+    /// Fails unless every connected server applies what the leader has applied, without a further command.
+    pub(crate) fn check_followers_catch_up(&self) {
+        // The agreement that follows objects if there is no leader.
+        let Some((leader, term)) = self.wait_for_leader(5 * ELECTION, |_| true) else { return };
+        if let index @ 1.. = self.last_applied(leader) {
+            self.all_apply(index, leader, term);
+        }
+    }
+
     fn reconnects(&self) -> bool {
         self.reconnects.load(Ordering::Relaxed)
     }

@@ -18,6 +18,7 @@ pub fn explain(run: &Run) {
         let Some(failure) = &mut progress.failure else { return };
         let (slow, stalls) =
             run.lives(|lives| (lives.slow.clone(), lives.all.iter().any(|life| life.stalls())));
+        run.attached(|attached| attached.has_stalls = stalls);
         let events = run.shared.events.lock();
         unasked_entry::explain(failure, &events);
         let found = History::with(&events, |history| {

@@ -23,6 +23,19 @@ pub(crate) struct Finding {
     /// The contract's type of the message that is due. If the thread that makes it still wakes, no wake-up was lost,
     /// and that thread is the first place.
     pub(crate) overdue: Option<&'static str>,
+    /// The objection of the check, if the finding is a wrong step that the variables show.
+    pub(crate) step: Option<RejectedStep>,
+}
+
+/// The parts of a wrong step that do not depend on the run in which it was found.
+#[derive(Clone)]
+pub(crate) struct RejectedStep {
+    /// The name of the check.
+    pub(crate) check: &'static str,
+    /// The server and its action, without the time.
+    pub(crate) sentence: String,
+    /// The demand of the paper.
+    pub(crate) paper: &'static str,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -120,7 +133,8 @@ impl Finding {
             _ => Number::MAX,
         };
         let name = name.to_owned();
-        Finding { kind, name, server, event, text, evidence: Vec::new(), rule: None, origin, overdue: None }
+        let (evidence, rule, overdue, step) = Default::default();
+        Finding { kind, name, server, event, text, evidence, rule, origin, overdue, step }
     }
 
     /// A sentence that continues the failure's text.

@@ -32,3 +32,4 @@ pub(crate) use case::Case;
 pub use explain::explain;
 pub(crate) use finding::{Blame, Finding, Kind, Origin};
 pub(crate) use search::{Findings, cause, is_of_raft};
+pub use steps::wrong_step::is_check;

@@ -38,9 +38,15 @@ pub(crate) fn cause(case: &Case<'_>) -> Option<(&'static str, String)> {
 
 impl Findings {
     /// Searches a run that is over. With `is_strict`, only an unsafe step can be the lead, because nothing has failed,
-    /// or because a panic or a thread that hangs already gives a place.
-    pub(crate) fn of(events: &Events, failure: Option<&Failure>, stuck: &Stuck, is_strict: bool) -> Findings {
-        let (wrong_step, fault) = match wrong_step::first(events, failure, is_strict) {
+    /// or because a panic or a thread that hangs already gives a place. `demanded` is the check that a story names.
+    pub(crate) fn of(
+        events: &Events,
+        failure: Option<&Failure>,
+        stuck: &Stuck,
+        is_strict: bool,
+        demanded: Option<&str>,
+    ) -> Findings {
+        let (wrong_step, fault) = match wrong_step::first(events, failure, is_strict, demanded) {
             Ok(found) => (found, None),
             Err(fault) => (None, Some(fault)),
         };
@@ -147,7 +153,7 @@ mod tests {
         failure.objection.rule = Some(rules::named(question).expect("a rule"));
         let stored = History::with(events, |history| cause(&Case::of(&failure, events, history)));
         stored.into_iter().for_each(|cause| failure.explain(cause));
-        let findings = Findings::of(events, Some(&failure), &Stuck::default(), false);
+        let findings = Findings::of(events, Some(&failure), &Stuck::default(), false, None);
         let mut lines = Vec::from_iter(failure.diagnosis.map(|name| format!("cause: {name}")));
         lines.extend(findings.fault.clone());
         if let Some(lead) = &findings.lead {

@@ -7,6 +7,7 @@ use labsim::{Finding, ThreadDump};
 use super::eventlog::{self, explain_command};
 use super::report::forms::afterwards;
 use super::report::{self, Report};
+use super::story;
 use super::style::Style;
 use crate::facts::ending::record;
 use crate::facts::stuck;
@@ -35,7 +36,7 @@ pub fn complete(
     if !ended {
         stuck::nested_reads::warnings(&report.nested_reads).into_iter().for_each(|warning| run.warn(warning));
     }
-    let Output { places, log, excerpt } = write_output(run, made, style, length, report);
+    let Output { places, log, excerpt, next } = write_output(run, made, style, length, report);
     let objection = cause.or_else(|| record(run, report))?;
     let named = run.preemptions(report);
     // Preemptions without a name here came after the failure, so they are not counted.
@@ -49,7 +50,8 @@ pub fn complete(
     if let Some(mut notes) = run.lock_after_end(&run.shared.notes) {
         notes.taught_rule = places.findings.rule().map(|rule| rule.id.to_owned());
     }
-    Some(Finding { excerpt, ..finding(run, &objection, places, report.simulated) })
+    let finding = finding(run, &objection, places, report.simulated);
+    Some(Finding { excerpt, next: next.or(finding.next), ..finding })
 }
 
 fn finding(run: &Run, objection: &Objection, places: Places, is_simulated: bool) -> Finding {
@@ -58,6 +60,7 @@ fn finding(run: &Run, objection: &Objection, places: Places, is_simulated: bool)
         headline: objection.headline().to_owned(),
         next: explain_command(run).filter(|_| is_simulated),
         bookmark: eventlog::bookmark(run),
+        facts: story::fault(run, objection, &places).map(|fault| labrecord::story::encode(&fault)),
         ..Finding::default()
     };
     places.complete(&mut finding);
@@ -79,6 +82,8 @@ struct Output {
     log: Option<String>,
     /// The report without a command: its shortest form if the full one is in a file.
     excerpt: Option<String>,
+    /// The command that the user should try next, if it is not the usual one.
+    next: Option<String>,
 }
 
 /// Makes the output for the user: calls the checks that follow a run, writes the event log, and completes the report.
@@ -104,9 +109,8 @@ fn write_output(
         made = report::deadlock(run, &stuck.deadlock(), report.elapsed, style);
     }
     let places = Places::of(run, report, &stuck);
-    if places.is_objection && report.result.is_ok() {
-        report.result =
-            Err(labsim::RunFailure::Reported("the test passed, but its variables are wrong\n".to_owned()));
+    if let Some(objection) = places.objection.filter(|_| report.result.is_ok()) {
+        report.result = Err(labsim::RunFailure::Reported(format!("{objection}\n")));
     }
     let log = eventlog::attachment(run, report, &stuck.all(), &places);
     let mut page_line = String::new();
@@ -126,7 +130,7 @@ fn write_output(
             if labsim::is_reviewed() {
                 report.evidence = run.evidence();
             }
-            return Output { places, log, excerpt: None };
+            return Output { places, log, excerpt: None, next: None };
         }
         Err(labsim::RunFailure::Reported(text)) => {
             made.map_or_else(|| Report::of_text(std::mem::take(text)), |boxed| *boxed)
@@ -139,22 +143,33 @@ fn write_output(
                     Report::of_text(format!("{}\n", ended.to_string().trim_end()))
                 }
                 // `labsim` reports everything that is known.
-                _ => return Output { places, log, excerpt: None },
+                _ => return Output { places, log, excerpt: None, next: None },
             }
         }
     };
-    let forms = afterwards(failure_report, run, &run.preemptions(report), &stuck, &places, style);
+    let story = story::found();
+    let forms =
+        afterwards(failure_report, run, &run.preemptions(report), &stuck, &places, story.as_ref(), style);
     report.stuck.clear();
     // The end of the output names the next command itself.
     let mut excerpt = forms.full.clone() + &style.paint(&written);
     if let Some(command) = explain_command(run).filter(|_| report.simulated && !places.all.is_empty()) {
         written += &format!("the lines that ran, and your values: {command}\n");
     }
+    let (mut story_line, mut next) = (String::new(), None);
+    if let Some((story, path)) = story.and_then(|story| story::write(run, &story).map(|path| (story, path))) {
+        written += &format!("the story, move by move: cargo lab play {}\n", path.display());
+        if story.is_same {
+            next = Some(story::PLAY_LAST.to_owned());
+        } else {
+            story_line = format!("the other fault, move by move: {}\n", story::PLAY_LAST);
+        }
+    }
     let mut failure_report = forms.full;
     if length == Length::Short {
         if let Some(Ok(path)) = run.write_report(".report.txt", || format!("{}\n{written}", forms.for_file)) {
             let report_line = format!("the full report: {}\n", path.display());
-            excerpt = forms.excerpt + &style.paint(&format!("{report_line}{page_line}"));
+            excerpt = forms.excerpt + &style.paint(&format!("{report_line}{page_line}{story_line}"));
             written.insert_str(0, &report_line);
             failure_report = forms.short;
         }
@@ -163,7 +178,7 @@ fn write_output(
         failure_report += &style.paint(&format!("\n{written}"));
     }
     report.result = Err(labsim::RunFailure::Reported(failure_report));
-    Output { places, log, excerpt: Some(excerpt) }
+    Output { places, log, excerpt: Some(excerpt), next }
 }
 
 /// Calls the checks that follow a run. Returns one line for each file that they have written. A run that was ended from

@@ -7,7 +7,7 @@ use std::{env, thread};
 
 use labcluster::events::Endpoint;
 use labcluster::run::Run;
-use labrecord::play::Order;
+use labrecord::play::{Beginning, Order};
 use labsim::ThreadDump;
 use labsim::coverage::{self, Line};
 
@@ -27,6 +27,8 @@ static RECORDING: Mutex<Option<Recording>> = Mutex::new(None);
 pub(super) struct Recording {
     pub(super) request: Request,
     pub(super) setting: String,
+    /// The first lines of the student's own scenario, if this is the run of one.
+    pub(super) scenario: Beginning,
     pub(super) sources: Sources,
     /// Why no lines are recorded.
     pub(super) lack: Option<&'static str>,
@@ -79,8 +81,11 @@ pub fn finish(run: &Run) {
 impl Recording {
     fn new() -> Recording {
         let setting = env::var(SETTING).unwrap_or_default();
-        let is_read =
-            setting == "always" || setting != "never" && Order::received().is_some_and(|it| it.pauses);
+        let order = Order::received();
+        let beginning = order.as_ref().and_then(|order| Beginning::of(&order.file, &order.text).ok());
+        let scenario = beginning.unwrap_or_default();
+        let is_shown = scenario.is_story || order.is_some_and(|order| order.pauses);
+        let is_read = setting == "always" || setting != "never" && is_shown;
         let first = Request {
             variables: if is_read { Variables::Read } else { Variables::Unread },
             ..Request::default()
@@ -90,6 +95,7 @@ impl Recording {
         Recording {
             request,
             setting,
+            scenario,
             sources: Sources::of_tree(),
             lack,
             path,

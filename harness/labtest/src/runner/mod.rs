@@ -13,7 +13,7 @@ use std::rc::Rc;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use labrecord::{Part, Trim};
+use labrecord::{Part, Trim, story};
 use labreport::post_run::{self, Length};
 use labreport::stuck::blocking_holds;
 use labreport::style::{self, Style};
@@ -63,7 +63,7 @@ impl<T: Send> Guard<T> {
 }
 
 /// The variables that `labsim` does not read itself.
-const VARIABLES: [&str; 3] = [logger::VARIABLE, oracles::VARIABLE, timeline_setting::VARIABLE];
+const VARIABLES: [&str; 4] = [logger::VARIABLE, oracles::VARIABLE, timeline_setting::VARIABLE, story::WALKS];
 
 /// Runs a test: calls `body` once for each seed. The test is named after the function that contains the closure.
 ///
@@ -163,6 +163,7 @@ fn prepare(
     let read = || {
         logger::install(style)?;
         oracles::DisabledRules::read()?;
+        story::walks()?;
         let trim = labsim::trim().map(|text| {
             text.parse::<Trim>().map_err(|takes| format!("LAB_SEED=..~{text:?}: it takes, {takes}"))
         });

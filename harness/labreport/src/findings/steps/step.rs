@@ -287,9 +287,13 @@ impl<'a> Step<'a> {
         self.sent.iter().copied().filter(|message| message.request.is_some())
     }
 
-    /// The steps of all servers that ended before this one.
-    pub(crate) fn earlier(&self) -> impl DoubleEndedIterator<Item = &'a Transition> {
-        self.trace.steps[..self.position].iter()
+    /// The steps of all servers that began before this one ended. A step may last long if a thread stalls.
+    pub(crate) fn earlier(&self) -> impl Iterator<Item = &'a Transition> {
+        let (before, after) = (&self.trace.steps[..self.position], &self.trace.steps[self.position + 1..]);
+        let end = self.transition.to.event;
+        let overlaps =
+            move |other: &&Transition| other.events.first().is_some_and(|first| first.number < end);
+        before.iter().rev().chain(after.iter().filter(overlaps))
     }
 
     /// This step and the later ones of the same life, within [`SOON`].

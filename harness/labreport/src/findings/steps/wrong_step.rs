@@ -13,7 +13,7 @@ use crate::facts::message_text;
 use crate::facts::variable::before_and_after;
 use crate::findings::case::Case;
 use crate::findings::finder::{Finder, Layer, Needs, Rank, Seeks, When};
-use crate::findings::finding::{Finding, Kind, Origin};
+use crate::findings::finding::{Finding, Kind, Origin, RejectedStep};
 
 /// How many of a step's inputs are shown.
 const INPUTS: usize = 2;
@@ -29,12 +29,18 @@ pub(crate) const FIRST_WRONG_STEP: Finder = Finder {
     find: |case: &Case<'_>| case.variables?.first_wrong_step.cloned(),
 };
 
+/// Whether there is a check of this name.
+pub fn is_check(name: &str) -> bool {
+    CHECKS.iter().any(|check| check.name == name)
+}
+
 /// Returns an error, which ends a sentence about `inspect()`, if the variables cannot be trusted. With `is_strict`,
-/// only unsafe steps count.
+/// only unsafe steps count. The check with the name `demanded` counts in any run, as if it were of an unsafe step.
 pub(crate) fn first(
     events: &Events,
     failure: Option<&Failure>,
     is_strict: bool,
+    demanded: Option<&str>,
 ) -> Result<Option<Finding>, String> {
     let inspection = events.inspection();
     if let Some(fault) = &inspection.fault {
@@ -52,7 +58,8 @@ pub(crate) fn first(
     for (position, transition) in trace.steps.iter().enumerate() {
         let step = Step::new(trace, position, mem::take(&mut knowledge[transition.life.server]));
         for check in CHECKS {
-            let is_wanted = match check.severity {
+            let severity = if demanded == Some(check.name) { Severity::Unsafe } else { check.severity };
+            let is_wanted = match severity {
                 Severity::Contradiction(_) => true,
                 Severity::Unsafe => certain.is_none(),
                 Severity::Explains(harm, rules) => {
@@ -69,18 +76,18 @@ pub(crate) fn first(
             if let Some(fault) = omissions.fault() {
                 return Err(fault);
             }
-            let text = format!("at {}, server {} {action}", seconds(transition.to.at), step.me);
-            match check.severity {
+            match severity {
                 Severity::Contradiction(rules) if !is_among(rules) => {
+                    let text = finding(check, &step, &action, origin, events).text;
                     return Err(format!("contradicts what the server did: {text} ({})", check.paper));
                 }
                 Severity::Contradiction(_) | Severity::Unsafe => {
-                    certain.get_or_insert_with(|| finding(check, &step, text, origin, events));
+                    certain.get_or_insert_with(|| finding(check, &step, &action, origin, events));
                 }
                 Severity::Explains(harm, _) => suspects.all.push(Suspect {
                     check: check.name,
                     relevance: recovery.relevance(harm, &step),
-                    finding: finding(check, &step, text, origin, events),
+                    finding: finding(check, &step, &action, origin, events),
                 }),
             }
         }
@@ -124,12 +131,15 @@ impl Suspects {
     }
 }
 
-fn finding(check: &Check, step: &Step<'_>, text: String, origin: Origin, events: &Events) -> Finding {
+fn finding(check: &Check, step: &Step<'_>, action: &str, origin: Origin, events: &Events) -> Finding {
     let name = cause_name(check, &origin);
+    let sentence = format!("server {} {action}", step.me);
+    let text = format!("at {}, {sentence}", seconds(step.transition.to.at));
     Finding {
         event: step.transition.to.event,
         evidence: evidence(check, step, &origin, events),
         rule: Some(check.rule),
+        step: Some(RejectedStep { check: check.name, sentence, paper: check.paper }),
         ..Finding::new(Kind::WrongStep, &name, Some(step.me), text, origin)
     }
 }
@@ -205,7 +215,7 @@ mod tests {
                 .evidence
                 .extend(script.events.iter().rfind(is_output).map(|event| event.number));
             tried.borrow_mut().push(name.to_owned());
-            let found = match first(&script.recorder, Some(&failure), false) {
+            let found = match first(&script.recorder, Some(&failure), false, None) {
                 Ok(found) => found,
                 Err(fault) => return format!("inspect() {fault}"),
             };

@@ -5,6 +5,7 @@ use std::time::Duration;
 use labcluster::oracles::rules;
 use labcluster::rule::{Objection, Rule};
 use labcluster::run::{Failure, Run};
+use labrecord::story::Story;
 use labsim::Preemption;
 
 use super::{Report, in_full};
@@ -12,9 +13,10 @@ use crate::facts::stuck::Stuck;
 use crate::facts::trail::{self, Trail};
 use crate::findings::is_of_raft;
 use crate::output::guide_step::GuideStep;
+use crate::output::place_list::{self, Detail};
 use crate::output::style::Style;
 use crate::output::thread_list::threads;
-use crate::output::{place_list, required_faults};
+use crate::output::{eventlog, required_faults, story};
 use crate::places::Places;
 
 /// The forms of a finished report.
@@ -36,6 +38,7 @@ pub(crate) fn afterwards(
     preempted: &[Preemption],
     stuck: &Stuck,
     places: &Places,
+    story: Option<&Story>,
     style: Style,
 ) -> Forms {
     if let (Some(trim), Some(events)) = (run.trim(), run.lock_after_end(&run.shared.events)) {
@@ -77,16 +80,35 @@ pub(crate) fn afterwards(
     let title = "calls that have waited long for something other than a lock";
     *rest += &threads(title, &stuck.in_calls, style);
     *rest += &threads("threads of killed servers, and what they wait for", &stuck.overdue, style);
-    match place_list::text(places, style) {
-        text if places.headline().is_some() => report.title += &format!("{text}\n"),
-        text if !text.is_empty() => report.places = format!("\n{text}"),
-        _ => {}
+    forms(report, run, rule, places, story, style)
+}
+
+impl Report {
+    fn add_places(&mut self, places: &Places, detail: Detail, style: Style) {
+        match place_list::text(places, detail, style) {
+            text if places.headline().is_some() => self.title += &format!("{text}\n"),
+            text if !text.is_empty() => self.places = format!("\n{text}"),
+            _ => {}
+        }
     }
-    forms(report, run, rule, places, style)
+
+    /// Lets moves take the place of the events that led to the failure.
+    fn replace_events(&mut self, moves: String) {
+        self.story = moves;
+        self.led_there.clear();
+        self.key_events.clear();
+    }
 }
 
 /// Adds the parts that belong to the lab, which differ between the forms.
-fn forms(mut full: Report, run: &Run, rule: Option<&Rule>, places: &Places, style: Style) -> Forms {
+fn forms(
+    mut full: Report,
+    run: &Run,
+    rule: Option<&Rule>,
+    places: &Places,
+    story: Option<&Story>,
+    style: Style,
+) -> Forms {
     let (progress, events) =
         (run.lock_after_end(&run.shared.progress), run.lock_after_end(&run.shared.events));
     // A run that was ended from outside has not recorded a failure.
@@ -101,9 +123,26 @@ fn forms(mut full: Report, run: &Run, rule: Option<&Rule>, places: &Places, styl
     // The rules' pages assume that the lab uses Raft. Those of the oracles' rules also assume that Raft has the bug.
     let page = rule.filter(|rule| of_raft || has_raft && !labrecord::is_watched(rule.id));
     if !of_raft && !has_raft {
-        full.story.clear();
+        full.led_there.clear();
+    }
+    if let Some(moves) = story::own_moves(run, style) {
+        full.replace_events(moves);
+    }
+    if let Some(story) = story {
+        full.story = story::part(story, style);
     }
     let mut short = full.clone();
+    let detail = if eventlog::is_played() { Detail::Code } else { Detail::Evidence };
+    full.add_places(places, detail, style);
+    if story.is_some_and(|story| story.is_same) {
+        short.add_places(places, Detail::BesideStory, style);
+        short.replace_events(full.story.clone());
+        // These describe the long run.
+        short.about.clear();
+        short.phases.clear();
+    } else {
+        short.add_places(places, detail, style);
+    }
     if let Some(mut trail) = events.as_ref().and_then(|events| Trail::of(failure, events)) {
         trail.blame(places.arrival());
         [short.trail, full.trail] = [trail::FEW, trail::MANY].map(|most| part(&trail.text(most), 13));
@@ -124,7 +163,7 @@ fn forms(mut full: Report, run: &Run, rule: Option<&Rule>, places: &Places, styl
         let mistake = if is_in_title { String::new() } else { format!("{}\n", root.text) };
         let head = format!("{mistake}so the test failed: {}", failure.objection.headline());
         excerpt.head = format!("{}\n", style.wrap(&head, 2));
-        excerpt.story.clear();
+        excerpt.led_there.clear();
         excerpt.rest.clear();
     }
     let [excerpt, short, painted] = [&excerpt, &short, &full].map(|form| form.painted(rule, style));

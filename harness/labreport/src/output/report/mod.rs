@@ -63,9 +63,11 @@ pub struct Report {
     /// The calls of a service that led to the failure.
     trail: String,
     /// The events that led to the failure.
-    story: String,
-    /// The few of them that replace `story` in the excerpt.
+    led_there: String,
+    /// The few of them that replace `led_there` in the excerpt.
     key_events: String,
+    /// A few moves that show the failure, or another one.
+    story: String,
     phases: String,
     /// Calls that have not returned, and the backtrace.
     rest: String,
@@ -86,7 +88,7 @@ enum Role {
 }
 
 impl Report {
-    fn parts(&self) -> [(Role, &str); 12] {
+    fn parts(&self) -> [(Role, &str); 13] {
         let Report {
             title,
             head,
@@ -98,6 +100,7 @@ impl Report {
             about,
             keepers,
             trail,
+            led_there,
             story,
             phases,
             rest,
@@ -112,6 +115,7 @@ impl Report {
             (Role::Detail, about),
             (Role::Detail, keepers),
             (Role::Detail, trail),
+            (Role::Detail, led_there),
             (Role::Detail, story),
             (Role::Detail, phases),
             (Role::Detail, rest),
@@ -140,6 +144,7 @@ impl Report {
             about,
             keepers,
             trail,
+            led_there,
             story,
             phases,
             rest,
@@ -150,7 +155,7 @@ impl Report {
             trail.clear();
         } else {
             about.clear();
-            story.clear();
+            led_there.clear();
         }
         // A check after the run usually repeats the failure found during the run, so its picture can go.
         if !head.is_empty() || found.lines().count() > DETAIL_LINES {
@@ -159,12 +164,12 @@ impl Report {
         clip(found, DETAIL_LINES);
         clip(keepers, DETAIL_LINES);
         clip(rest, DETAIL_LINES);
-        let mut room = Room::beside(&[title, head, needed, found, places, keepers, trail, rest, step]);
+        let mut room = Room::beside(&[title, head, needed, found, places, keepers, trail, story, rest, step]);
         // The events that prove the failure come last, so they must not be cut.
         if keepers.is_empty() && rest.is_empty() {
-            room.force(story)
+            room.force(led_there)
         } else {
-            room.whole(story)
+            room.whole(led_there)
         }
         room.beginning(about);
         room.whole(phases);
@@ -174,7 +179,7 @@ impl Report {
     fn reduce(&mut self, is_of_raft: bool) {
         self.about.clear();
         self.phases.clear();
-        self.story = if is_of_raft { std::mem::take(&mut self.key_events) } else { String::new() };
+        self.led_there = if is_of_raft { std::mem::take(&mut self.key_events) } else { String::new() };
         for part in [&mut self.found, &mut self.keepers, &mut self.rest] {
             clip(part, EXCERPT_DETAIL_LINES);
         }
@@ -329,7 +334,7 @@ fn in_full(failure: &Failure, style: Style) -> String {
 
 /// Sets the events that led to the failure.
 fn what_led_there(report: &mut Report, failure: &Failure, events: &Events, style: Style) {
-    let Report { story: out, key_events, .. } = report;
+    let Report { led_there: out, key_events, .. } = report;
     out.clear();
     key_events.clear();
     let about = About::of(failure, events);

@@ -1,6 +1,6 @@
 //! The checks of saves and restarts (figure 2, "State", and section 7).
 
-use labcluster::events::{Content, EventKind, Values};
+use labcluster::events::{Content, Event, EventKind, Values};
 use labcluster::oracles::rules;
 
 use super::log::first_lost;
@@ -141,7 +141,9 @@ pub(super) const RESTART_SKIPS_ENTRIES: Check = Check {
 fn restart_skips_entries(step: &Step<'_>) -> Option<Wrong> {
     let (start, _) = step.start?;
     let events = &step.transition.events;
-    if events[0].number != start.number {
+    let is_idle =
+        |event: &Event| event.number >= start.number || matches!(event.what, EventKind::State { .. });
+    if !events.iter().all(is_idle) {
         return None; // The crash came in the middle of a step, so the last commit index is unknown.
     }
     if !step.arrived.is_empty() || step.leads() {

@@ -349,6 +349,6 @@ fn is_committed_elsewhere(step: &Step<'_>) -> bool {
     let Some(term) = step.after.term_at(index) else {
         return false; // The server does not even have the entry.
     };
-    let mut earlier_values = step.earlier().rev().map(|other| &other.to.values);
+    let mut earlier_values = step.earlier().map(|other| &other.to.values);
     !is_objected && earlier_values.any(|values| values.commit_index >= index && values.has(index, term))
 }

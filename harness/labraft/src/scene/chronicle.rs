@@ -1,0 +1,176 @@
+//! [`Chronicler`]: notes where each move of a story begins, and reads from the run's events what the move has done.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use labrpc::MessageId;
+use labtest::events::{EventKind, Events, Number, Values};
+use parking_lot::Mutex;
+
+use super::language::{Line, Statement};
+use super::message::Message;
+use super::pattern::Names;
+use super::stage::Stage;
+use super::telling::{Beat, View, tell};
+use crate::testbed::Testbed;
+
+/// A longer log is shown by its end.
+const ENTRIES_SHOWN: u64 = 6;
+
+/// Only observers use it, so that telling a story does not change its run.
+#[derive(Clone)]
+pub(super) struct Chronicler(Arc<Mutex<Marks>>);
+
+#[derive(Default)]
+struct Marks {
+    all: Vec<Mark>,
+    /// The names of the commands that leaders have accepted.
+    names: Names,
+}
+
+/// The beginning of a move.
+struct Mark {
+    line: Line,
+    moment: Moment,
+    /// The number of messages before it.
+    messages: usize,
+    /// The message that it acts on.
+    message: Option<MessageId>,
+}
+
+#[derive(Clone, Copy)]
+struct Moment {
+    /// The number of the next event.
+    event: Number,
+    /// A step may have no event, so only its time tells to which move it belongs.
+    at: Duration,
+}
+
+const END: Moment = Moment { event: Number::MAX, at: Duration::MAX };
+
+impl Chronicler {
+    /// When the run is over, the chronicler attaches the moves in words to it.
+    pub(super) fn begin(cfg: &Testbed, stage: &Stage) -> Chronicler {
+        let chronicler = Chronicler(Arc::default());
+        let (run, stage, marks) = (cfg.clone(), stage.clone(), chronicler.0.clone());
+        cfg.judge_afterwards(move || {
+            let messages = stage.messages(|message| Some(message.clone()));
+            let beats = run.events(|events| marks.lock().beats(events, &messages));
+            run.attached(|attached| attached.chronicle.told = tell(&beats));
+            Ok(())
+        });
+        chronicler
+    }
+
+    pub(super) fn move_begins(&self, line: &Line, cfg: &Testbed, stage: &Stage) {
+        let moment = Moment { event: cfg.events(Events::next), at: labtest::now() };
+        let messages = stage.messages(|_| Some(())).len();
+        labtest::observe(|| {
+            self.0.lock().all.push(Mark { line: line.clone(), moment, messages, message: None })
+        });
+    }
+
+    pub(super) fn move_acts_on(&self, message: Option<MessageId>) {
+        labtest::observe(|| self.0.lock().all.last_mut().into_iter().for_each(|mark| mark.message = message));
+    }
+
+    pub(super) fn commands_are(&self, names: &Names) {
+        labtest::observe(|| self.0.lock().names = names.clone());
+    }
+}
+
+impl Marks {
+    /// `messages` has all of the run, in the order in which they were sent.
+    fn beats(&self, events: &Events, messages: &[Message]) -> Vec<Beat> {
+        let views =
+            |moment| Vec::from_iter((0..events.servers()).map(|server| self.view(events, server, moment)));
+        let moves =
+            self.all.iter().enumerate().filter(|(_, mark)| {
+                !matches!(mark.line.statement, Statement::Pause | Statement::CheckPromises)
+            });
+        let beat = |(position, mark): (usize, &Mark)| {
+            let next = self.all.get(position + 1);
+            let (end, messages_end) = next.map_or((END, messages.len()), |next| (next.moment, next.messages));
+            Beat {
+                statement: mark.line.statement.clone(),
+                text: mark.line.text.clone(),
+                message: messages.iter().find(|message| Some(message.id) == mark.message).cloned(),
+                sent: messages[mark.messages..messages_end].to_vec(),
+                before: views(mark.moment),
+                after: views(end),
+            }
+        };
+        moves.map(beat).collect()
+    }
+
+    /// A server at a moment. Without its variables, only its own answers count: a log that is inferred from
+    /// messages would hide the very mistake.
+    fn view(&self, events: &Events, server: usize, Moment { event, at }: Moment) -> View {
+        let (term, is_leader) = standing(events, server, event);
+        let inspection = events.inspection();
+        let steps = if inspection.fault.is_none() { &inspection.steps[..] } else { &[] };
+        let Some(step) = steps.iter().rfind(|step| step.life.server == server && step.to.at <= at) else {
+            let values =
+                vec![("term", term.to_string()), ("applied", applied(events, server, event).to_string())];
+            return View { term, is_leader, values, details: Vec::new() };
+        };
+        let own = &step.to.values;
+        let values = vec![
+            ("term", own.current_term.to_string()),
+            ("vote", own.voted_for.map_or("none".to_owned(), |candidate| candidate.to_string())),
+            ("snapshot", own.snapshot_index.to_string()),
+            ("log", self.log(own)),
+            ("commit", own.commit_index.to_string()),
+            ("applied", applied(events, server, event).to_string()),
+        ];
+        let details = vec![
+            ("role", own.role.map(|role| format!("{role:?}").to_lowercase()).unwrap_or_default()),
+            ("votes", own.votes.unwrap_or(0).to_string()),
+            ("next", format!("{:?}", own.next_index)),
+            ("match", format!("{:?}", own.match_index)),
+        ];
+        View { term, is_leader, values, details }
+    }
+
+    /// The entries by the names of their commands. `?` is an entry that no leader has accepted at that index.
+    fn log(&self, own: &Values) -> String {
+        let (first, last) = (own.snapshot_index + 1, own.end().0);
+        let first_shown = first.max((last + 1).saturating_sub(ENTRIES_SHOWN));
+        let name = |index| {
+            let mut commands = self.names.commands.iter();
+            let found = commands
+                .find(|(_, command)| command.index == index && own.term_at(index) == Some(command.term));
+            found.map_or("?", |(name, _)| name)
+        };
+        let mut names = Vec::from_iter((first_shown > first).then_some(".."));
+        names.extend((first_shown..=last).map(name));
+        if names.is_empty() { "empty".to_owned() } else { names.join(" ") }
+    }
+}
+
+/// The term of a server and whether it leads, by its last answer before an event.
+pub(crate) fn standing(events: &Events, server: usize, event: Number) -> (u64, bool) {
+    let answer =
+        events.kept().rev().filter(|earlier| earlier.number < event).find_map(|earlier| match earlier.what {
+            EventKind::State { life, term, is_leader, .. } if life.server == server => {
+                Some((term, is_leader))
+            }
+            _ => None,
+        });
+    answer.unwrap_or_default()
+}
+
+/// The last index that a server has applied in its present life, before an event.
+fn applied(events: &Events, server: usize, event: Number) -> u64 {
+    let index =
+        events.kept().rev().filter(|earlier| earlier.number < event).find_map(|earlier| match earlier.what {
+            EventKind::Apply { life, index, .. } | EventKind::ApplySnapshot { life, index, .. }
+                if life.server == server =>
+            {
+                Some(index)
+            }
+            EventKind::Start { life, .. } if life.server == server => Some(0),
+            _ => None,
+        });
+    index.unwrap_or(0)
+}

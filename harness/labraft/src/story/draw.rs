@@ -1,0 +1,410 @@
+//! Chooses the moves of a random walk.
+//!
+//! Single random moves would hardly ever elect a leader. So a walk consists of *episodes*, such as an election or the
+//! repair of one follower's log, which look at the cluster before each move. Each walk has its own weights for them,
+//! as in swarm testing: a walk without restarts gets further, and one with many finds other faults.
+
+use labrecord::story::Needs;
+use labrpc::CallId;
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
+
+use super::moves::{Address, Deed, Recipe};
+use super::walker::{Waiting, Walker};
+use crate::scene::message::Kind;
+
+/// The lengths of walks, in moves. A short walk shrinks faster, and a long one reaches more states.
+const LENGTHS: [usize; 4] = [25, 50, 80, 120];
+/// Each walk multiplies the weight of each episode by one of these.
+const FACTORS: [usize; 5] = [0, 2, 2, 2, 6];
+/// The maximum number of requests in the repair of one log.
+const ROUNDS_MAX: usize = 6;
+
+/// A thread stalls at one of this many releases of locks. A handler makes only a few.
+const RELEASES_MAX: usize = 6;
+
+/// A kind of episode.
+struct Episode {
+    weight: usize,
+    /// Whether a walk may lack it altogether.
+    is_optional: bool,
+    is_allowed: fn(Needs) -> bool,
+    play: fn(&mut Drawer<'_, '_>),
+}
+
+const fn usual(weight: usize, play: fn(&mut Drawer<'_, '_>)) -> Episode {
+    Episode { weight, is_optional: true, is_allowed: |_| true, play }
+}
+
+const EPISODES: [Episode; 16] = [
+    Episode { is_optional: false, ..usual(8, election) },
+    Episode { is_optional: false, is_allowed: |needs| needs.commands, ..usual(14, commands) },
+    usual(10, one_call),
+    usual(8, repair),
+    Episode { is_allowed: |needs| needs.commands, ..usual(8, commitment) },
+    usual(6, request_without_answer),
+    usual(12, late_message),
+    usual(3, backlog),
+    usual(2, copy),
+    usual(3, loss),
+    usual(6, timeout),
+    Episode { is_allowed: |needs| needs.restarts, ..usual(6, restart) },
+    Episode { is_optional: false, is_allowed: |needs| needs.snapshots, ..usual(5, snapshot) },
+    Episode { is_optional: false, is_allowed: |needs| needs.snapshots, ..usual(10, left_behind) },
+    Episode { is_allowed: |needs| needs.commands, ..usual(1, command_for_follower) },
+    Episode { is_optional: false, is_allowed: |needs| needs.stalls, ..usual(30, race) },
+];
+
+struct Drawer<'a, 'b> {
+    walker: &'a mut Walker<'b>,
+    random: StdRng,
+    servers: usize,
+}
+
+/// Makes a random walk.
+pub(super) fn walk(walker: &mut Walker<'_>, &Recipe { number, needs, recovers }: &Recipe) {
+    let mut drawer = Drawer { walker, random: StdRng::seed_from_u64(number.into()), servers: needs.servers };
+    let weights = EPISODES.each_ref().map(|episode| {
+        let factor = drawer.one_of(&FACTORS).unwrap_or(1).max(usize::from(!episode.is_optional));
+        if (episode.is_allowed)(needs) { episode.weight * factor } else { 0 }
+    });
+    let length = drawer.one_of(&LENGTHS).unwrap_or_default();
+    election(&mut drawer);
+    // An episode may make no move, so their number has a limit too.
+    for _ in 0..length {
+        if drawer.walker.moves() >= length || drawer.walker.is_over() {
+            break;
+        }
+        let episode = drawer.weighted(&weights);
+        (EPISODES[episode].play)(&mut drawer);
+    }
+    if recovers {
+        drawer.walker.make(Deed::Recover);
+    }
+}
+
+/// A server times out, and mostly asks a bare majority. The other requests stay on their way.
+fn election(drawer: &mut Drawer<'_, '_>) {
+    let others = Vec::from_iter((0..drawer.servers).filter(|server| !drawer.walker.standing(*server).1));
+    let Some(candidate) = drawer.one_of(&others) else { return };
+    let mut voters = drawer.majority_for(candidate);
+    if drawer.chance(15) {
+        voters.pop();
+    }
+    // A candidate whose term is behind loses at first.
+    for _ in 0..drawer.below(3) + 1 {
+        drawer.walker.make(Deed::Timeout(candidate));
+        // The first round may be one of pre-votes.
+        for kind in [Kind::PreVote, Kind::Vote] {
+            for voter in &voters {
+                let request = drawer
+                    .newest(|address| (address.kind, address.from, address.to) == (kind, candidate, *voter));
+                request.into_iter().for_each(|request| drawer.call(request));
+            }
+        }
+        if drawer.walker.standing(candidate).1 {
+            return;
+        }
+    }
+}
+
+fn commands(drawer: &mut Drawer<'_, '_>) {
+    let Some(leader) = drawer.leader() else { return election(drawer) };
+    for _ in 0..drawer.one_of(&[1, 1, 1, 2, 2, 3]).unwrap_or(1) {
+        drawer.walker.make(Deed::Command(leader));
+    }
+}
+
+fn one_call(drawer: &mut Drawer<'_, '_>) {
+    let Some(leader) = drawer.leader() else { return election(drawer) };
+    let follower = drawer.follower_of(leader);
+    drawer.next_request(leader, follower).into_iter().for_each(|request| drawer.call(request));
+}
+
+/// A leader brings one follower up to date.
+fn repair(drawer: &mut Drawer<'_, '_>) {
+    let Some(leader) = drawer.leader() else { return election(drawer) };
+    let follower = drawer.follower_of(leader);
+    drawer.replicate(leader, follower);
+}
+
+/// A leader commits a command with a bare majority, and perhaps tells these followers.
+fn commitment(drawer: &mut Drawer<'_, '_>) {
+    let Some(leader) = drawer.leader() else { return election(drawer) };
+    if drawer.chance(70) {
+        drawer.walker.make(Deed::Command(leader));
+    }
+    let followers = drawer.majority_for(leader);
+    followers.iter().for_each(|follower| drawer.replicate(leader, *follower));
+    if drawer.chance(50) {
+        drawer.walker.make(Deed::Timeout(leader));
+        followers.iter().for_each(|follower| drawer.replicate(leader, *follower));
+    }
+}
+
+fn request_without_answer(drawer: &mut Drawer<'_, '_>) {
+    let sender =
+        drawer.leader().filter(|_| drawer.chance(70)).unwrap_or_else(|| drawer.below(drawer.servers));
+    let receiver = drawer.other_than(sender);
+    if let Some(request) = drawer.next_request(sender, receiver) {
+        drawer.walker.make(Deed::Deliver(request.address));
+    }
+}
+
+/// Any message arrives, however old. Each kind has the same chance, or heartbeats would crowd out the others.
+fn late_message(drawer: &mut Drawer<'_, '_>) {
+    let waits = |kind: &Kind| drawer.newest(|address| address.kind == *kind).is_some();
+    let kinds = Vec::from_iter(Kind::NAMES.into_iter().map(|(_, kind)| kind).filter(waits));
+    let kind = drawer.one_of(&kinds);
+    let Some(message) = drawer.any(|address| Some(address.kind) == kind) else { return };
+    if drawer.chance(50) {
+        drawer.call(message);
+    } else {
+        drawer.walker.make(Deed::Deliver(message.address));
+    }
+}
+
+fn backlog(drawer: &mut Drawer<'_, '_>) {
+    let Some(leader) = drawer.leader() else { return };
+    let follower = drawer.follower_of(leader);
+    drawer.deliver_backlog(leader, follower);
+}
+
+/// A request arrives, and a copy stays on its way.
+fn copy(drawer: &mut Drawer<'_, '_>) {
+    let Some(request) = drawer.any(|address| address.kind.is_request()) else { return };
+    drawer.walker.make(Deed::Duplicate(request.address));
+    drawer.call(request);
+}
+
+fn loss(drawer: &mut Drawer<'_, '_>) {
+    let (leader, is_leaders) = (drawer.leader(), drawer.chance(60));
+    let newest = drawer.newest(|address| is_leaders && Some(address.from) == leader);
+    if let Some(message) = newest.or_else(|| drawer.any(|_| true)) {
+        drawer.walker.make(Deed::Discard(message.address));
+    }
+}
+
+fn timeout(drawer: &mut Drawer<'_, '_>) {
+    let server =
+        drawer.leader().filter(|_| drawer.chance(50)).unwrap_or_else(|| drawer.below(drawer.servers));
+    drawer.walker.make(Deed::Timeout(server));
+}
+
+fn restart(drawer: &mut Drawer<'_, '_>) {
+    let server = drawer.below(drawer.servers);
+    drawer.walker.make(Deed::Restart(server));
+}
+
+fn snapshot(drawer: &mut Drawer<'_, '_>) {
+    let server = drawer.below(drawer.servers);
+    if !drawer.walker.make(Deed::Snapshot(server)) {
+        // Nothing is applied there yet.
+        commitment(drawer);
+    }
+}
+
+/// A follower misses a command that the leader's next snapshot covers, and then hears from the leader again.
+fn left_behind(drawer: &mut Drawer<'_, '_>) {
+    let Some(leader) = drawer.leader() else { return election(drawer) };
+    let away = drawer.follower_of(leader);
+    if drawer.chance(20) {
+        drawer.walker.make(Deed::SlowService(away));
+    }
+    let others = Vec::from_iter((0..drawer.servers).filter(|server| ![leader, away].contains(server)));
+    for _ in 0..drawer.below(2) + 1 {
+        drawer.walker.make(Deed::Command(leader));
+        others.iter().take(drawer.servers / 2).for_each(|other| drawer.replicate(leader, *other));
+        drawer.walker.make(Deed::Snapshot(leader));
+        if drawer.chance(50) {
+            drawer.walker.make(Deed::Command(leader));
+        }
+        drawer.walker.make(Deed::Timeout(leader));
+        drawer.replicate(leader, away);
+    }
+}
+
+fn command_for_follower(drawer: &mut Drawer<'_, '_>) {
+    let server = drawer.below(drawer.servers);
+    drawer.walker.make(Deed::Offer(server));
+}
+
+/// A thread stalls while it handles a message. Its server does something else, and then the thread goes on.
+fn race(drawer: &mut Drawer<'_, '_>) {
+    let Some(server) = drawer.provoke() else { return };
+    let Some(first) = drawer.newest(|address| address.to == server) else { return };
+    let nth = drawer.below(RELEASES_MAX) as u32 + 1;
+    drawer.walker.make(Deed::Preempt(server, nth));
+    drawer.walker.make(Deed::Deliver(first.address));
+    for _ in 0..drawer.below(2) + 1 {
+        match drawer.below(4) {
+            0 => _ = drawer.walker.make(Deed::Timeout(server)),
+            1 => {
+                let rival = drawer.other_than(server);
+                let request = drawer.next_request(rival, server);
+                request.into_iter().for_each(|request| drawer.call(request));
+            }
+            _ => {
+                let is_alike = |address: Address| address.to == server && address.kind == first.address.kind;
+                let second = drawer.any(is_alike).or_else(|| drawer.any(|address| address.to == server));
+                second.into_iter().for_each(|second| _ = drawer.walker.make(Deed::Deliver(second.address)));
+            }
+        }
+    }
+    drawer.walker.make(Deed::Resume(server));
+}
+
+impl Drawer<'_, '_> {
+    /// Brings a fresh request, or its answer, on its way. Returns the receiver.
+    fn provoke(&mut self) -> Option<usize> {
+        let sender = self.leader().filter(|_| self.chance(50)).unwrap_or_else(|| self.below(self.servers));
+        let receiver = self.other_than(sender);
+        if !self.walker.make(Deed::Command(sender)) {
+            self.walker.make(Deed::Timeout(sender));
+        }
+        let request = self.next_request(sender, receiver)?;
+        if self.chance(50) {
+            return Some(receiver);
+        }
+        self.walker.make(Deed::Deliver(request.address));
+        Some(sender)
+    }
+
+    fn below(&mut self, end: usize) -> usize {
+        self.random.random_range(0..end as u64) as usize
+    }
+
+    fn chance(&mut self, percent: usize) -> bool {
+        self.below(100) < percent
+    }
+
+    fn one_of<T: Copy>(&mut self, all: &[T]) -> Option<T> {
+        (!all.is_empty()).then(|| all[self.below(all.len())])
+    }
+
+    /// A position in `weights`, each with a chance in proportion to its weight.
+    fn weighted(&mut self, weights: &[usize]) -> usize {
+        let (drawn, mut sum) = (self.below(weights.iter().sum()), 0);
+        let reaches = |weight: &usize| {
+            sum += weight;
+            sum > drawn
+        };
+        weights.iter().position(reaches).unwrap_or_default()
+    }
+
+    fn other_than(&mut self, server: usize) -> usize {
+        (server + 1 + self.below(self.servers - 1)) % self.servers
+    }
+
+    /// Another server than the leader: often the one that has applied least.
+    fn follower_of(&mut self, leader: usize) -> usize {
+        let (any, other) = (self.other_than(leader), self.other_than(leader));
+        if self.walker.last_applied(other) < self.walker.last_applied(any) { other } else { any }
+    }
+
+    /// As many other servers as this one needs for a majority.
+    fn majority_for(&mut self, server: usize) -> Vec<usize> {
+        let mut others = Vec::from_iter((0..self.servers).filter(|other| *other != server));
+        while others.len() > self.servers / 2 {
+            others.remove(self.below(others.len()));
+        }
+        others
+    }
+
+    /// A server that believes that it leads: mostly the one with the highest term.
+    fn leader(&mut self) -> Option<usize> {
+        let leaders = Vec::from_iter((0..self.servers).filter(|server| self.walker.standing(*server).1));
+        if self.chance(75) {
+            leaders.into_iter().max_by_key(|leader| self.walker.standing(*leader).0)
+        } else {
+            self.one_of(&leaders)
+        }
+    }
+
+    fn newest(&self, is_meant: impl Fn(Address) -> bool) -> Option<Waiting> {
+        self.walker.waiting().rfind(|waiting| is_meant(waiting.address))
+    }
+
+    fn any(&mut self, is_meant: impl Fn(Address) -> bool) -> Option<Waiting> {
+        let all = Vec::from_iter(self.walker.waiting().filter(|waiting| is_meant(waiting.address)));
+        self.one_of(&all)
+    }
+
+    fn newest_request(&self, from: usize, to: usize) -> Option<Waiting> {
+        self.newest(|address| address.kind.is_request() && (address.from, address.to) == (from, to))
+    }
+
+    /// The newest request between two servers. If none waits, and now and then anyway, the sender's timer fires first.
+    fn next_request(&mut self, from: usize, to: usize) -> Option<Waiting> {
+        if self.newest_request(from, to).is_none() || self.walker.standing(from).1 && self.chance(30) {
+            self.walker.make(Deed::Timeout(from));
+        }
+        self.newest_request(from, to)
+    }
+
+    /// Delivers a message, and its answer if it gets one.
+    fn call(&mut self, Waiting { address, call, .. }: Waiting) {
+        self.walker.make(Deed::Deliver(address));
+        let is_answer = |waiting: &Waiting| waiting.call == call && waiting.address.from == address.to;
+        let answer = self.walker.waiting().rfind(is_answer);
+        if let Some(answer) = answer.filter(|_| address.kind.is_request()) {
+            self.walker.make(Deed::Deliver(answer.address));
+        }
+    }
+
+    /// Lets a leader call a follower until it is content.
+    fn replicate(&mut self, leader: usize, follower: usize) {
+        let data = self.newest_data(leader, follower, None).filter(|_| self.chance(70));
+        let mut request = data.or_else(|| self.next_request(leader, follower));
+        for _ in 0..ROUNDS_MAX {
+            let Some(last) = request else { return };
+            // Snapshots are rare, and most of their faults need one that comes late or twice.
+            match (last.address.kind, self.below(3)) {
+                (Kind::Snapshot, 0) => return self.overtake(last),
+                (Kind::Snapshot, 1) => _ = self.walker.make(Deed::Duplicate(last.address)),
+                _ => {}
+            }
+            self.call(last);
+            let newer =
+                |drawer: &Self| drawer.newest_request(leader, follower).filter(|next| next.call > last.call);
+            request = newer(self);
+            if request.is_none() && !self.walker.was_accepted(last.call) && self.walker.standing(leader).1 {
+                // The leader may wait for the answer to an earlier call, or for its next heartbeat.
+                request = self.newest_data(leader, follower, Some(last.call)).or_else(|| {
+                    self.walker.make(Deed::Timeout(leader));
+                    newer(self)
+                });
+            }
+        }
+    }
+
+    /// All AppendEntries of a leader to one follower arrive, and only then their answers.
+    fn deliver_backlog(&mut self, leader: usize, follower: usize) {
+        for way in [(Kind::Append, leader, follower), (Kind::AppendReply, follower, leader)] {
+            let addresses = self.walker.waiting().map(|waiting| waiting.address);
+            for address in
+                Vec::from_iter(addresses.filter(|address| (address.kind, address.from, address.to) == way))
+            {
+                self.walker.make(Deed::Deliver(address));
+            }
+        }
+    }
+
+    /// Entries and heartbeats overtake a request, which may arrive after them.
+    fn overtake(&mut self, Waiting { address, .. }: Waiting) {
+        for _ in 0..self.below(3) {
+            self.deliver_backlog(address.from, address.to);
+            self.walker.make(Deed::Timeout(address.from));
+        }
+        if self.chance(70) {
+            self.walker.make(Deed::Deliver(address));
+        }
+    }
+
+    /// The newest request with entries or a snapshot between two servers, unless it belongs to this call.
+    fn newest_data(&self, from: usize, to: usize, except: Option<CallId>) -> Option<Waiting> {
+        let mut data =
+            self.walker.waiting().filter(|waiting| waiting.has_data && Some(waiting.call) != except);
+        data.rfind(|waiting| (waiting.address.from, waiting.address.to) == (from, to))
+    }
+}

@@ -1,0 +1,93 @@
+//! Finds the shortest story of a failure: a few moves on a paused cluster that show the same fault.
+//!
+//! A *walk* is a run of random moves, in a process of its own. It ends when an oracle objects, and afterwards the
+//! checks of figure 2 look at its steps. A walk with the right fault is shrunk until no move and no server can go.
+//! Every move is a statement of the scenario language, so the result is an ordinary scenario.
+//!
+//! | module | runs in | content |
+//! |---|---|---|
+//! | [`moves`] | both | moves in a form that still has a meaning when earlier ones are removed |
+//! | [`walker`] | the walk | turns those moves into statements, and makes them |
+//! | [`draw`] | the walk | chooses the moves of a new walk |
+//! | [`trials`] | the test's process | starts the runs, and counts their work |
+//! | [`shrink`] | the test's process | removes moves and servers |
+//! | [`search`] | the test's process | the search as a whole |
+//!
+//! All limits are numbers of runs, and all seeds are fixed. So the same code and the same fault give the same story.
+
+mod draw;
+mod moves;
+mod search;
+mod shrink;
+mod trials;
+mod walker;
+
+use std::fs;
+
+use labrecord::play::Order;
+use labrecord::story::{self, Exploration, Fault, LABS, Nature, Needs, USUAL_WALKS};
+use labtest::{RunFinding, variable};
+
+use crate::scene::Scene;
+use crate::testbed::Testbed;
+pub(crate) use moves::Plan;
+use search::Target;
+use walker::Walker;
+
+/// The number of servers in the larger walks of an exploration.
+const SERVERS_MAX: usize = 5;
+
+/// The encoded story of a failed test, if there is one within the budget.
+pub(crate) fn retell(test: &str, finding: &RunFinding) -> Option<String> {
+    let lab = LABS.into_iter().find(|lab| test.ends_with(lab))?;
+    // A program that runs the tests, such as the grader, gets no story unless it asks for one.
+    let usual = if std::env::var_os(variable::JUDGE).is_some() { 0 } else { USUAL_WALKS };
+    let walks = story::walks().ok()?.unwrap_or(usual);
+    let fault: Fault = story::decode(finding.facts.as_ref()?)?;
+    if !matches!(fault.nature, Nature::Wrong | Nature::Stall) {
+        return None;
+    }
+    let (run, allowed) = (fault.needs, needs_of(lab));
+    let needs = Needs {
+        servers: run.servers,
+        commands: run.commands && allowed.commands,
+        restarts: run.restarts && allowed.restarts,
+        snapshots: run.snapshots && allowed.snapshots,
+        ..run
+    };
+    let found = search::search(Some(&Target { finding, fault: &fault }), needs, 0..walks).ok()??;
+    Some(story::encode(&found))
+}
+
+/// Searches for any fault, and writes the file that the order names.
+pub(crate) fn explore(Exploration { lab, first_walk, walks, file }: &Exploration) {
+    let Ok(found) = search::search(None, needs_of(lab), *first_walk..first_walk.saturating_add(*walks))
+    else {
+        panic!("a walk was ended from outside, as in a busy loop or a deadlock");
+    };
+    let text = found.map(|story| story.file()).unwrap_or_default();
+    fs::write(file, text).unwrap_or_else(|error| panic!("{}: {error}", file.display()));
+}
+
+/// All that a solution of this lab must be able to do.
+fn needs_of(lab: &str) -> Needs {
+    let (commands, restarts, snapshots) = (lab >= "2B", lab >= "2C", lab >= "2D");
+    // Each promise takes a copy of the run. A restart soon after it shows the same mistakes.
+    Needs { servers: SERVERS_MAX, commands, restarts, snapshots, stalls: true, promises: false }
+}
+
+/// Makes the moves of a walk, after the first lines of its scenario.
+pub(crate) fn walk(cfg: &Testbed, mut scene: Scene<'_>, order: &Order, plan: &Plan) {
+    if scene.perform(&|_| ()).is_err() {
+        cfg.fail(format!("{}: the walk cannot begin", order.file));
+    }
+    let mut walker = Walker::new(cfg, scene);
+    match plan {
+        Plan::Draw(recipe) => draw::walk(&mut walker, recipe),
+        Plan::Replay(moves) => moves.iter().for_each(|one| _ = walker.replay(*one)),
+    }
+    // The variables of the servers are read while all threads wait.
+    cfg.sleep(std::time::Duration::from_micros(1));
+    cfg.stop();
+    cfg.check_on();
+}

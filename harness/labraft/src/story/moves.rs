@@ -1,0 +1,109 @@
+//! [`Move`]: a move in a form that still has a meaning when earlier moves are removed.
+//!
+//! A statement names a message by its term and its content, and both change if an earlier election or command is
+//! left out. A [`Move`] names it by the move during which it was sent.
+
+use labrecord::story::{self, Needs};
+use serde::{Deserialize, Serialize};
+
+use crate::scene::message::Kind;
+
+/// Passes a [`Plan`] to the process of a walk.
+const VARIABLE: &str = "LABTEST_WALK";
+
+/// The moves that a walk is to make.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) enum Plan {
+    Draw(Recipe),
+    /// These moves, as far as they apply.
+    Replay(Vec<Move>),
+}
+
+/// The ingredients of a random walk.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Recipe {
+    /// Seeds the choice of moves.
+    pub(super) number: u32,
+    pub(super) needs: Needs,
+    /// Whether the walk ends with [`Deed::Recover`].
+    pub(super) recovers: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Move {
+    /// Its position in the walk that drew it, from 1. It stays when other moves are removed.
+    pub(super) id: u32,
+    pub(super) deed: Deed,
+}
+
+/// One statement. The numbers are servers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum Deed {
+    Timeout(usize),
+    Command(usize),
+    Restart(usize),
+    Snapshot(usize),
+    SlowService(usize),
+    /// A command for a server that does not lead.
+    Offer(usize),
+    /// The second number counts releases of locks.
+    Preempt(usize, u32),
+    Resume(usize),
+    Deliver(Address),
+    Discard(Address),
+    Duplicate(Address),
+    Recover,
+}
+
+/// Selects a waiting message: the one that was sent during the move `origin`, or else the newest of its kind.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Address {
+    pub(super) kind: Kind,
+    pub(super) from: usize,
+    pub(super) to: usize,
+    pub(super) origin: u32,
+}
+
+/// A move that a walk has made.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Made {
+    pub(super) what: Move,
+    pub(super) statement: String,
+    /// The number of its first event.
+    pub(super) event: u64,
+}
+
+impl Plan {
+    /// The plan of this process, if it makes a walk.
+    pub(crate) fn received() -> Option<Plan> {
+        story::decode(&std::env::var(VARIABLE).ok()?)
+    }
+
+    pub(super) fn variable(&self) -> (&'static str, String) {
+        (VARIABLE, story::encode(self))
+    }
+}
+
+impl Move {
+    /// The same move with other numbers for its servers. `None` if one of them has no new number.
+    pub(super) fn renumbered(self, new: &dyn Fn(usize) -> Option<usize>) -> Option<Move> {
+        let address = |old: Address| {
+            Some(Address { from: new(old.from)?, to: new(old.to)?, ..old }).filter(|new| new.from != new.to)
+        };
+        let deed = match self.deed {
+            Deed::Timeout(server) => Deed::Timeout(new(server)?),
+            Deed::Command(server) => Deed::Command(new(server)?),
+            Deed::Restart(server) => Deed::Restart(new(server)?),
+            Deed::Snapshot(server) => Deed::Snapshot(new(server)?),
+            Deed::SlowService(server) => Deed::SlowService(new(server)?),
+            Deed::Offer(server) => Deed::Offer(new(server)?),
+            Deed::Preempt(server, nth) => Deed::Preempt(new(server)?, nth),
+            Deed::Resume(server) => Deed::Resume(new(server)?),
+            Deed::Deliver(old) => Deed::Deliver(address(old)?),
+            Deed::Discard(old) => Deed::Discard(address(old)?),
+            Deed::Duplicate(old) => Deed::Duplicate(address(old)?),
+            Deed::Recover => Deed::Recover,
+        };
+        Some(Move { deed, ..self })
+    }
+}

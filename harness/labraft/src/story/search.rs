@@ -1,0 +1,207 @@
+//! The search for a story: random walks until one has the fault, then its shrinking, then the check of its scenario.
+
+use std::ops::Range;
+
+use labrecord::story::{Fault, Nature, Needs, Story};
+use labtest::{RunFinding, count};
+
+use super::moves::{Deed, Plan, Recipe};
+use super::shrink::{Candidate, shrink};
+use super::trials::{SEED, Setting, Trials, Walk, fault_of};
+
+const USUAL_SERVERS: usize = 3;
+/// Once it has something to show, the search goes on for at most this part of its budget.
+const PATIENCE_ONE_IN: u64 = 4;
+/// The limit for shrinking one walk, in runs. An ordinary walk takes about 80.
+const SHRINKING_RUNS_MAX: u64 = 400;
+/// How many walks may be shrunk in vain, because their faults depend on the order of threads.
+const ATTEMPTS: u32 = 3;
+/// A large budget buys one more story for each so many runs. The shortest wins, because shrinking may get stuck.
+const RUNS_PER_STORY: u64 = 500;
+/// If a story has more moves than this, even a small budget may buy [`LONG_RETRIES`] more.
+const MOVES_MAX: usize = 14;
+const LONG_RETRIES: u64 = 1;
+/// The first walks have [`USUAL_SERVERS`]. A walk with more servers often cannot be shrunk to those.
+const SMALL_WALKS: u32 = 16;
+/// A story must also fail with these seeds. Otherwise an edit could make it hold by chance.
+const OTHER_SEEDS: [u64; 2] = [2, 3];
+/// One of this many walks ends with the recovery of the cluster, unless the fault that is sought says more.
+const RECOVERS_ONE_IN: u32 = 4;
+
+/// The failure that a story should explain.
+pub(super) struct Target<'a> {
+    pub(super) finding: &'a RunFinding,
+    pub(super) fault: &'a Fault,
+}
+
+/// How well a walk suits the search, the worst first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Fit {
+    /// The moves end before another fault.
+    Incomplete,
+    Other,
+    /// The moves end before the fault that is wanted.
+    WantedButIncomplete,
+    Wanted,
+}
+
+/// A walk was ended from outside before the search found a story.
+pub(super) struct LostWalk;
+
+/// Makes the walks with these numbers, as far as it needs them. With a target, a walk that takes more work counts
+/// several times. Without one, any fault is wanted.
+pub(super) fn search(
+    target: Option<&Target<'_>>,
+    needs: Needs,
+    numbers: Range<u32>,
+) -> Result<Option<Story>, LostWalk> {
+    let (mut trials, budget) = (Trials::default(), numbers.len() as u64);
+    let mut runs_max = if target.is_some() { budget } else { u64::MAX };
+    let (mut stories, mut attempts_left) = (Vec::new(), ATTEMPTS);
+    let mut second_best: Option<(Fit, Walk)> = None;
+    for number in numbers {
+        let is_long = stories.iter().all(|(moves, _)| *moves > MOVES_MAX);
+        let has_enough =
+            stories.len() as u64 > (budget / RUNS_PER_STORY).max(if is_long { LONG_RETRIES } else { 0 });
+        if has_enough || trials.runs >= runs_max || trials.has_lost_run || attempts_left == 0 {
+            break;
+        }
+        let Some(walk) = draw(&mut trials, target, recipe(target, needs, number)) else { continue };
+        let fit = fit(target, &walk);
+        let is_better = |(best, known): &(Fit, Walk)| {
+            (fit, known.until_fault().len()) > (*best, walk.until_fault().len())
+        };
+        if fit == Fit::Wanted {
+            // Shrinking has a budget of its own.
+            match finish(target, walk) {
+                Some(story) => {
+                    stories.push(story);
+                    runs_max = runs_max.min(trials.runs + budget / PATIENCE_ONE_IN);
+                }
+                None => attempts_left -= u32::from(target.is_some()),
+            }
+        } else if second_best.as_ref().is_none_or(is_better) {
+            if fit > Fit::Incomplete && target.is_some() {
+                runs_max = runs_max.min(trials.runs + budget / PATIENCE_ONE_IN);
+            }
+            second_best = Some((fit, walk));
+        }
+    }
+    let best = stories.into_iter().min_by_key(|(moves, story)| (!story.is_same, *moves));
+    match best.or_else(|| finish(target, second_best?.1)) {
+        None if trials.has_lost_run => Err(LostWalk),
+        found => Ok(found.map(|(_, story)| story)),
+    }
+}
+
+fn draw(trials: &mut Trials, target: Option<&Target<'_>>, recipe: Recipe) -> Option<Walk> {
+    let Needs { servers, snapshots, promises, stalls, .. } = recipe.needs;
+    let check = target.and_then(|target| Some(target.fault.wrong_step.as_ref()?.check.clone()));
+    // The first stall of a process costs as much as a walk, because it searches the program for locks.
+    trials.runs += u64::from(stalls);
+    trials.walk(&Setting { servers, snapshots, checks_promises: promises, check }, &Plan::Draw(recipe))
+}
+
+fn recipe(target: Option<&Target<'_>>, needs: Needs, number: u32) -> Recipe {
+    // Most faults need only three servers, whatever the test had. Those of an even number show in a test with one.
+    let servers = match number % 4 {
+        _ if number < SMALL_WALKS => USUAL_SERVERS,
+        1 => needs.servers.clamp(2, 7),
+        3 if number % 8 == 7 => needs.servers.clamp(4, 5),
+        _ => USUAL_SERVERS,
+    };
+    let recovers = match target.map(|target| target.fault) {
+        Some(Fault { wrong_step: Some(_), .. }) => false,
+        Some(Fault { nature: Nature::Stall, .. }) => true,
+        _ => number % (RECOVERS_ONE_IN + 1) == RECOVERS_ONE_IN,
+    };
+    // Threads that stall hide steps from the checks, and many tests with stalls also fail without them.
+    let stalls = needs.stalls && number % 3 == 2;
+    Recipe { number, needs: Needs { servers, stalls, ..needs }, recovers }
+}
+
+fn fit(target: Option<&Target<'_>>, walk: &Walk) -> Fit {
+    match (target.is_none_or(|target| target.is_shown_by(&walk.finding, &walk.fault)), walk.is_incomplete()) {
+        (false, true) => Fit::Incomplete,
+        (false, false) => Fit::Other,
+        (true, true) => Fit::WantedButIncomplete,
+        (true, false) => Fit::Wanted,
+    }
+}
+
+impl Target<'_> {
+    /// Whether another run has the same finding. With the same symptom, it is enough that the same check objects, or
+    /// that the failure has no wrong step.
+    fn is_shown_by(&self, finding: &RunFinding, fault: &Fault) -> bool {
+        let checks = [self.fault, fault].map(|fault| fault.wrong_step.as_ref().map(|step| &step.check));
+        let is_alike = checks[0].is_none() || checks[0] == checks[1];
+        self.finding.symptom == finding.symptom || is_alike && symptom(self.finding) == symptom(finding)
+    }
+
+    /// Whether another finding has the same first place, which makes it the same cause.
+    fn has_place_of(&self, finding: &RunFinding) -> bool {
+        let places = self.finding.places.first().zip(finding.places.first());
+        places.is_some_and(|((own, _), (other, _))| own == other)
+    }
+}
+
+/// The symptom of a failure without its diagnosis.
+fn symptom(finding: &RunFinding) -> &str {
+    finding.explains.as_ref().unwrap_or(&finding.symptom)
+}
+
+/// Shrinks a walk, and returns its number of moves and its story. Returns `None` if its scenario does not fail
+/// reliably, or says nothing.
+fn finish(target: Option<&Target<'_>>, walk: Walk) -> Option<(usize, Story)> {
+    let mut trials = Trials::default();
+    let walk = shrunk(walk, &mut trials);
+    let usual = Setting { servers: USUAL_SERVERS, ..walk.setting.clone() };
+    let is_bare = walk.made.iter().all(|one| one.what.deed == Deed::Recover);
+    if is_bare && trials.walk(&usual, &Plan::Replay(walk.moves())).is_some() {
+        // An ordinary cluster fails without any move, so the test has shown no less.
+        return None;
+    }
+    let scenario = walk.scenario();
+    let mut run = |seed| Some(trials.run(&scenario, seed, None)).filter(|trial| fault_of(trial).is_some());
+    OTHER_SEEDS.into_iter().try_for_each(|seed| run(seed).map(drop))?;
+    let mut trial = run(SEED)?;
+    trial.examine();
+    let (finding, fault) = fault_of(&trial)?;
+    let is_same =
+        target.is_some_and(|target| target.is_shown_by(finding, &fault) || target.has_place_of(finding));
+    let moves = format!("{} with {} servers", count(walk.statements().len(), "move"), walk.setting.servers);
+    let heading = match target {
+        None => format!("a fault that the tests have not met, in {moves}:"),
+        Some(_) if is_same => format!("the same fault in {moves}:"),
+        Some(_) => format!("another fault, which may be the cause, in {moves}:"),
+    };
+    Some((walk.statements().len(), Story { is_same, text: text(&heading, fault), scenario }))
+}
+
+fn shrunk(walk: Walk, trials: &mut Trials) -> Walk {
+    let whole = Candidate { servers: walk.setting.servers, moves: walk.moves() };
+    let beginning = Candidate { moves: whole.moves[..walk.until_fault().len()].to_vec(), ..whole };
+    let mut best = walk;
+    let mut test = |Candidate { servers, moves }: &Candidate| {
+        if trials.runs >= SHRINKING_RUNS_MAX || trials.has_lost_run {
+            return None;
+        }
+        let setting = Setting { servers: *servers, ..best.setting.clone() };
+        let smaller = trials.walk(&setting, &Plan::Replay(moves.clone()))?;
+        let is_same = smaller.finding.symptom == best.finding.symptom;
+        best = Some(smaller).filter(|smaller| is_same && smaller.is_incomplete() <= best.is_incomplete())?;
+        Some(best.moves())
+    };
+    let first = if beginning != whole && test(&beginning).is_some() { beginning } else { whole };
+    shrink(first, &mut test);
+    best
+}
+
+/// The heading, the moves, and below the last one the fault with its place.
+fn text(heading: &str, Fault { chronicle, ending, place, .. }: Fault) -> String {
+    let ending = ending
+        .into_iter()
+        .chain(place.map(|place| format!("at {place}")))
+        .map(|line| format!("{:9}{line}", ""));
+    [heading.to_owned()].into_iter().chain(chronicle.told).chain(ending).map(|line| line + "\n").collect()
+}

@@ -1,0 +1,128 @@
+//! [`Trials`]: starts the runs of a search, each in a process of its own, and counts their work.
+
+use std::time::Duration;
+
+use labrecord::play::{Order, TEST};
+use labrecord::story::{self, Fault, Nature};
+use labtest::{RunFinding, Trial};
+
+use super::moves::{Deed, Made, Move, Plan};
+
+/// The seed of all walks, and of the scenarios of stories.
+pub(super) const SEED: u64 = 1;
+/// A run takes milliseconds. One that takes this long has a thread that never waits.
+const WALL_MAX: Duration = Duration::from_secs(10);
+/// A run counts once more for each so many switches between threads. An ordinary walk has fewer, but a cluster that
+/// does not recover may send without end.
+const SWITCHES_PER_RUN: u64 = 4000;
+
+/// The first lines of the scenario of a walk or a story.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Setting {
+    pub(super) servers: usize,
+    pub(super) snapshots: bool,
+    pub(super) checks_promises: bool,
+    /// The check that counts even if its step may be harmless.
+    pub(super) check: Option<String>,
+}
+
+/// A walk that has shown a fault.
+#[derive(Clone, Debug)]
+pub(super) struct Walk {
+    pub(super) setting: Setting,
+    /// An oracle ends a walk at once, but a wrong step does not.
+    pub(super) made: Vec<Made>,
+    pub(super) finding: RunFinding,
+    pub(super) fault: Fault,
+}
+
+#[derive(Default)]
+pub(super) struct Trials {
+    /// The work so far, in runs.
+    pub(super) runs: u64,
+    /// Whether a run was ended from outside, as in a busy loop or a deadlock. That may take seconds, and its moves are
+    /// lost, so the search ends.
+    pub(super) has_lost_run: bool,
+}
+
+impl Trials {
+    /// Makes a walk. Returns it if it shows a fault.
+    pub(super) fn walk(&mut self, setting: &Setting, plan: &Plan) -> Option<Walk> {
+        let trial = self.run(&setting.text(), SEED, Some(plan));
+        let (finding, fault) = fault_of(&trial)?;
+        let made = story::decode(&fault.chronicle.walked)?;
+        let check = fault.wrong_step.as_ref().map(|step| step.check.clone());
+        Some(Walk { setting: Setting { check, ..setting.clone() }, made, finding: finding.clone(), fault })
+    }
+
+    /// Runs a scenario, or the first lines of one and then the walk of a plan.
+    pub(super) fn run(&mut self, scenario: &str, seed: u64, plan: Option<&Plan>) -> Trial {
+        let order =
+            Order { file: "the story".to_owned(), text: scenario.to_owned(), notes: None, pauses: true };
+        let of_order = order.variables().into_iter().flatten();
+        let mut variables =
+            Vec::from_iter(of_order.map(|(name, value)| (name, value.to_string_lossy().into_owned())));
+        variables.extend(plan.map(Plan::variable));
+        // These replace the user's settings for the run that has failed.
+        let quiet =
+            [("LAB_SEED", "1"), ("LAB_TIMELINE", "never"), ("LAB_LOG", "off"), ("RUST_BACKTRACE", "0")];
+        variables.extend(quiet.map(|(name, value)| (name, value.to_owned())));
+        let trial = Trial::run(TEST, seed, WALL_MAX, variables);
+        self.runs += 1 + trial.switches() / SWITCHES_PER_RUN;
+        self.has_lost_run |=
+            !trial.has_passed() && trial.finding().is_none_or(|finding| finding.facts.is_none());
+        trial
+    }
+}
+
+/// The finding of a run and its fault, if it has failed in a way that a story can show.
+pub(super) fn fault_of(trial: &Trial) -> Option<(&RunFinding, Fault)> {
+    let finding = trial.finding()?;
+    let fault: Fault = story::decode(finding.facts.as_ref()?)?;
+    (fault.nature != Nature::Unjudged).then_some((finding, fault))
+}
+
+impl Setting {
+    fn text(&self) -> String {
+        let Setting { servers, snapshots, checks_promises, check } = self;
+        let promises = if *checks_promises { "check-promises\n" } else { "" };
+        let snapshots = if *snapshots { "snapshots\n" } else { "" };
+        let check = check.as_ref().map(|check| format!(" {check}")).unwrap_or_default();
+        format!("servers {servers}\n{snapshots}seed {SEED}\nstory{check}\n{promises}pause\n")
+    }
+}
+
+impl Walk {
+    pub(super) fn moves(&self) -> Vec<Move> {
+        self.made.iter().map(|one| one.what).collect()
+    }
+
+    /// Whether the moves end before the fault, which then occurs somewhere in the recovery. For a cluster that is
+    /// stuck, the recovery is the fault.
+    pub(super) fn is_incomplete(&self) -> bool {
+        self.until_fault().last().is_some_and(|last| last.what.deed == Deed::Recover)
+            && self.fault.nature != Nature::Stall
+    }
+
+    /// The moves that begin before the fault. Some checks need later ones as their evidence.
+    pub(super) fn until_fault(&self) -> &[Made] {
+        let event = self.fault.wrong_step.as_ref().map_or(u64::MAX, |step| step.event);
+        &self.made[..self.made.partition_point(|one| one.event <= event)]
+    }
+
+    /// The statements of the moves. Commands that follow each other share one.
+    pub(super) fn statements(&self) -> Vec<String> {
+        let is_same_start = |one: &Made, next: &Made| {
+            matches!(one.what.deed, Deed::Command(_)) && one.what.deed == next.what.deed
+        };
+        let joined = |series: &[Made]| {
+            let further = series[1..].iter().filter_map(|one| one.statement.rsplit(' ').next());
+            Vec::from_iter([&*series[0].statement].into_iter().chain(further)).join(" ")
+        };
+        self.made.chunk_by(is_same_start).map(joined).collect()
+    }
+
+    pub(super) fn scenario(&self) -> String {
+        self.statements().iter().fold(self.setting.text(), |text, statement| text + statement + "\n")
+    }
+}

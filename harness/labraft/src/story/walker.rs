@@ -1,0 +1,154 @@
+//! [`Walker`]: turns [`Move`]s into statements of the scenario language, and lets the scene make them.
+
+use std::sync::Arc;
+
+use labrecord::story;
+use labrpc::{CallId, MessageId};
+use labtest::events::{Events, Number};
+use parking_lot::Mutex;
+
+use super::moves::{Address, Deed, Made, Move};
+use crate::scene::message::{Kind, Message};
+use crate::scene::{Scene, standing};
+use crate::testbed::Testbed;
+
+pub(super) struct Walker<'a> {
+    cfg: &'a Testbed,
+    scene: Scene<'a>,
+    /// Only observers lock it. It is attached to the run at the end, because a failure unwinds the walk.
+    made: Arc<Mutex<Vec<Made>>>,
+    /// The messages that wait, oldest first, each with the move during which it was sent.
+    waiting: Vec<(Message, u32)>,
+    commands: usize,
+    /// Whether a statement did not apply. It may have had effects all the same, so no scenario could go on from here.
+    is_over: bool,
+}
+
+/// A message that waits.
+#[derive(Clone, Copy)]
+pub(super) struct Waiting {
+    pub(super) address: Address,
+    pub(super) call: CallId,
+    /// Whether it is a request with entries or a snapshot.
+    pub(super) has_data: bool,
+}
+
+impl<'a> Walker<'a> {
+    pub(super) fn new(cfg: &'a Testbed, scene: Scene<'a>) -> Walker<'a> {
+        let made: Arc<Mutex<Vec<Made>>> = Arc::default();
+        let (run, result) = (cfg.clone(), made.clone());
+        cfg.judge_afterwards(move || {
+            run.attached(|attached| attached.chronicle.walked = story::encode(&*result.lock()));
+            Ok(())
+        });
+        let mut walker = Walker { cfg, scene, made, waiting: Vec::new(), commands: 0, is_over: false };
+        walker.note_messages(0);
+        walker
+    }
+
+    /// The number of moves so far.
+    pub(super) fn moves(&self) -> usize {
+        labtest::observe(|| self.made.lock().len())
+    }
+
+    pub(super) fn is_over(&self) -> bool {
+        self.is_over
+    }
+
+    /// The term of a server, and whether it believes that it leads.
+    pub(super) fn standing(&self, server: usize) -> (u64, bool) {
+        self.cfg.events(|events| standing(events, server, Number::MAX))
+    }
+
+    pub(super) fn last_applied(&self, server: usize) -> u64 {
+        self.cfg.last_applied(server)
+    }
+
+    /// The messages that wait, oldest first.
+    pub(super) fn waiting(&self) -> impl DoubleEndedIterator<Item = Waiting> {
+        self.waiting.iter().map(|&(Message { kind, from, to, call, ref commands, .. }, origin)| Waiting {
+            address: Address { kind, from, to, origin },
+            call,
+            has_data: kind == Kind::Snapshot || !commands.is_empty(),
+        })
+    }
+
+    /// Whether this call was an AppendEntries that a follower has accepted.
+    pub(super) fn was_accepted(&self, call: CallId) -> bool {
+        self.scene
+            .has_message(|message| message.call == call && message.kind == Kind::AppendReply && message.yes)
+    }
+
+    /// Makes a new move. Returns whether it applied.
+    pub(super) fn make(&mut self, deed: Deed) -> bool {
+        self.replay(Move { id: self.moves() as u32 + 1, deed })
+    }
+
+    /// Makes a move if it applies, and returns whether it did.
+    pub(super) fn replay(&mut self, Move { id, deed }: Move) -> bool {
+        let Some((deed, statement)) = self.resolve(deed).filter(|_| !self.is_over) else { return false };
+        let event = self.cfg.events(Events::next);
+        labtest::observe(|| {
+            self.made.lock().push(Made { what: Move { id, deed }, statement: statement.clone(), event });
+        });
+        self.commands += usize::from(matches!(deed, Deed::Command(_) | Deed::Offer(_)));
+        self.is_over = self.scene.make(&statement).is_err();
+        if self.is_over {
+            labtest::observe(|| drop(self.made.lock().pop()));
+        }
+        self.note_messages(id);
+        !self.is_over
+    }
+
+    /// The deed with the exact address of its message, and its statement. `None` if it does not apply now.
+    fn resolve(&self, deed: Deed) -> Option<(Deed, String)> {
+        let on_message = |verb: &str, deed: fn(Address) -> Deed, address: Address| {
+            let (message, origin) = self.find(address)?;
+            Some((deed(Address { origin, ..address }), format!("{verb} {}", self.scene.words_for(message)?)))
+        };
+        let statement = match deed {
+            Deed::Deliver(address) => return on_message("deliver", Deed::Deliver, address),
+            Deed::Discard(address) => return on_message("discard now", Deed::Discard, address),
+            Deed::Duplicate(address) => return on_message("duplicate", Deed::Duplicate, address),
+            Deed::Command(server) if !self.standing(server).1 => return None,
+            Deed::Command(server) => format!("start {server} {}", command_name(self.commands)),
+            Deed::Snapshot(server) if self.cfg.last_applied(server) == 0 => return None,
+            Deed::Snapshot(server) => format!("snapshot {server}"),
+            Deed::Timeout(server) => format!("timeout {server}"),
+            Deed::Restart(server) => format!("restart {server}"),
+            Deed::SlowService(server) => format!("busy {server}"),
+            Deed::Offer(server) => format!("offer {server} {}", command_name(self.commands)),
+            Deed::Preempt(server, nth) => format!("preempt {server} at {nth}"),
+            Deed::Resume(server) => format!("resume {server}"),
+            Deed::Recover => "recover".to_owned(),
+        };
+        Some((deed, statement))
+    }
+
+    fn find(&self, Address { kind, from, to, origin }: Address) -> Option<(MessageId, u32)> {
+        let is_alike =
+            |(message, _): &&(Message, u32)| (message.kind, message.from, message.to) == (kind, from, to);
+        let mut alike = self.waiting.iter().filter(is_alike);
+        let found = alike.clone().rfind(|(_, sent_in)| *sent_in == origin).or_else(|| alike.next_back());
+        found.map(|(message, origin)| (message.id, *origin))
+    }
+
+    /// Updates the waiting messages. The new ones were sent during this move.
+    fn note_messages(&mut self, id: u32) {
+        let origin = |message: &Message| {
+            let known = self.waiting.iter().find(|(known, _)| known.id == message.id);
+            known.map_or(id, |(_, origin)| *origin)
+        };
+        let with_origin = |message: Message| {
+            let origin = origin(&message);
+            (message, origin)
+        };
+        self.waiting = self.scene.held().into_iter().map(with_origin).collect();
+    }
+}
+
+/// `a` to `z`, then `a2` to `z2`, and so on.
+fn command_name(number: usize) -> String {
+    let (round, letter) = (number / 26, char::from(b'a' + (number % 26) as u8));
+    if round == 0 { letter.to_string() } else { format!("{letter}{}", round + 1) }
+}

@@ -1,0 +1,199 @@
+//! The data of the search for stories. A *story* is a short scenario that shows one fault of Raft, told in words.
+//!
+//! A failed run leaves a [`Fault`]. The search makes *walks*, which are runs of random moves, until one has the same
+//! fault, and shrinks that one to a [`Story`].
+
+use std::ffi::OsString;
+use std::path::PathBuf;
+use std::{env, fmt};
+
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+/// The variable with the number of walks that the search for the story of a failure may make.
+pub const WALKS: &str = "LAB_WALKS";
+/// That number for a report that a user waits for.
+pub const USUAL_WALKS: u32 = 150;
+/// The file, beside the reports, with the last story that was shown.
+pub const LAST_STORY: &str = "last-story.txt";
+/// The labs whose failures have stories, from the first to the last.
+pub const LABS: [&str; 4] = ["2A", "2B", "2C", "2D"];
+
+const EXPLORATION: &str = "LABTEST_EXPLORATION";
+const EXPLORATION_FILE: &str = "LABTEST_EXPLORATION_FILE";
+
+/// The number in the variable [`WALKS`], if it is set. The error says what is wrong with its value.
+pub fn walks() -> Result<Option<u32>, String> {
+    let Some(value) = env::var_os(WALKS) else { return Ok(None) };
+    let walks = value.to_str().and_then(|text| text.parse().ok());
+    walks.map(Some).ok_or_else(|| format!("{WALKS}={value:?}: it takes a whole number, or 0 for no story"))
+}
+
+/// The facts about a failed run of Raft that the search needs.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Fault {
+    /// The first wrong step, if the servers' variables show one.
+    pub wrong_step: Option<WrongStep>,
+    /// The kind of the failure.
+    pub nature: Nature,
+    /// The ingredients of the run.
+    pub needs: Needs,
+    /// The fault in words, as the last lines of a story.
+    pub ending: Vec<String>,
+    /// File and line of the first place in the student's code.
+    pub place: Option<String>,
+    /// The moves of the run, if it was that of a story or a walk.
+    pub chronicle: Chronicle,
+}
+
+/// The kinds of failure that the search treats differently.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Nature {
+    /// A server has done something wrong.
+    #[default]
+    Wrong,
+    /// Too little has happened.
+    Stall,
+    /// Threads wait, do not end, or share state. The report says more about that than a story could.
+    OfThreads,
+    /// The run says nothing about a mistake: it has met a `todo!()`, or its variables were needed and are of no use.
+    Unjudged,
+}
+
+/// A step of a server that a check of its variables rejects.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WrongStep {
+    /// The name of the check.
+    pub check: String,
+    /// The number of the first event after the step.
+    pub event: u64,
+}
+
+/// The ingredients of a run, which its fault may depend on.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Needs {
+    /// The number of servers.
+    pub servers: usize,
+    /// Whether a leader got commands.
+    pub commands: bool,
+    /// Whether a server was restarted.
+    pub restarts: bool,
+    /// Whether a service made a snapshot.
+    pub snapshots: bool,
+    /// Whether the test has made threads stall.
+    pub stalls: bool,
+    /// Whether the failure is a promise that was not on the disk.
+    pub promises: bool,
+}
+
+/// The moves of a run.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Chronicle {
+    /// The moves of a story, in numbered lines of text.
+    pub told: Vec<String>,
+    /// The moves of a walk, in the search's own encoding.
+    pub walked: String,
+}
+
+/// The result of a search.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Story {
+    /// Whether it shows the fault that was sought, and not another one.
+    pub is_same: bool,
+    /// A heading, the moves in words, and the fault.
+    pub text: String,
+    /// The same in the scenario language.
+    pub scenario: String,
+}
+
+impl Story {
+    /// The ending of the name of a story's file, which lies beside the files of the failed run.
+    pub fn file_kind(is_same: bool) -> &'static str {
+        if is_same { ".story.txt" } else { ".other-fault.txt" }
+    }
+
+    /// The contents of its file: the text as a comment, and then the scenario.
+    pub fn file(&self) -> String {
+        String::from_iter(self.text.lines().map(|line| format!("# {line}\n"))) + &self.scenario
+    }
+
+    /// The [text](Story::text) in the contents of such a file.
+    pub fn text_in(file: &str) -> String {
+        String::from_iter(file.lines().map_while(|line| Some(format!("{}\n", line.strip_prefix("# ")?))))
+    }
+}
+
+/// An order to search for any fault. A suite executes it in place of the student's own scenarios.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Exploration {
+    /// One of [`LABS`]. The walks use what this lab and those before it have.
+    pub lab: String,
+    /// The number of the first walk. Each number gives another walk.
+    pub first_walk: u32,
+    /// The number of walks.
+    pub walks: u32,
+    /// Gets the [file](Story::file) of the first story. It is empty if there is none.
+    pub file: PathBuf,
+}
+
+impl Exploration {
+    /// The order of this process, if it has one.
+    pub fn received() -> Option<Exploration> {
+        let text = env::var(EXPLORATION).ok()?;
+        let [lab, first_walk, walks] = Vec::from_iter(text.split(' '))[..] else { return None };
+        Some(Exploration {
+            lab: lab.to_owned(),
+            first_walk: first_walk.parse().ok()?,
+            walks: walks.parse().ok()?,
+            file: env::var_os(EXPLORATION_FILE)?.into(),
+        })
+    }
+
+    /// The variables that pass the order to a suite.
+    pub fn variables(&self) -> [(&'static str, OsString); 2] {
+        let Exploration { lab, first_walk, walks, file } = self;
+        [(EXPLORATION, format!("{lab} {first_walk} {walks}").into()), (EXPLORATION_FILE, file.into())]
+    }
+}
+
+/// Encodes a value as text that fits into a variable of the environment.
+pub fn encode(value: &impl Serialize) -> String {
+    use fmt::Write as _;
+    let mut text = String::new();
+    // Plain data can always be encoded, and a string takes any text.
+    for byte in labcodec::encode(value).unwrap_or_default() {
+        let _ = write!(text, "{byte:02x}");
+    }
+    text
+}
+
+/// Decodes the result of [`encode`]. Returns `None` if the text is malformed.
+pub fn decode<T: DeserializeOwned>(text: &str) -> Option<T> {
+    let byte = |at: usize| u8::from_str_radix(text.get(at..at + 2)?, 16).ok();
+    let bytes: Vec<u8> = (0..text.len()).step_by(2).map(byte).collect::<Option<_>>()?;
+    labcodec::decode(&bytes).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn story() -> Story {
+        let (text, scenario) = ("in 1 move:\n  1  it fails\n".into(), "servers 3\n# mine\n".into());
+        Story { is_same: true, text, scenario }
+    }
+
+    #[test]
+    fn a_complete_text_is_decoded_and_an_incomplete_one_is_refused() {
+        let text = encode(&story());
+        assert_eq!(decode(&text), Some(story()));
+        for cut in 0..text.len() {
+            assert_eq!(decode::<Story>(&text[..cut]), None, "cut at {cut}");
+        }
+    }
+
+    #[test]
+    fn the_text_of_a_story_comes_back_from_its_file() {
+        assert_eq!(Story::text_in(&story().file()), story().text);
+    }
+}

@@ -1,0 +1,114 @@
+//! The report's side of the search for stories: the [`Fault`] that the search starts from, and the [`Story`] that it
+//! brings back.
+
+use std::path::PathBuf;
+
+use labcluster::events::{EventKind, Events};
+use labcluster::oracles::rules;
+use labcluster::rule::{Objection, Rule};
+use labcluster::run::Run;
+use labrecord::story::{self, Chronicle, Fault, Nature, Needs, Story, WrongStep};
+
+use super::style::Style;
+use crate::findings::Kind;
+use crate::places::Places;
+
+/// The command that opens the last story that was shown.
+pub(super) const PLAY_LAST: &str = "cargo lab play --story";
+
+/// The rules of [`Nature::OfThreads`].
+const OF_THREADS: [&Rule; 5] = [
+    &rules::CALLS_RETURN,
+    &rules::NO_DEADLOCK,
+    &rules::NO_WAIT_WITH_LOCK,
+    &rules::KILL_ENDS,
+    &rules::NO_SHARED_STATE,
+];
+
+/// The facts that the search needs. `None` for a service, and for a run that was ended from outside.
+pub(super) fn fault(run: &Run, objection: &Objection, places: &Places) -> Option<Fault> {
+    let (events, progress) =
+        (run.lock_after_end(&run.shared.events)?, run.lock_after_end(&run.shared.progress)?);
+    let first = places.findings.first();
+    let wrong_step = first.and_then(|first| Some((first, first.step.as_ref()?)));
+    let is_of_threads = objection.rule.is_some_and(|rule| OF_THREADS.contains(&rule))
+        || first.is_some_and(|first| first.kind == Kind::HeldLock);
+    if events.before().cast.is_some() || progress.failure.is_none() && places.objection.is_none() {
+        return None;
+    }
+    let nature = match &progress.failure {
+        _ if wrong_step.is_some() => Nature::Wrong,
+        Some(_) if places.is_unwritten => Nature::Unjudged,
+        Some(_) if is_of_threads => Nature::OfThreads,
+        Some(failure) if failure.server.is_some() || events.has_objection() => Nature::Wrong,
+        Some(_) => Nature::Stall,
+        None => Nature::Unjudged,
+    };
+    let stalls = run.lock_after_end(&run.shared.attached)?.has_stalls;
+    let ending = match wrong_step {
+        Some((_, step)) => vec![step.sentence.clone()],
+        None => [objection.headline().to_owned()].into_iter().chain(places.headline()).collect(),
+    };
+    Some(Fault {
+        wrong_step: wrong_step
+            .map(|(first, step)| WrongStep { check: step.check.to_owned(), event: first.event }),
+        nature,
+        needs: Needs {
+            stalls,
+            promises: objection.rule == Some(&rules::PERSIST_BEFORE_ANSWER),
+            ..needs(&events)
+        },
+        ending,
+        place: places.all.first().map(|place| without_column(&place.at).to_owned()),
+        chronicle: chronicle(run),
+    })
+}
+
+fn needs(events: &Events) -> Needs {
+    let servers = events.picture().servers;
+    Needs {
+        servers: servers.len(),
+        commands: servers.iter().any(|server| server.log.last() > 0)
+            || events.kept().any(|event| matches!(event.what, EventKind::Accept { .. })),
+        restarts: servers.iter().any(|server| server.life.is_some_and(|life| life.incarnation > 0)),
+        snapshots: servers.iter().any(|server| server.log.base().0 > 0),
+        ..Needs::default()
+    }
+}
+
+fn without_column(place: &str) -> &str {
+    place.match_indices(':').nth(1).map_or(place, |(end, _)| &place[..end])
+}
+
+fn chronicle(run: &Run) -> Chronicle {
+    run.lock_after_end(&run.shared.attached).map(|attached| attached.chronicle.clone()).unwrap_or_default()
+}
+
+/// The story that the search has found for the failure of this run.
+pub(super) fn found() -> Option<Story> {
+    story::decode(&labsim::retelling()?)
+}
+
+/// The part of a report with the story of its failure.
+pub(super) fn part(story: &Story, style: Style) -> String {
+    wrapped(story.text.lines(), style)
+}
+
+/// The part of a report with the run's own moves, if it is the run of a story.
+pub(super) fn own_moves(run: &Run, style: Style) -> Option<String> {
+    let told = Some(chronicle(run).told).filter(|told| !told.is_empty())?;
+    Some(wrapped(["the moves:"].into_iter().chain(told.iter().map(String::as_str)), style))
+}
+
+fn wrapped<'a>(lines: impl Iterator<Item = &'a str>, style: Style) -> String {
+    /// Further lines of a move begin below its sentence.
+    const INDENT: usize = 9;
+    lines.fold("\n".to_owned(), |part, line| part + &style.wrap(line, INDENT) + "\n")
+}
+
+/// Writes the story beside the other files of the run, and as the last story. Returns the first of these paths.
+pub(super) fn write(run: &Run, story: &Story) -> Option<PathBuf> {
+    let path = run.write_report(Story::file_kind(story.is_same), || story.file())?.ok()?;
+    run.keep_as(path.parent()?, story::LAST_STORY, &story.file()).ok()?;
+    Some(path)
+}
