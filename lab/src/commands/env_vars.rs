@@ -26,9 +26,10 @@ pub(crate) enum Command {
 /// A variable: its name, a check of its value, and a description of valid values.
 type Variable = (&'static str, fn(&str) -> bool, &'static str);
 
-const VARIABLES: [Variable; 13] = [
+const VARIABLES: [Variable; 14] = [
     ("LAB_SEED", is_seed, "a whole number from 0 to 2^64 - 1"),
     ("LAB_RUNS", |value| value.parse::<u32>().is_ok_and(|runs| runs > 0), "a whole number of at least 1"),
+    ("LAB_WALKS", |value| value.parse::<u32>().is_ok(), "a whole number, or 0 for no story"),
     ("LAB_TIME", |value| ["sim", "real"].contains(&value), "`sim` or `real`"),
     ("LAB_TIMEOUT", is_time, "seconds, more than 0"),
     ("LAB_MEMORY", is_memory, "MiB, a whole number of at least 1"),
@@ -98,6 +99,9 @@ impl Command {
             (RunPolicy, "LAB_SEED" | "LAB_RUNS" | "LAB_TIMEOUT" | "LAB_MEMORY") => "the policy sets it",
             (_, "LAB_TIME" | "LAB_TIMEOUT" | "LAB_MEMORY" | "LAB_HANDOVER" | "LAB_CONTAINER") => return None,
             (_, "LAB_ENV") => return None,
+            (Run | RunPolicy | Stress | Watch, "LAB_WALKS") => return None,
+            (Simplify, "LAB_WALKS") => "use --walks",
+            (_, "LAB_WALKS") => "`cargo lab simplify` searches for a story",
             (Watch, "LAB_SEED" | "LAB_RUNS") => "`cargo lab run` has options for it",
             (Watch, "LAB_LOG") => "key `l` shows all that was logged",
             (Watch, "LAB_TIMELINE") => "this command writes pages of failures",

@@ -4,6 +4,7 @@ use std::fs;
 use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 
+use labrecord::story::{self, Story, USUAL_WALKS, WALKS};
 use labsim_protocol::variable;
 
 use crate::engine::launch::Running;
@@ -49,6 +50,29 @@ pub struct Recorded {
     /// only says that something hangs.
     pub(crate) stuck: Vec<String>,
     pub(crate) located: Located,
+    /// The story of the failure, if the variables have asked for one and the search has found it.
+    pub(crate) story: Option<FoundStory>,
+}
+
+/// A story that a run has left beside its report.
+#[derive(Clone, Debug)]
+pub(crate) struct FoundStory {
+    /// Whether it shows the run's own fault, and not another one.
+    pub(crate) is_same: bool,
+    pub(crate) path: PathBuf,
+    /// The contents of the file.
+    pub(crate) file: String,
+}
+
+/// The number of walks for a story that the user has not asked for.
+pub(crate) fn usual_walks() -> u32 {
+    // The commands have refused a malformed value at their start.
+    story::walks().ok().flatten().unwrap_or(USUAL_WALKS)
+}
+
+/// The variable that asks a recorded run for its story.
+pub(crate) fn with_story() -> (&'static str, String) {
+    (WALKS, usual_walks().to_string())
 }
 
 impl Recording<'_> {
@@ -71,7 +95,8 @@ impl Recording<'_> {
         let file = |kind: &str| reports.join(format!("{stem}{kind}"));
         let (log, page, report) = (file(".ndjson"), file(".timeline.html"), file(".txt"));
         // Remove the files of an earlier run, which may come from another build.
-        for old in [&log, &page, &report] {
+        let stories = [true, false].map(|is_same| (is_same, file(Story::file_kind(is_same))));
+        for old in [&log, &page, &report].into_iter().chain(stories.iter().map(|(_, path)| path)) {
             match fs::remove_file(old) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
                 _ => {}
@@ -114,11 +139,19 @@ impl Recording<'_> {
         let (report, page) = (there(report), there(page));
         let output_lines = shown.rfind(run.text.trim()).map_or(0, |at| shown[..at].matches('\n').count());
         let verdict = TestVerdict::of(seed.number, &run);
-        Ok(Recorded { verdict, shown, output_lines, report, log, page, build, stuck, located })
+        let story = stories.into_iter().find_map(|(is_same, path)| {
+            Some(FoundStory { is_same, file: fs::read_to_string(&path).ok()?, path })
+        });
+        Ok(Recorded { verdict, shown, output_lines, report, log, page, build, stuck, located, story })
     }
 }
 
 impl Recorded {
+    /// Whether a story shows the run's own fault, so that no other short run is needed.
+    pub(crate) fn has_own_story(&self) -> bool {
+        self.story.as_ref().is_some_and(|story| story.is_same)
+    }
+
     /// The paths of the files, one per line.
     pub fn places(&self) -> String {
         let places = [("report", &self.report), ("log", &self.log), ("page", &self.page)];

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::course::labs::{Lab, Package};
 use crate::engine::seed::Seed;
+use crate::engine::suite::reports_of;
 use crate::engine::workspace::{Selection, Workspace, may_be_same_test, short_name};
 use crate::outcome::tally::Tally;
 use crate::outcome::verdict::FailedSeed;
@@ -221,6 +222,33 @@ pub(crate) fn run_to_repeat(test: &str, seed: Option<&Seed>) -> io::Result<(Sele
     selection.tests.retain(|test| may_be_same_test(&test.name, &name));
     selection.tests = vec![selection.one(test)?.clone()];
     Ok((selection, seed))
+}
+
+/// Like [`run_to_repeat`], and prefers the last failure that a report has shown. An error has an example of `command`.
+pub(crate) fn named_or_last_run(
+    workspace: &Workspace,
+    test: Option<&str>,
+    seed: Option<&Seed>,
+    command: &str,
+) -> io::Result<(Selection, Seed)> {
+    let noted = std::fs::read_to_string(reports_of(workspace.root()).join(labrecord::LAST_FAILURE));
+    let last = noted.as_deref().ok().and_then(|text| {
+        let (test, seed) = text.trim().split_once(' ')?;
+        Some((test, seed.parse::<Seed>().ok()?))
+    });
+    match (test, last) {
+        (None, None) => Err(io::Error::other(format!(
+            "no failure is known: run your tests first, or name a test and a seed, as in \
+             `cargo lab {command} backup_2B 7`"
+        ))),
+        (None, Some((test, seed))) => run_to_repeat(test, Some(&seed)),
+        (Some(test), Some((its, last_seed)))
+            if seed.is_none() && may_be_same_test(&workspace.test(test)?, its) =>
+        {
+            run_to_repeat(test, Some(&last_seed))
+        }
+        (Some(test), _) => run_to_repeat(test, seed),
+    }
 }
 
 /// The seed of the latest failure of a test. Prints the seed on standard error. If no failure is known, the

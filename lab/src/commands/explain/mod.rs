@@ -14,12 +14,11 @@ use crate::commands::debug::{self, gdb};
 use crate::commands::env_vars;
 use crate::engine::recorded_run::Recording;
 use crate::engine::seed::Seed;
-use crate::engine::suite::reports_of;
 use crate::engine::time::Time;
-use crate::engine::workspace::{Selection, Workspace, may_be_same_test};
+use crate::engine::workspace::{Selection, Workspace};
 use crate::outcome::verdict::TestVerdict;
 use crate::terminal::text::folded;
-use crate::tracking::saved_results::run_to_repeat;
+use crate::tracking::saved_results::named_or_last_run;
 use listing::Listing;
 
 /// Shows the lines of your code that led to a failure
@@ -51,7 +50,8 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     }
     let workspace = Workspace::find()?;
     let root = workspace.root();
-    let (selection, seed) = chosen_run(args, &workspace)?;
+    let (selection, seed) =
+        named_or_last_run(&workspace, args.test.as_deref(), args.seed.as_ref(), "explain")?;
     let test = &selection.tests[0];
     let recording = Recording {
         suite: selection.suite(test),
@@ -83,26 +83,6 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     }
     println!("\nthe report: cargo lab replay {name}\nall variables: cargo lab debug {name} --print");
     Ok(ExitCode::SUCCESS)
-}
-
-fn chosen_run(args: &Args, workspace: &Workspace) -> io::Result<(Selection, Seed)> {
-    let noted = fs::read_to_string(reports_of(workspace.root()).join(labrecord::LAST_FAILURE));
-    let last = noted.as_deref().ok().and_then(|text| {
-        let (test, seed) = text.trim().split_once(' ')?;
-        Some((test, seed.parse::<Seed>().ok()?))
-    });
-    match (&args.test, last) {
-        (None, None) => Err(io::Error::other(
-            "no failure is known: run your tests first, or name a test and a seed, as in `cargo lab explain backup_2B 7`",
-        )),
-        (None, Some((test, seed))) => run_to_repeat(test, Some(&seed)),
-        (Some(test), Some((its, seed)))
-            if args.seed.is_none() && may_be_same_test(&workspace.test(test)?, its) =>
-        {
-            run_to_repeat(test, Some(&seed))
-        }
-        (Some(test), _) => run_to_repeat(test, args.seed.as_ref()),
-    }
 }
 
 fn show_values(root: &Path, selection: &Selection, seed: &Seed, wanted: &gdb::Values) -> io::Result<()> {

@@ -10,12 +10,14 @@
 //! | [`session`] | the commands that page and prompt share |
 //! | [`server`] | the HTTP server for the page |
 //! | [`prompt`] | the same in a terminal |
+//! | [`story`] | one run of the last story, for `cargo lab watch` |
 
 mod prompt;
 mod replay;
 mod script;
 pub(crate) mod server;
 mod session;
+mod story;
 
 use std::io::{self, IsTerminal as _};
 use std::path::Path;
@@ -25,13 +27,14 @@ use std::{env, fs, thread};
 
 use crossbeam_channel::{bounded, select};
 use labrecord::play::{Beginning, Order, read_scenario};
+use labrecord::story::LAST_STORY;
 
 use crate::commands::debug::NEEDS_VIRTUAL_TIME;
 use crate::commands::env_vars;
 use crate::course::labs::{Lab, Package};
 use crate::engine::builder::build_shown;
 use crate::engine::seed::Seed;
-use crate::engine::suite::Suite;
+use crate::engine::suite::{Suite, reports_of};
 use crate::engine::time::Time;
 use crate::engine::workspace::Workspace;
 use crate::system::{exit, signals};
@@ -39,6 +42,8 @@ use crate::tracking::saved_results::run_to_repeat;
 use replay::{End, Replayer};
 use script::Script;
 use session::{Session, lock};
+pub(crate) use session::{own_scenario, shown};
+pub(crate) use story::{StoryVerdict, try_last_story};
 
 /// Opens your Raft, paused, and lets you drive it
 ///
@@ -50,6 +55,7 @@ use session::{Session, lock};
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   cargo lab play
+  cargo lab play --story                    the story of the last failure
   cargo lab play --exercise split-vote
   cargo lab play raft/scenarios/play-1.txt
   cargo lab play backup_2B 7 --at 412       takes over a test at event 412")]
@@ -65,6 +71,9 @@ pub struct Args {
     /// Begin an exercise: split-vote, lost-entry, figure-7, figure-8, figure-8d or figure-8e
     #[arg(long, value_name = "NAME", conflicts_with = "what")]
     exercise: Option<String>,
+    /// Open the last story that a report has shown
+    #[arg(long, conflicts_with_all = ["what", "exercise", "servers", "snapshots"])]
+    story: bool,
     /// The number of servers in a new cluster
     #[arg(long, default_value = "5", value_parser = clap::value_parser!(u8).range(2..=9), conflicts_with_all = ["what", "exercise"])]
     servers: u8,
@@ -105,7 +114,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     }
     let script = Script::new(&text, &seed);
     let replayer = Replayer::new(suite, beginning.test(), seed);
-    let is_file = args.what.is_some() && args.at.is_none();
+    let is_file = args.story || args.what.is_some() && args.at.is_none();
     if is_file && !(io::stdin().is_terminal() && io::stdout().is_terminal()) {
         return only_run(&replayer, Order { file, text, notes: None, pauses: false });
     }
@@ -146,6 +155,10 @@ impl Args {
                 let name = names.iter().find(|it| it.eq_ignore_ascii_case(name)).ok_or_else(unknown)?;
                 read(&exercises.join(format!("{name}.txt")), format!("exercise {name}"))
             }
+            (None, ..) if self.story => match reports_of(root).join(LAST_STORY) {
+                path if path.exists() => read(&path, shown(&path)),
+                _ => Err(io::Error::other("no story is known: `cargo lab simplify` searches for one")),
+            },
             (None, ..) if self.snapshots => new(format!("servers {}\nsnapshots\npause\n", self.servers)),
             (None, ..) => new(format!("servers {}\npause\n", self.servers)),
         }

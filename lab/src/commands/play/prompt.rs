@@ -10,6 +10,7 @@ const HELP: &str = "\
 timeout 0            fire the timer of server 0
 deliver 2            deliver message 2; or discard, duplicate or delay it
 next                 deliver the oldest message, or else run until the next timer
+snapshot 0           let the service of server 0 make a snapshot
 sleep 100ms          let everything run
 start 0 x            give the command x to server 0
 crash 0, restart 0, cut 0, join 0, partition 0 1 | 2 3 4

@@ -5,7 +5,8 @@ use labrecord::play::words;
 use crate::engine::seed::Seed;
 
 /// The statements at the beginning of a file that are not undone.
-const HEAD: [&str; 6] = ["servers", "snapshots", "seed", "take-over", "goal", "pause"];
+const HEAD: [&str; 8] =
+    ["servers", "snapshots", "seed", "story", "take-over", "goal", "check-promises", "pause"];
 
 #[derive(Clone, Debug)]
 pub(super) struct Script {

@@ -11,6 +11,7 @@ use tempfile::TempDir;
 
 use super::replay::{End, Replay, Replayer};
 use super::script::Script;
+use crate::course::labs::Package;
 use crate::engine::compile::{NotBuilt, build};
 use crate::engine::recorded_run::without_colours;
 use crate::engine::suite::Suite;
@@ -245,14 +246,11 @@ impl Session {
 
     /// Writes the moves that are done to the student's scenarios. It replaces only a file of this session.
     fn save(&mut self, name: Option<&str>) -> io::Result<String> {
-        let directory = self.root.join(self.replayer.suite.package().directory()).join(OWN_SCENARIOS);
-        let file = |name: &str| directory.join(format!("{name}.txt"));
-        let is_plain = |name: &str| name.chars().all(|it| it.is_alphanumeric() || "-_".contains(it));
-        let path = match name.map(|name| name.strip_suffix(".txt").unwrap_or(name)) {
-            Some(name) if !name.is_empty() && is_plain(name) => file(name),
-            Some(_) => return Err(refusal("a name can have letters, digits, `-` and `_`")),
+        let file = |name: &str| own_scenario(&self.root, self.replayer.suite.package(), name);
+        let path = match name {
+            Some(name) => file(name)?,
             None => (1..)
-                .map(|number| file(&format!("play-{number}")))
+                .flat_map(|number| file(&format!("play-{number}")))
                 .find(|it| !it.exists())
                 .unwrap_or_default(),
         };
@@ -266,8 +264,17 @@ impl Session {
     }
 }
 
+/// The path of the student's own scenario with this name. Returns an error unless the name is plain.
+pub(crate) fn own_scenario(root: &Path, package: Package, name: &str) -> io::Result<PathBuf> {
+    let name = name.strip_suffix(".txt").unwrap_or(name);
+    if name.is_empty() || !name.chars().all(|letter| letter.is_alphanumeric() || "-_".contains(letter)) {
+        return Err(refusal("a name can have letters, digits, `-` and `_`"));
+    }
+    Ok(root.join(package.directory()).join(OWN_SCENARIOS).join(format!("{name}.txt")))
+}
+
 /// A path as the user can type it.
-fn shown(path: &Path) -> String {
+pub(crate) fn shown(path: &Path) -> String {
     let here = std::env::current_dir().unwrap_or_default();
     path.strip_prefix(here).unwrap_or(path).display().to_string()
 }

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::{env, io};
 
 use super::failed_tests::{FailedTest, overview};
-use crate::engine::recorded_run::{Recorded, Recording, without_colours};
+use crate::engine::recorded_run::{Recorded, Recording, with_story, without_colours};
 use crate::engine::time::Time;
 use crate::engine::workspace::Selection;
 use crate::grading::policy::Policy;
@@ -28,19 +28,23 @@ pub(super) struct Reports<'a> {
     pub(super) time: Time,
     /// The policy that the first runs had.
     pub(super) policy: Option<&'a Policy>,
+    /// Whether a report should have the story of its failure.
+    pub(super) tells_stories: bool,
 }
 
 impl Reports<'_> {
-    /// Prints the overview and the first report, and writes all reports to a file.
-    pub(super) fn print_earliest(&self, failed: &[FailedTest<'_>]) -> io::Result<()> {
-        let Some(earliest) = failed.first() else { return Ok(()) };
+    /// Prints the overview and the first report, and writes all reports to a file. Returns whether that report has the
+    /// story of its failure.
+    pub(super) fn print_earliest(&self, failed: &[FailedTest<'_>]) -> io::Result<bool> {
+        let Some(earliest) = failed.first() else { return Ok(false) };
         let file = self.selection.suite(earliest.test).reports().join("failures.txt");
         let all: String = failed.iter().map(|it| describe(it, it.first.report.trim(), None)).collect();
         let written = write_whole(&file, without_colours(all.trim_start()));
         if let Err(error) = &written {
             eprintln!("warning: the reports were not stored: {error}");
         }
-        let recorded = self.record(earliest)?;
+        let recorded = self.record(earliest, self.tells_stories)?;
+        let has_story = recorded.as_ref().is_some_and(Recorded::has_own_story);
         let (text, output_lines) = text_of(earliest, recorded.as_ref());
         // A user who sets `LAB_LOG` wants to read the output.
         let is_whole = written.is_err() || env::var_os("LAB_LOG").is_some_and(|it| !it.is_empty());
@@ -52,7 +56,7 @@ impl Reports<'_> {
         if written.is_ok() && (failed.len() > 1 || recorded.filter(has_failed).is_none()) {
             println!("  all     {}, or run with --all-reports", file.display());
         }
-        Ok(())
+        Ok(has_story)
     }
 
     /// Prints the uncut report of each failure that is unlike those before it.
@@ -60,7 +64,7 @@ impl Reports<'_> {
         let mut shown: Vec<&FailedTest<'_>> = Vec::new();
         for one in failed {
             if shown.iter().all(|known| known.first.shared_with(one.first).is_none()) {
-                let recorded = if shown.len() < RECORDED_MAX { self.record(one)? } else { None };
+                let recorded = if shown.len() < RECORDED_MAX { self.record(one, false)? } else { None };
                 print!("{}", describe(one, text_of(one, recorded.as_ref()).0, recorded.as_ref()));
                 shown.push(one);
             }
@@ -69,8 +73,13 @@ impl Reports<'_> {
     }
 
     /// Returns `None` in real time, where a failure may not repeat.
-    fn record(&self, FailedTest { test, name, first, .. }: &FailedTest<'_>) -> io::Result<Option<Recorded>> {
+    fn record(
+        &self,
+        FailedTest { test, name, first, .. }: &FailedTest<'_>,
+        tells_story: bool,
+    ) -> io::Result<Option<Recorded>> {
         let mut variables = vec![("LAB_TIME", self.time.to_string())];
+        variables.extend(tells_story.then(with_story));
         variables.extend(self.policy.iter().flat_map(|policy| policy.variables_of_replay(&first.after)));
         let suite = self.selection.suite(test);
         let recording = Recording { suite, test: &test.name, seed: first.failure.seed.into(), variables };
@@ -158,9 +167,9 @@ mod tests {
         let first = FirstFailure::of(2, FinishedRun::unknown("it fails"));
         let failed = FailedTest { test: &test, name: "a_2B", first: &first, guide: None };
         let after = |verdict| {
-            let (shown, report, log, page, build, stuck, located, output_lines) = Default::default();
+            let (shown, report, log, page, build, stuck, located, output_lines, story) = Default::default();
             let recorded =
-                Recorded { verdict, shown, report, log, page, build, stuck, located, output_lines };
+                Recorded { verdict, shown, report, log, page, build, stuck, located, output_lines, story };
             describe(&failed, text_of(&failed, Some(&recorded)).0, Some(&recorded))
         };
         assert!(after(TestVerdict::Passed).contains("it fails\n\nThe second run did not fail"));
@@ -176,8 +185,9 @@ mod tests {
             FailedTest { test: &test, name: "a_2B", first: &first, guide: Some("docs/lab-2b.md".into()) };
         let [report, log, page] = ["a.txt", "a.ndjson", "a.html"].map(|path| Some(path.into()));
         let (verdict, shown) = (TestVerdict::Failed(first.failure.clone()), "docs/lab-2b.md a.html".into());
-        let (build, stuck, located, output_lines) = Default::default();
-        let recorded = Recorded { verdict, shown, report, log, page, build, stuck, located, output_lines };
+        let (build, stuck, located, output_lines, story) = Default::default();
+        let recorded =
+            Recorded { verdict, shown, report, log, page, build, stuck, located, output_lines, story };
         let added = |text| {
             let all = describe(&failed, text, Some(&recorded));
             Vec::from_iter(all.lines().filter_map(|it| it.strip_prefix("  ")?.split(' ').next())).join(" ")

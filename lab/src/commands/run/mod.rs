@@ -67,7 +67,7 @@ pub struct Args {
     /// Print the report of each different failure, the simplest runs, and the costs
     #[arg(long)]
     all_reports: bool,
-    /// Do not look for the simplest run with the same failure; see `cargo lab simplify`
+    /// Do not look for a story or a simpler run with the same failure; see `cargo lab simplify`
     #[arg(long)]
     no_simplify: bool,
     /// Take labs, tests, seeds, limits and points from a grading policy published by the course
@@ -114,8 +114,14 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
         // This command also works in a tree without steps.
         let course = StepOrder::read_with(workspace.root(), None, &Vec::from_iter(Lab::all())).ok();
         let failed = failed_tests::in_order(&selection, &tallies, course.as_ref());
-        let reports =
-            Reports { root: workspace.root(), selection: &selection, time, policy: policy.as_ref() };
+        let tells_stories = !args.no_simplify;
+        let reports = Reports {
+            root: workspace.root(),
+            selection: &selection,
+            time,
+            policy: policy.as_ref(),
+            tells_stories,
+        };
         // Slow failures are not simplified, because that needs many runs.
         let simplifies = time == Time::Sim && !args.no_simplify && slow_failures.is_none();
         // The search enforces all rules, so it cannot reach a failure that follows another broken rule in its run.
@@ -126,8 +132,8 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
             reports.print_all(&failed)?;
             simplify::first_of_each_symptom(&selection, to_simplify, engine.interrupts)?;
         } else {
-            reports.print_earliest(&failed)?;
-            if let Some((test, seed, _)) = to_simplify.next() {
+            let has_story = reports.print_earliest(&failed)?;
+            if let Some((test, seed, _)) = to_simplify.next().filter(|_| !has_story) {
                 simplify::in_one_line(&selection, test, seed, engine.interrupts)?;
             }
         }

@@ -1,13 +1,14 @@
 //! `cargo lab simplify`: finds the simplest run with the same failure as a given run.
 //!
 //! A random test fails after dozens of elections and thousands of messages, but most bugs need only one lost
-//! message and one late answer. `search` finds such a run. The result is an ordinary run: its seed, together
-//! with the decisions that it leaves out ([`labrecord::Trim`]), replays it exactly. `similar_runs` then
-//! measures how many similar runs also fail.
+//! message and one late answer. For Raft, the suite first looks for a `story`. Races and the other labs have none, and
+//! `search` shortens the test's own run. That result is an ordinary run: its seed, together with the decisions that it
+//! leaves out ([`labrecord::Trim`]), replays it exactly. `similar_runs` then measures how many similar runs also fail.
 
 mod search;
 mod shrink_ratio;
 mod similar_runs;
+mod story;
 
 use std::collections::BTreeSet;
 use std::io;
@@ -18,40 +19,50 @@ use crossbeam_channel::Receiver;
 use labrecord::{Part, TrimmedRun};
 
 use crate::commands::env_vars;
-use crate::engine::recorded_run::{Recorded, Recording};
+use crate::engine::recorded_run::{Recorded, Recording, usual_walks};
 use crate::engine::seed::Seed;
 use crate::engine::time::{Time, duration};
-use crate::engine::workspace::{Selection, Test};
+use crate::engine::workspace::{Selection, Test, Workspace};
 use crate::engine::{Engine, Over};
 use crate::outcome::verdict::TestVerdict;
 use crate::system::exit;
-use crate::system::signals::interrupts;
+use crate::system::signals::{interrupts, is_closed};
 use crate::terminal::progress_display::Board;
 use crate::terminal::text::counted;
-use crate::tracking::saved_results::run_to_repeat;
+use crate::tracking::saved_results::named_or_last_run;
 use search::{FailingRun, NotSimplified, Search};
 pub use shrink_ratio::{Gain, gain, long_failure};
 use similar_runs::Neighbours;
 
 /// Finds the simplest run that fails in the same way
 ///
-/// Tries runs without lost messages, crashes and preemptions, with this seed and with others. Then leaves out
-/// the remaining ones one by one, as long as the run still breaks the same rule. Prints the simplest run,
-/// which you can replay like any other.
+/// In labs 2A to 2D, first searches for a story: a few moves of `cargo lab play` that show the same fault. You can
+/// save it as a test, which stays valid when you edit your code.
+///
+/// Without a story, tries the test without lost messages, crashes and preemptions, with this seed and with others.
+/// Then leaves out the remaining ones one by one, as long as the run still breaks the same rule. Prints the simplest
+/// run, which you can replay like any other.
 ///
 /// Exit code: 1 if the run fails, 0 if it passes and there is nothing to simplify, 2 if nothing could be run,
 /// 3 if the run was inconclusive, 130 after Ctrl-C, which prints the simplest run found so far.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
-  cargo lab simplify backup_2B                       the last failure that `run` or `watch` has found
+  cargo lab simplify                                 the last failure that was reported
+  cargo lab simplify --save late-append              keep its story in raft/scenarios
   cargo lab simplify backup_2B 7
   cargo lab simplify churn_unreliable 41 --for 60s   look for longer")]
 pub struct Args {
-    /// The name of the test, or a part of it that occurs in no other test
-    test: String,
+    /// The name of the test, or a part of it that occurs in no other test [default: that of the last failure]
+    test: Option<String>,
     /// The seed of the failing run [default: the seed of the last failure]
     seed: Option<Seed>,
-    /// The maximum duration of the search, such as 5s or 2m
+    /// Write the story to raft/scenarios/NAME.txt, where `cargo test` runs it
+    #[arg(long, value_name = "NAME")]
+    save: Option<String>,
+    /// The maximum number of random walks in the search for a story; 0 skips that search
+    #[arg(long, value_name = "N", default_value = "1500")]
+    walks: u32,
+    /// The maximum duration of the search for a simpler run of the test, such as 5s or 2m
     #[arg(long = "for", value_name = "TIME", value_parser = duration, default_value = "10s")]
     time_max: Duration,
 }
@@ -70,12 +81,25 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     if Time::choose(None) == Time::Real {
         return Err(io::Error::other("runs can be simplified only in virtual time: see `cargo lab doctor`"));
     }
-    let (selection, seed) = run_to_repeat(&args.test, args.seed.as_ref())?;
+    let workspace = Workspace::find()?;
+    let (selection, seed) =
+        named_or_last_run(&workspace, args.test.as_deref(), args.seed.as_ref(), "simplify")?;
     let test = &selection.tests[0];
+    let file = args.save.as_ref().map(|name| story::new_file(workspace.root(), test, name)).transpose()?;
+    let story = story::tell(&selection, test, &seed, args.walks)?;
+    match (&story, file) {
+        (Some(story), Some(file)) => story::save(story, &file)?,
+        (Some(_), None) => println!("  keep    add --save NAME to this command"),
+        (None, Some(_)) => eprintln!("note: no story was found, so nothing is saved"),
+        (None, None) => {}
+    }
+    if story.is_some_and(|story| story.is_same) {
+        return Ok(ExitCode::from(exit::FAILED));
+    }
     let interrupts = interrupts()?;
     let for_neighbours = args.time_max / FOR_NEIGHBOURS;
     let time = args.time_max - for_neighbours;
-    let simplest = match simplify(&selection, test, &seed, [time, Duration::MAX], &interrupts)? {
+    let simplest = match simplify(&selection, test, &seed, Limits::of_time(time), &interrupts)? {
         Ok(simplest) => simplest,
         Err(NotSimplified::Passes) => {
             println!("{} passes with seed {seed}: there is nothing to simplify", selection.name_of(test));
@@ -111,13 +135,32 @@ fn engine<'a>(selection: &'a Selection, interrupts: &'a Receiver<()>) -> Engine<
     Engine { selection, time: Time::Sim, variables: Vec::new(), interrupts }
 }
 
-/// Looks for the simplest run that fails in the same way as `seed`, for at most this time and CPU time of all
-/// runs. Blocks until the last runs have ended.
+/// The limits of a search.
+#[derive(Clone, Copy)]
+pub(crate) struct Limits {
+    time: Duration,
+    /// The CPU time of all runs.
+    cpu: Duration,
+    /// Whether the user has not asked for it. Then it is made only if it is likely to gain something.
+    is_automatic: bool,
+}
+
+impl Limits {
+    fn of_time(time: Duration) -> Limits {
+        Limits { time, cpu: Duration::MAX, is_automatic: false }
+    }
+
+    fn automatic(time: Duration) -> Limits {
+        Limits { is_automatic: true, ..Limits::of_time(time) }
+    }
+}
+
+/// Looks for the simplest run that fails in the same way as `seed`. Blocks until the last runs have ended.
 pub(crate) fn simplify(
     selection: &Selection,
     test: &Test,
     seed: &Seed,
-    [time, cpu]: [Duration; 2],
+    Limits { time, cpu, is_automatic }: Limits,
     interrupts: &Receiver<()>,
 ) -> io::Result<Result<Simplest, NotSimplified>> {
     let at = selection.tests.iter().position(|other| other.name == test.name);
@@ -129,7 +172,7 @@ pub(crate) fn simplify(
     // machine.
     let mut over = engine.carry_out(None, &mut search)?;
     let begun = Instant::now();
-    if search.goes_on() {
+    if search.goes_on(is_automatic) {
         over = engine.carry_out(Some(begun + time), &mut search)?;
     }
     let interrupted = over == Over::Interrupted;
@@ -158,7 +201,15 @@ pub(crate) fn first_of_each_symptom<'a>(
     let time = AUTOMATIC_TIME - for_neighbours;
     for (test, number, _) in firsts.take(AUTOMATIC_MAX) {
         let seed = Seed::from(number);
-        let Ok(simplest) = simplify(selection, test, &seed, [time, Duration::MAX], interrupts)? else {
+        let has_story =
+            story::tell(selection, test, &seed, usual_walks())?.is_some_and(|story| story.is_same);
+        if is_closed(interrupts) {
+            break;
+        }
+        if has_story {
+            continue;
+        }
+        let Ok(simplest) = simplify(selection, test, &seed, Limits::automatic(time), interrupts)? else {
             continue;
         };
         let mut interrupted = simplest.interrupted;
@@ -183,7 +234,7 @@ pub(crate) fn in_one_line(
     seed: u64,
     interrupts: &Receiver<()>,
 ) -> io::Result<()> {
-    let found = simplify(selection, test, &seed.into(), [AUTOMATIC_TIME, Duration::MAX], interrupts)?;
+    let found = simplify(selection, test, &seed.into(), Limits::automatic(AUTOMATIC_TIME), interrupts)?;
     let Some(simplest) = found.ok().filter(Simplest::is_simpler) else { return Ok(()) };
     let build = simplest.record(selection, test)?.build;
     let Simplest { first, best, .. } = simplest;
@@ -254,10 +305,13 @@ impl Simplest {
             row("crashes, cuts, stalls", |course| course.count(Part::ServerFaults) as u64),
             row("threads preempted", |course| course.preemptions),
         ];
+        let outcome = match best.seed == first.seed && best.trim == first.trim {
+            true => "no simpler run was found".to_owned(),
+            false => format!("found after {:.1} s,", found.as_secs_f64()),
+        };
         format!(
-            "{}found after {:.1} s, among {} in {:.1} s\n{}\n{}  replay  cargo lab replay {test} {seed}{}",
+            "{}{outcome} among {} in {:.1} s\n{}\n{}  replay  cargo lab replay {test} {seed}{}",
             table.concat(),
-            found.as_secs_f64(),
             counted(runs, "run"),
             took.as_secs_f64(),
             neighbours.describe(),

@@ -36,6 +36,8 @@ const UNIT_MESSAGES: u64 = 3_000;
 const HALVINGS: u32 = 6;
 /// A run with at most this many messages is easy to read if no message was disturbed and no server crashed.
 const FEW: u64 = 20;
+/// A search that the user has not asked for leaves a run with fewer messages as it is. Its page is easy to read.
+const MANY: u64 = 100;
 /// The search ends after this many units that found nothing simpler, if it has simplified the run before.
 const IN_VAIN: usize = 120;
 /// The maximum number of decisions of one kind for which the search tries to leave out some. With more, it
@@ -68,6 +70,12 @@ impl FailingRun {
     /// Whether the run is so short that a shorter one would not help.
     fn is_short(&self) -> bool {
         self.course.messages <= FEW && self.course.disturbances() == 0
+    }
+
+    /// Whether a search is likely to make the run much shorter. If a check of the test has failed, all that the test
+    /// does to the servers must stay.
+    fn is_promising(&self) -> bool {
+        self.course.messages >= MANY && self.objection.is_of_any_run()
     }
 
     /// The objection's key without its numbers, since a simpler run may fail at an earlier line of the same file, and
@@ -163,8 +171,10 @@ impl Search {
     }
 
     /// Continues the search after the given run. Returns false if there is nothing to simplify.
-    pub(crate) fn goes_on(&mut self) -> bool {
-        self.goes_on = self.first.as_ref().is_some_and(|first| !first.is_short());
+    pub(crate) fn goes_on(&mut self, is_automatic: bool) -> bool {
+        let is_worth_it =
+            |first: &FailingRun| if is_automatic { first.is_promising() } else { !first.is_short() };
+        self.goes_on = self.first.as_ref().is_some_and(is_worth_it);
         self.goes_on
     }
 
@@ -204,7 +214,8 @@ impl Search {
                 if let Some(level) = self.levels.iter_mut().find(|level| level.trim == found.trim) {
                     level.failed = level.units.min(level.failed + 1);
                 }
-                if found.size() < self.size() {
+                // Fewer faults do not make up for more messages than the user began with.
+                if found.size() < self.size() && found.course.messages <= first.course.messages {
                     self.take(found);
                 }
             }
@@ -426,7 +437,7 @@ mod tests {
     /// and these faults fails. The trim leaves out some of the faults.
     fn search(becomes: impl Fn(u64, &[Name]) -> Option<u64>) -> Search {
         let mut search = Search::new(0, 41, Trim::default(), Duration::MAX, Board::new());
-        while !search.has_enough() || search.goes_on() {
+        while !search.has_enough() || search.goes_on(false) {
             let Some(Unit { seeds, trim, .. }) = search.next() else { break };
             let trim = trim.unwrap();
             for seed in seeds {
@@ -469,6 +480,24 @@ mod tests {
         let found = search(needs).best.unwrap();
         assert_eq!(found.course.made, [(Part::MessageFaults, 3), (Part::MessageFaults, 8)]);
         assert_eq!(found.seed, 41);
+    }
+
+    #[test]
+    fn a_run_with_more_messages_is_never_simpler() {
+        let found = search(|seed, made| (seed == 41).then_some(if made.len() == 9 { 100 } else { 101 }));
+        assert_eq!(found.best.unwrap().course.messages, 100);
+    }
+
+    #[test]
+    fn an_automatic_search_needs_a_long_run_that_a_rule_has_ended() {
+        let is_promising = |messages, place: Option<&str>| {
+            let (rule, place) = (Some("one-vote".to_owned()), place.map(str::to_owned));
+            let objection = Objection { rule, place, ..Objection::new("it is wrong") };
+            let course = TrimmedRun { messages, ..TrimmedRun::default() };
+            FailingRun { seed: 1, trim: Trim::default(), objection, course }.is_promising()
+        };
+        assert!(is_promising(MANY, None));
+        assert!(!is_promising(MANY - 1, None) && !is_promising(MANY, Some("raft/tests/lab_2b.rs:1:1")));
     }
 
     #[test]

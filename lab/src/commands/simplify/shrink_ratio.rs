@@ -7,7 +7,7 @@ use crossbeam_channel::never;
 use labrecord::{Part, Trim, TrimmedRun};
 use serde::Serialize;
 
-use super::{Simplest, engine, simplify};
+use super::{Limits, Simplest, engine, simplify};
 use crate::engine::suite::Suite;
 use crate::engine::workspace::Selection;
 use crate::engine::{Plan, Unit};
@@ -41,7 +41,8 @@ const PATIENCE: u32 = 10;
 pub fn gain(suite: &Suite, test: &str, seed: u64, cpu_max: Duration) -> io::Result<Option<Gain>> {
     let selection = Selection::of_one(suite, test)?;
     let test = &selection.tests[0];
-    let found = simplify(&selection, test, &seed.into(), [PATIENCE * cpu_max, cpu_max], &never())?;
+    let limits = Limits { cpu: cpu_max, ..Limits::of_time(PATIENCE * cpu_max) };
+    let found = simplify(&selection, test, &seed.into(), limits, &never())?;
     Ok(found.ok().map(|Simplest { first, best, runs, cpu, found_cpu, .. }| {
         let size = |course: &TrimmedRun| {
             let count = |part| course.count(part) as u64;

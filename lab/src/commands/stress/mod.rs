@@ -4,6 +4,7 @@
 //! tried with the same build of a suite are not tried again. For each test and cause only the smallest
 //! failing seeds are kept, so that memory stays bounded however long the command runs.
 
+mod exploration;
 mod plan;
 mod state;
 
@@ -20,6 +21,7 @@ use crate::engine::{Engine, Over};
 use crate::system::exit;
 use crate::system::signals::interrupts;
 use crate::terminal::progress_display::Board;
+use exploration::SHARE_ONE_IN;
 use plan::{Pace, StressPlan};
 use state::State;
 
@@ -32,6 +34,9 @@ const SEEDS: u64 = 1000;
 /// place in the code, and by the diagnosis if there is one. One group may still contain several bugs. Also
 /// counts warnings. Ctrl-C ends the command with a summary. If you start it again, it continues from there, as
 /// long as your code has not changed.
+///
+/// While tests of labs 2A to 2D pass, a fifth of the time goes to random moves on a paused cluster. A fault that
+/// only they find is a warning with its story.
 ///
 /// Exit code: 0 if no run has failed, 1 if some have, in this session or before, 2 if nothing could be run, 3
 /// if some runs were inconclusive and no other failed, 130 after Ctrl-C.
@@ -54,7 +59,7 @@ pub struct Args {
     /// Stop at the first failure
     #[arg(long)]
     until_fail: bool,
-    /// Do not look for the simplest runs with the same failures; see `cargo lab simplify`
+    /// Do not look for stories or for simpler runs; see `cargo lab simplify`
     #[arg(long)]
     no_simplify: bool,
     /// Forget earlier results
@@ -84,7 +89,9 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     };
     let engine = Engine { selection: &selection, time, variables: Vec::new(), interrupts: &interrupts()? };
     let begun = Instant::now();
-    let until = args.time_max.map(|time| begun + time);
+    let explored = exploration::latest_test(&selection).filter(|_| time == Time::Sim && !args.no_simplify);
+    let for_exploration = |time| if explored.is_some() { time / SHARE_ONE_IN } else { Duration::ZERO };
+    let until = args.time_max.map(|time| begun + time - for_exploration(time));
     let mut plan = StressPlan::new(&selection, state, pace, Board::new());
     let over = engine.carry_out(until, &mut plan)?;
     let StressPlan { state, session, .. } = plan;
@@ -94,6 +101,17 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     if time == Time::Sim && !args.no_simplify && over != Over::Interrupted {
         let new = session.new.iter().map(|(test, seed, cause)| (&selection.tests[*test], *seed, &**cause));
         simplify::first_of_each_symptom(&selection, new, engine.interrupts)?;
+    }
+    let failed = state.tests().any(|(_, found)| found.failed > 0);
+    if let Some(test) = explored.filter(|_| !failed && over != Over::Interrupted) {
+        // Each command that adds runs makes other walks.
+        let first_walk = (known % (1 << 30)) as u32;
+        let time = begun.elapsed() / (SHARE_ONE_IN - 1);
+        if let Err(error) =
+            exploration::explore(selection.suite(test), test, first_walk, time, engine.interrupts)
+        {
+            eprintln!("warning: the walks of random moves gave no result: {error}");
+        }
     }
     let processors = thread::available_parallelism().map_or(1, usize::from);
     let (runs, cpu) = (session.runs, session.cpu.as_secs_f64());
@@ -106,7 +124,6 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     if session.unknown > 0 {
         println!("{} runs were inconclusive: {}", session.unknown, session.why_unknown);
     }
-    let failed = state.tests().any(|(_, found)| found.failed > 0);
     Ok(match over {
         Over::Interrupted => {
             println!("interrupted; the same command continues from here");

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use crate::commands::play::StoryVerdict;
 use crate::course::labs::{Lab, Package};
 use crate::course::steps::Language;
 use crate::engine::workspace::short_name;
@@ -17,6 +18,7 @@ use crate::tracking::saved_results::{Progress, Sources, State};
 use crate::tracking::step_order::{At, Done, StepOrder};
 use crossbeam_channel::Sender;
 use crossterm::event::{KeyCode, KeyEvent, KeyEventKind, KeyModifiers};
+use labrecord::story::Story;
 
 use super::job::{FailedTest, Job, News};
 use super::snapshot::Snapshot;
@@ -44,6 +46,10 @@ pub(crate) struct App {
     pub(crate) errors: Vec<String>,
     /// Failures by test. A report stays until the test has passed.
     pub(crate) reports: BTreeMap<String, FailedTest>,
+    /// The latest result of the last story.
+    story: Option<StoryVerdict>,
+    /// That result, if the user should see it: the story still fails, or its result has just changed.
+    pub(crate) story_news: Option<StoryVerdict>,
     /// The changes that the grader would refuse or ignore.
     pub(crate) preview: Preview,
     /// The manifests of the labs' crates, which are no part of `sources`.
@@ -73,6 +79,8 @@ pub(crate) enum Action {
     Debug(String, u64),
     /// Show the code that led to its failure.
     Explain(String, u64),
+    /// Open the story in this file.
+    Play(PathBuf),
 }
 
 impl App {
@@ -93,6 +101,8 @@ impl App {
             took: None,
             errors: Vec::new(),
             reports: BTreeMap::new(),
+            story: None,
+            story_news: None,
             remark: None,
             chosen: None,
             finished: None,
@@ -111,6 +121,7 @@ impl App {
         self.begun = Instant::now();
         self.doing = Some("looking".into());
         self.took = None;
+        self.story_news = None;
         let (number, news) = (self.number, news.clone());
         // Sending fails when the program ends, because then the receiver is gone.
         self.job = Some(Job::start(self.course.clone(), all, move |said| drop(news.send((number, said))))?);
@@ -202,16 +213,26 @@ impl App {
                     None => {
                         self.has_result();
                         // This comes next in virtual time.
-                        self.doing = Some("recording the failure, for its page and log".into());
+                        self.doing = Some("recording the failure, for its story, page and log".into());
                         let (test, FirstFailure { failure, text, .. }) = (&report.test, &report.first);
                         Some(format!("FAILED  {test} with seed {}\n{}", failure.seed, text.trim()))
                     }
                     Some(recorded) => {
-                        recorded.page.as_ref().map(|page| format!("page    {}", page.display()))
+                        let story = recorded.story.as_ref().map(|story| Story::text_in(&story.file));
+                        if story.is_some() {
+                            (self.story, self.story_news) = (Some(StoryVerdict::Fails), None);
+                        }
+                        let page = recorded.page.as_ref().map(|page| format!("page    {}", page.display()));
+                        page.map(|page| story.unwrap_or_default() + &page)
                     }
                 };
                 self.reports.insert(report.test.clone(), *report);
                 line
+            }
+            News::Story(verdict) => {
+                let is_known = self.story.replace(verdict.clone()).as_ref() == Some(&verdict);
+                self.story_news = (!is_known || verdict == StoryVerdict::Fails).then_some(verdict);
+                self.story_news.as_ref().map(|verdict| format!("story   {}", verdict.sentence()))
             }
             News::Checked(preview) => {
                 self.preview = preview;
@@ -424,6 +445,11 @@ impl App {
             KeyCode::Char('o') => {
                 self.file(at, "page", |report| report.recorded.as_ref()?.page.clone()).map(Action::Browse)
             }
+            KeyCode::Char('s') => {
+                let story = self.report(at).and_then(|report| report.recorded.as_ref()?.story.clone());
+                self.remark = story.is_none().then(|| "this step has no failure with a story".to_owned());
+                story.map(|story| Action::Play(story.path))
+            }
             KeyCode::Char('d') => self.with_failure(at, "debug", Action::Debug),
             KeyCode::Char('e') => self.with_failure(at, "explain", Action::Explain),
             KeyCode::Char('l') if !self.errors.is_empty() => Some(Action::ReadErrors),
@@ -567,6 +593,20 @@ mod tests {
         assert!(matches!(app.key(key), Some(Action::Debug(test, _)) if test == "a_2A"));
         let key = KeyEvent::new(KeyCode::Char('e'), KeyModifiers::NONE);
         assert!(matches!(app.key(key), Some(Action::Explain(test, _)) if test == "a_2A"));
+    }
+
+    #[test]
+    fn the_result_of_the_last_story_is_shown_while_it_fails_and_when_it_changes() {
+        let (_place, mut app) = app();
+        let mut is_shown = |verdict: StoryVerdict| {
+            let line = app.receive((0, News::Story(verdict.clone()))).unwrap();
+            assert_eq!(line.is_some(), screen(&app).contains(&verdict.sentence()));
+            line.is_some()
+        };
+        let results = [StoryVerdict::Fails, StoryVerdict::Fails, StoryVerdict::Holds, StoryVerdict::Holds];
+        assert_eq!(results.map(&mut is_shown), [true, true, true, false]);
+        press(&mut app, 's');
+        assert!(screen(&app).contains("no failure with a story"));
     }
 
     #[test]

@@ -3,7 +3,7 @@
 //! A job runs the tests of the first step that is not done, and then of the next steps, as long as they pass.
 //! After that, it repeats the tests that passed with earlier sources, with fewer seeds. The earlier steps of the
 //! current lab also get one seed at the start, as a smoke test. The job stores each result for
-//! `cargo lab status`.
+//! `cargo lab status`. Before all tests, it runs the story of the last failure, which takes only milliseconds.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -11,11 +11,12 @@ use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
+use crate::commands::play::{StoryVerdict, try_last_story};
 use crate::course::labs::{Lab, Package};
 use crate::engine::batches::Batches;
 use crate::engine::compile::{NotBuilt, build};
 use crate::engine::queue::{Queue, Stop};
-use crate::engine::recorded_run::{Recorded, Recording};
+use crate::engine::recorded_run::{Recorded, Recording, with_story};
 use crate::engine::suite::Suite;
 use crate::engine::time::Time;
 use crate::engine::workspace::{Selection, Test, short_name};
@@ -58,6 +59,8 @@ pub(crate) enum News {
     /// The stored results have changed. These tests have passed.
     Noted(Vec<String>),
     Failed(Box<FailedTest>),
+    /// The last story was run with the present code.
+    Story(StoryVerdict),
     /// The grader's notes on the tree.
     Checked(Preview),
     /// A problem with the machine or the tree.
@@ -228,6 +231,9 @@ impl Work {
             Ok(binary) => {
                 let suite = Suite::open(binary, package, &self.course.root)?;
                 self.suites.insert(package, suite.clone());
+                if Time::choose(None) == Time::Sim {
+                    try_last_story(&suite)?.into_iter().for_each(|verdict| (self.send)(News::Story(verdict)));
+                }
                 Ok(Some(suite))
             }
             Err(NotBuilt::Errors(errors)) => {
@@ -323,7 +329,7 @@ impl Work {
     ) -> io::Result<()> {
         let test = &selection.tests[place];
         // Log everything that the code writes. This does not change the run.
-        let variables = vec![("LAB_TIME", time.to_string()), ("LAB_LOG", "debug".to_owned())];
+        let variables = vec![("LAB_TIME", time.to_string()), ("LAB_LOG", "debug".to_owned()), with_story()];
         let (suite, seed) = (selection.suite(test), report.first.failure.seed);
         let recorded = Recording { suite, test: &test.name, seed: seed.into(), variables }.make()?;
         // After a stop, the stored results belong to the next job.

@@ -49,7 +49,7 @@ const TICK: Duration = Duration::from_millis(50);
 /// compiler's first error, or a short form of the first failure. Without a terminal, it prints lines.
 ///
 /// Keys: `h` a hint, up to three for each step; `e` the lines of your code that led to the failure;
-/// `r` run again; `a` run everything up to this step with all
+/// `s` step through the failure's story; `r` run again; `a` run everything up to this step with all
 /// seeds; `o` open the page of the failure in a browser; `l` its log and report, or all compiler errors; `d`
 /// debug the failure in gdb; `n` and `p` look at other steps; `q` quit.
 #[derive(Debug, clap::Args)]
@@ -103,8 +103,13 @@ fn on_screen(mut app: App) -> io::Result<ExitCode> {
                 });
             }
             Some(Action::Read(log)) => read(&mut screen, &mut app, &log, true),
-            Some(Action::Debug(test, seed)) => screen.hand_over("debug", &test, seed, false)?,
-            Some(Action::Explain(test, seed)) => screen.hand_over("explain", &test, seed, true)?,
+            Some(Action::Debug(test, seed)) => {
+                screen.hand_over(["debug", &test, &seed.to_string()], false)?
+            }
+            Some(Action::Explain(test, seed)) => {
+                screen.hand_over(["explain", &test, &seed.to_string()], true)?
+            }
+            Some(Action::Play(story)) => screen.hand_over([Path::new("play"), &story], false)?,
             Some(Action::ReadErrors) => {
                 let file = app.root().join("target/lab-reports/errors.txt");
                 write_whole(&file, app.errors.join("\n\n") + "\n")?;

@@ -2,6 +2,7 @@
 //! signal, an error, a panic or Ctrl-Z.
 
 use std::env;
+use std::ffi::OsStr;
 use std::io::{self, Write as _};
 use std::panic;
 use std::path::Path;
@@ -127,12 +128,15 @@ impl Screen {
     }
 
     /// Gives the terminal to another command until it ends. With `waits`, its output stays until the user goes on.
-    pub(crate) fn hand_over(&mut self, command: &str, test: &str, seed: u64, waits: bool) -> io::Result<()> {
+    pub(crate) fn hand_over(
+        &mut self,
+        arguments: impl IntoIterator<Item: AsRef<OsStr>>,
+        waits: bool,
+    ) -> io::Result<()> {
         // The path of this program is no longer valid if it was installed again in the meantime.
         let own = if cfg!(target_os = "linux") { "/proc/self/exe".into() } else { env::current_exe()? };
         leave();
-        if !run_in_foreground(Command::new(own).args([command, test, &seed.to_string()]))?.success() || waits
-        {
+        if !run_in_foreground(Command::new(own).args(arguments))?.success() || waits {
             // The screen would hide the output.
             println!("Press Enter to go on.");
             io::stdin().read_line(&mut String::new())?;

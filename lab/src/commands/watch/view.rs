@@ -1,10 +1,12 @@
 //! Renders the state as lines of text, for a screen of any size. The steps of a lab are at the top, details
 //! of the selected step in the middle, and the keys at the bottom.
 
+use crate::commands::play::StoryVerdict;
 use crate::course::steps::Language;
 use crate::outcome::tally::FirstFailure;
 use crate::terminal::text::{cut, wrap};
 use crate::tracking::step_order::{At, Done};
+use labrecord::story::Story;
 use unicode_width::UnicodeWidthStr as _;
 
 use super::app::App;
@@ -136,6 +138,9 @@ fn detail(app: &App, at: At, width: usize) -> Vec<Line> {
     if let Some(remark) = &app.remark {
         add(Style::Strong, remark);
     }
+    if let Some(verdict) = &app.story_news {
+        add(if *verdict == StoryVerdict::Holds { Style::Good } else { Style::Strong }, &verdict.sentence());
+    }
     for (number, hint) in (1..).zip(app.hints(at)) {
         add(Style::Good, &format!("hint {number}: {hint}"));
     }
@@ -165,6 +170,10 @@ fn detail(app: &App, at: At, width: usize) -> Vec<Line> {
         add(Style::Plain, report.first.text.trim());
         for place in report.recorded.iter().flat_map(|recorded| &recorded.located.places) {
             add(Style::Plain, &format!("- {}: {}", place.at, place.sentence()));
+        }
+        if let Some(story) = report.recorded.as_ref().and_then(|recorded| recorded.story.as_ref()) {
+            add(Style::Plain, &format!("\n{}", Story::text_in(&story.file)));
+            add(Style::Strong, "Press s to step through these moves.");
         }
         add(Style::Faint, &about(report));
         if let Some(recorded) = report.recorded.as_ref().filter(|recorded| !recorded.stuck.is_empty()) {
