@@ -300,6 +300,9 @@ bench_first_result: ## time from `cargo install` to a new student's first result
 bench_localization: ## HALF=development or held-out: how often a report's first place is a known bug's code; HALF=correct: correct solutions have no wrong step
 	staff/mutants/localization $(or $(HALF),development)
 
+bench_stories: ## HALF=development, held-out or fresh: how often a bug gets a story, how short and how soon; HALF=correct: correct solutions get none
+	staff/mutants/stories $(or $(HALF),development)
+
 bench_wrong_code: ## COMMIT=..: time to the first place, CPU time and lines of `cargo test` for nine known bugs, beside an earlier release
 	staff/mutants/wrong_code $(COMMIT)
 

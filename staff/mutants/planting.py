@@ -1,7 +1,10 @@
 """Plants known bugs in a clone of any commit, and runs its tests. The benchmarks of this folder share it."""
 
+import csv
 import os
+import random
 import re
+import resource
 import shutil
 import subprocess
 import sys
@@ -29,22 +32,54 @@ def call(directory: Path, *command: str | Path, stdin: str = "") -> str:
     return subprocess.run(command, cwd=directory, check=True, input=stdin, stdout=subprocess.PIPE, text=True).stdout
 
 
+def cpu_s_of_children() -> float:
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
+
+
 def known_bugs(tree: Path) -> dict[str, Bug]:
     """The bugs in the groups that should fail a test, by name."""
-    texts = {path.stem: path.read_text(encoding="utf-8") for path in tree.glob("staff/mutants/*.patch")}
+    bugs = bugs_of({path.stem: path.read_text(encoding="utf-8") for path in tree.glob("staff/mutants/*.patch")})
     for path in tree.glob("staff/mutants/*.records"):
-        parts = re.split(r"(?m)^Mutant: (.*)\n", path.read_text(encoding="utf-8"))
-        texts.update(zip(parts[1::2], parts[2::2]))
-    bugs = {}
+        bugs += records(path)
+    return {bug.name: bug for bug in bugs}
+
+
+def records(path: Path) -> list[Bug]:
+    parts = re.split(r"(?m)^Mutant: (.*)\n", path.read_text(encoding="utf-8"))
+    return bugs_of(dict(zip(parts[1::2], parts[2::2])))
+
+
+def bugs_of(texts: dict[str, str]) -> list[Bug]:
+    bugs = []
     for name, text in texts.items():
         lab, variant = re.findall(r"(?m)^Labs: (\w+)", text)[0], name.partition("@")[2]
         if re.search(r"(?m)^(Kind: equivalent|Warning:)", text):
             continue
         if lab in RAFT_LABS:
-            bugs[name] = Bug(name, lab, variant or "reference", text)
+            bugs.append(Bug(name, lab, variant or "reference", text))
         elif lab not in ("L0", "2E") and not variant:
-            bugs[name] = Bug(name, lab, "services", text)
+            bugs.append(Bug(name, lab, "services", text))
     return bugs
+
+
+def half_of_sample(groups: dict[str, int], seed: int, is_first: bool) -> list[Bug]:
+    """The halves are the two ends of a random order. So a new bug in the catalogue replaces at most one in each."""
+    order = sorted(known_bugs(ROOT).values(), key=lambda bug: random.Random(f"{seed} {bug.name}").random())
+    half = []
+    for group, count in groups.items():
+        bugs = [bug for bug in order if bug.group == group]
+        if len(bugs) < 2 * count:
+            sys.exit(f"the group {group} has {len(bugs)} bugs, and two halves need {2 * count}")
+        half += sorted(bugs[:count] if is_first else bugs[-count:], key=lambda bug: bug.lab)
+    return half
+
+
+def killing_test(bug: Bug) -> str | None:
+    """The test that the kill matrix names for a bug."""
+    with (ROOT / "docs/kill-matrix.csv").open(encoding="utf-8") as file:
+        tests = {row["name"]: row["test"] for row in csv.DictReader(file)}
+    return tests.get(bug.name) or tests.get(bug.name.partition("@")[0])
 
 
 class Clone:
