@@ -29,6 +29,8 @@ const LEFT_OUT: &[(&str, &str)] = &[
         "cargo lab debug earlier_reign_2B 1 --writes",
         "needs the page's mistake, which `make check_debugger` adds",
     ),
+    ("cargo lab play --story", "needs the page's mistake, which `make check_debugger` adds"),
+    ("cargo lab simplify --save", "needs the page's mistake, which `make check_debugger` adds"),
     ("cargo +*", "needs another compiler"),
     ("cargo check", "is what an editor runs"),
     ("cargo clean", "throws away what was built"),
