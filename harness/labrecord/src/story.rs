@@ -102,7 +102,7 @@ pub struct Story {
     pub is_same: bool,
     /// A heading, the moves in words, and the fault.
     pub text: String,
-    /// The same in the scenario language.
+    /// The moves in the scenario language.
     pub scenario: String,
 }
 

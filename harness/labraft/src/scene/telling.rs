@@ -163,7 +163,7 @@ fn timeout(beat: &Beat, server: usize) -> String {
     }
 }
 
-/// What happens to a message.
+/// The sentence for a move that acts on a message.
 fn fate(beats: &[Beat], position: usize, action: Action, message: &Message) -> String {
     let (beat, Message { from, to, .. }) = (&beats[position], message);
     let name =

@@ -9,6 +9,7 @@ use super::moves::{Deed, Plan, Recipe};
 use super::shrink::{Candidate, shrink};
 use super::trials::{SEED, Setting, Trials, Walk, fault_of};
 
+/// The size of the cluster in most walks.
 const USUAL_SERVERS: usize = 3;
 /// Once it has something to show, the search goes on for at most this part of its budget.
 const PATIENCE_ONE_IN: u64 = 4;
@@ -16,7 +17,7 @@ const PATIENCE_ONE_IN: u64 = 4;
 const SHRINKING_RUNS_MAX: u64 = 400;
 /// How many walks may be shrunk in vain, because their faults depend on the order of threads.
 const ATTEMPTS: u32 = 3;
-/// A large budget buys one more story for each so many runs. The shortest wins, because shrinking may get stuck.
+/// The part of a large budget that buys one more story, in runs. The shortest wins, because shrinking may get stuck.
 const RUNS_PER_STORY: u64 = 500;
 /// If a story has more moves than this, even a small budget may buy [`LONG_RETRIES`] more.
 const MOVES_MAX: usize = 14;
@@ -26,7 +27,7 @@ const SMALL_WALKS: u32 = 16;
 /// A story must also fail with these seeds. Otherwise an edit could make it hold by chance.
 const OTHER_SEEDS: [u64; 2] = [2, 3];
 /// One of this many walks ends with the recovery of the cluster, unless the fault that is sought says more.
-const RECOVERS_ONE_IN: u32 = 4;
+const RECOVERS_ONE_IN: u32 = 5;
 
 /// The failure that a story should explain.
 pub(super) struct Target<'a> {
@@ -103,17 +104,17 @@ fn draw(trials: &mut Trials, target: Option<&Target<'_>>, recipe: Recipe) -> Opt
 }
 
 fn recipe(target: Option<&Target<'_>>, needs: Needs, number: u32) -> Recipe {
-    // Most faults need only three servers, whatever the test had. Those of an even number show in a test with one.
-    let servers = match number % 4 {
+    // Most faults need only three servers. Some need the size that the test had, or a larger majority.
+    let servers = match number % 8 {
         _ if number < SMALL_WALKS => USUAL_SERVERS,
-        1 => needs.servers.clamp(2, 7),
-        3 if number % 8 == 7 => needs.servers.clamp(4, 5),
+        1 | 5 => needs.servers.clamp(2, 7),
+        7 => needs.servers.clamp(4, 5),
         _ => USUAL_SERVERS,
     };
     let recovers = match target.map(|target| target.fault) {
         Some(Fault { wrong_step: Some(_), .. }) => false,
         Some(Fault { nature: Nature::Stall, .. }) => true,
-        _ => number % (RECOVERS_ONE_IN + 1) == RECOVERS_ONE_IN,
+        _ => (number + 1) % RECOVERS_ONE_IN == 0,
     };
     // Threads that stall hide steps from the checks, and many tests with stalls also fail without them.
     let stalls = needs.stalls && number % 3 == 2;

@@ -12,8 +12,8 @@ use super::moves::{Deed, Made, Move, Plan};
 pub(super) const SEED: u64 = 1;
 /// A run takes milliseconds. One that takes this long has a thread that never waits.
 const WALL_MAX: Duration = Duration::from_secs(10);
-/// A run counts once more for each so many switches between threads. An ordinary walk has fewer, but a cluster that
-/// does not recover may send without end.
+/// The number of switches between threads that counts as a further run. An ordinary walk has fewer, but a cluster
+/// that does not recover may send without end.
 const SWITCHES_PER_RUN: u64 = 4000;
 
 /// The first lines of the scenario of a walk or a story.

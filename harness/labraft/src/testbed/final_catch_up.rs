@@ -59,7 +59,7 @@ impl Testbed {
 
     /// Fails unless every connected server applies what the leader has applied, without a further command.
     pub(crate) fn check_followers_catch_up(&self) {
-        // The agreement that follows objects if there is no leader.
+        // Without a leader, the next check fails.
         let Some((leader, term)) = self.wait_for_leader(5 * ELECTION, |_| true) else { return };
         if let index @ 1.. = self.last_applied(leader) {
             self.all_apply(index, leader, term);
