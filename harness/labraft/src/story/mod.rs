@@ -31,7 +31,7 @@ use labtest::{RunFinding, variable};
 use crate::scene::Scene;
 use crate::testbed::Testbed;
 pub(crate) use moves::Plan;
-use search::Target;
+use search::{LostWalk, Target};
 use walker::Walker;
 
 /// The number of servers in the larger walks of an exploration.
@@ -61,10 +61,8 @@ pub(crate) fn retell(test: &str, finding: &RunFinding) -> Option<String> {
 
 /// Searches for any fault, and writes the file that the order names.
 pub(crate) fn explore(Exploration { lab, first_walk, walks, file }: &Exploration) {
-    let Ok(found) = search::search(None, needs_of(lab), *first_walk..first_walk.saturating_add(*walks))
-    else {
-        panic!("a walk was ended from outside, as in a busy loop or a deadlock");
-    };
+    let found = search::search(None, needs_of(lab), *first_walk..first_walk.saturating_add(*walks))
+        .unwrap_or_else(|LostWalk(report)| panic!("a walk was ended from outside:\n{report}"));
     let text = found.map(|story| story.file()).unwrap_or_default();
     fs::write(file, text).unwrap_or_else(|error| panic!("{}: {error}", file.display()));
 }

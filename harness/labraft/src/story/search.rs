@@ -46,8 +46,8 @@ enum Fit {
     Wanted,
 }
 
-/// A walk was ended from outside before the search found a story.
-pub(super) struct LostWalk;
+/// The report of a walk that was ended from outside before the search found a story.
+pub(super) struct LostWalk(pub(super) String);
 
 /// Makes the walks with these numbers, as far as it needs them. With a target, a walk that takes more work counts
 /// several times. Without one, any fault is wanted.
@@ -64,7 +64,7 @@ pub(super) fn search(
         let is_long = stories.iter().all(|(moves, _)| *moves > MOVES_MAX);
         let has_enough =
             stories.len() as u64 > (budget / RUNS_PER_STORY).max(if is_long { LONG_RETRIES } else { 0 });
-        if has_enough || trials.runs >= runs_max || trials.has_lost_run || attempts_left == 0 {
+        if has_enough || trials.runs >= runs_max || trials.lost_run.is_some() || attempts_left == 0 {
             break;
         }
         let Some(walk) = draw(&mut trials, target, recipe(target, needs, number)) else { continue };
@@ -89,17 +89,17 @@ pub(super) fn search(
         }
     }
     let best = stories.into_iter().min_by_key(|(moves, story)| (!story.is_same, *moves));
-    match best.or_else(|| finish(target, second_best?.1)) {
-        None if trials.has_lost_run => Err(LostWalk),
-        found => Ok(found.map(|(_, story)| story)),
+    match (best.or_else(|| finish(target, second_best?.1)), trials.lost_run) {
+        (None, Some(report)) => Err(LostWalk(report)),
+        (found, _) => Ok(found.map(|(_, story)| story)),
     }
 }
 
 fn draw(trials: &mut Trials, target: Option<&Target<'_>>, recipe: Recipe) -> Option<Walk> {
     let Needs { servers, snapshots, promises, stalls, .. } = recipe.needs;
     let check = target.and_then(|target| Some(target.fault.wrong_step.as_ref()?.check.clone()));
-    // The first stall of a process costs as much as a walk, because it searches the program for locks.
-    trials.runs += u64::from(stalls);
+    // The first stall of a process searches the program for locks, and each promise takes a copy of the process.
+    trials.runs += u64::from(stalls) + 2 * u64::from(promises);
     trials.walk(&Setting { servers, snapshots, checks_promises: promises, check }, &Plan::Draw(recipe))
 }
 
@@ -107,7 +107,7 @@ fn recipe(target: Option<&Target<'_>>, needs: Needs, number: u32) -> Recipe {
     // Most faults need only three servers. Some need the size that the test had, or a larger majority.
     let servers = match number % 8 {
         _ if number < SMALL_WALKS => USUAL_SERVERS,
-        1 | 5 => needs.servers.clamp(2, 7),
+        1 | 5 => needs.servers.clamp(servers_min(needs.promises), 7),
         7 => needs.servers.clamp(4, 5),
         _ => USUAL_SERVERS,
     };
@@ -119,6 +119,11 @@ fn recipe(target: Option<&Target<'_>>, needs: Needs, number: u32) -> Recipe {
     // Threads that stall hide steps from the checks, and many tests with stalls also fail without them.
     let stalls = needs.stalls && number % 3 == 2;
     Recipe { number, needs: Needs { servers, stalls, ..needs }, recovers }
+}
+
+/// The check of a vote on the disk needs a third server, as the rival of the candidate.
+fn servers_min(checks_promises: bool) -> usize {
+    if checks_promises { 3 } else { 2 }
 }
 
 fn fit(target: Option<&Target<'_>>, walk: &Walk) -> Fit {
@@ -184,7 +189,10 @@ fn shrunk(walk: Walk, trials: &mut Trials) -> Walk {
     let beginning = Candidate { moves: whole.moves[..walk.until_fault().len()].to_vec(), ..whole };
     let mut best = walk;
     let mut test = |Candidate { servers, moves }: &Candidate| {
-        if trials.runs >= SHRINKING_RUNS_MAX || trials.has_lost_run {
+        if trials.runs >= SHRINKING_RUNS_MAX || trials.lost_run.is_some() {
+            return None;
+        }
+        if *servers < servers_min(best.setting.checks_promises) {
             return None;
         }
         let setting = Setting { servers: *servers, ..best.setting.clone() };

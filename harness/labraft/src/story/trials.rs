@@ -40,9 +40,9 @@ pub(super) struct Walk {
 pub(super) struct Trials {
     /// The work so far, in runs.
     pub(super) runs: u64,
-    /// Whether a run was ended from outside, as in a busy loop or a deadlock. That may take seconds, and its moves are
-    /// lost, so the search ends.
-    pub(super) has_lost_run: bool,
+    /// The report of a run that was ended from outside, as in a busy loop or a deadlock. That may take seconds, and its
+    /// moves are lost, so the search ends.
+    pub(super) lost_run: Option<String>,
 }
 
 impl Trials {
@@ -69,8 +69,9 @@ impl Trials {
         variables.extend(quiet.map(|(name, value)| (name, value.to_owned())));
         let trial = Trial::run(TEST, seed, WALL_MAX, variables);
         self.runs += 1 + trial.switches() / SWITCHES_PER_RUN;
-        self.has_lost_run |=
-            !trial.has_passed() && trial.finding().is_none_or(|finding| finding.facts.is_none());
+        if !trial.has_passed() && trial.finding().is_none_or(|finding| finding.facts.is_none()) {
+            self.lost_run = Some(trial.text().to_owned());
+        }
         trial
     }
 }

@@ -75,6 +75,11 @@ impl Trial {
         self.finished.ok
     }
 
+    /// The summary of the run, or the report of its failure.
+    pub fn text(&self) -> &str {
+        &self.finished.text
+    }
+
     /// The finding of a failed run. It has none if it has lost its process.
     pub fn finding(&self) -> Option<&Finding> {
         self.finished.finding.as_ref()

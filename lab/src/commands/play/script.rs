@@ -47,6 +47,10 @@ impl Script {
         if has_seed { self.text(count) } else { format!("seed {seed}\n{}", self.text(count)) }
     }
 
+    pub(super) fn is_story(&self) -> bool {
+        self.head.lines().filter_map(words).any(|words| words[0] == "story")
+    }
+
     /// The number of moves that begin in the line with this number or before it.
     pub(super) fn moves_up_to(&self, line: usize) -> usize {
         let mut end = self.head.lines().count();

@@ -191,6 +191,10 @@ impl Session {
                     return Err(refusal(why));
                 }
                 End::Reached(_) | End::Failed { .. } => {
+                    let is_whole = count == self.script.moves.len() && matches!(replay.end, End::Reached(_));
+                    if is_whole && self.script.is_story() {
+                        notice += "The story holds: with your present code, none of its moves goes wrong.";
+                    }
                     self.show(count, replay);
                     let text =
                         self.kept.is_some().then(|| self.script.saved(self.wanted, &self.replayer.seed));

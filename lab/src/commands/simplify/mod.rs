@@ -44,7 +44,7 @@ use similar_runs::Neighbours;
 /// run, which you can replay like any other.
 ///
 /// Exit code: 1 if the run fails, 0 if it passes and there is nothing to simplify, 2 if nothing could be run,
-/// 3 if the run was inconclusive, 130 after Ctrl-C, which prints the simplest run found so far.
+/// 3 if the run was inconclusive or --save has no story, 130 after Ctrl-C, which prints the simplest run found so far.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   cargo lab simplify                                 the last failure that was reported
@@ -90,7 +90,11 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     match (&story, file) {
         (Some(story), Some(file)) => story::save(story, &file)?,
         (Some(_), None) => println!("  keep    add --save NAME to this command"),
-        (None, Some(_)) => eprintln!("note: no story was found, so nothing is saved"),
+        (None, Some(_)) => {
+            println!("The run passes, or no story was found. So nothing is saved.");
+            println!("Without --save, this command looks for a simpler run of the test.");
+            return Ok(ExitCode::from(exit::UNKNOWN));
+        }
         (None, None) => {}
     }
     if story.is_some_and(|story| story.is_same) {
