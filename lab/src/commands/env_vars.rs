@@ -165,7 +165,7 @@ mod tests {
 
     #[test]
     fn an_ignored_variable_is_reported_with_an_alternative() {
-        let good = ["1", "1", "sim", "1", "1", "1", "fast", "1", "no", "debug", "never", "all"];
+        let good = ["1", "1", "0", "sim", "1", "1", "1", "fast", "1", "no", "debug", "never", "all"];
         for command in ALL {
             for ((name, ..), value) in VARIABLES.iter().zip(good) {
                 let notes = look_at(&[(name, value), ("PATH", "/")], command).unwrap();

@@ -484,8 +484,10 @@ mod tests {
 
     #[test]
     fn a_run_with_more_messages_is_never_simpler() {
-        let found = search(|seed, made| (seed == 41).then_some(if made.len() == 9 { 100 } else { 101 }));
-        assert_eq!(found.best.unwrap().course.messages, 100);
+        // Only the first fault can go without making the run one message longer.
+        let length = |made: &[Name]| if (2..=9).all(|name| made.contains(&name)) { 100 } else { 101 };
+        let found = search(|seed, made| (seed == 41).then(|| length(made))).best.unwrap();
+        assert_eq!((found.course.messages, found.course.made.len()), (100, 8));
     }
 
     #[test]
