@@ -107,7 +107,7 @@ pub struct Story {
 }
 
 impl Story {
-    /// The ending of the name of a story's file, which lies beside the files of the failed run.
+    /// The suffix of a story's file name. The rest of the name is that of the failed run's files.
     pub fn file_kind(is_same: bool) -> &'static str {
         if is_same { ".story.txt" } else { ".other-fault.txt" }
     }
@@ -132,7 +132,7 @@ pub struct Exploration {
     pub first_walk: u32,
     /// The number of walks.
     pub walks: u32,
-    /// Gets the [file](Story::file) of the first story. It is empty if there is none.
+    /// Gets the [file](Story::file) of the first story. It stays empty if the search finds no story.
     pub file: PathBuf,
 }
 

@@ -85,7 +85,7 @@ impl Plan {
 }
 
 impl Move {
-    /// The same move with other numbers for its servers. `None` if one of them has no new number.
+    /// This move with new numbers for its servers. `None` if it involves a server that was removed.
     pub(super) fn renumbered(self, new: &dyn Fn(usize) -> Option<usize>) -> Option<Move> {
         let address = |old: Address| {
             Some(Address { from: new(old.from)?, to: new(old.to)?, ..old }).filter(|new| new.from != new.to)

@@ -10,7 +10,7 @@ use super::moves::{Deed, Made, Move, Plan};
 
 /// The seed of all walks, and of the scenarios of stories.
 pub(super) const SEED: u64 = 1;
-/// A run takes milliseconds. One that takes this long has a thread that never waits.
+/// The limit of real time for a run. A walk takes milliseconds, unless a thread never waits.
 const WALL_MAX: Duration = Duration::from_secs(10);
 /// The number of switches between threads that counts as a further run. An ordinary walk has fewer, but a cluster
 /// that does not recover may send without end.

@@ -95,7 +95,7 @@ fn announce(failure: &Failure) {
         // The test harness may have begun a line.
         show(format!("\n{}{hint}", outline(failure, "")).trim_end());
         if interrupts_line_of_test() {
-            // Begin that line again, so that the verdict stands beside the test's name.
+            // Begin that line again, so that the verdict follows the test's name.
             let _ = write!(io::stderr(), "test {} ... ", failure.test);
         }
     }

@@ -30,7 +30,7 @@ impl StoryVerdict {
     }
 }
 
-/// Returns `None` if there is no story, or if this suite cannot run one. Blocks for some milliseconds.
+/// Returns `None` unless a story was saved and this suite runs scenarios. Blocks for some milliseconds.
 pub(crate) fn try_last_story(suite: &Suite) -> io::Result<Option<StoryVerdict>> {
     let text = match fs::read_to_string(suite.reports().join(LAST_STORY)) {
         Ok(text) if suite.has(TEST) => text,

@@ -12,7 +12,7 @@ use crate::engine::time::Time;
 use crate::engine::workspace::{Selection, Test};
 use crate::system::files::write_whole;
 
-/// Searches with at most this many walks, and prints the story. Returns `None` if there is none, or if the run passes.
+/// Searches with at most this many walks, and prints the story. Returns `None` if the search fails or the run passes.
 pub(super) fn tell(
     selection: &Selection,
     test: &Test,
