@@ -58,8 +58,8 @@ def bugs_of(texts: dict[str, str]) -> list[Bug]:
             continue
         if lab in RAFT_LABS:
             bugs.append(Bug(name, lab, variant or "reference", text))
-        elif lab not in ("L0", "2E") and not variant:
-            bugs.append(Bug(name, lab, "services", text))
+        elif lab not in ("L0", "2E"):
+            bugs.append(Bug(name, lab, "other-services" if variant else "services", text))
     return bugs
 
 
@@ -100,16 +100,28 @@ class Clone:
         call(self.tree, "git", "clean", "--quiet", "-fd")
         variant = self.tree / "staff/mutants/correct" / solution
         if variant.is_dir():
-            shutil.rmtree(self.tree / "raft/src")
-            shutil.copytree(variant / "raft/src", self.tree / "raft/src", copy_function=shutil.copyfile)
-            if not (self.tree / "raft/src/messages.rs").exists():
-                shutil.copy(self.tree / "staff/handout/raft/src/messages.rs", self.tree / "raft/src")
-                call(self.tree, "git", "apply", "--unidiff-zero", variant / "variant.txt")
+            self.replace_sources(variant)
         elif solution != "reference":
             call(self.tree, "git", "apply", f"{variant}.patch")
         if solution == "tokio":
             call(self.tree, "cargo", "add", "--quiet", "--package", "raft", "tokio")
         call(self.tree, "git", "add", "--all")
+
+    def replace_sources(self, variant: Path) -> None:
+        """Gives each crate of a variant its `src`, with the starter files that `variant.txt` names and changes."""
+        about = (variant / "variant.txt").read_text(encoding="utf-8")
+        starters = {}
+        for name in re.findall(r"[\w/-]+\.rs", "".join(re.findall(r"(?m)^Starter files:.*(?:\n .*)*", about))):
+            own = self.tree / "staff/handout" / name
+            starters[name] = (own if own.exists() else self.tree / name).read_bytes()
+        for sources in variant.rglob("src"):
+            replaced = self.tree / sources.relative_to(variant)
+            shutil.rmtree(replaced)
+            shutil.copytree(sources, replaced, copy_function=shutil.copyfile)
+        for name, text in starters.items():
+            (self.tree / name).write_bytes(text)
+        if "\n--- a/" in about:
+            call(self.tree, "git", "apply", "--unidiff-zero", variant / "variant.txt")
 
     def plant(self, bug: Bug) -> list[Line]:
         """Returns the changed lines. A deletion counts as the line that follows it."""
