@@ -725,7 +725,7 @@ fn place_taken_again_3A() {
             cfg.partition(&[&[old], &others]);
             let mut other = cfg.clerk_at(&others);
             other.put("other", &format!("{round}"));
-            let next = cfg.leader();
+            let next = cfg.successor_of(old);
             cfg.phase(format!("round {round}: server {old} receives appends"));
             let appends: Vec<_> = clerks
                 .into_iter()

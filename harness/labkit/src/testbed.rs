@@ -225,6 +225,21 @@ impl<N: Node> Testbed<N> {
         leader
     }
 
+    /// The server that leads in place of `old`, which is cut off from a majority of the first group. Fails if there is
+    /// none within about 5 s. A write that has returned proves no election, because the clerk may be wrong.
+    #[track_caller]
+    pub fn successor_of(&self, old: usize) -> usize {
+        for _ in 0..LEADER_POLLS {
+            match self.leader() {
+                leader if leader == old => self.sleep(LEADER_PAUSE),
+                leader => return leader,
+            }
+        }
+        let text =
+            format!("the majority without server {old} elected no leader within about 5 s (section 5.2)");
+        self.fail_under(&rules::NO_AGREEMENT, text)
+    }
+
     /// Whether a server leads its group at one of `times` moments, which are `pause` apart.
     pub fn leads_within(&self, times: u32, pause: Duration, server: usize) -> bool {
         (0..times).any(|_| {
