@@ -40,8 +40,18 @@ fn mixed_faults_4A() {
         swarm.round(STORM);
         swarm.round_with_comeback(0, |_| ());
         let (made, granted) = (cfg.admin().latest().number, granted.load(Ordering::SeqCst));
-        let is_latest = cfg.admin().query(Some(made + 1)).number == made;
-        cfg.warn_if(!is_latest, "a query for a number that is too high must return the latest configuration");
+        let mut admin = cfg.admin();
+        let is_latest = admin.query(Some(made + 1)).number == made;
+        let name = labtest::observe(|| admin.name().to_owned());
+        drop(admin);
+        if !is_latest {
+            let handler =
+                labtest::last_handler(cfg, &name).map(|handler| format!(". Look at the handler {handler}"));
+            let handler = handler.unwrap_or_default();
+            cfg.warn(format!(
+                "a query for a number that is too high must return the latest configuration{handler}"
+            ));
+        }
         cfg.check_under(&rules::EXECUTED_ONCE, made == granted, || {
             format!("{granted} changes returned `Ok`, but there are {made} new configurations")
         });

@@ -113,15 +113,7 @@ impl Config {
         let owners = Owners::watch(testbed.network());
         let waiting = WaitingReport::watch(run, testbed.network(), &configurations);
         let trace = ShardTrace::watch(run, testbed.network());
-        let traced = trace.clone();
-        let history = ClerkHistory::new(&testbed, name, move |input: &KvInput| match input {
-            KvInput::Append { key, value } => {
-                let findings = traced.with(|seen| seen.of_repeated(key, value));
-                let (first, rest) = findings.split_first()?;
-                Some(with_findings(&first.to_string(), rest))
-            }
-            _ => None,
-        });
+        let history = ClerkHistory::new(&testbed, name, |_| None);
         let clerk = adapter::controller_clerk(&testbed.other_host("admin"));
         let admin = Admin::new("the test".to_owned(), clerk, CONTRACT, &configurations, &watchdog);
         let admin = Arc::new(Mutex::new(admin));

@@ -8,7 +8,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use labtest::events::Endpoint;
+use labtest::events::{Endpoint, Outcome};
 use labtest::rules::{EXECUTED_ONCE, LINEARIZABLE};
 use labtest::{Node, Objection, Run, TestName, is_reviewed, observe, seconds};
 use linearizability::{ClientLog, History, Model, Options, Recorder, Verdict, check, page, report};
@@ -30,6 +30,12 @@ pub trait Recordable: Model<Input: Clone + Send + 'static> + Default + 'static {
 
     /// The answer as the event log and the timeline show it. `None` if it only says that the operation is done.
     fn shown<'a>(input: &Self::Input, answer: &'a Answer<Self>) -> Option<Cow<'a, str>>;
+
+    /// The meaning of an answer, if the model is a store of texts under keys. With it, a report follows the request
+    /// that went wrong.
+    fn outcome(_input: &Self::Input, _answer: &Answer<Self>) -> Option<Outcome> {
+        None
+    }
 
     /// Whether a clerk can give this answer only after a server's reply. It needs none to refuse a key that is too long.
     fn needs_reply(_input: &Self::Input, _answer: &Answer<Self>) -> bool {
@@ -215,6 +221,7 @@ impl<M: Recordable> ClerkLog<M> {
         observe(|| {
             call.returned_with(|| recording.lock().answers.store(input, &answer));
             run.client_told(number, M::shown(input, &answer).as_deref());
+            run.client_got(number, &|| M::outcome(input, &answer));
         });
         if M::needs_reply(input, &answer) {
             run.check_replied(&clerk, replies, &|| {

@@ -135,6 +135,10 @@ CHECKED {
         "clerks see one store that executes each operation at some moment between its call and its return";
     safety EXECUTED_ONCE "executed-once", "section 8":
         "a request that a clerk repeats is executed only once";
+    safety ANSWER_AFTER_COMMIT "answer-after-commit", "section 5.3; figure 2, rules for leaders":
+        "an operation returns only with the result of its own command, after that was committed and applied";
+    safety UNCERTAIN_PUT "uncertain-put", "the contract of the store with versions":
+        "a put that is refused returns `Maybe` if an earlier attempt may have been executed";
     progress CLERKS_ANSWERED "clerks-are-answered", "section 8":
         "an operation returns soon if its clerk can reach a working service";
     safety SAME_CONFIGURATION "same-configuration", "the contract of the sharded store":

@@ -6,7 +6,6 @@ use labtest::{Rule, rules};
 use linearizability::Model;
 use linearizability::models::{KvInput, KvStore};
 
-use super::shard_trace::with_findings;
 use super::{Config, adapter, shard_of};
 
 labkit::kv_test_clerk!(Supervised);
@@ -55,9 +54,9 @@ impl kv::Store for Supervised {
         let (clone, asked) = (cfg.clone(), input.clone());
         let message = move |pending| clone.overdue(number, &asked, pending);
         let answer = cfg.watchdog.call(&rules::SHARDS_SERVED, message, || log.record(input, || clerk(input)));
-        cfg.trace.returned(number, key, written, called);
         cfg.waiting.end(number);
-        if written.is_some() {
+        if let Some(text) = written {
+            cfg.trace.written(key, text);
             cfg.owners.end(number);
         }
         answer
@@ -73,43 +72,35 @@ impl kv::Store for Supervised {
                          times: a repeated request must not be executed again (section 8)",
                         self.number()
                     );
-                    self.fail_read(key, value, "", &rules::EXECUTED_ONCE, text);
+                    self.cfg.fail_under(&rules::EXECUTED_ONCE, text);
                 }
                 // The text that was written last is at the end of the value.
                 let last = self.cfg.owners.last_of(key, expected);
-                self.fail_read(key, value, &last, rule, text)
+                self.fail_read(key, &last, rule, text)
             }
             Expected::Appends { client, count } => {
                 let mut texts = (0..count).map(|number| appends::text(client, number));
                 let missing = texts.find(|text| !value.contains(text)).unwrap_or_default();
-                self.fail_read(key, value, &missing, rule, text)
+                self.fail_read(key, &missing, rule, text)
             }
         }
     }
 }
 
 impl Supervised {
-    /// Fails because the clerk has read `value`, which lacks the text `missing` or repeats another. If the shard has
+    /// Fails because the clerk has read a value that lacks the text `missing` or repeats another. If the shard has
     /// moved since the missing write, the rule is that shards arrive whole.
     #[track_caller]
-    fn fail_read(&self, key: &str, value: &str, missing: &str, rule: &'static Rule, text: String) -> ! {
-        let Config { owners, trace, .. } = &self.cfg;
-        if rule == &rules::EXECUTED_ONCE {
-            let findings = owners
-                .repeated(key, value)
-                .map(|(twice, _)| trace.with(|seen| seen.of_repeated(key, &twice)));
-            self.cfg.fail_under(rule, with_findings(&text, &findings.unwrap_or_default()))
-        }
-        let Some((from, to)) = owners.moved(self.host.number(), key, missing) else {
-            self.cfg.fail_under(rule, text)
-        };
+    fn fail_read(&self, key: &str, missing: &str, rule: &'static Rule, text: String) -> ! {
+        let owners = &self.cfg.owners;
+        let moved = owners.moved(self.host.number(), key, missing).filter(|_| rule != &rules::EXECUTED_ONCE);
+        let Some((from, to)) = moved else { self.cfg.fail_under(rule, text) };
         let shard = shard_of(key);
         let since =
             if owners.was_unassigned(shard) { "belonged to no group for a while" } else { "has moved since" };
         let text = format!(
             "{text}. Group {from} answered that write, shard {shard} {since}, and group {to} answered the read"
         );
-        let findings = trace.with(|seen| seen.of_missing(key, missing, to));
-        self.cfg.fail_under(&rules::SHARDS_WHOLE, with_findings(&text, &findings))
+        self.cfg.fail_under(&rules::SHARDS_WHOLE, text)
     }
 }

@@ -168,6 +168,14 @@ impl Command {
         let kept = &self.head[..HEAD.min(self.len as usize)];
         self.is_findable() && bytes.windows(kept.len()).any(|window| window == kept)
     }
+
+    /// Where the whole command begins in these bytes.
+    pub(super) fn position_in(&self, bytes: &[u8]) -> Option<usize> {
+        let kept = &self.head[..HEAD.min(self.size())];
+        bytes
+            .windows(self.size().max(1))
+            .position(|window| window.starts_with(kept) && Command::of(window) == *self)
+    }
 }
 
 impl fmt::Display for Command {

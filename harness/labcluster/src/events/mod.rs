@@ -11,6 +11,7 @@
 //! | [`Cast`], [`Activity`], [`Payload`] | the lab's own names, activities and messages, for readers |
 //! | [`Origins`] | the lines of the code under test that made calls and saves |
 //! | [`Inspection`] | the servers' own variables, step by step; for readers |
+//! | [`Transcript`] | all events of a service with whole values, commands and snapshots; for readers |
 //! | `ClusterState` | the state of the servers, as far as the events show it; for readers, not for oracles |
 //!
 //! Recording only observes: it changes neither the schedule nor the clock of a run.
@@ -34,6 +35,7 @@ mod recorder;
 pub mod script;
 pub mod seen_log;
 mod server_set;
+mod transcript;
 mod undecoded;
 
 use std::fmt;
@@ -66,6 +68,7 @@ pub use payloads::Payload;
 pub use recorder::{Consequences, Hook, Watcher};
 pub use recorder::{Events, Promise, Promised};
 pub use server_set::ServerSet;
+pub use transcript::{Outcome, SavedSnapshot, Transcript, WholeOperation};
 
 /// The number of an event: its place in the stream. An effect always has a greater number than its cause.
 pub type Number = u64;

@@ -33,10 +33,8 @@ pub struct Payload {
 
 impl Payloads {
     pub(super) fn keep(&mut self, sent: Number, envelope: &Envelope<'_>) {
-        let Envelope { method, kind, bytes, .. } = *envelope;
-        let limit = if is_of_the_paper(method) { RAFT_MESSAGE_MAX } else { MESSAGE_MAX };
-        let payload =
-            Payload { sent, kind, method, bytes: bytes.filter(|it| it.len() <= limit).map(Box::from) };
+        let limit = if is_of_the_paper(envelope.method) { RAFT_MESSAGE_MAX } else { MESSAGE_MAX };
+        let payload = Payload::of(sent, envelope, limit);
         self.memory += payload.memory();
         self.kept.push_back(payload);
         while self.memory > TOTAL_MAX {
@@ -50,6 +48,12 @@ impl Payloads {
 }
 
 impl Payload {
+    /// Copies a message, with its bytes if there are at most `limit`.
+    pub(super) fn of(sent: Number, envelope: &Envelope<'_>, limit: usize) -> Payload {
+        let Envelope { method, kind, bytes, .. } = *envelope;
+        Payload { sent, kind, method, bytes: bytes.filter(|bytes| bytes.len() <= limit).map(Box::from) }
+    }
+
     /// Decodes the message, which runs code under test.
     pub fn message(&self) -> Option<Box<dyn AnyMessage>> {
         let (id, call) = (labrpc::MessageId(0), labrpc::CallId(0));

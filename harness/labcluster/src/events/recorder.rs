@@ -16,7 +16,7 @@ use super::payloads::Payloads;
 use super::recent_events::RecentEvents;
 use super::{
     Activity, Cast, Command, Content, Death, Endpoint, Event, EventKind, Groups, Inspection, Life,
-    MessageStep, Number, Origins, Party, Payload, Place, Save,
+    MessageStep, Number, Origins, Party, Payload, Place, Save, Transcript,
 };
 use crate::oracles::rules;
 use crate::rule::{Judged, Objection};
@@ -62,6 +62,8 @@ pub struct Events {
     origins: Origins,
     pub(crate) inspection: Inspection,
     payloads: Payloads,
+    /// `None` unless it was asked for, and if it has grown too large.
+    pub(crate) transcript: Option<Box<Transcript>>,
     activities: VecDeque<Activity>,
     /// Whether an oracle has objected.
     has_objection: bool,
@@ -200,6 +202,16 @@ impl Events {
         self.payloads.get(sent)
     }
 
+    /// From now on, keeps a [`Transcript`]. Call it before the first event.
+    pub fn transcribe(&mut self) {
+        self.transcript = Some(Box::default());
+    }
+
+    /// The whole record of the run, if one was kept.
+    pub fn transcript(&self) -> Option<&Transcript> {
+        self.transcript.as_deref()
+    }
+
     /// The latest activities, oldest first.
     pub fn activities(&self) -> impl DoubleEndedIterator<Item = &Activity> {
         self.activities.iter()
@@ -250,6 +262,9 @@ impl Events {
         self.inspection.save(save, snapshot);
         if !self.closed {
             self.origins.save(save, state, snapshot);
+            if let Some(transcript) = &mut self.transcript {
+                transcript.saved(self.next, at, server, state, snapshot);
+            }
             coverage::checkpoint(self.next);
         }
     }
@@ -321,6 +336,8 @@ impl Events {
         if self.servers.len() <= server {
             self.servers.resize_with(server + 1, Server::default);
         }
+        // A run without a cast tests Raft itself, and has no requests to follow.
+        self.transcript.take_if(|_| self.before.cast.is_none());
         let slot = &mut self.servers[server];
         *slot = Server { starts: slot.starts + 1, is_alive: true };
         let life = Life { server, incarnation: slot.starts - 1 };
@@ -382,6 +399,9 @@ impl Events {
         };
         if step == Step::Sent && !self.closed {
             self.payloads.keep(self.next, envelope);
+            if let Some(transcript) = &mut self.transcript {
+                transcript.sent(self.next, envelope, &content);
+            }
         }
         let sender_lives = matches!(from, Party::Server(life) if self.is_alive(life));
         self.push(
@@ -434,6 +454,10 @@ impl Events {
         self.origins.mark(self.next);
         self.next += 1;
         self.kept_entries += entries_in(event);
+        if let Some(transcript) = &mut self.transcript {
+            transcript.see(event, entries_in(event));
+            self.transcript.take_if(|transcript| transcript.is_full());
+        }
         let promise = self.hook.as_ref().and_then(|hook| Some((promise_of(event)?, hook.clone())));
         let judged = self.watcher.as_mut().map_or(Ok(()), |watcher| watcher(event));
         let keeps_all = self.keeps_all || self.origins.marks().is_some();

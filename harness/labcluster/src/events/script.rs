@@ -19,6 +19,10 @@
 //! | `clerk1: append k ab`, `clerk1>0`, `clerk1<0`, `clerk1: returns` | a clerk begins an operation, sends a request, receives the answer, and returns |
 //! | `shows 1 term 2 vote 0 log 1,2 commit 1` | server 1 rests, and these of its variables have changed: also `applied`, `snapshot 3/2`, `next`, `match`, `role`, `votes` and `timer`; `-` is nothing |
 //! | `saves 1`, `saves 1 abc` | server 1 writes to its disk, which then has no snapshot, or this one |
+//! | `service`, `service 3 3` | first line of a service's history: it has a [`Transcript`], and these Raft groups |
+//! | `clerk1>0 id 7,2`, `clerk1<0 Done ab` | in a service: the request has this id, and not the clerk's own; the reply is of this kind, with a value |
+//! | `0>3 ask shard 1`, `0>3 carries k=ab`, `0<3 Taken [k=ab]` | in a service: a request names a shard, or carries data; its reply, with data |
+//! | `saves 1 k=ab keeps k=cd` | in a service: the new snapshot, and the commands that stay in the log |
 //! | `for i 9..5`, `... {i} {i-1} ...`, `end` | the lines in between, repeated for each number |
 //! | `? QUESTION` | a question; the expected answer follows in lines that begin with `>` |
 //!
@@ -28,12 +32,14 @@
 //! `0<1 yes @a` answers it.
 //!
 //! In the value of an operation, `_` stands for a space; `returns ""` returns nothing. The command `ab*500` is `ab`, repeated 500 times.
+//! A command, a snapshot or data such as `k=ab,j=?,#7` is the encoding of a key and its value, of a key alone, and of
+//! the id of clerk 7. In a service, the shard of a key is its length.
 //! All events pass through the recorder, [`Events`], as those of a real run do.
 //!
 //! Only the harness's own tests use this module. Its functions are generic or `#[inline]`, and it has no `static`, so that a
 //! student's build makes no machine code for it.
 
-use std::fmt::Write;
+use std::fmt::{self, Write};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -61,6 +67,30 @@ struct Added {
 
 /// The method of requests with added fields.
 const EXTENDED: Method = Method::new::<(Content, Added), Content>("script", "ask");
+
+/// A request or reply of a service.
+#[derive(Clone, Default, serde::Serialize, serde::Deserialize)]
+struct Said {
+    kind: String,
+    numbers: Vec<u64>,
+    texts: Vec<String>,
+    data: Vec<u8>,
+}
+
+impl fmt::Debug for Said {
+    #[inline]
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut tuple = f.debug_tuple(&self.kind);
+        self.numbers.iter().for_each(|number| _ = tuple.field(number));
+        self.texts.iter().for_each(|text| _ = tuple.field(text));
+        tuple.finish()
+    }
+}
+
+const OF_SERVICE: Method = Method::new::<Said, Said>("script", "ask");
+
+/// The id of clerk 0. A real one is random, and so it is large.
+const FIRST_ID: u64 = 7_000_000_000;
 
 #[inline]
 fn neutral(_: &Method, message: &dyn AnyMessage) -> Content {
@@ -92,6 +122,7 @@ struct Request {
     to: String,
     content: Content,
     added: Option<Added>,
+    said: Option<Said>,
 }
 
 /// Compares the expected answers in a file of histories with those of `answer`, or overwrites them.
@@ -157,14 +188,27 @@ fn number<T: std::str::FromStr>(word: &str) -> T {
     word.parse().unwrap_or_else(|_| panic!("{word:?} is no number"))
 }
 
-/// Parses `ab` as that command, and `ab*500` as 500 repetitions of it.
 #[inline]
 fn parse_command(word: &str) -> Command {
+    Command::of(&parse_bytes(word))
+}
+
+/// Parses `ab` as that text, `ab*500` as 500 repetitions of it, `{0,1}` as a configuration, and `k=ab` as data.
+#[inline]
+fn parse_bytes(word: &str) -> Vec<u8> {
     if let Some(members) = word.strip_prefix('{').and_then(|word| word.strip_suffix('}')) {
-        return Command::of(&membership::encode(&members.split(',').map(number).collect()));
+        return membership::encode(&members.split(',').map(number).collect());
+    }
+    if word.contains('=') {
+        let item = |item: &str| match item.split_once('=') {
+            Some((key, "?")) => labcodec::encode(&key),
+            Some(pair) => labcodec::encode(&pair),
+            None => labcodec::encode(&(FIRST_ID + number::<u64>(&item[1..]))),
+        };
+        return word.split(',').flat_map(|text| item(text).expect("it has a small size")).collect();
     }
     let (text, times) = word.split_once('*').map_or((word, 1), |(text, times)| (text, number(times)));
-    Command::of(text.repeat(times).as_bytes())
+    text.repeat(times).into_bytes()
 }
 
 /// Parses `3/2` as entry 3 of term 2.
@@ -232,9 +276,18 @@ impl Script {
         match words[..] {
             [] | ["#", ..] => {}
             ["shows", server, ref changes @ ..] => self.shows(number(server), changes),
-            ["saves", server, ref snapshot @ ..] => {
+            ["saves", server, ref rest @ ..] => {
                 let place = std::panic::Location::caller();
-                self.recorder.saved(self.now, number(server), place, &[], snapshot.concat().as_bytes())
+                let [snapshot, state] = [0, 2].map(|at| parse_bytes(rest.get(at).unwrap_or(&"")));
+                self.recorder.saved(self.now, number(server), place, &state, &snapshot)
+            }
+            ["service", ref sizes @ ..] => {
+                let partitioning = Some(Partitioning { noun: "shard", of_key: str::len });
+                let partitioning = partitioning.filter(|_| !sizes.is_empty());
+                self.recorder.set_cast(Cast { actors: Vec::new(), partitioning });
+                self.recorder.transcribe();
+                let sizes = Vec::from_iter(sizes.iter().map(|size| number(size)));
+                self.recorder.set_groups(Groups::of_sizes(if sizes.is_empty() { &[3] } else { &sizes }));
             }
             ["servers", count] => {
                 self.recorder.inspection.is_on = true;
@@ -257,7 +310,8 @@ impl Script {
             }
             ["restart", server, ref rest @ ..] => {
                 self.record(|events, at| events.crash(at, number(server), Death::Kill));
-                self.record(|events, at| events.start(at, number(server), 1, rest.len()));
+                let snapshot_bytes = self.saved_snapshot(server).unwrap_or(rest.len());
+                self.record(|events, at| events.start(at, number(server), 1, snapshot_bytes));
             }
             ["freeze", server] => self.of_living(server, |life| EventKind::Freeze { life }),
             ["thaw", server] => self.of_living(server, |life| EventKind::Thaw { life }),
@@ -306,6 +360,13 @@ impl Script {
         }
     }
 
+    /// In a service, the size of the snapshot that a server has saved last.
+    #[inline]
+    fn saved_snapshot(&self, server: &str) -> Option<usize> {
+        let mut saved = self.recorder.transcript()?.snapshots().iter();
+        saved.rfind(|saved| saved.server == number::<usize>(server)).map(|saved| saved.snapshot.len())
+    }
+
     /// Translates `clerk1` to the name "clerk 1", and `1` to "server 1".
     #[inline]
     fn party(word: &str) -> String {
@@ -322,6 +383,16 @@ impl Script {
             ["returns", ref value @ ..] => {
                 let id = self.operations.iter().rfind(|(its, _)| *its == client).expect("it has asked").1;
                 let value = value.first().map(|value| value.trim_matches('"').replace('_', " "));
+                if let Some(transcript) = &mut self.recorder.transcript {
+                    let is_read = transcript.operation(id).is_some_and(|asked| asked.value.is_none());
+                    let outcome = match value.as_deref() {
+                        read if is_read => Outcome::Read(read.unwrap_or_default().to_owned()),
+                        Some("Maybe") => Outcome::Uncertain,
+                        Some("Version") => Outcome::Conflict,
+                        _ => Outcome::Done,
+                    };
+                    transcript.returned(id, Some(outcome));
+                }
                 self.record(|events, at| events.beside(at, EventKind::Return { id, value }));
             }
             [op, key, ref value @ ..] => {
@@ -329,6 +400,9 @@ impl Script {
                 let (key, value) = (key.to_owned(), value.first().map(|value| value.replace('_', " ")));
                 let id = self.recorder.next();
                 self.operations.push((client.clone(), id));
+                if let Some(transcript) = &mut self.recorder.transcript {
+                    transcript.asked(id, &key, value.as_deref());
+                }
                 self.record(|events, at| events.beside(at, EventKind::Call { id, client, op, key, value }));
             }
             _ => panic!("{what:?} is not a client's operation"),
@@ -366,7 +440,8 @@ impl Script {
             }
             ["snapshot", term, "upto", last, rest @ ..] => {
                 let (last_included_index, last_included_term) = entry(last);
-                let (term, data_bytes) = (number(term), usize::from(!rest.contains(&"empty")));
+                let data_bytes = self.saved_snapshot(from).unwrap_or(usize::from(!rest.contains(&"empty")));
+                let term = number(term);
                 let install = InstallSnapshot { term, last_included_index, last_included_term, data_bytes };
                 Content::InstallSnapshot(install)
             }
@@ -383,7 +458,8 @@ impl Script {
                 _ => added.number = number(word),
             }
         }
-        self.requests.push(Request { name, from, to, content, added });
+        let said = self.transcribe(&from, what).filter(|_| content == Content::Other);
+        self.requests.push(Request { name, from, to, content, added, said });
         let place = self.requests.len() - 1;
         self.step(place, Step::Sent, None);
         if what.contains(&"copied") {
@@ -400,6 +476,34 @@ impl Script {
                 }
             }
         }
+    }
+
+    /// In a service, records the commands in the words of a request, and returns its message.
+    #[inline]
+    fn transcribe(&mut self, from: &str, what: &[&str]) -> Option<Said> {
+        let transcript = self.recorder.transcript.as_mut()?;
+        let commands = what.iter().filter_map(|word| word.split_once(':'));
+        commands.for_each(|(_, command)| transcript.add_command(&parse_bytes(command)));
+        let mut said = Said { kind: "Request".to_owned(), ..Said::default() };
+        let own = Vec::from_iter(self.operations.iter().filter(|(client, _)| client == from));
+        match (what, own.last()) {
+            (["carries", data, ..], _) => said.data = parse_bytes(data),
+            (["ask", noun, part, ..], _) => {
+                (said.kind, said.numbers) = ((*noun).to_owned(), vec![number(part)])
+            }
+            (_, Some((_, asked))) => {
+                let operation = transcript.operation(*asked)?;
+                said.texts = [&operation.key].into_iter().chain(&operation.value).cloned().collect();
+                said.numbers = match what {
+                    ["id", "-", ..] => Vec::new(),
+                    ["id", id, ..] => id.split(',').map(number).collect(),
+                    _ => vec![Endpoint::of(from).clerk()? as u64, own.len() as u64],
+                };
+                said.numbers.iter_mut().take(1).for_each(|clerk| *clerk += FIRST_ID);
+            }
+            _ => {}
+        }
+        Some(said)
     }
 
     #[inline]
@@ -431,7 +535,18 @@ impl Script {
             Content::InstallSnapshot(_) => Content::InstallSnapshotReply { term, plain: yes },
             _ => Content::Other,
         };
-        let id = self.recorder.next();
+        let reply = match (&self.requests[place].said, what) {
+            (Some(_), [kind, rest @ ..]) => {
+                let is_content = |word: &&&str| !word.starts_with('@') && **word != "sent";
+                let (data, texts): (Vec<&str>, _) =
+                    rest.iter().filter(is_content).partition(|word| word.contains('='));
+                let (kind, data) = ((*kind).to_owned(), parse_bytes(&data.concat()));
+                let texts = texts.into_iter().map(str::to_owned).collect();
+                labcodec::encode(&Said { kind, numbers: Vec::new(), texts, data })
+            }
+            _ => labcodec::encode(&reply),
+        };
+        let (id, reply) = (self.recorder.next(), reply.expect("it has a small size"));
         self.step(place, Step::Sent, Some((id, &reply)));
         if !what.contains(&"sent") {
             self.step(place, Step::Delivered, Some((id, &reply)));
@@ -440,19 +555,20 @@ impl Script {
 
     /// Records a step of a request, or of its reply with this number.
     #[inline]
-    fn step(&mut self, place: usize, step: Step, reply: Option<(u64, &Content)>) {
-        let Request { from, to, content, added, .. } = self.requests[place].clone();
-        let encode = |content: &Content| labcodec::encode(content).expect("it has a small size");
-        let (method, args) = match added {
-            Some(added) => (&EXTENDED, labcodec::encode(&(content, added)).expect("it has a small size")),
-            None => (&METHOD, encode(&content)),
+    fn step(&mut self, place: usize, step: Step, reply: Option<(u64, &[u8])>) {
+        let Request { from, to, content, added, said, .. } = self.requests[place].clone();
+        let (method, args) = match (added, said) {
+            (_, Some(said)) => (&OF_SERVICE, labcodec::encode(&said)),
+            (Some(added), None) => (&EXTENDED, labcodec::encode(&(content, added))),
+            (None, None) => (&METHOD, labcodec::encode(&content)),
         };
+        let args = args.expect("it has a small size");
         let (kind, from, to) = match reply {
             None => (Kind::Request, &from, &to),
             Some(_) => (Kind::Reply, &to, &from),
         };
-        let (id, bytes) = reply.map_or((place as u64, args.clone()), |(id, reply)| (id, encode(reply)));
-        let (id, call, bytes) = (MessageId(id), CallId(place as u64), Some(&bytes[..]));
+        let (id, bytes) = reply.unwrap_or((place as u64, &args));
+        let (id, call, bytes) = (MessageId(id), CallId(place as u64), Some(bytes));
         let envelope = Envelope { id, call, from, to, method, kind, args: &args, bytes };
         self.record(|events, at| events.message(at, &labrpc::Event { envelope, step }, neutral));
     }

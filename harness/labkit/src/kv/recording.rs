@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use labtest::events::Outcome;
 use linearizability::models::{KvInput, KvStore};
 use linearizability::{History, Operation, Pooled, Text, TextPool};
 
@@ -21,6 +22,10 @@ impl Recordable for KvStore {
 
     fn shown<'a>(input: &KvInput, answer: &'a String) -> Option<Cow<'a, str>> {
         matches!(input, KvInput::Get { .. }).then(|| answer.into())
+    }
+
+    fn outcome(input: &KvInput, answer: &String) -> Option<Outcome> {
+        Some(if matches!(input, KvInput::Get { .. }) { Outcome::Read(answer.clone()) } else { Outcome::Done })
     }
 
     fn needs_reply(input: &KvInput, _: &String) -> bool {

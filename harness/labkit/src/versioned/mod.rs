@@ -11,6 +11,7 @@ use std::borrow::Cow;
 
 pub use clerk::{TestClerk, TestClerks};
 pub use evidence::review;
+use labtest::events::Outcome;
 use linearizability::History;
 pub use linearizability::models::{PutError, VersionedInput, VersionedOutput, VersionedStore};
 pub use load::{Tally, keep_writing};
@@ -60,6 +61,17 @@ impl Recordable for VersionedStore {
             VersionedInput::Get { .. } => answer.to_string(),
             VersionedInput::Put { version, .. } => format!("{answer} at version {version}"),
         }))
+    }
+
+    fn outcome(_: &VersionedInput, answer: &VersionedOutput) -> Option<Outcome> {
+        Some(match answer {
+            VersionedOutput::Get(None) => Outcome::Read(String::new()),
+            VersionedOutput::Get(Some((value, _))) => Outcome::Read(value.as_str().to_owned()),
+            VersionedOutput::Put(Ok(())) => Outcome::Done,
+            VersionedOutput::Put(Err(PutError::Maybe)) => Outcome::Uncertain,
+            VersionedOutput::Put(Err(PutError::Version)) => Outcome::Conflict,
+            VersionedOutput::Put(Err(_)) => Outcome::Refused,
+        })
     }
 
     fn needs_reply(_: &VersionedInput, answer: &VersionedOutput) -> bool {

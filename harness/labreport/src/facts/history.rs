@@ -38,6 +38,12 @@ pub(crate) struct Moment {
     pub(crate) at: Duration,
 }
 
+impl Moment {
+    pub(crate) fn of(event: &Event) -> Moment {
+        Moment { number: event.number, at: event.at }
+    }
+}
+
 /// A call from one server to another.
 pub(crate) struct Call<'a> {
     pub(crate) from: usize,
@@ -236,11 +242,6 @@ impl<'a> History<'a> {
         self.groups.is_some()
     }
 
-    /// Whether the store's puts name a version. Then they have a result, and need not take effect.
-    pub(crate) fn has_versions(&self) -> bool {
-        self.operations.iter().any(|op| !op.is_read() && op.result.is_some_and(|result| !result.is_empty()))
-    }
-
     /// Whether two servers belong to the same Raft group.
     pub(crate) fn are_peers(&self, one: usize, other: usize) -> bool {
         self.groups.as_ref().is_none_or(|groups| groups.id_of(one) == groups.id_of(other))
@@ -366,15 +367,6 @@ impl<'a> Call<'a> {
 }
 
 impl Operation<'_> {
-    pub(crate) fn is_read(&self) -> bool {
-        self.value.is_none()
-    }
-
-    /// Whether this operation returned before the other was called.
-    pub(crate) fn is_before(&self, other: &Operation<'_>) -> bool {
-        self.returned.is_some_and(|returned| returned.number < other.asked.number)
-    }
-
     /// All arrivals of the operation's requests at servers, in order.
     pub(crate) fn arrivals(&self) -> Vec<(&Request, Moment)> {
         let mut all = Vec::new();

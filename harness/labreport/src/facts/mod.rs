@@ -9,6 +9,7 @@ pub(crate) mod failure_scope;
 pub(crate) mod history;
 pub(crate) mod message_text;
 pub(crate) mod relevant_events;
+pub(crate) mod requests;
 pub(crate) mod rows;
 pub mod stuck;
 pub(crate) mod trail;

@@ -8,9 +8,9 @@ use labcluster::rule::Objection;
 use labcluster::run::{Busy, Failure, SlowCall};
 
 use super::finding::{Finding, Origin};
-use crate::facts::history::{Call, Election, History, Operation};
+use super::requests::Inquiry;
+use crate::facts::history::{Call, Election, History};
 use crate::facts::stuck::Stuck;
-use crate::sort;
 
 /// How far back a finder looks for the reason why a run makes no progress.
 pub(crate) const RECENT: Duration = Duration::from_secs(10);
@@ -35,6 +35,8 @@ pub(crate) struct Case<'a> {
     /// `None` during the run, and if the variables cannot be trusted.
     pub(crate) variables: Option<CheckedVariables<'a>>,
     pub(crate) stuck: Option<&'a Stuck>,
+    /// The keys that the failure is about, with their requests. Empty unless the run has a transcript.
+    pub(crate) inquiries: &'a [Inquiry<'a, 'a>],
 }
 
 /// The servers' own variables, after the checks of figure 2.
@@ -59,6 +61,7 @@ impl<'a> Case<'a> {
             stalls: false,
             variables: None,
             stuck: None,
+            inquiries: &[],
         }
     }
 
@@ -75,15 +78,6 @@ impl<'a> Case<'a> {
     /// The origin of this kind in the event with this number, if the event is still kept.
     pub(crate) fn origin(&self, kind: fn(Event) -> Origin, event: Number) -> Origin {
         self.events.get(event).cloned().map_or(Origin::Unknown, kind)
-    }
-
-    /// The operations of clients that contradict each other, in the order in which they returned.
-    pub(crate) fn contradicting(&self) -> Vec<&'a Operation<'a>> {
-        let core = &self.objection.core;
-        let is_in = |op: &&Operation<'_>| op.returned.is_some() && core.contains(&op.asked.number);
-        let mut operations: Vec<_> = self.history.operations.iter().filter(is_in).collect();
-        sort::by_key(&mut operations, |op| op.returned.map(|returned| returned.number));
-        operations
     }
 
     pub(crate) fn since(&self) -> Duration {

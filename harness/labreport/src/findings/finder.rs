@@ -50,10 +50,6 @@ pub(crate) enum When {
     Stalled,
     /// This rule was broken.
     Rule(&'static Rule),
-    /// The answers to clients contradict each other.
-    Answers,
-    /// Answers contradict each other, in a store where every finished write has taken effect.
-    Writes,
     /// A client may have got a wrong result.
     WrongResult,
     /// A thread panicked, or a check of the test names no rule.
@@ -70,6 +66,8 @@ pub(crate) enum Needs {
     FixedMembers,
     /// The servers' own variables, from [`labnode::Inspect`].
     Variables,
+    /// The whole record of a service, which only a repeated run has.
+    Transcript,
     /// The threads that hang, which are known only after the run.
     Threads,
 }
@@ -81,6 +79,8 @@ pub(crate) enum Rank {
     RejectedStep,
     /// A function or a thread of the solution that makes others wait.
     SlowCode,
+    /// A stage of a request that breaks its rule. Of these findings the earliest wins, and not the first in the table.
+    BrokenRequest,
     /// A message or a decision that the paper forbids.
     WrongStep,
     /// A repeated behaviour, which may be the consequence of a wrong step.
@@ -106,14 +106,11 @@ impl When {
     fn holds(self, case: &Case<'_>) -> bool {
         const OF_TIME: [&Rule; 3] = [&rules::NO_AGREEMENT, &rules::ELECTION_TIMEOUT, &rules::CLERKS_ANSWERED];
         let (broken, is_of_thread) = (case.objection.rule, case.failure.thread.is_some());
-        let answers_contradict = !case.objection.core.is_empty();
         match self {
             When::Always => true,
             When::Waiting => broken.map_or(!is_of_thread, |rule| OF_TIME.contains(&rule)),
             When::Stalled => case.is_stalled(),
             When::Rule(rule) => broken == Some(rule),
-            When::Answers => answers_contradict,
-            When::Writes => answers_contradict && !case.history.has_versions(),
             When::WrongResult => !case.is_stalled() || broken.is_none_or(rules::is_of_safety),
             When::Thread => broken.is_none() && is_of_thread,
         }
@@ -126,6 +123,7 @@ impl Needs {
             Needs::Events => true,
             Needs::FixedMembers => !case.history.now.members_can_change(),
             Needs::Variables => case.variables.is_some(),
+            Needs::Transcript => !case.inquiries.is_empty(),
             Needs::Threads => case.stuck.is_some(),
         }
     }

@@ -1,9 +1,15 @@
 //! [`Finding`]: a fact that explains a failure, with its evidence and the code that it points to.
 
+use std::ops::RangeInclusive;
+
 use labcluster::events::{Event, Number, Place};
 use labcluster::rule::Rule;
 
+use crate::facts::requests::life::Life;
 use crate::facts::variable::Variable;
+
+/// For how many events lines are recorded after a message arrives, and before one is sent. Each takes about 0.3 ms.
+pub(crate) const WINDOW: Number = 60;
 
 #[derive(Clone)]
 pub(crate) struct Finding {
@@ -25,6 +31,8 @@ pub(crate) struct Finding {
     pub(crate) overdue: Option<&'static str>,
     /// The objection of the check, if the finding is a wrong step that the variables show.
     pub(crate) step: Option<RejectedStep>,
+    /// The way of the request, if the finding is about one. Its lines are in the evidence.
+    pub(crate) life: Option<Life>,
 }
 
 /// The parts of a wrong step that do not depend on the run in which it was found.
@@ -40,7 +48,7 @@ pub(crate) struct RejectedStep {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Kind {
-    /// A step of a server departs from figure 2.
+    /// A step of a server departs from figure 2, or a stage of a request breaks its rule.
     WrongStep,
     /// A command gets no further than one link of its chain.
     StuckLink(Link),
@@ -76,8 +84,8 @@ pub(crate) enum Origin {
     Write(usize, Variable, Blame),
     /// The function that handled the message which arrived in this event.
     Handler(Event),
-    /// The function of a service that executed the request of this event, outside its handler's thread.
-    Executor(Event),
+    /// The function that owns a stage of a request. It ran directly before one of these events.
+    Stage(Stage, RangeInclusive<Number>),
     /// The function that made the message, or the applied entry, of this event.
     Sender(Event),
     /// The tested lab's line that made the call of this event.
@@ -90,6 +98,29 @@ pub(crate) enum Origin {
     Function(&'static str),
     /// The line at which a thread waits within the function of this name.
     Thread(String),
+}
+
+/// The work of a function in the life of a request.
+#[derive(Clone, Debug)]
+pub(crate) enum Stage {
+    /// It creates the clerk, and so its id.
+    Creates,
+    /// It builds a message whose literal begins like this, such as `GetArgs {`.
+    Builds(String),
+    /// It is the clerk's loop over its attempts.
+    Retries,
+    /// It chooses the clerk's result.
+    Returns,
+    /// It is the handler of this procedure, and must give the request to Raft.
+    Proposes(&'static str),
+    /// It is the handler of this procedure, and answers when the command is applied.
+    Answers(&'static str),
+    /// It executes a command. Its code may have one of these names for the command, the most likely one first.
+    Executes(Vec<&'static str>),
+    /// It takes the state from a snapshot.
+    Restores,
+    /// It makes a snapshot.
+    Snapshots,
 }
 
 /// The fault of a write.
@@ -133,8 +164,8 @@ impl Finding {
             _ => Number::MAX,
         };
         let name = name.to_owned();
-        let (evidence, rule, overdue, step) = Default::default();
-        Finding { kind, name, server, event, text, evidence, rule, origin, overdue, step }
+        let (evidence, rule, overdue, step, life) = Default::default();
+        Finding { kind, name, server, event, text, evidence, rule, origin, overdue, step, life }
     }
 
     /// A sentence that continues the failure's text.

@@ -12,8 +12,8 @@
 //! | the lead | which code is responsible | after the run, with the variables if there are any |
 //! | the blocker | which thread kept others waiting | after the run, in the stacks of the threads |
 //!
-//! The finders are sorted by what they read: `raft` its messages, `steps` its variables, `services` the calls of
-//! clients, and `threads` the waits.
+//! The finders are sorted by what they read: `raft` its messages, `steps` its variables, `requests` the transcript
+//! of a service, `services` the calls of clients, and `threads` the waits.
 //!
 //! A finder must explain several known bugs, or a classic mistake. Its test histories are in `tests/histories`.
 
@@ -22,6 +22,7 @@ mod explain;
 mod finder;
 mod finding;
 mod raft;
+mod requests;
 mod search;
 mod services;
 mod steps;
@@ -30,6 +31,7 @@ mod threads;
 
 pub(crate) use case::Case;
 pub use explain::explain;
-pub(crate) use finding::{Blame, Finding, Kind, Origin};
+pub(crate) use finding::{Blame, Finding, Kind, Origin, Stage, WINDOW};
+pub(crate) use requests::blamed_operations;
 pub(crate) use search::{Findings, cause, is_of_raft};
 pub use steps::wrong_step::is_check;

@@ -1,6 +1,7 @@
 //! Asks the finders of the table in turn, and keeps the best findings.
 
 use std::path::Path;
+use std::time::Duration;
 
 use labcluster::events::{EventKind, Events};
 use labcluster::oracles::rules;
@@ -10,11 +11,13 @@ use labcluster::run::Failure;
 use super::case::{Case, CheckedVariables};
 use super::finder::{Finder, Layer, Rank, Seeks};
 use super::finding::{Finding, Kind, Origin};
+use super::requests::{Inquiry, blamed_operations};
 use super::steps::wrong_step;
 use super::table;
 use super::threads::blocker;
 use crate::facts::history::History;
 use crate::facts::message_text;
+use crate::facts::requests::Requests;
 use crate::facts::stuck::Stuck;
 
 /// The best findings of a run.
@@ -50,22 +53,32 @@ impl Findings {
             Ok(found) => (found, None),
             Err(fault) => (None, Some(fault)),
         };
+        let blamed = failure.map(|failure| blamed_operations(failure, events));
+        let requests = Requests::of(events).filter(|_| !is_strict);
+        let inquiries =
+            requests.as_ref().map_or_else(Vec::new, |requests| Inquiry::all(requests, blamed.as_deref()));
         let Some(failure) = failure else {
-            return Findings { lead: wrong_step, fault, ..Findings::default() };
+            let lead = wrong_step.or_else(|| broken_request(events, &inquiries));
+            return Findings { lead, fault, ..Findings::default() };
         };
         let inspection = events.inspection();
         let steps = if inspection.is_full { &[][..] } else { &inspection.steps };
         let variables =
             fault.is_none().then_some(CheckedVariables { steps, first_wrong_step: wrong_step.as_ref() });
         let found = History::with(events, |history| {
-            let case = Case { variables, stuck: Some(stuck), ..Case::of(failure, events, history) };
+            let case = Case {
+                variables,
+                stuck: Some(stuck),
+                inquiries: &inquiries,
+                ..Case::of(failure, events, history)
+            };
             Findings::search(&case, is_strict)
         });
         Findings { fault, ..found }
     }
 
     fn search(case: &Case<'_>, is_strict: bool) -> Findings {
-        let mut found = Findings::default();
+        let (mut found, mut broken_rule) = (Findings::default(), None);
         for finder in table::for_case(case) {
             let may_lead = found.lead.is_none() && (!is_strict || finder.rank == Rank::RejectedStep);
             let is_wanted = match finder.seeks {
@@ -74,7 +87,14 @@ impl Findings {
                 Seeks::Lead => may_lead,
                 Seeks::Blocker => found.blocker.is_none(),
             };
-            let Some(finding) = is_wanted.then(|| (finder.find)(case)).flatten() else { continue };
+            let finding = match finder.rank {
+                _ if !is_wanted => None,
+                Rank::BrokenRequest => {
+                    broken_rule.get_or_insert_with(|| table::earliest_broken_rule(case)).clone()
+                }
+                _ => (finder.find)(case),
+            };
+            let Some(finding) = finding else { continue };
             match finder.seeks {
                 Seeks::Cause => found.cause = Some(finding.clone()),
                 Seeks::Blocker => found.blocker = Some(finding.clone()),
@@ -84,6 +104,8 @@ impl Findings {
                 found.lead = Some(with_arrival(finding, case.events));
             }
         }
+        // The way of a request says more than a cause from the calls alone, and may contradict it.
+        found.cause.take_if(|_| found.lead.as_ref().is_some_and(|lead| lead.life.is_some()));
         found
     }
 
@@ -106,6 +128,13 @@ impl Findings {
     pub(crate) fn rule(&self) -> Option<&'static Rule> {
         self.first().into_iter().chain(&self.cause).find_map(|finding| finding.rule)
     }
+}
+
+/// The first rule that a request has broken in a run that has passed.
+fn broken_request(events: &Events, inquiries: &[Inquiry<'_, '_>]) -> Option<Finding> {
+    let (passed, history) =
+        (Failure::new(Objection::default(), Duration::ZERO), History::of(events.before(), []));
+    table::earliest_broken_rule(&Case { inquiries, ..Case::of(&passed, events, &history) })
 }
 
 fn can_lead(finding: &Finding, case: &Case<'_>) -> bool {
@@ -172,6 +201,47 @@ mod tests {
             Origin::Call(event) => format!("the call of event {}", event.number),
             Origin::Write(_, variable, _) => format!("the write of {}", variable.name()),
             _ => "other".to_owned(),
+        }
+    }
+
+    /// The question is `? read`, `? last` or `? hang`: the failure is about the last read, the last operation, or one
+    /// that has not returned. After `? passed` nothing has failed. The answer is the lead, with its owner and its step.
+    /// With the word `life`, it also has the lead's evidence.
+    fn followed(script: &Script, question: &str) -> String {
+        let (events, kind) = (&script.recorder, question.trim_end_matches(" life"));
+        let mut failure = Failure::new("it is wrong", script.events.last().expect("an event").at);
+        let operations = History::of(events.before(), events.kept()).operations;
+        let blamed = operations.iter().rfind(|operation| match kind {
+            "read" => operation.value.is_none(),
+            "hang" => operation.returned.is_none(),
+            _ => true,
+        });
+        match blamed.filter(|_| kind != "hang") {
+            Some(operation) => failure.objection.core = vec![operation.asked.number],
+            None => failure.objection.rule = Some(&rules::CLERKS_ANSWERED),
+        }
+        let findings =
+            Findings::of(events, (kind != "passed").then_some(&failure), &Stuck::default(), false, None);
+        let Some(lead) = findings.lead else { return String::new() };
+        if lead.life.is_none() {
+            return format!("no request is followed: {}", lead.name);
+        }
+        let machine = lead.server.map_or("the client".to_owned(), |server| format!("server {server}"));
+        let owner = match &lead.origin {
+            Origin::Stage(stage, _) => format!("{stage:?}"),
+            Origin::Handler(_) => "the handler".to_owned(),
+            Origin::Call(_) => "the call".to_owned(),
+            other => origin(other),
+        };
+        let summary = format!("{}: {owner} on {machine}, step {}", lead.name, lead.rule.expect("a rule").id);
+        let evidence = lead.evidence.into_iter().filter(|_| kind != question);
+        Vec::from_iter([lead.text, summary].into_iter().chain(evidence)).join("\n")
+    }
+
+    #[test]
+    fn a_request_is_followed_to_the_first_rule_that_it_breaks() {
+        for file in ["answers.txt", "effects.txt", "shards.txt", "progress.txt"] {
+            script::check(&format!("requests/{file}"), followed);
         }
     }
 

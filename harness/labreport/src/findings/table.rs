@@ -1,9 +1,11 @@
 //! The table of all finders.
 
 use super::case::Case;
-use super::finder::Finder;
+use super::finder::{Finder, Rank};
+use super::finding::Finding;
 use super::raft::{decision, disk, elections, links, log, races, replication, snapshots};
-use super::services::{answers, calls, clients, shards, writes};
+use super::requests::{answers, lost_write, progress, reads, second_copy};
+use super::services::{calls, clients, shards};
 use super::steps::wrong_step;
 use super::threads::{blocker, slow_code};
 use crate::sort;
@@ -47,14 +49,18 @@ pub(super) const FINDERS: &[&Finder] = &[
     &slow_code::SLOW_CALL_OVER_BUDGET,
     &replication::MANY_HEARTBEATS,
     // The failure of a service may follow from one of Raft.
+    &answers::UNCOMMITTED,
+    &answers::DOUBT_IGNORED,
+    &reads::UNCONFIRMED_READ,
+    &second_copy::EXECUTED_TWICE,
+    &lost_write::LOST_WRITE,
+    &progress::NOT_LOGGED,
+    &progress::NOT_WOKEN,
+    &progress::NOT_REDIRECTED,
     &calls::LEFT_BEHIND,
     &clients::MISSES_LEADER,
     &calls::UNANSWERED,
     &clients::NO_RESULT,
-    &answers::WRONG_SERVER,
-    &writes::EXECUTED_TWICE,
-    &writes::PUT_AGAIN,
-    &writes::LOST_WRITE,
     &shards::NO_LEADER,
     &shards::NOT_REPEATED,
     &calls::WRONG_RESULT,
@@ -65,6 +71,12 @@ pub(super) fn for_case(case: &Case<'_>) -> Vec<&'static Finder> {
     let mut finders = Vec::from_iter(FINDERS.iter().copied().filter(|finder| finder.applies(case)));
     sort::by_key(&mut finders, |finder| finder.rank);
     finders
+}
+
+/// The first rule that a request has broken.
+pub(super) fn earliest_broken_rule(case: &Case<'_>) -> Option<Finding> {
+    let finders = FINDERS.iter().filter(|finder| finder.rank == Rank::BrokenRequest && finder.applies(case));
+    finders.filter_map(|finder| (finder.find)(case)).min_by_key(|finding| finding.event)
 }
 
 #[cfg(test)]
@@ -81,9 +93,8 @@ mod tests {
     use crate::facts::history::History;
 
     /// The question has the form `? RULE [server 1] [peer 0] [index 2] [term 3] [since 9] [until 12]
-    /// [core [last 2]] [stalls] [groups]`, and the answer is the cause of a failure under this rule. `panic` and
-    /// `limit` stand for failures without a rule, and `core` for the operations of all clients, or the `last` ones.
-    /// `groups` divides six servers into two Raft groups.
+    /// [stalls] [groups]`, and the answer is the cause of a failure under this rule. `panic` and `limit` stand for
+    /// failures without a rule. `groups` divides six servers into two Raft groups.
     fn said(script: &Script, question: &str) -> String {
         let words: Vec<&str> = question.split_whitespace().collect();
         let value = |name| script::value(question, name);
@@ -97,10 +108,6 @@ mod tests {
         objection.servers = value("server").into_iter().chain(value("peer")).map(|it| it as usize).collect();
         (objection.index, objection.term) = (value("index"), value("term"));
         objection.evidence = value("since").into_iter().chain(value("until")).collect();
-        if words.contains(&"core") {
-            let skipped = value("last").map_or(0, |last| history.operations.len() - last as usize);
-            objection.core = history.operations[skipped..].iter().map(|it| it.asked.number).collect();
-        }
         failure.thread = Some("test".to_owned()).filter(|_| words[0] == "panic");
         let case =
             Case { stalls: words.contains(&"stalls"), ..Case::of(&failure, &script.recorder, &history) };
@@ -129,10 +136,9 @@ mod tests {
     }
 
     #[test]
-    fn causes_of_wrong_logs_and_answers_are_named() {
+    fn causes_of_wrong_logs_are_named() {
         script::check("log.txt", said);
         script::check("disk.txt", said);
         script::check("races.txt", said);
-        script::check("answers.txt", said);
     }
 }

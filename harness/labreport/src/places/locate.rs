@@ -1,5 +1,6 @@
 //! Turns the [`Origin`] of a finding into lines of the student's code.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use labcluster::events::{Endpoint, Event, EventKind, Events, MessageStep, Number, Party, Transition};
@@ -9,13 +10,11 @@ use labsim::coverage::{Coverage, Line, Stretch};
 
 use super::recording::Recording;
 use super::request::{Request, Watchpoint};
-use super::sources::Function;
+use super::sources::{Function, Sources};
 use crate::facts::variable::Variable;
-use crate::findings::{Blame, Finding, Origin};
+use crate::findings::{Blame, Finding, Origin, WINDOW};
 
-/// For how many events lines are recorded after a message arrives, and before one is sent. Each takes about 0.3 ms.
-const WINDOW: Number = 60;
-/// The same, from a request to its reply.
+/// For how many events lines are recorded from a request to its reply.
 const WINDOW_MAX: Number = 1000;
 
 /// For how many messages of one step the handlers are looked up.
@@ -40,7 +39,8 @@ fn window(origin: &Origin, events: &Events) -> Range<Number> {
             let step = &events.inspection().steps[*at];
             (step.from.event, step.to.event)
         }
-        Origin::Handler(event) | Origin::Executor(event) => {
+        Origin::Stage(_, window) => (*window.start(), *window.end()),
+        Origin::Handler(event) => {
             let is_of_call = |it: &&Event| {
                 message(it)
                     .zip(message(event))
@@ -77,6 +77,8 @@ pub(super) struct Execution<'a> {
     recording: &'a Recording,
     events: &'a Events,
     pub(super) stretches: Vec<&'a Stretch>,
+    /// The lines that have machine code.
+    pub(super) compiled: &'a BTreeSet<Line>,
 }
 
 impl<'a> Execution<'a> {
@@ -94,10 +96,15 @@ impl<'a> Execution<'a> {
                     .iter()
                     .all(|watch| watch.during.contains(&(it.at.as_nanos() as u64)))
         };
-        Execution { recording, events, stretches: coverage.stretches.iter().filter(is_its).collect() }
+        let stretches = coverage.stretches.iter().filter(is_its).collect();
+        Execution { recording, events, stretches, compiled: &coverage.lines }
     }
 
-    fn lines(&self) -> impl DoubleEndedIterator<Item = Line> {
+    pub(super) fn sources(&self) -> &'a Sources {
+        &self.recording.sources
+    }
+
+    pub(super) fn lines(&self) -> impl DoubleEndedIterator<Item = Line> {
         self.stretches.iter().flat_map(|it| it.lines.iter().copied())
     }
 
@@ -126,7 +133,7 @@ impl<'a> Execution<'a> {
                 self.recording.sources.known_line(&place.to_string()).map(|it| (it, "saved".to_owned()))
             }
             Origin::Call(_) => self.call_site().map(|it| (it, "made the call".to_owned())),
-            Origin::Executor(event) => self.executor(event).map(|it| (it.first, String::new())),
+            Origin::Stage(stage, _) => return self.owners(stage),
             Origin::Unknown | Origin::Thread(_) => None,
         };
         Vec::from_iter(found)
@@ -157,18 +164,6 @@ impl<'a> Execution<'a> {
             .or_else(|| self.functions().next().filter(|_| !self.publishes()))
     }
 
-    fn executor(&self, arrival: &Event) -> Option<&'a Function> {
-        let (handler, sources) = (self.handler(arrival)?, &self.recording.sources);
-        let handles = |thread| {
-            self.stretches.iter().any(|it| it.thread == thread && it.lines.iter().any(|it| handler.has(*it)))
-        };
-        let others = Execution {
-            stretches: self.stretches.iter().copied().filter(|it| !handles(it.thread)).collect(),
-            ..*self
-        };
-        others.busiest(&|it| sources.is_tested(it.first))
-    }
-
     /// The line that builds the value which an event sends.
     fn sender(&self, event: &Event) -> Option<Line> {
         let literal = match &event.what {
@@ -180,7 +175,7 @@ impl<'a> Execution<'a> {
     }
 
     /// The last line of the tested lab in the thread that ran last.
-    fn call_site(&self) -> Option<Line> {
+    pub(super) fn call_site(&self) -> Option<Line> {
         let thread = self.stretches.last()?.thread;
         let mut lines = self.stretches.iter().filter(|it| it.thread == thread).flat_map(|it| &it.lines);
         lines.rfind(|it| self.recording.sources.is_tested(**it)).copied()

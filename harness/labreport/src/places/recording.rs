@@ -63,7 +63,12 @@ pub fn begin() {
 pub fn attach(run: &Run) {
     with(|it| {
         it.run = it.request.watchpoint.as_ref().map(|_| run.clone());
-        (it.request.variables == Variables::Read).then(|| run.inspect())
+        let is_read = it.request.variables == Variables::Read;
+        // A run in real time cannot be repeated, and its messages are few.
+        if is_read || !labsim::is_simulated() {
+            run.shared.events.lock().transcribe();
+        }
+        is_read.then(|| run.inspect())
     });
 }
 

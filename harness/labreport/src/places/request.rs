@@ -19,6 +19,7 @@ pub(super) struct Request {
 pub(super) enum Variables {
     #[default]
     Unread,
+    /// They are read. A service has none, and keeps a transcript instead.
     Read,
     /// They are not read, because that has changed the run.
     Disturbing,

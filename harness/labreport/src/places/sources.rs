@@ -64,6 +64,11 @@ impl Sources {
         Sources { root, files: Vec::new(), functions: Vec::new() }
     }
 
+    /// The folder of the package whose suite runs, relative to the tree.
+    pub(super) fn tested_package(&self) -> Option<PathBuf> {
+        Some(env::current_dir().ok()?.strip_prefix(&self.root).ok()?.to_owned())
+    }
+
     /// The number of a file, given relative to the tree. Returns `None` unless it is in the `src` of a lab.
     pub(super) fn open(&mut self, path: &Path) -> Option<usize> {
         let name = path.to_str().filter(|_| path.is_relative())?.replace('\\', "/");
@@ -153,6 +158,10 @@ impl Sources {
     pub(super) fn is_tested(&self, line: Line) -> bool {
         let package = self.path(line).split("/src/").next().unwrap_or_default();
         env::current_dir().is_ok_and(|here| here.ends_with(package) || !here.join("src").exists())
+    }
+
+    pub(super) fn is_of_raft(&self, line: Line) -> bool {
+        self.path(line).starts_with("raft/")
     }
 
     pub(super) fn function_of(&self, line: Line) -> &Function {

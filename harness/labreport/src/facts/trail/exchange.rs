@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use labcluster::events::{Event, EventKind, Events, MessageStep, Number, Party, Payload};
+use labcluster::events::{Endpoint, Event, EventKind, Events, MessageStep, Number, Party, Payload};
 use labcluster::text::{count, seconds};
 use labrpc::{CallId, Reason, Step};
 use litemap::LiteMap;
@@ -14,13 +14,6 @@ use crate::facts::message_text::{cut, shortened, whole};
 pub(crate) const LATE: Duration = Duration::from_millis(100);
 /// How many characters of a request or a reply a report shows.
 const SHOWN: usize = 160;
-
-/// The arrival of a request.
-#[derive(Clone, Copy)]
-pub(crate) struct Handled {
-    pub(crate) server: usize,
-    pub(crate) arrived: Number,
-}
 
 /// The sending of a message.
 #[derive(Clone, Copy)]
@@ -40,18 +33,27 @@ pub(crate) struct Exchange<'a> {
     pub(crate) reply: Option<Sent<'a>>,
     /// Why the request or the reply did not arrive.
     pub(crate) lost: Option<Reason>,
+    /// When the caller received the reply.
+    pub(crate) heard: Option<Moment>,
     is_copy: bool,
     was_held: bool,
-    heard: Option<Duration>,
 }
 
 /// All calls except Raft's, in the order in which they were sent.
 pub(crate) fn exchanges(events: &Events) -> Vec<Exchange<'_>> {
+    exchanges_among(&mut events.kept(), &|sent| events.payload(sent))
+}
+
+/// The same for any events. `payload` finds the message that an event has sent.
+pub(crate) fn exchanges_among<'a>(
+    events: &mut dyn Iterator<Item = &'a Event>,
+    payload: &dyn Fn(Number) -> Option<&'a Payload>,
+) -> Vec<Exchange<'a>> {
     let mut all: Vec<Exchange<'_>> = Vec::new();
     // The place in `all` of each message, and of each request whose handler runs.
     let (mut places, mut handled) = (LiteMap::<u64, usize>::new(), Vec::<usize>::new());
     let mut operations: Vec<(&str, Number)> = Vec::new();
-    for &Event { number, at, ref what } in events.kept() {
+    for &Event { number, at, ref what } in events {
         match what {
             EventKind::Call { client, .. } => operations.push((client, number)),
             EventKind::Return { id, .. } => operations.retain(|(_, other)| other != id),
@@ -62,7 +64,7 @@ pub(crate) fn exchanges(events: &Events) -> Vec<Exchange<'_>> {
             continue;
         }
         let moment = Moment { number, at };
-        let sent = Sent { message, moment, payload: events.payload(number) };
+        let sent = Sent { message, moment, payload: payload(number) };
         let place = places.get(&message.id.0).copied();
         match (message.step, message.is_reply, place) {
             (Step::Sent, false, _) if sent.payload.is_none_or(|it| it.method.service != "raft") => {
@@ -89,7 +91,7 @@ pub(crate) fn exchanges(events: &Events) -> Vec<Exchange<'_>> {
                 all[place].arrived = Some(moment);
                 handled.push(place);
             }
-            (Step::Delivered, true, Some(place)) => all[place].heard = Some(at),
+            (Step::Delivered, true, Some(place)) => all[place].heard = Some(moment),
             (Step::Held, false, Some(place)) => all[place].was_held = true,
             (Step::Dropped(reason), _, Some(place)) => all[place].lost = Some(reason),
             _ => {}
@@ -99,8 +101,8 @@ pub(crate) fn exchanges(events: &Events) -> Vec<Exchange<'_>> {
     all
 }
 
-impl Sent<'_> {
-    pub(crate) fn bytes(&self) -> Option<&[u8]> {
+impl<'a> Sent<'a> {
+    pub(crate) fn bytes(&self) -> Option<&'a [u8]> {
         self.payload?.bytes.as_deref()
     }
 
@@ -108,7 +110,7 @@ impl Sent<'_> {
         whole(self.payload?)
     }
 
-    fn text(&self, wanted: Option<&str>) -> String {
+    pub(crate) fn text(&self, wanted: Option<&str>) -> String {
         match self.whole() {
             Some(whole) => cut(shortened(&whole, wanted), SHOWN),
             None if self.message.is_reply && self.message.bytes == 0 => "an error".to_owned(),
@@ -133,6 +135,10 @@ impl<'a> Exchange<'a> {
         stranger.as_deref().map_or_else(|| from.to_string(), str::to_owned)
     }
 
+    pub(crate) fn is_of_clerk(&self) -> bool {
+        Endpoint::of(&self.caller()).clerk().is_some()
+    }
+
     /// When the request arrived, or else when it was sent.
     pub(crate) fn moment(&self) -> Moment {
         self.arrived.unwrap_or(self.request.moment)
@@ -151,19 +157,15 @@ impl<'a> Exchange<'a> {
             && (self.request.message.method, reply.bytes()) == (earlier.request.message.method, its.bytes())
     }
 
-    pub(crate) fn handled(&self) -> Option<Handled> {
-        Some(Handled { server: self.server, arrived: self.arrived?.number })
-    }
-
     /// When the caller received the reply, if that took long.
     fn slow_reply(&self) -> Option<Duration> {
-        self.heard.filter(|at| *at >= self.moment().at + LATE)
+        self.heard.map(|heard| heard.at).filter(|at| *at >= self.moment().at + LATE)
     }
 
     /// When the caller received the reply, if the network has delayed it.
     pub(crate) fn late_reply(&self) -> Option<Duration> {
         let sent = self.reply?.moment.at;
-        self.heard.filter(|at| *at >= sent + LATE)
+        self.heard.map(|heard| heard.at).filter(|at| *at >= sent + LATE)
     }
 
     /// Whether the same caller has sent the same request.
@@ -181,13 +183,18 @@ impl<'a> Exchange<'a> {
             && self.reply.as_ref().map(Sent::bytes) == other.reply.as_ref().map(Sent::bytes)
     }
 
-    /// `freeze { shard: 3, num: 2 } -> WrongGroup`. Collections keep the items that contain `wanted`.
-    pub(crate) fn text(&self, wanted: Option<&str>) -> String {
+    /// `freeze { shard: 3, num: 2 }`. Collections keep the items that contain `wanted`.
+    pub(crate) fn request_text(&self, wanted: Option<&str>) -> String {
         let (method, request) = (self.request.message.method, self.request.text(wanted));
         // A type such as `FreezeArgs` only repeats the procedure.
         let (name, fields) = request.split_at(request.find([' ', '(']).unwrap_or(request.len()));
         let repeats = name.trim_end_matches("Args").eq_ignore_ascii_case(&method.replace('_', ""));
-        let request = if repeats { format!("{method}{fields}") } else { format!("{method} {request}") };
+        if repeats { format!("{method}{fields}") } else { format!("{method} {request}") }
+    }
+
+    /// `freeze { shard: 3, num: 2 } -> WrongGroup`.
+    pub(crate) fn text(&self, wanted: Option<&str>) -> String {
+        let request = self.request_text(wanted);
         let result = match (self.reply, self.lost) {
             (Some(reply), _) => reply.text(wanted),
             (None, _) if self.arrived.is_some() => "no reply".to_owned(),

@@ -6,7 +6,7 @@
 //! late message.
 
 pub(crate) mod exchange;
-mod topic;
+pub(crate) mod topic;
 
 use std::time::Duration;
 
@@ -19,7 +19,6 @@ use super::history::{History, Moment};
 use super::relevant_events;
 use super::rows::{Row, Strand, select};
 use crate::sort;
-pub(crate) use exchange::Handled;
 use exchange::{Exchange, exchanges};
 use topic::Topic;
 
@@ -45,8 +44,6 @@ pub(crate) struct Trail {
     hangs: bool,
     /// The operations that the failure is about.
     pub(crate) operations: Vec<Number>,
-    /// The last repeated requests among them that are no clerk's, such as a shard's late copy.
-    pub(crate) repeated: Vec<Handled>,
     /// Oldest first.
     rows: Vec<Row>,
 }
@@ -92,8 +89,8 @@ impl Trail {
         rows.extend(folds.iter().map(|fold| fold.row(&topic, &now)));
         rows.retain(|row| topic.until.is_none_or(|until| row.moment.number <= until));
         sort::by_key(&mut rows, |row| row.moment.number);
-        let (subject, hangs, repeated) = (topic.name(), topic.until.is_none(), repeated(&topic, events));
-        Some(Trail { subject, hangs, operations: topic.operations, repeated, rows })
+        let (subject, hangs) = (topic.name(), topic.until.is_none());
+        Some(Trail { subject, hangs, operations: topic.operations, rows })
     }
 
     /// Stars the row of the request that arrived at this event.
@@ -137,16 +134,6 @@ impl Trail {
         rows.iter().for_each(|row| out += &format!("{row}\n"));
         out
     }
-}
-
-/// The requests that came again between the first and the last operation of the topic, the latest first.
-fn repeated(topic: &Topic, events: &Events) -> Vec<Handled> {
-    let Some((&from, until)) = topic.operations.first().zip(topic.until) else { return Vec::new() };
-    let mut all = exchanges(events);
-    all.retain(|it| Endpoint::of(&it.caller()).clerk().is_none() && it.moment().number < until);
-    let between = all.iter().rev().filter(|it| it.moment().number > from).take(NEARBY);
-    let again = between.filter(|it| mentions(it, topic) && all.iter().any(|earlier| it.repeats(earlier)));
-    again.filter_map(Exchange::handled).take(FEW).collect()
 }
 
 /// The exchanges that concern the topic.

@@ -15,9 +15,9 @@ const HANGS: Duration = Duration::from_secs(1);
 const AT_ONCE: Duration = Duration::from_millis(1);
 
 #[derive(Default)]
-pub(super) struct Topic {
+pub(crate) struct Topic {
     /// The operations that contradict each other, gave a wrong result, or hang.
-    pub(super) operations: Vec<Number>,
+    pub(crate) operations: Vec<Number>,
     /// When the last of them returned. Later events did not lead to the failure.
     pub(super) until: Option<Number>,
     /// The key, as `Debug` shows it.
@@ -27,7 +27,7 @@ pub(super) struct Topic {
 }
 
 impl Topic {
-    pub(super) fn of(failure: &Failure, all: &[Operation<'_>], cast: &Cast) -> Topic {
+    pub(crate) fn of(failure: &Failure, all: &[Operation<'_>], cast: &Cast) -> Topic {
         let objection = &failure.objection;
         let mut blamed: Vec<_> = all.iter().filter(|it| objection.core.contains(&it.asked.number)).collect();
         if blamed.is_empty() && failure.server.is_none() {
@@ -57,16 +57,19 @@ impl Topic {
         Some(format!("key {}{part}", self.key.as_ref()?))
     }
 
-    /// Whether a message or a lane names the key or its part: `shard: 3`, `shard_id: Some(3)`, `Shard(3)`.
+    /// Whether a message or a lane names the key or its part.
     pub(super) fn is_in(&self, text: &str) -> bool {
-        let names_part = |(noun, number): (&str, usize)| {
-            text.to_ascii_lowercase().split(noun).skip(1).any(|after| {
-                let value = after.trim_start_matches(|it: char| it.is_alphabetic() || "_: (".contains(it));
-                value.split(|it: char| !it.is_ascii_digit()).next() == Some(&number.to_string())
-            })
-        };
-        self.key.as_ref().is_some_and(|key| text.contains(key)) || self.part.is_some_and(names_part)
+        self.key.as_ref().is_some_and(|key| text.contains(key))
+            || self.part.is_some_and(|(noun, number)| names_part(text, noun, number))
     }
+}
+
+/// Whether a text names a part: `shard: 3`, `shard_id: Some(3)`, `Shard(3)`.
+pub(crate) fn names_part(text: &str, noun: &str, number: usize) -> bool {
+    text.to_ascii_lowercase().split(noun).skip(1).any(|after| {
+        let value = after.trim_start_matches(|sign: char| sign.is_alphabetic() || "_: (".contains(sign));
+        value.split(|sign: char| !sign.is_ascii_digit()).next() == Some(&number.to_string())
+    })
 }
 
 #[cfg(test)]

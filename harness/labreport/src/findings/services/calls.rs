@@ -13,6 +13,7 @@ use crate::facts::trail::exchange::{Exchange, exchanges};
 use crate::findings::case::Case;
 use crate::findings::finder::{Finder, Layer, Needs, Rank, Seeks, When};
 use crate::findings::finding::{Finding, Link, Origin};
+use crate::findings::requests::Inquiry;
 
 /// A handler that has not returned for this long hangs, and a loop that has paused for this long has ended.
 const PATIENCE: Duration = Duration::from_secs(2);
@@ -110,7 +111,7 @@ pub(crate) const WRONG_RESULT: Finder = Finder {
     find: wrong_result,
 };
 
-/// The handler behind a wrong result, if the calls single one out.
+/// The handler behind a wrong result, if the service has no log, or if the handler has not used it.
 fn wrong_result(case: &Case<'_>) -> Option<Finding> {
     let Case { failure, events, history, .. } = *case;
     let trail = Trail::of(failure, events)?;
@@ -126,6 +127,10 @@ fn wrong_result(case: &Case<'_>) -> Option<Finding> {
     if !history.now.actor(server).has_raft {
         return decision(server, "gave this answer", case.origin(Origin::Handler, last.start));
     }
+    // The finders that follow requests know more, and have found nothing.
+    if case.inquiries.iter().any(Inquiry::has_reads) {
+        return None;
+    }
     for (operation, server, during) in answers() {
         let is_heard =
             |it: &Call<'_>| it.from == server && it.heard.is_some_and(|it| during.contains(&it.number));
@@ -139,18 +144,5 @@ fn wrong_result(case: &Case<'_>) -> Option<Finding> {
             );
         }
     }
-    // After a restart or the move of a shard, the state may have been wrong before any command was executed.
-    if history.starts(server).count() > 1 {
-        return None;
-    }
-    if let Some(request) = trail.repeated.first() {
-        return decision(
-            request.server,
-            "got a request again that had been answered before",
-            case.origin(Origin::Handler, request.arrived),
-        );
-    }
-    let (_, server, during) =
-        answers().find(|(operation, ..)| !operation.is_read()).filter(|_| !history.is_sharded())?;
-    decision(server, "executed one of these operations", Origin::Executor(events.get(during.start)?.clone()))
+    None
 }

@@ -1,7 +1,5 @@
 //! Finders that read the calls of a service, and the operations of its clients.
 
-pub(super) mod answers;
 pub(super) mod calls;
 pub(super) mod clients;
 pub(super) mod shards;
-pub(super) mod writes;

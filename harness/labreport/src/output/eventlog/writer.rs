@@ -1,5 +1,6 @@
 //! Writes the recorded events as lines, in the format that `docs/event-log.md` defines.
 
+use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::time::Duration;
 
@@ -536,20 +537,33 @@ impl Writer<'_> {
             None => object,
         };
         let object = match Trail::of(failure, events) {
-            Some(trail) => object.object("focus", |object| focus(object, &trail, failure, events)),
+            Some(trail) => object.object("focus", |object| focus(object, &trail, failure, events, places)),
             None => object,
         };
+        let marks = places.life().into_iter().flat_map(|life| &life.marks);
+        let evidence = BTreeSet::from_iter(marks.filter(|mark| events.get(**mark).is_some()).chain(evidence));
         let object = super::places::places(object, places).list("evidence", evidence, number);
         if core.is_empty() { object.end() } else { object.list("core", core, number).end() }
     }
 }
 
 /// Writes the place at which a page opens, and the calls that the short report shows.
-fn focus<'a>(object: Object<'a>, trail: &Trail, failure: &Failure, events: &Events) -> Object<'a> {
+fn focus<'a>(
+    object: Object<'a>,
+    trail: &Trail,
+    failure: &Failure,
+    events: &Events,
+    places: &Places,
+) -> Object<'a> {
     let is_of_raft = is_of_raft(failure, events);
-    let rows = trail.rows(if is_of_raft { 0 } else { trail::FEW });
-    let calls = || rows.iter().filter_map(|row| row.calls);
-    let event = if is_of_raft { failure.objection.evidence.last().copied() } else { trail.focus() };
+    let (calls, event): (Vec<_>, _) = match places.findings.lead.as_ref().zip(places.life()) {
+        Some((lead, life)) if events.get(lead.event - 1).is_some() => {
+            (life.calls.iter().map(|call| (*call, 1)).collect(), Some(lead.event - 1))
+        }
+        _ if is_of_raft => (Vec::new(), failure.objection.evidence.last().copied()),
+        _ => (trail.rows(trail::FEW).iter().filter_map(|row| row.calls).collect(), trail.focus()),
+    };
+    let calls = || calls.iter().copied();
     object
         .plain("event", event.unwrap_or(events.next()))
         .optional("subject", trail.subject.as_deref().filter(|_| !is_of_raft))

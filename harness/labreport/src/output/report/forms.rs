@@ -52,15 +52,10 @@ pub(crate) fn afterwards(
         if report.is_of_failure && places.findings.add_blocker_to(failure) {
             report.head = in_full(failure, style);
         }
-        if failure
-            .causes
-            .first()
-            .zip(places.findings.lead.as_ref())
-            .is_some_and(|(cause, lead)| lead.text.starts_with(cause))
-            && report.is_of_failure
-            && places.headline().is_some()
-        {
-            // The lead says the same, or more.
+        let cause_and_lead = failure.causes.first().zip(places.findings.lead.as_ref());
+        let says_more =
+            cause_and_lead.is_some_and(|(cause, lead)| lead.text.starts_with(cause) || lead.life.is_some());
+        if says_more && report.is_of_failure && places.headline().is_some() {
             let causes = std::mem::take(&mut failure.causes);
             report.head = in_full(failure, style);
             failure.causes = causes;
@@ -147,6 +142,10 @@ fn forms(
         trail.blame(places.arrival());
         [short.trail, full.trail] = [trail::FEW, trail::MANY].map(|most| part(&trail.text(most), 13));
     }
+    if places.life().is_some() {
+        // The way of the request is among the places, and is all that led to the failure.
+        short.trail.clear();
+    }
     let page =
         page.map(|rule| format!("the rule's usual causes: docs/rules/{}.md", rule.id)).unwrap_or_default();
     let taught = rules::to_teach(places.findings.rule().map(|rule| rule.id), rule.map(|rule| rule.id));
@@ -157,7 +156,7 @@ fn forms(
     short.shorten(of_raft);
     let mut excerpt = Report { step: part(&citation, 4), ..short.clone() };
     excerpt.reduce(of_raft);
-    if let Some(root) = places.root().filter(|_| !excerpt.head.is_empty()) {
+    if let Some(root) = places.root().filter(|root| !excerpt.head.is_empty() || root.life.is_some()) {
         // The mistake comes first. The failure, its events and the threads that wait are only its consequences.
         let is_in_title = root.headline() == places.headline();
         let mistake = if is_in_title { String::new() } else { format!("{}\n", root.text) };
@@ -165,6 +164,9 @@ fn forms(
         excerpt.head = format!("{}\n", style.wrap(&head, 2));
         excerpt.led_there.clear();
         excerpt.rest.clear();
+        if root.life.is_some() {
+            excerpt.found.clear();
+        }
     }
     let [excerpt, short, painted] = [&excerpt, &short, &full].map(|form| form.painted(rule, style));
     Forms { excerpt, short, full: painted, for_file: full.to_string() }

@@ -1,0 +1,143 @@
+//! [`Life`]: the way of one request, in about ten lines.
+
+use labcluster::events::{Number, Outcome};
+use labcluster::text::{count, seconds, servers};
+use labrpc::CallId;
+
+use super::Requests;
+use super::key::Followed;
+use super::logs::Entry;
+use crate::facts::history::Moment;
+use crate::facts::trail::exchange::Exchange;
+use crate::sort;
+
+/// How many attempts of an operation get rows of their own: the first ones, and the last two.
+const ATTEMPTS: usize = 3;
+
+#[derive(Clone, Default)]
+pub(crate) struct Life {
+    rows: Vec<(Moment, String)>,
+    /// The events that a page marks: the messages with the entries, and the rows that show the fault.
+    pub(crate) marks: Vec<Number>,
+    /// The calls in the rows.
+    pub(crate) calls: Vec<CallId>,
+}
+
+impl Life {
+    /// The way of an operation.
+    pub(crate) fn of(followed: &Followed<'_, '_>, requests: &Requests<'_>) -> Life {
+        let (mut life, operation) = (Life::default(), followed.operation);
+        life.rows.push((operation.asked, format!("{operation} begins")));
+        let accepted = operation.last_heard();
+        let matters = |attempt: &&Exchange<'_>| {
+            followed.entry_of(attempt).is_some()
+                || accepted.is_some_and(|accepted| std::ptr::eq(accepted, *attempt))
+        };
+        let mut shown = Vec::from_iter(operation.attempts.iter().filter(matters));
+        if operation.returned.is_none() || shown.is_empty() {
+            let is_at_leader = |attempt: &&Exchange<'_>| {
+                attempt
+                    .arrived
+                    .is_some_and(|arrived| requests.logs.term_led(attempt.server, arrived.number).is_some())
+            };
+            let last = operation.attempts.iter().rfind(is_at_leader).or(operation.attempts.last());
+            shown.extend(last.filter(|last| !matters(last)));
+        }
+        if shown.len() > ATTEMPTS {
+            shown.drain(ATTEMPTS - 2..shown.len() - 2);
+        }
+        shown.iter().for_each(|attempt| life.add_attempt(attempt, followed.entry_of(attempt), requests));
+        let is_hidden = |attempt: &&Exchange<'_>| !shown.iter().any(|other| std::ptr::eq(*other, *attempt));
+        life.add_others(&Vec::from_iter(operation.attempts.iter().filter(is_hidden)));
+        if let Some(returned) = operation.returned {
+            let result = match operation.outcome {
+                Some(Outcome::Read(value)) => format!(" {}", ending(value)),
+                Some(Outcome::Conflict | Outcome::Refused) => ": refused".to_owned(),
+                Some(Outcome::Uncertain) => ": uncertain".to_owned(),
+                Some(Outcome::Done) | None => String::new(),
+            };
+            life.rows.push((returned, format!("{} returns{result}", operation.client)));
+        }
+        life
+    }
+
+    fn add_attempt(&mut self, attempt: &Exchange<'_>, entry: Option<&Entry<'_>>, requests: &Requests<'_>) {
+        let server = requests.name(attempt.server);
+        let kind = if attempt.is_stray() { "a delayed " } else { "" };
+        let got = format!("{server} gets {kind}{}", attempt.request_text(None));
+        self.calls.push(attempt.call());
+        let Some(arrived) = attempt.arrived else {
+            return self
+                .rows
+                .push((attempt.request.moment, format!("a request to {server} does not arrive")));
+        };
+        match entry {
+            Some(entry) => {
+                self.rows.push((
+                    arrived,
+                    format!("{got}, and appends it at {} in term {}", entry.index, entry.term),
+                ));
+                self.marks.push(entry.appended.number);
+                match (entry.committed, requests.logs.replacement(entry).and_then(|rival| rival.committed)) {
+                    (Some(committed), _) => {
+                        self.rows.push((committed, format!("entry {} is committed", entry.index)))
+                    }
+                    (None, Some(lost)) => {
+                        self.add(lost, format!("another command is committed at {}", entry.index))
+                    }
+                    (None, None) => {}
+                }
+            }
+            None => self.rows.push((arrived, got)),
+        }
+        if let Some(reply) = attempt.reply {
+            let fate = if attempt.heard.is_some() { "" } else { ", which the clerk does not get" };
+            self.rows.push((reply.moment, format!("{server} answers {}{fate}", reply.text(None))));
+        }
+    }
+
+    /// One row for the attempts that have none of their own.
+    fn add_others(&mut self, attempts: &[&Exchange<'_>]) {
+        let Some(first) = attempts.first() else { return };
+        let mut asked = Vec::from_iter(attempts.iter().map(|attempt| attempt.server));
+        asked.sort_unstable();
+        asked.dedup();
+        let text = format!("({}, to {})", count(attempts.len(), "other attempt"), servers(&asked));
+        self.rows.push((first.request.moment, text));
+    }
+
+    /// Adds a row that shows the fault.
+    pub(crate) fn add(&mut self, moment: Moment, text: String) {
+        self.marks.push(moment.number);
+        self.rows.push((moment, text));
+    }
+
+    /// Adds the read that shows the fault.
+    pub(crate) fn add_read(&mut self, read: &Followed<'_, '_>, requests: &Requests<'_>) {
+        let operation = read.operation;
+        let (Some(returned), Some(value)) = (operation.returned, operation.result()) else { return };
+        let answer = operation.last_heard();
+        self.calls.extend(answer.map(Exchange::call));
+        let from = answer.map(|answer| format!(" from {}", requests.name(answer.server))).unwrap_or_default();
+        self.add(
+            returned,
+            format!("{operation} of {} returns {}{from}", seconds(operation.asked.at), ending(value)),
+        );
+    }
+
+    /// The rows, oldest first.
+    pub(crate) fn lines(&self) -> Vec<String> {
+        let mut rows = self.rows.clone();
+        sort::by_key(&mut rows, |(moment, _)| moment.number);
+        rows.iter().map(|(moment, text)| format!("{:>9}  {text}", seconds(moment.at))).collect()
+    }
+}
+
+/// The end of a value, because appends change that.
+fn ending(value: &str) -> String {
+    const SHOWN: usize = 32;
+    match value.char_indices().nth_back(SHOWN) {
+        Some((start, _)) => format!("\"...{}\"", value[start..].escape_debug()),
+        None => format!("{value:?}"),
+    }
+}

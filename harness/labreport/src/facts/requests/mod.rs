@@ -1,0 +1,206 @@
+//! [`Requests`]: the way of each request through a service, from the clerk to the log and back.
+//!
+//! It knows none of the student's types. `labcodec` writes a text as its length and its bytes, so keys and values can be
+//! found in any message, command or snapshot.
+//!
+//! | module | reads |
+//! |---|---|
+//! | [`logs`] | the entries of each group, and when they were committed |
+//! | [`snapshots`] | who made each snapshot, how far it reaches, and who loaded it |
+//! | [`messages`] | the id in a request, and whether a reply is a refusal |
+//! | [`key`] | all that concerns one key: its operations, their entries, and the messages that moved it |
+//! | [`values`] | the first read whose value lacks a write or has one twice |
+//! | [`life`] | tells the way of one request |
+
+pub(crate) mod bytes;
+pub(crate) mod key;
+pub(crate) mod life;
+pub(crate) mod logs;
+pub(crate) mod messages;
+pub(crate) mod snapshots;
+pub(crate) mod values;
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use labcluster::events::{
+    Event, EventKind, Events, Groups, Number, Outcome, Partitioning, Party, Transcript,
+};
+use labcluster::text::show;
+
+use super::history::Moment;
+use super::message_text::cut;
+use super::trail::exchange::{Exchange, exchanges_among};
+use logs::Logs;
+use snapshots::Snapshots;
+
+/// How many characters of a key a sentence shows.
+const KEY_SHOWN: usize = 24;
+
+pub(crate) struct Requests<'a> {
+    transcript: &'a Transcript,
+    pub(crate) groups: &'a Groups,
+    pub(crate) partitioning: Option<Partitioning>,
+    /// In the order in which they were called.
+    pub(crate) operations: Vec<Operation<'a>>,
+    /// The calls that belong to no operation, such as those that move a shard.
+    pub(crate) internal: Vec<Exchange<'a>>,
+    pub(crate) logs: Logs<'a>,
+    pub(crate) snapshots: Snapshots<'a>,
+}
+
+/// A client's operation, with its whole texts.
+pub(crate) struct Operation<'a> {
+    pub(crate) client: &'a str,
+    pub(crate) name: &'static str,
+    pub(crate) key: &'a str,
+    pub(crate) value: Option<&'a str>,
+    pub(crate) asked: Moment,
+    pub(crate) returned: Option<Moment>,
+    pub(crate) outcome: Option<&'a Outcome>,
+    /// The requests that have its key and its value, and the network's copies of them.
+    pub(crate) attempts: Vec<Exchange<'a>>,
+    /// The client's last call for something else, such as a configuration.
+    pub(crate) last_query: Option<Moment>,
+}
+
+impl<'a> Requests<'a> {
+    /// Returns `None` unless the run has a transcript.
+    pub(crate) fn of(events: &'a Events) -> Option<Requests<'a>> {
+        let (transcript, groups) = (events.transcript()?, events.groups()?);
+        let partitioning = events.before().cast.as_ref()?.partitioning;
+        let (mut operations, mut internal) = (operations(transcript), Vec::new());
+        for exchange in exchanges_among(&mut transcript.events().iter(), &|sent| transcript.payload(sent)) {
+            match exchange.operation.and_then(|asked| position(&operations, asked)) {
+                Some(position) => operations[position].add(exchange),
+                None if exchange.is_of_clerk() => {}
+                None => internal.push(exchange),
+            }
+        }
+        let logs = Logs::of(transcript, groups);
+        let snapshots = Snapshots::of(transcript, &logs);
+        Some(Requests { transcript, groups, partitioning, operations, internal, logs, snapshots })
+    }
+
+    pub(crate) fn event(&self, number: Number) -> &'a Event {
+        &self.transcript.events()[number as usize]
+    }
+
+    /// The last moment of the run.
+    pub(crate) fn end(&self) -> Option<Moment> {
+        self.transcript.events().last().map(Moment::of)
+    }
+
+    /// The operation that began with this event.
+    pub(crate) fn operation(&self, asked: Number) -> Option<&Operation<'a>> {
+        Some(&self.operations[position(&self.operations, asked)?])
+    }
+
+    /// Whether servers must recognise a repeated write by its id. They need not if a put names the version that it
+    /// replaces, and then its clerk returns a result.
+    pub(crate) fn needs_ids(&self) -> bool {
+        let has_result = |write: &Operation<'_>| {
+            let event = write.returned.map(|returned| &self.event(returned.number).what);
+            matches!(event, Some(EventKind::Return { value: Some(_), .. }))
+        };
+        !self.operations.iter().filter(|operation| !operation.is_read()).any(has_result)
+    }
+
+    pub(crate) fn keys(&self) -> BTreeSet<&'a str> {
+        self.operations.iter().map(|operation| operation.key).collect()
+    }
+
+    /// A server's name in a sentence, with its group if there are several.
+    pub(crate) fn name(&self, server: usize) -> String {
+        if self.groups.is_single() {
+            format!("server {server}")
+        } else {
+            format!("server {server} (group {})", self.groups.id_of(server))
+        }
+    }
+}
+
+fn server_of(party: Party) -> Option<usize> {
+    if let Party::Server(life) = party { Some(life.server) } else { None }
+}
+
+fn position(operations: &[Operation<'_>], asked: Number) -> Option<usize> {
+    operations.binary_search_by_key(&asked, |operation| operation.asked.number).ok()
+}
+
+fn operations(transcript: &Transcript) -> Vec<Operation<'_>> {
+    let mut operations = Vec::new();
+    for event in transcript.events() {
+        match &event.what {
+            EventKind::Call { client, op, .. } => {
+                let Some(whole) = transcript.operation(event.number) else { continue };
+                operations.push(Operation {
+                    client,
+                    name: op,
+                    key: &whole.key,
+                    value: whole.value.as_deref(),
+                    asked: Moment::of(event),
+                    returned: None,
+                    outcome: whole.outcome.as_ref(),
+                    attempts: Vec::new(),
+                    last_query: None,
+                });
+            }
+            EventKind::Return { id, .. } => {
+                if let Some(position) = position(&operations, *id) {
+                    operations[position].returned = Some(Moment::of(event));
+                }
+            }
+            _ => {}
+        }
+    }
+    operations
+}
+
+impl<'a> Operation<'a> {
+    fn add(&mut self, exchange: Exchange<'a>) {
+        if exchange.request.bytes().is_some_and(|request| self.is_in(request)) {
+            self.attempts.push(exchange);
+        } else {
+            self.last_query = Some(exchange.request.moment);
+        }
+    }
+
+    /// Whether a request or a command has the key and the value of this operation.
+    pub(crate) fn is_in(&self, encoded: &[u8]) -> bool {
+        bytes::has_text(encoded, self.key) && self.value.is_none_or(|value| bytes::has_text(encoded, value))
+    }
+
+    pub(crate) fn is_read(&self) -> bool {
+        self.value.is_none()
+    }
+
+    pub(crate) fn is_done(&self) -> bool {
+        self.outcome == Some(&Outcome::Done)
+    }
+
+    pub(crate) fn is_append(&self) -> bool {
+        self.name == "append"
+    }
+
+    /// The value that a read has returned.
+    pub(crate) fn result(&self) -> Option<&'a str> {
+        if let Some(Outcome::Read(value)) = self.outcome { Some(value) } else { None }
+    }
+
+    /// The attempt whose reply was the last that the client got before it returned.
+    pub(crate) fn last_heard(&self) -> Option<&Exchange<'a>> {
+        let end = self.returned?.number;
+        let heard =
+            |attempt: &&Exchange<'_>| attempt.heard.map(|heard| heard.number).filter(|number| *number < end);
+        self.attempts.iter().filter(|attempt| heard(attempt).is_some()).max_by_key(heard)
+    }
+}
+
+/// Formats the operation as ``clerk 1's append "k" `ab` ``.
+impl fmt::Display for Operation<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}'s {} {:?}", self.client, self.name, cut(self.key.to_owned(), KEY_SHOWN))?;
+        self.value.iter().try_for_each(|value| write!(f, " {}", show(value.as_bytes())))
+    }
+}

@@ -1,0 +1,172 @@
+//! Finders for a write that returned too early, or with a result that its clerk could not know.
+
+use labcluster::events::Outcome;
+use labcluster::text::count;
+
+use super::demands::{AWAITS_RESULT, KNOWS_DOUBT, OWN_COMMAND, OWN_ID};
+use super::owners::Owner;
+use super::{Inquiry, earliest, safety};
+use crate::facts::requests::Requests;
+use crate::facts::requests::key::{Followed, Key};
+use crate::facts::requests::life::Life;
+use crate::facts::requests::messages::{Id, Meaning};
+use crate::facts::trail::exchange::Exchange;
+use crate::findings::finder::Finder;
+use crate::findings::finding::Finding;
+
+pub(crate) const UNCOMMITTED: Finder = safety("requests::uncommitted", |case| earliest(case, &uncommitted));
+
+/// A write that returned as done, although no entry with it was committed.
+fn uncommitted(Inquiry { key, .. }: &Inquiry<'_, '_>) -> Option<Finding> {
+    let requests = key.requests;
+    let early = key.operations.iter().filter(|write| is_early(write, key));
+    let write = early.min_by_key(|write| write.operation.returned.map(|returned| returned.number))?;
+    if !key.are_commands_readable() {
+        return None;
+    }
+    if let Some(finding) = without_result(write, requests) {
+        return Some(finding);
+    }
+    let accepted = write.operation.last_heard()?;
+    if write.copies.is_empty() {
+        // The handler may have taken it for a repetition, and rightly so.
+        if let Some(finding) = shared_id(write, accepted, requests) {
+            return Some(finding);
+        }
+    }
+    answered_early(write, accepted, requests)
+}
+
+fn is_early(write: &Followed<'_, '_>, key: &Key<'_, '_>) -> bool {
+    let (operation, logs) = (write.operation, &key.requests.logs);
+    // A clerk need not send an append that changes nothing.
+    let is_needed = operation.is_done() && !(operation.is_append() && operation.value == Some(""));
+    let Some(returned) = operation.returned.filter(|_| is_needed) else { return false };
+    // A clerk that asks several servers at once may have accepted any reply, so the last one that was sent counts.
+    let heard = operation
+        .attempts
+        .iter()
+        .filter(|attempt| attempt.heard.is_some_and(|heard| heard.number < returned.number));
+    let end = heard.filter_map(|attempt| Some(attempt.reply?.moment.number)).max().unwrap_or(returned.number);
+    if write.copies.iter().any(|copy| copy.entry.is_committed_before(end)) {
+        return false;
+    }
+    // If several operations write the same text, its entry may have been counted for another one.
+    let later =
+        &logs.entries[logs.entries.partition_point(|entry| entry.appended.number < operation.asked.number)..];
+    let mut meanwhile = later.iter().take_while(|entry| entry.appended.number < end);
+    operation.attempts.iter().any(|attempt| logs.is_visible(attempt.server))
+        && !meanwhile.any(|entry| entry.is_committed_before(end) && operation.is_in(entry.command))
+}
+
+/// A handler that gave a result before the operation's entry was committed.
+pub(super) fn answered_early(
+    followed: &Followed<'_, '_>,
+    accepted: &Exchange<'_>,
+    requests: &Requests<'_>,
+) -> Option<Finding> {
+    let reply = accepted.reply?.moment;
+    let own = followed.entry_of(accepted).or(followed.copies.last().map(|copy| copy.entry));
+    let is_replaced =
+        |entry| requests.logs.replacement(entry).is_some_and(|rival| rival.is_committed_before(reply.number));
+    let although = match own {
+        Some(entry) if is_replaced(entry) => {
+            format!("although another command was committed at its index {}", entry.index)
+        }
+        Some(entry) => format!("before its entry {} was committed", entry.index),
+        None => "although no entry with it was committed".to_owned(),
+    };
+    let text = format!("{} answered {} {although}", requests.name(accepted.server), followed.operation);
+    let mut life = Life::of(followed, requests);
+    life.marks.push(reply.number);
+    Some(OWN_COMMAND.broken(reply.number, text, Owner::waiter(accepted, reply.number), life))
+}
+
+/// A clerk that returned although it had got no reply, or only a refusal.
+pub(super) fn without_result(followed: &Followed<'_, '_>, requests: &Requests<'_>) -> Option<Finding> {
+    let operation = followed.operation;
+    let returned = operation.returned?.number;
+    let sent = operation
+        .attempts
+        .iter()
+        .map(|attempt| attempt.request.moment.number)
+        .filter(|sent| *sent < returned);
+    let (attempts, last_sent) = (sent.clone().count(), sent.max());
+    // A reply after which the clerk has sent a further request was not its result.
+    let accepted =
+        operation.last_heard().filter(|accepted| accepted.heard.map(|heard| heard.number) > last_sent);
+    let gave_up = |last: &str| {
+        let text = format!(
+            "{operation} returned after {}, although the last one {last}",
+            count(attempts, "attempt")
+        );
+        (text, Owner::retry_loop(operation, returned))
+    };
+    let (text, owner) = match accepted.and_then(|accepted| Some((accepted, accepted.reply?.text(None)))) {
+        None if attempts == 0 => {
+            (format!("{operation} returned without a request"), Owner::result(operation, returned))
+        }
+        None => gave_up("got no reply"),
+        Some((accepted, reply)) => match requests.meaning(accepted, operation) {
+            Meaning::KnownRefusal => gave_up(&format!("got the refusal {reply}")),
+            Meaning::Refusal => (
+                format!("{operation} took the refusal {reply} for its result"),
+                Owner::caller(accepted, requests),
+            ),
+            Meaning::Result | Meaning::Unknown => return None,
+        },
+    };
+    let mut life = Life::of(followed, requests);
+    life.marks.push(returned);
+    Some(AWAITS_RESULT.broken(returned, text, owner, life))
+}
+
+/// A write whose request has the id of another operation, so that servers must take it for a repetition.
+pub(super) fn shared_id(
+    write: &Followed<'_, '_>,
+    attempt: &Exchange<'_>,
+    requests: &Requests<'_>,
+) -> Option<Finding> {
+    let id = Id::of(attempt, write.operation).filter(|id| id.can_identify() && requests.needs_ids())?;
+    let other = requests.namesake(&id, write.operation)?;
+    let text = format!("{} was sent with the same id as {other}, and so it had no effect", write.operation);
+    let mut life = Life::of(write, requests);
+    let its = other.last_heard().or(other.attempts.first())?;
+    life.add(its.request.moment, format!("{} sends {}", other.client, its.request_text(None)));
+    let is_own = other.client == write.operation.client;
+    let owner = if is_own { Owner::builder(&attempt.request, None) } else { Owner::constructor(attempt) };
+    Some(OWN_ID.broken(attempt.request.moment.number, text, owner, life))
+}
+
+pub(crate) const DOUBT_IGNORED: Finder =
+    safety("requests::doubt_ignored", |case| earliest(case, &doubt_ignored));
+
+/// A put that reported a conflict, although it may have been with its own earlier attempt.
+fn doubt_ignored(Inquiry { key, .. }: &Inquiry<'_, '_>) -> Option<Finding> {
+    let mut conflicts = key.operations.iter().filter(|put| put.operation.outcome == Some(&Outcome::Conflict));
+    conflicts.find_map(|put| {
+        let (operation, requests) = (put.operation, key.requests);
+        let (accepted, returned) = (operation.last_heard()?, operation.returned?.number);
+        let is_earlier =
+            |attempt: &&Exchange<'_>| attempt.request.moment.number < accepted.request.moment.number;
+        let doubt = operation.attempts.iter().filter(is_earlier).find_map(|attempt| {
+            let entry = put.entry_of(attempt).filter(|entry| entry.is_committed_before(returned));
+            // The network's copy of a request may have brought the reply.
+            let copies = operation.attempts.iter().filter(|copy| copy.call() == attempt.call());
+            let heard =
+                copies.filter(|copy| copy.heard.is_some_and(|heard| heard.number < returned)).next_back();
+            match (heard, entry) {
+                (None, None) => Some("got no reply".to_owned()),
+                (None, Some(entry)) => Some(format!("got no reply, and was committed at {}", entry.index)),
+                (Some(copy), Some(entry)) if requests.is_like_a_followers(copy, operation) => {
+                    Some(format!("got {}, and was committed at {}", copy.reply?.text(None), entry.index))
+                }
+                (Some(_), _) => None,
+            }
+        })?;
+        let text = format!("{operation} reported a wrong version, although an earlier attempt {doubt}");
+        let mut life = Life::of(put, requests);
+        life.marks.push(returned);
+        Some(KNOWS_DOUBT.broken(returned, text, Owner::result(operation, returned), life))
+    })
+}

@@ -1,0 +1,103 @@
+//! Finders that follow a request through a service, and name the first stage at which it breaks a rule.
+//!
+//! The clerk sends a request, a handler gets it, it enters the log, it is committed, it takes effect, the handler
+//! answers, and the clerk returns. Each [`Demand`](demands::Demand) is the rule of one stage, and has one owner.
+//!
+//! | module | asks |
+//! |---|---|
+//! | `answers` | Did a write return only after it was committed, and with the right result? |
+//! | `reads` | Did the server have the right to answer a read that was wrong? |
+//! | `second_copy` | Why did a write take effect twice? |
+//! | `lost_write` | Where did the effect of a write get lost? |
+//! | `progress` | At which stage does an operation hang? |
+//! | `owners` | Which code owns a stage? |
+
+pub(super) mod answers;
+mod demands;
+pub(super) mod lost_write;
+mod owners;
+pub(super) mod progress;
+pub(super) mod reads;
+pub(super) mod second_copy;
+
+use labcluster::events::{Events, Number};
+use labcluster::run::Failure;
+
+use super::case::Case;
+use super::finder::{Finder, Layer, Needs, Rank, Seeks, When};
+use super::finding::Finding;
+use crate::facts::history::History;
+use crate::facts::requests::Requests;
+use crate::facts::requests::key::{Followed, Key};
+use crate::facts::requests::values::{Flaw, Writes, WrongRead};
+use crate::facts::trail::topic::Topic;
+
+/// A key that a failure is about, with its first wrong read.
+pub(crate) struct Inquiry<'r, 'a> {
+    key: Key<'r, 'a>,
+    writes: Writes<'a>,
+    wrong_read: Option<WrongRead>,
+    /// The operation that the failure is about, if it has not returned. It is a position in the key's operations.
+    hanging: Option<usize>,
+}
+
+impl<'r, 'a> Inquiry<'r, 'a> {
+    /// One for each key of these operations, or for all keys.
+    pub(super) fn all(requests: &'r Requests<'a>, blamed: Option<&[Number]>) -> Vec<Inquiry<'r, 'a>> {
+        let is_blamed = |asked: Number| blamed.is_some_and(|blamed| blamed.contains(&asked));
+        let keys = match blamed {
+            Some(blamed) => blamed.iter().filter_map(|asked| Some(requests.operation(*asked)?.key)).collect(),
+            None => requests.keys(),
+        };
+        let inquiry = |name| {
+            let key = Key::of(name, requests);
+            let mut writes = Writes::of(&key);
+            let hanging = (key.operations.iter().map(|followed| followed.operation))
+                .position(|operation| operation.returned.is_none() && is_blamed(operation.asked.number));
+            Inquiry { wrong_read: writes.first_wrong_read(&key), key, writes, hanging }
+        };
+        keys.into_iter().map(inquiry).collect()
+    }
+
+    /// Whether the suite has told the values that clients read.
+    pub(super) fn has_reads(&self) -> bool {
+        self.key.operations.iter().any(|followed| followed.operation.result().is_some())
+    }
+
+    /// The first wrong read and the write that it is wrong about, if it has this flaw.
+    fn flawed(&self, flaw: Flaw) -> Option<(&Followed<'r, 'a>, &Followed<'r, 'a>)> {
+        let wrong = self.wrong_read.filter(|wrong| wrong.flaw == flaw)?;
+        Some((&self.key.operations[wrong.read], &self.key.operations[wrong.write]))
+    }
+
+    /// Whether a snapshot or a shard has the write that the first wrong read is about.
+    fn is_kept(&self, state: &[u8]) -> Option<bool> {
+        self.writes.is_kept(self.wrong_read?.write, self.key.name, state)
+    }
+}
+
+/// The operations that a failure is about. There are none if Raft is at fault.
+pub(crate) fn blamed_operations(failure: &Failure, events: &Events) -> Vec<Number> {
+    let Some(cast) = events.before().cast.as_ref().filter(|_| !events.has_objection()) else {
+        return Vec::new();
+    };
+    let operations = History::of(events.before(), events.kept()).operations;
+    // The operations that contradict each other may be older than the events that are kept.
+    [Topic::of(failure, &operations, cast).operations, failure.objection.core.clone()].concat()
+}
+
+/// A row of the table for a rule that a request must never break. Among these rows, the earliest finding wins.
+const fn safety(name: &'static str, find: fn(&Case<'_>) -> Option<Finding>) -> Finder {
+    let (seeks, layer, needs) = (Seeks::Lead, Layer::Service, Needs::Transcript);
+    Finder { name, seeks, layer, when: When::Always, needs, rank: Rank::BrokenRequest, find }
+}
+
+/// A row for a stage that a request must pass in time.
+const fn liveness(name: &'static str, find: fn(&Case<'_>) -> Option<Finding>) -> Finder {
+    Finder { when: When::Stalled, rank: Rank::Missing, ..safety(name, find) }
+}
+
+/// The earliest finding for any key of the case.
+fn earliest(case: &Case<'_>, find: &dyn Fn(&Inquiry<'_, '_>) -> Option<Finding>) -> Option<Finding> {
+    case.inquiries.iter().filter_map(find).min_by_key(|finding| finding.event)
+}

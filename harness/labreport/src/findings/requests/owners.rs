@@ -1,0 +1,113 @@
+//! [`Owner`]: the code that is responsible for one stage of a request.
+
+use labcluster::events::Number;
+
+use crate::facts::requests::key::Transfer;
+use crate::facts::requests::logs::Entry;
+use crate::facts::requests::snapshots::{Load, Snapshot};
+use crate::facts::requests::{Operation, Requests};
+use crate::facts::trail::exchange::{Exchange, Sent};
+use crate::findings::finding::{Origin, Stage, WINDOW};
+
+/// For how many events of a long operation the code of its clerk or its handler is recorded.
+const OF_OPERATION: Number = 600;
+
+pub(super) struct Owner {
+    /// `None` for a clerk or a controller.
+    pub(super) server: Option<usize>,
+    pub(super) origin: Origin,
+}
+
+impl Owner {
+    /// The run does not tell which of two stages is at fault.
+    pub(super) fn unknown(server: usize) -> Owner {
+        Owner { server: Some(server), origin: Origin::Unknown }
+    }
+
+    fn of(server: Option<usize>, stage: Stage, first: Number, last: Number) -> Owner {
+        Owner { server, origin: Origin::Stage(stage, first..=last) }
+    }
+
+    /// The clerk's function that sends a request and reads its reply.
+    pub(super) fn caller(attempt: &Exchange<'_>, requests: &Requests<'_>) -> Owner {
+        Owner { server: None, origin: Origin::Call(requests.event(attempt.request.moment.number).clone()) }
+    }
+
+    /// The clerk's loop over its attempts, up to this event.
+    pub(super) fn retry_loop(operation: &Operation<'_>, until: Number) -> Owner {
+        Owner::of(
+            None,
+            Stage::Retries,
+            (operation.asked.number + 1).max(until.saturating_sub(OF_OPERATION)),
+            until,
+        )
+    }
+
+    /// The clerk's function that chooses the result of an operation, which returned in this event.
+    pub(super) fn result(operation: &Operation<'_>, returned: Number) -> Owner {
+        let heard = operation.last_heard().and_then(|attempt| attempt.heard).unwrap_or(operation.asked);
+        Owner::of(
+            None,
+            Stage::Returns,
+            (heard.number + 1).max(returned.saturating_sub(OF_OPERATION)),
+            returned,
+        )
+    }
+
+    /// The function that creates the clerk of this attempt.
+    pub(super) fn constructor(attempt: &Exchange<'_>) -> Owner {
+        let sent = attempt.request.moment.number;
+        Owner::of(None, Stage::Creates, sent, sent)
+    }
+
+    /// The function that builds a message.
+    pub(super) fn builder(message: &Sent<'_>, server: Option<usize>) -> Owner {
+        let whole = message.whole().unwrap_or_default();
+        let whole = whole.trim_start_matches("Some(").trim_start_matches("Ok(").trim_start_matches('(');
+        let literal = whole.find(['{', '(']).map_or("", |bracket| &whole[..=bracket]).to_owned();
+        let sent = message.moment.number;
+        Owner::of(server, Stage::Builds(literal), sent.saturating_sub(WINDOW), sent)
+    }
+
+    pub(super) fn handler(attempt: &Exchange<'_>, requests: &Requests<'_>) -> Owner {
+        let arrival = attempt.arrived.map(|arrived| requests.event(arrived.number).clone());
+        Owner { server: Some(attempt.server), origin: arrival.map_or(Origin::Unknown, Origin::Handler) }
+    }
+
+    /// The handler of an attempt, when it gets the request.
+    pub(super) fn proposer(attempt: &Exchange<'_>) -> Owner {
+        let (arrived, stage) = (attempt.moment().number, Stage::Proposes(attempt.request.message.method));
+        Owner::of(Some(attempt.server), stage, arrived + 1, arrived + WINDOW)
+    }
+
+    /// The handler of an attempt, when it answers in this event.
+    pub(super) fn waiter(attempt: &Exchange<'_>, reply: Number) -> Owner {
+        let first = (attempt.moment().number + 1).max(reply.saturating_sub(OF_OPERATION));
+        Owner::of(Some(attempt.server), Stage::Answers(attempt.request.message.method), first, reply)
+    }
+
+    /// The function that executes the command of an operation.
+    pub(super) fn executor(entry: &Entry<'_>, operation: &Operation<'_>) -> Owner {
+        Owner::applier(entry, vec![operation.name, if operation.is_read() { "read" } else { "write" }])
+    }
+
+    /// The function that executes the command with a shard.
+    pub(super) fn installer(entry: &Entry<'_>, transfer: &Transfer<'_, '_>) -> Owner {
+        Owner::applier(entry, vec!["install", transfer.message.message.method, "insert", "shard"])
+    }
+
+    /// The code that takes an entry from the apply channel. All servers run the same code, so the leader's will do.
+    pub(super) fn applier(entry: &Entry<'_>, words: Vec<&'static str>) -> Owner {
+        let Some((leader, learned)) = entry.learned else { return Owner::unknown(entry.leader) };
+        Owner::of(Some(leader), Stage::Executes(words), learned.number + 1, learned.number + WINDOW)
+    }
+
+    pub(super) fn restorer(load: &Load) -> Owner {
+        Owner::of(Some(load.server), Stage::Restores, load.moment.number + 1, load.moment.number + WINDOW)
+    }
+
+    pub(super) fn maker(snapshot: &Snapshot<'_>) -> Owner {
+        let saved = snapshot.saved.number;
+        Owner::of(Some(snapshot.maker), Stage::Snapshots, saved.saturating_sub(WINDOW), saved)
+    }
+}

@@ -1,0 +1,145 @@
+//! Finders for the stage at which an operation hangs.
+
+use std::time::Duration;
+
+use labcluster::text::{count, seconds};
+
+use super::demands::{ENTERS_LOG, FINDS_LEADER, WAKES_HANDLER};
+use super::owners::Owner;
+use super::{Inquiry, earliest, liveness};
+use crate::facts::requests::key::Followed;
+use crate::facts::requests::life::Life;
+use crate::facts::requests::messages::Meaning;
+use crate::facts::requests::{Operation, Requests};
+use crate::facts::trail::exchange::{Exchange, LATE};
+use crate::findings::case::{OFTEN, RECENT};
+use crate::findings::finder::Finder;
+use crate::findings::finding::Finding;
+
+/// How many attempts a working leader must fail to serve. One would prove it, but some tests wait only for a few.
+const AT_LEADER: usize = 3;
+
+impl<'r, 'a> Inquiry<'r, 'a> {
+    fn hanging(&self) -> Option<(&Followed<'r, 'a>, &'r Requests<'a>)> {
+        Some((&self.key.operations[self.hanging?], self.key.requests))
+    }
+}
+
+/// The attempts at a server that leads when the run ends, and has heard from a majority after each of them.
+fn at_last_leader<'r, 'a>(operation: &'r Operation<'a>, requests: &Requests<'_>) -> Vec<&'r Exchange<'a>> {
+    let (Some(end), logs) = (requests.end(), &requests.logs) else { return Vec::new() };
+    let is_at_leader = |attempt: &&Exchange<'_>| {
+        let (Some(arrived), Some((_, since))) = (attempt.arrived, logs.reign(attempt.server, end.number))
+        else {
+            return false;
+        };
+        let has_had_time = arrived.at + 2 * LATE < end.at;
+        since < arrived.number
+            && has_had_time
+            && logs.is_confirmed(attempt.server, arrived.number, end.number)
+    };
+    let mut attempts = Vec::from_iter(operation.attempts.iter().filter(is_at_leader));
+    let last = attempts.last().map(|attempt| attempt.server);
+    attempts.retain(|attempt| Some(attempt.server) == last);
+    attempts
+}
+
+/// Whether a handler has let its caller wait beyond this time.
+fn waits_beyond(attempt: &Exchange<'_>, time: Duration) -> bool {
+    attempt.reply.is_none_or(|reply| reply.moment.at >= time + LATE)
+}
+
+pub(crate) const NOT_LOGGED: Finder = liveness("requests::not_logged", |case| earliest(case, &not_logged));
+
+/// A leader that keeps getting a request, and does not append it.
+fn not_logged(inquiry: &Inquiry<'_, '_>) -> Option<Finding> {
+    let (followed, requests) = inquiry.hanging()?;
+    let operation = followed.operation;
+    let mut attempts = at_last_leader(operation, requests);
+    let last_entry = followed.copies.last().map(|copy| copy.entry.appended.number);
+    attempts.retain(|attempt| Some(attempt.moment().number) > last_entry);
+    // A group may refuse a key at once, without its log.
+    attempts.retain(|attempt| requests.groups.is_single() || waits_beyond(attempt, attempt.moment().at));
+    let (first, last) = (attempts.first()?, attempts.last().filter(|_| attempts.len() >= AT_LEADER)?);
+    // Some designs answer reads without the log. Those of this one have all gone through it.
+    let reads = inquiry.key.operations.iter().filter(|other| other.operation.result().is_some());
+    let logged = Vec::from_iter(reads.map(|read| !read.copies.is_empty()));
+    let logs_reads = !logged.contains(&false) && (!logged.is_empty() || !followed.copies.is_empty());
+    let needs_log = !operation.is_read() || logs_reads;
+    if !needs_log
+        || !inquiry.key.are_commands_readable()
+        || requests.meaning(last, operation) == Meaning::Result
+    {
+        return None;
+    }
+    let (server, times) = (requests.name(last.server), count(attempts.len(), "time"));
+    let since = seconds(first.moment().at);
+    let text =
+        format!("{server} leads, got {operation} {times} since {since}, and did not put it into its log");
+    let owner = Owner::proposer(first);
+    Some(ENTERS_LOG.broken(first.moment().number, text, owner, Life::of(followed, requests)))
+}
+
+pub(crate) const NOT_WOKEN: Finder = liveness("requests::not_woken", |case| earliest(case, &not_woken));
+
+/// A leader that commits a request again and again, while its handler goes on waiting.
+fn not_woken(inquiry: &Inquiry<'_, '_>) -> Option<Finding> {
+    let (followed, requests) = inquiry.hanging()?;
+    let operation = followed.operation;
+    let attempts = at_last_leader(operation, requests);
+    let committed = attempts.iter().filter_map(|attempt| {
+        let entry = followed.entry_of(attempt)?;
+        Some((*attempt, entry, entry.learned?.1))
+    });
+    let committed = Vec::from_iter(committed);
+    let &(attempt, entry, learned) = committed.last().filter(|_| committed.len() >= AT_LEADER)?;
+    let is_left_waiting = committed.iter().all(|(attempt, _, learned)| waits_beyond(attempt, learned.at));
+    if !is_left_waiting || requests.meaning(attempt, operation) == Meaning::Result {
+        return None;
+    }
+    let (server, times) = (requests.name(attempt.server), count(committed.len(), "time"));
+    let text = format!(
+        "{server} committed {operation} {times}, last at {}, and its handler went on waiting",
+        entry.index
+    );
+    // A handler that has answered other requests can be woken. If none has, the mistake may be on either side.
+    let has_answered = requests.operations.iter().any(|other| other.is_done());
+    let owner = if has_answered { Owner::applier(entry, Vec::new()) } else { Owner::proposer(attempt) };
+    Some(WAKES_HANDLER.broken(learned.number, text, owner, Life::of(followed, requests)))
+}
+
+pub(crate) const NOT_REDIRECTED: Finder =
+    liveness("requests::not_redirected", |case| earliest(case, &not_redirected));
+
+/// A clerk of a sharded store that keeps asking one server, or one group without looking for a new configuration.
+fn not_redirected(inquiry: &Inquiry<'_, '_>) -> Option<Finding> {
+    let (followed, requests) = inquiry.hanging().filter(|(_, requests)| requests.partitioning.is_some())?;
+    let (operation, end) = (followed.operation, requests.end()?);
+    let recent = Vec::from_iter(
+        operation.attempts.iter().filter(|attempt| attempt.request.moment.at + RECENT > end.at),
+    );
+    let (first, last) = (recent.first()?, recent.last().filter(|_| recent.len() >= OFTEN)?);
+    if operation.asked.at + RECENT > end.at || requests.meaning(last, operation) == Meaning::Result {
+        return None;
+    }
+    let (group, since) = (requests.groups.id_of(last.server), seconds(first.request.moment.at));
+    let (times, sent) = (count(recent.len(), "time"), last.request.moment.number);
+    let leader =
+        requests.groups.members(group).find(|server| requests.logs.term_led(*server, end.number).is_some());
+    let (text, owner) = if operation.last_query.is_none_or(|query| query.number < first.request.moment.number)
+    {
+        let text = format!(
+            "{operation} has gone to group {group} {times} since {since}, without a query for a new configuration"
+        );
+        (text, Owner::retry_loop(operation, sent))
+    } else {
+        let leader = leader.filter(|_| recent.iter().all(|attempt| attempt.server == last.server))?;
+        let (asked, leader) =
+            (requests.name(last.server), Some(leader).filter(|leader| *leader != last.server)?);
+        let text = format!(
+            "{operation} has gone to {asked} {times} since {since}, and never to its leader, server {leader}"
+        );
+        (text, Owner::caller(last, requests))
+    };
+    Some(FINDS_LEADER.broken(sent, text, owner, Life::of(followed, requests)))
+}
