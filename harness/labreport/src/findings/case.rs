@@ -18,6 +18,8 @@ pub(crate) const RECENT: Duration = Duration::from_secs(10);
 pub(crate) const OFTEN: usize = 5;
 /// How many elections must show a pattern before a finder reports it.
 pub(crate) const ELECTIONS: usize = 2;
+/// A handler that has not returned for this long hangs, and a loop that has paused for this long has ended.
+pub(crate) const PATIENCE: Duration = Duration::from_secs(2);
 /// How long a server may take to act on a message.
 pub(crate) const SETTLED: Duration = Duration::from_secs(1);
 

@@ -57,6 +57,8 @@ pub(super) const FINDERS: &[&Finder] = &[
     &progress::NOT_LOGGED,
     &progress::NOT_WOKEN,
     &progress::NOT_REDIRECTED,
+    &progress::NO_TIME_LIMIT,
+    &progress::NOT_HANDED_OVER,
     &calls::LEFT_BEHIND,
     &clients::MISSES_LEADER,
     &calls::UNANSWERED,

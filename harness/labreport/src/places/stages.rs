@@ -39,6 +39,9 @@ impl<'a> Execution<'a> {
                 (self.proposer(), PROPOSES),
                 (executor(&[]), "applied a command meanwhile"),
             ],
+            Stage::Executes(words) if words.is_empty() && self.applier().is_none() => {
+                vec![(self.idle_applier(), "takes commands from the apply channel, and did not run")]
+            }
             Stage::Executes(words) => vec![(executor(words), "executed the command")],
             Stage::Restores => vec![
                 (self.all_threads().restorer(), "must restore the state"),
@@ -116,6 +119,19 @@ impl<'a> Execution<'a> {
         thread.lines.retain(|line| sources.is_tested(*line) && reached.contains(&sources.function_of(*line)));
         // Optimised code may leave no line of a function in between.
         Some(if thread.lines.is_empty() { self.thread(&|other| other == applier) } else { thread })
+    }
+
+    /// The tested lab's function that should take the commands from the apply channel.
+    fn idle_applier(&self) -> Option<Line> {
+        let sources = self.sources();
+        let mut compiled = self
+            .compiled
+            .iter()
+            .filter(|line| sources.is_tested(**line))
+            .map(|line| sources.function_of(*line));
+        compiled
+            .find(|function| sources.find(function, "ApplyMsg::Command").is_some())
+            .map(|function| function.first)
     }
 
     /// The contract's `new` in the file of the clerk that has made a call.

@@ -120,7 +120,7 @@ impl<'a> Requests<'a> {
     }
 }
 
-fn server_of(party: Party) -> Option<usize> {
+pub(crate) fn server_of(party: Party) -> Option<usize> {
     if let Party::Server(life) = party { Some(life.server) } else { None }
 }
 

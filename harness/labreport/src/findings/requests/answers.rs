@@ -152,9 +152,8 @@ fn doubt_ignored(Inquiry { key, .. }: &Inquiry<'_, '_>) -> Option<Finding> {
         let doubt = operation.attempts.iter().filter(is_earlier).find_map(|attempt| {
             let entry = put.entry_of(attempt).filter(|entry| entry.is_committed_before(returned));
             // The network's copy of a request may have brought the reply.
-            let copies = operation.attempts.iter().filter(|copy| copy.call() == attempt.call());
-            let heard =
-                copies.filter(|copy| copy.heard.is_some_and(|heard| heard.number < returned)).next_back();
+            let mut copies = operation.attempts.iter().filter(|copy| copy.call() == attempt.call());
+            let heard = copies.rfind(|copy| copy.heard.is_some_and(|heard| heard.number < returned));
             match (heard, entry) {
                 (None, None) => Some("got no reply".to_owned()),
                 (None, Some(entry)) => Some(format!("got no reply, and was committed at {}", entry.index)),

@@ -35,6 +35,12 @@ pub(super) const FINDS_LEADER: Demand = Demand {
     taught_by: &rules::SHARDS_SERVED,
 };
 
+pub(super) const LIMITS_CALLS: Demand = Demand {
+    name: "limits its calls",
+    says: "A clerk limits the time of each call, because a leader without a majority never answers.",
+    taught_by: &rules::CLERKS_ANSWERED,
+};
+
 pub(super) const ENTERS_LOG: Demand = Demand {
     name: "enters the log",
     says: "A handler passes each request to `start`, also a repeated one: the first entry may have been deleted.",
@@ -105,6 +111,12 @@ pub(super) const OWN_SHARD: Demand = Demand {
 pub(super) const WHOLE_SHARD: Demand = Demand {
     name: "whole shard",
     says: "A shard moves with all its writes, and is installed once for each move.",
+    taught_by: &rules::SHARDS_WHOLE,
+};
+
+pub(super) const HANDS_OVER: Demand = Demand {
+    name: "hands over",
+    says: "The old group keeps a shard, and it is sent again, until the new group has committed it.",
     taught_by: &rules::SHARDS_WHOLE,
 };
 

@@ -96,6 +96,15 @@ impl Owner {
         Owner::applier(entry, vec!["install", transfer.message.message.method, "insert", "shard"])
     }
 
+    /// The function that has executed a call between groups, directly before its handler answered.
+    pub(super) fn executor_of_call(call: &Exchange<'_>, requests: &Requests<'_>) -> Owner {
+        let Some(reply) = call.reply.map(|reply| reply.moment.number) else {
+            return Owner::handler(call, requests);
+        };
+        let first = (call.moment().number + 1).max(reply.saturating_sub(WINDOW));
+        Owner::of(Some(call.server), Stage::Executes(vec![call.request.message.method]), first, reply)
+    }
+
     /// The code that takes an entry from the apply channel. All servers run the same code, so the leader's will do.
     pub(super) fn applier(entry: &Entry<'_>, words: Vec<&'static str>) -> Owner {
         let Some((leader, learned)) = entry.learned else { return Owner::unknown(entry.leader) };

@@ -4,15 +4,15 @@ use std::time::Duration;
 
 use labcluster::text::{count, seconds};
 
-use super::demands::{ENTERS_LOG, FINDS_LEADER, WAKES_HANDLER};
+use super::demands::{ENTERS_LOG, FINDS_LEADER, HANDS_OVER, LIMITS_CALLS, WAKES_HANDLER};
 use super::owners::Owner;
 use super::{Inquiry, earliest, liveness};
 use crate::facts::requests::key::Followed;
 use crate::facts::requests::life::Life;
 use crate::facts::requests::messages::Meaning;
-use crate::facts::requests::{Operation, Requests};
+use crate::facts::requests::{Operation, Requests, server_of};
 use crate::facts::trail::exchange::{Exchange, LATE};
-use crate::findings::case::{OFTEN, RECENT};
+use crate::findings::case::{OFTEN, PATIENCE, RECENT};
 use crate::findings::finder::Finder;
 use crate::findings::finding::Finding;
 
@@ -142,4 +142,86 @@ fn not_redirected(inquiry: &Inquiry<'_, '_>) -> Option<Finding> {
         (text, Owner::caller(last, requests))
     };
     Some(FINDS_LEADER.broken(sent, text, owner, Life::of(followed, requests)))
+}
+
+pub(crate) const NO_TIME_LIMIT: Finder =
+    liveness("requests::no_time_limit", |case| earliest(case, &no_time_limit));
+
+/// A clerk that still waits for its last call, at a server that cannot answer because no majority has heard it since.
+fn no_time_limit(inquiry: &Inquiry<'_, '_>) -> Option<Finding> {
+    let (followed, requests) = inquiry.hanging()?;
+    let (operation, end) = (followed.operation, requests.end()?);
+    let last = operation.attempts.last().filter(|last| last.reply.is_none() && last.lost.is_none())?;
+    let (sent, arrived, logs) = (last.request.moment, last.arrived?, &requests.logs);
+    let is_idle =
+        sent.at + PATIENCE < end.at && operation.last_query.is_none_or(|query| query.number < sent.number);
+    let is_cut_off = logs.term_led(last.server, end.number).is_some()
+        && logs.is_visible(last.server)
+        && !logs.is_confirmed(last.server, arrived.number, end.number);
+    if !is_idle || !is_cut_off {
+        return None;
+    }
+    let (server, since) = (requests.name(last.server), seconds(sent.at));
+    let text = format!(
+        "{operation} has waited since {since} for {server}, which has no majority, and asks no other"
+    );
+    Some(LIMITS_CALLS.broken(sent.number, text, Owner::caller(last, requests), Life::of(followed, requests)))
+}
+
+pub(crate) const NOT_HANDED_OVER: Finder =
+    liveness("requests::not_handed_over", |case| earliest(case, &not_handed_over));
+
+/// A shard that has left its group, that no group has committed, and that is no longer sent.
+fn not_handed_over(inquiry: &Inquiry<'_, '_>) -> Option<Finding> {
+    let ((followed, requests), key) = (inquiry.hanging()?, &inquiry.key);
+    let (departure, last, end) = (key.departures().last()?, key.transfers.last()?, requests.end()?);
+    let mut later = key.transfers.iter().filter(|transfer| transfer.sent().number >= departure.sent().number);
+    if later.any(|transfer| !transfer.installs.is_empty()) || last.sent().at + PATIENCE > end.at {
+        return None;
+    }
+    let (call, group) = (last.exchange, requests.groups.id_of(departure.sender()?));
+    let (method, sent) = (call.request.message.method, last.sent());
+    let mut life = Life::of(followed, requests);
+    life.add(sent, format!("the shard is sent for the last time: {}", call.text(Some(key.name))));
+    life.calls.push(call.call());
+    let is_repetition = |again: &&Exchange<'_>| {
+        again.asks_as(call)
+            && again.moment().number > sent.number
+            && again.heard.is_some()
+            && requests.is_confirmed(again)
+    };
+    if let Some(again) =
+        requests.internal.iter().find(is_repetition).filter(|_| last.message.message.is_reply)
+    {
+        let reply = again.reply?;
+        life.add(reply.moment, format!("the call is repeated: {}", again.text(None)));
+        let text = format!(
+            "group {group} answered a repeated `{method}` without the shard, which no other group has"
+        );
+        return Some(HANDS_OVER.broken(
+            reply.moment.number,
+            text,
+            Owner::executor_of_call(again, requests),
+            life,
+        ));
+    }
+    // A group that is down cannot send, and one that still asks has not given up.
+    let is_alive = |server| requests.logs.term_led(server, end.number).is_some();
+    let is_asking = requests
+        .internal
+        .iter()
+        .rev()
+        .take_while(|other| other.moment().at + PATIENCE > end.at)
+        .any(|other| other.asks_as(call));
+    let caller = server_of(call.request.message.from);
+    if is_asking
+        || caller.is_some_and(|server| !requests.groups.members(requests.groups.id_of(server)).any(is_alive))
+    {
+        return None;
+    }
+    let text = format!(
+        "a shard has left group {group}, and `{method}` was not repeated until its new group had committed it"
+    );
+    let owner = Owner { server: caller, ..Owner::caller(call, requests) };
+    Some(HANDS_OVER.broken(sent.number, text, owner, life))
 }

@@ -1,7 +1,5 @@
 //! Finds, from a service's calls alone, the one that is stuck, or the one that gave a wrong result.
 
-use std::time::Duration;
-
 use labcluster::events::cluster_state::Role;
 use labcluster::events::{Endpoint, Number};
 use labcluster::oracles::rules;
@@ -10,13 +8,11 @@ use labcluster::text::{count, seconds};
 use crate::facts::history::{Call, History, Operation, Request};
 use crate::facts::trail::Trail;
 use crate::facts::trail::exchange::{Exchange, exchanges};
-use crate::findings::case::Case;
+use crate::findings::case::{Case, PATIENCE};
 use crate::findings::finder::{Finder, Layer, Needs, Rank, Seeks, When};
 use crate::findings::finding::{Finding, Link, Origin};
 use crate::findings::requests::Inquiry;
 
-/// A handler that has not returned for this long hangs, and a loop that has paused for this long has ended.
-const PATIENCE: Duration = Duration::from_secs(2);
 /// A call that repeats this often is a loop.
 const LOOP: usize = 8;
 
