@@ -98,7 +98,7 @@ class Clone:
     def use(self, solution: str) -> None:
         call(self.tree, "git", "checkout", "--quiet", "--force", "--detach", self.commit)
         call(self.tree, "git", "clean", "--quiet", "-fd")
-        variant = self.tree / "staff/mutants/correct" / solution
+        variant = self.tree / "staff/solutions" / solution
         if variant.is_dir():
             self.replace_sources(variant)
         elif solution != "reference":

@@ -69,7 +69,7 @@ fn make_tree() -> PathBuf {
     fs::copy(repository().join("Cargo.lock"), tree.join("Cargo.lock")).unwrap();
     let manifest = Path::new("raft/Cargo.toml");
     copy(manifest, manifest, "\nversion.workspace = true", "\nversion = \"0.0.0\"");
-    let plain = Path::new("staff/mutants/correct/plain/raft/src");
+    let plain = Path::new("staff/solutions/plain/raft/src");
     for folder in ["", "raft"] {
         let (from, to) = (plain.join(folder), Path::new("raft/src").join(folder));
         fs::create_dir_all(tree.join(&to)).unwrap();

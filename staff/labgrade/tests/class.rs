@@ -117,7 +117,7 @@ fn passes(variant: &Path, labs: &[&str]) -> bool {
 }
 
 fn make(class: &Path, size: usize, labs: &[&str]) -> BTreeMap<String, Worth> {
-    let mut variants = patches("staff/mutants/correct");
+    let mut variants = patches("staff/solutions");
     variants.retain(|variant| passes(variant, labs));
     let correct: Vec<(String, Files)> = [("solution".to_owned(), student_files(&root()))]
         .into_iter()

@@ -16,8 +16,9 @@ use crate::tree::Tree;
 
 /// Files that a build must not see, even in a course that is built from all its files: other solutions, the
 /// staff's documents, and settings for tools.
-const NOT_NEEDED: [&str; 11] = [
+const NOT_NEEDED: [&str; 12] = [
     "staff/mutants/",
+    "staff/solutions/",
     "staff/handout/",
     "staff/steps/",
     // The directories of earlier releases, from before there was a folder for the staff.
@@ -120,12 +121,10 @@ impl Course {
         if self.has_solution() { self.starter() } else { self.solution() }
     }
 
-    /// The correct variants of the solution that the course keeps among its mutants. Returns their names,
+    /// The correct variants of the solution that the course keeps. Returns their names,
     /// their sources, and the labs that each of them solves.
     pub(crate) fn variants(&self) -> io::Result<Vec<(String, Tree, Vec<Lab>)>> {
-        let places = ["staff/mutants", "mutants"].map(|place| self.root.join(place));
-        let place = places.iter().find(|place| place.is_dir()).unwrap_or(&places[0]);
-        let variants = Catalogue::read(place, &self.files)?.variants.into_iter();
+        let variants = Catalogue::read(&self.root, &self.files)?.variants.into_iter();
         Ok(variants.map(|variant| (variant.name, student_part(&variant.tree), variant.labs)).collect())
     }
 
@@ -235,6 +234,7 @@ mod tests {
             ("staff/handout/raft/src/lib.rs", "starter"),
             ("docs/staff/threats.md", "staff"),
             ("staff/mutants/1.patch", "bug"),
+            ("staff/solutions/plain/raft/src/lib.rs", "another solution"),
             ("target/debug/x", "built"),
         ] {
             lab::stand_in::put(place.path(), name, text);

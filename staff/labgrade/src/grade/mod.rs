@@ -201,7 +201,7 @@ enum PolicyCommand {
         /// [default: the course's own solution]
         #[arg(long, value_name = "DIR")]
         solution: Vec<PathBuf>,
-        /// Also check the course's correct variants of its solution, from staff/mutants/correct; this takes
+        /// Also check the course's correct variants of its solution, from staff/solutions; this takes
         /// some minutes for each
         #[arg(long)]
         variants: bool,

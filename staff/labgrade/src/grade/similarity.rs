@@ -41,7 +41,7 @@ pub(crate) struct Args {
     /// The grading policy, for its labs [default: all labs of the default course]
     #[arg(long, value_name = "FILE")]
     policy: Option<PathBuf>,
-    /// Also add the course's other solutions, from staff/mutants/correct, unless they are patches of another
+    /// Also add the course's other solutions, from staff/solutions, unless they are patches of another
     #[arg(long)]
     variants: bool,
     /// The course's workspace [default: the one around the current directory]
@@ -121,7 +121,11 @@ fn solutions(course: &Course, with_variants: bool) -> io::Result<Vec<(String, Tr
     }
     let variants = if with_variants { course.variants()? } else { Vec::new() };
     // The patches are so close to their base that their pairs would hide those of the students.
-    let is_whole = |name: &str| course.root.join("staff/mutants/correct").join(name).is_dir();
+    let is_whole = |name: &str| {
+        ["staff/solutions", "staff/mutants/correct"]
+            .iter()
+            .any(|place| course.root.join(place).join(name).is_dir())
+    };
     let variants = variants.into_iter().filter(|(name, ..)| is_whole(name));
     let variants = variants.map(|(name, tree, _)| (format!("course-variant-{name}"), tree));
     Ok([("course-solution".to_owned(), course.solution())].into_iter().chain(variants).collect())

@@ -1,5 +1,4 @@
-//! Reads `staff/mutants/`: patches with headers, small mutants as records, and correct variants of the
-//! solution.
+//! Reads the known bugs in `staff/mutants`, and the correct variants of the solution in `staff/solutions`.
 //!
 //! A mistake is a text that begins with `:` and, if it is about a line, the line number and another `:`. The
 //! path of the file goes in front of it.
@@ -250,14 +249,16 @@ impl Catalogue {
         self.mutants.sort_by(|a, b| (a.number, &a.id).cmp(&(b.number, &b.id)));
     }
 
-    /// Reads `directory`. `solution` is the reference solution, on which variants are based. If files contain
-    /// mistakes, the error lists all of them.
-    pub(crate) fn read(directory: &Path, solution: &Tree) -> io::Result<Catalogue> {
+    /// Reads the course at `root`. `solution` is the reference solution, on which variants are based. If files
+    /// contain mistakes, the error lists all of them.
+    pub(crate) fn read(root: &Path, solution: &Tree) -> io::Result<Catalogue> {
         let mut catalogue = Catalogue { mutants: Vec::new(), variants: Vec::new() };
         let mut mistakes = Vec::new();
-        let variants_in = directory.join("correct");
-        for path in if variants_in.is_dir() { entries(&variants_in)? } else { Vec::new() } {
-            match Variant::read(&path, solution)? {
+        // Early releases had no folder for the staff.
+        let places = ["staff/mutants", "mutants"].map(|place| root.join(place));
+        let directory = places.iter().find(|place| place.is_dir()).unwrap_or(&places[0]);
+        for path in variant_paths(root, directory)? {
+            match Variant::read(root, &path, solution)? {
                 Ok(variant) => catalogue.variants.push(variant),
                 Err(mistake) => mistakes.push(format!("{}{mistake}", path.display())),
             }
@@ -290,6 +291,19 @@ impl Catalogue {
         catalogue.sort();
         if mistakes.is_empty() { Ok(catalogue) } else { Err(io::Error::other(mistakes.join("\n"))) }
     }
+}
+
+/// The files and directories of the correct variants. A course may still keep its own in `correct`, among the
+/// `mutants`.
+fn variant_paths(root: &Path, mutants: &Path) -> io::Result<Vec<PathBuf>> {
+    let mut paths = Vec::new();
+    for directory in [root.join("staff/solutions"), mutants.join("correct")] {
+        if directory.is_dir() {
+            paths.extend(entries(&directory)?);
+        }
+    }
+    paths.retain(|path| !path.ends_with("README.md"));
+    Ok(paths)
 }
 
 /// The mutants in a file of records.
@@ -343,7 +357,7 @@ impl Variant {
     /// directory `NAME`. The directory contains the header in `variant.txt`, and its own `raft/src` or the
     /// sources of another lab. A diff after that header changes the starter files that it names. The inner
     /// error is a mistake in these files.
-    fn read(path: &Path, solution: &Tree) -> io::Result<Result<Variant, String>> {
+    fn read(root: &Path, path: &Path, solution: &Tree) -> io::Result<Result<Variant, String>> {
         let is_directory = path.is_dir();
         let text = fs::read_to_string(if is_directory { path.join("variant.txt") } else { path.to_owned() })?;
         let (header, diff) = header_and_diff(&text);
@@ -356,7 +370,7 @@ impl Variant {
                 }
             }
         }
-        Ok(Variant::parse(path, header, tree).and_then(|mut variant| {
+        Ok(Variant::parse(root, path, header, tree).and_then(|mut variant| {
             if is_directory && variant.tree == *solution {
                 return Err(": it has no sources of any lab, such as raft/src".to_owned());
             }
@@ -368,7 +382,7 @@ impl Variant {
         }))
     }
 
-    fn parse(path: &Path, header: &str, mut tree: Tree) -> Result<Variant, String> {
+    fn parse(root: &Path, path: &Path, header: &str, mut tree: Tree) -> Result<Variant, String> {
         let names = ["Variant", "Why it is right", "Differs in", "Labs", "Mutants", "Starter files"];
         let name = stem(path);
         let mut header = Header::read(header, 1, &names)?;
@@ -379,7 +393,7 @@ impl Variant {
         header.take("Why it is right", text_of)?;
         let unchanged = header.optional("Starter files", text_of)?.unwrap_or_default();
         for file in unchanged.split_terminator(',').map(str::trim) {
-            let text = starter_file(path, file).ok_or(format!(": there is no starter file {file}"))?;
+            let text = starter_file(root, file).ok_or(format!(": there is no starter file {file}"))?;
             if tree.files.insert(file.to_owned(), text.into()).is_some() {
                 return Err(format!(": `Starter files:` names {file}, which the variant has already"));
             }
@@ -398,10 +412,12 @@ impl Variant {
     }
 }
 
-/// Reads a starter file for the `variant` in `staff/mutants/correct`. It comes from the disk, because the
+/// Reads a starter file of the course at `root` for a variant. It comes from the disk, because the
 /// variant may not compile with the starter files that a `course.toml` lays over ours.
-fn starter_file(variant: &Path, name: &str) -> Option<Vec<u8>> {
-    let root = variant.ancestors().nth(4).filter(|_| is_student_file(name))?;
+fn starter_file(root: &Path, name: &str) -> Option<Vec<u8>> {
+    if !is_student_file(name) {
+        return None;
+    }
     let directory = if is_shared_with_solution(name) { "" } else { "staff/handout" };
     fs::read(root.join(directory).join(name)).ok()
 }
@@ -457,12 +473,14 @@ Labs: 2B, 2C
     #[test]
     fn errors_name_the_file_and_the_line() {
         let place = tempfile::tempdir().unwrap();
+        let mutants = place.path().join("staff/mutants");
+        fs::create_dir_all(&mutants).unwrap();
         let complaint = |name: &str, text: String| {
-            let file = place.path().join(name);
+            let file = mutants.join(name);
             fs::write(&file, text).unwrap();
             let error = Catalogue::read(place.path(), &Tree::default()).err().expect(name).to_string();
             fs::remove_file(&file).unwrap();
-            error.strip_prefix(&format!("{}/", place.path().display())).expect(name).to_owned()
+            error.strip_prefix(&format!("{}/", mutants.display())).expect(name).to_owned()
         };
         let with = |from: &str, to: &str| format!("{}{DIFF}", HEADER.replace(from, to));
         assert_eq!(
@@ -498,7 +516,7 @@ Labs: 2B, 2C
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
         let taking = |files: &str| {
             let header = format!("Variant: a\nWhy it is right: b\nDiffers in: c\nStarter files: {files}\n");
-            Variant::parse(&root.join("staff/mutants/correct/a"), &header, Tree::default())
+            Variant::parse(&root, Path::new("a"), &header, Tree::default())
         };
         let files = taking("ping/src/messages.rs, ping/src/server.rs").unwrap().tree.files;
         let sources = ["ping/src/messages.rs", "staff/handout/ping/src/server.rs"];
@@ -510,7 +528,9 @@ Labs: 2B, 2C
     #[test]
     fn a_variant_replaces_whole_directories_or_is_a_patch() {
         let place = tempfile::tempdir().unwrap();
-        let put = |name: &str, text: &str| lab::stand_in::put(&place.path().join("correct"), name, text);
+        let put = |name: &str, text: &str| {
+            lab::stand_in::put(&place.path().join("staff/mutants/correct"), name, text)
+        };
         let about = |name: &str| format!("Variant: {name}\nWhy it is right: it is\nDiffers in: a,\n  b\n");
         let solution =
             tree(&[("raft/src/a.rs", "a\n"), ("raft/src/b.rs", "a\n"), ("raft/tests/t.rs", "a\n")]);

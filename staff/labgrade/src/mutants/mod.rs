@@ -27,8 +27,10 @@ use table::{Line, Table};
 pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let root = Workspace::find()?.root().to_owned();
     let mut reference = Tree::of_workspace(&root)?;
-    reference.files.retain(|name, _| !name.starts_with("staff/mutants/"));
-    let mut catalogue = Catalogue::read(&root.join("staff/mutants"), &reference)?;
+    reference
+        .files
+        .retain(|name, _| !name.starts_with("staff/mutants/") && !name.starts_with("staff/solutions/"));
+    let mut catalogue = Catalogue::read(&root, &reference)?;
     if let Some(asked) = &args.print {
         let is_asked =
             |it: &&Mutant| it.id == *asked || it.variant.is_none() && asked.parse() == Ok(it.number);

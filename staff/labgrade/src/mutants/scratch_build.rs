@@ -92,7 +92,7 @@ pub(super) struct Bench<'a> {
     /// The directory with the result of each solution. The files about all of them have the same name with an
     /// extension. A matrix without a rule has its own name, so that it does not replace the complete one.
     pub(super) results: PathBuf,
-    /// The sources of the workspace, without `staff/mutants`.
+    /// The sources of the workspace, without `staff/mutants` and `staff/solutions`.
     pub(super) reference: Tree,
     compiler: String,
     options: RunOptions,
