@@ -48,7 +48,7 @@ jobs:
       - uses: actions/checkout@v7
       - id: list
         run: |
-          names=$({ echo reference; ls staff/solutions; } | sed 's/\.patch$//' | jq -cnR '[inputs]')
+          names=$({ echo reference; ls -I README.md staff/solutions; } | sed 's/\..*//' | jq -cnR '[inputs]')
           echo "names=$names" >> "$GITHUB_OUTPUT"
   # No test may fail a correct variant, with 1,000 new seeds for Raft and 100 for the services.
   correct:

@@ -40,9 +40,16 @@ def cpu_s_of_children() -> float:
 def known_bugs(tree: Path) -> dict[str, Bug]:
     """The bugs in the groups that should fail a test, by name."""
     bugs = bugs_of({path.stem: path.read_text(encoding="utf-8") for path in tree.glob("staff/mutants/*.patch")})
-    for path in tree.glob("staff/mutants/*.records"):
+    # The name of a lab's folder begins with a digit or a capital. Older commits have no such folders.
+    for path in (*tree.glob("staff/mutants/*.records"), *tree.glob("staff/mutants/[0-9A-Z]*/*.records")):
         bugs += records(path)
     return {bug.name: bug for bug in bugs}
+
+
+def variants(tree: Path) -> dict[str, Path]:
+    """The file or directory of each correct variant, by name. Older commits keep them among the mutants."""
+    paths = [*tree.glob("staff/solutions/*"), *tree.glob("staff/mutants/correct/*")]
+    return {path.stem: path for path in sorted(paths) if path.name != "README.md"}
 
 
 def records(path: Path) -> list[Bug]:
@@ -98,11 +105,12 @@ class Clone:
     def use(self, solution: str) -> None:
         call(self.tree, "git", "checkout", "--quiet", "--force", "--detach", self.commit)
         call(self.tree, "git", "clean", "--quiet", "-fd")
-        variant = self.tree / "staff/solutions" / solution
-        if variant.is_dir():
-            self.replace_sources(variant)
-        elif solution != "reference":
-            call(self.tree, "git", "apply", f"{variant}.patch")
+        if solution != "reference":
+            variant = variants(self.tree).get(solution) or sys.exit(f"{self.commit} has no variant {solution}")
+            if variant.is_dir():
+                self.replace_sources(variant)
+            else:
+                self.apply(solution, variant.read_text(encoding="utf-8"))
         if solution == "tokio":
             call(self.tree, "cargo", "add", "--quiet", "--package", "raft", "tokio")
         call(self.tree, "git", "add", "--all")
@@ -123,11 +131,9 @@ class Clone:
         if "\n--- a/" in about:
             call(self.tree, "git", "apply", "--unidiff-zero", variant / "variant.txt")
 
-    def plant(self, bug: Bug) -> list[Line]:
-        """Returns the changed lines. A deletion counts as the line that follows it."""
-        self.use(bug.name.partition("@")[2] or "reference")
-        # The commit's own version of a bug fits its sources. Records are applied here to save a build of the grader.
-        patch, *changes = self.bugs.get(bug.name, bug).text.split("\nIn: ")
+    def apply(self, name: str, text: str) -> None:
+        """Applies a patch or a record. Doing this here saves a build of the grader."""
+        patch, *changes = text.split("\nIn: ")
         if not changes:
             call(self.tree, "git", "apply", stdin=patch)
         edits = []
@@ -135,12 +141,18 @@ class Clone:
             old, new = ("".join(f"\n{it[1:]}" for it in diff if it.startswith((" ", sign))) + "\n" for sign in "-+")
             code = "\n" + (self.tree / file).read_text(encoding="utf-8")
             if code.count(old) != 1:
-                sys.exit(f"{bug.name}: {file} has these lines {code.count(old)} times, not once:{old}")
+                sys.exit(f"{name}: {file} has these lines {code.count(old)} times, not once:{old}")
             edits.append((code.index(old), file, old[1:], new[1:]))
         # All positions refer to the unchanged files.
         for at, file, old, new in sorted(edits, reverse=True):
             code = (self.tree / file).read_text(encoding="utf-8")
             (self.tree / file).write_text(code[:at] + new + code[at + len(old) :], encoding="utf-8")
+
+    def plant(self, bug: Bug) -> list[Line]:
+        """Returns the changed lines. A deletion counts as the line that follows it."""
+        self.use(bug.name.partition("@")[2] or "reference")
+        # The commit's own version of a bug fits its sources.
+        self.apply(bug.name, self.bugs.get(bug.name, bug).text)
         changed: list[Line] = []
         for part in call(self.tree, "git", "diff", "--unified=0", "--no-prefix").split("\n+++ ")[1:]:
             for start, count in re.findall(r"(?m)^@@ \S+ \+(\d+),?(\d*) @@", part):

@@ -61,27 +61,61 @@ fn lay(files: &[(impl AsRef<str>, impl AsRef<[u8]>)], at: &Path) {
     }
 }
 
-/// The solution with a patch applied.
-fn patched(patch: &Path) -> Files {
-    let place = tempfile::tempdir().unwrap();
-    lay(&student_files(&root()), place.path());
-    let applied = Command::new("git").arg("apply").arg(patch).current_dir(place.path()).status().unwrap();
-    assert!(applied.success(), "{}", patch.display());
-    student_files(place.path())
+/// A known bug or a correct variant that changes lines of our solution.
+struct Record {
+    name: String,
+    text: String,
 }
 
-/// The patches in a directory, sorted by name, except those for another variant or for a lab that is not handed in.
-fn patches(directory: &str) -> Vec<PathBuf> {
+impl Record {
+    /// Whether it is for our solution, and changes only labs that are handed in.
+    fn is_of_course(&self) -> bool {
+        let changes = |package: Package| self.text.contains(&format!("\nIn: {}/", package.sources()));
+        !self.name.contains('@') && Package::all().all(|package| is_handed_in(package) || !changes(package))
+    }
+
+    /// The solution with these changes.
+    fn applied(&self) -> Files {
+        let mut labgrade = Command::new(env!("CARGO_BIN_EXE_labgrade"));
+        let patch = labgrade.args(["mutants", "--print", &self.name]).current_dir(root()).output().unwrap();
+        assert!(patch.status.success(), "{}", String::from_utf8_lossy(&patch.stderr));
+        let place = tempfile::tempdir().unwrap();
+        lay(&student_files(&root()), place.path());
+        fs::write(place.path().join("patch"), patch.stdout).unwrap();
+        let applied =
+            Command::new("git").args(["apply", "patch"]).current_dir(place.path()).status().unwrap();
+        assert!(applied.success(), "{}", self.name);
+        student_files(place.path())
+    }
+}
+
+/// The files with this extension in a directory of the course, sorted by name.
+fn files_in(directory: &str, extension: &str) -> Vec<PathBuf> {
     let entries = fs::read_dir(root().join(directory)).unwrap().map(|entry| entry.unwrap().path());
-    let is_patch =
-        |path: &PathBuf| stem(path).find('@').is_none() && path.extension() == Some("patch".as_ref());
-    let is_of_course = |path: &PathBuf| {
-        let text = fs::read_to_string(path).unwrap();
-        Package::all().all(|it| is_handed_in(it) || !text.contains(&format!("+++ b/{}/", it.sources())))
-    };
-    let mut patches: Vec<_> = entries.filter(is_patch).filter(is_of_course).collect();
-    patches.sort();
-    patches
+    let mut files: Vec<_> = entries.filter(|path| path.extension() == Some(extension.as_ref())).collect();
+    files.sort();
+    files
+}
+
+fn correct_variants() -> Vec<Record> {
+    let read = |path: &PathBuf| Record { name: stem(path), text: fs::read_to_string(path).unwrap() };
+    files_in("staff/solutions", "txt").iter().map(read).filter(Record::is_of_course).collect()
+}
+
+/// The known bugs of labs 2A to 3B, sorted by name.
+fn known_bugs() -> Vec<Record> {
+    let mut bugs = Vec::new();
+    for lab in ["2A", "2B", "2C", "2D", "3A", "3B"] {
+        for file in files_in(&format!("staff/mutants/{lab}"), "records") {
+            for record in fs::read_to_string(file).unwrap().split("Mutant: ").skip(1) {
+                let (name, text) = record.split_once('\n').unwrap();
+                bugs.push(Record { name: name.to_owned(), text: text.to_owned() });
+            }
+        }
+    }
+    bugs.retain(Record::is_of_course);
+    bugs.sort_by(|a, b| a.name.cmp(&b.name));
+    bugs
 }
 
 /// Hands in files as a directory, as a folder of Moodle, or as an archive. Returns the name of the submission.
@@ -110,20 +144,19 @@ fn hand_in(files: &Files, way: usize, student: &str, class: &Path) -> String {
 }
 
 /// Whether a correct variant gets full marks in these labs. A variant of lab 4 is correct in the others too.
-fn passes(variant: &Path, labs: &[&str]) -> bool {
-    let text = fs::read_to_string(variant).unwrap();
-    let of = text.lines().find_map(|line| line.strip_prefix("Labs: "));
+fn passes(variant: &Record, labs: &[&str]) -> bool {
+    let of = variant.text.lines().find_map(|line| line.strip_prefix("Labs: "));
     of.is_none_or(|of| of.contains('4') || labs.iter().all(|lab| of.contains(lab)))
 }
 
 fn make(class: &Path, size: usize, labs: &[&str]) -> BTreeMap<String, Worth> {
-    let mut variants = patches("staff/solutions");
+    let mut variants = correct_variants();
     variants.retain(|variant| passes(variant, labs));
     let correct: Vec<(String, Files)> = [("solution".to_owned(), student_files(&root()))]
         .into_iter()
-        .chain(variants.iter().map(|patch| (stem(patch), patched(patch))))
+        .chain(variants.iter().map(|variant| (variant.name.clone(), variant.applied())))
         .collect();
-    let wrong = patches("staff/mutants");
+    let wrong = known_bugs();
     let starter = student_files(&root().join("staff/handout"));
     let mut expected = BTreeMap::new();
     for place in 0..size {
@@ -140,8 +173,8 @@ fn make(class: &Path, size: usize, labs: &[&str]) -> BTreeMap<String, Worth> {
                 ("student 11.pdf".to_owned(), Worth::Nothing)
             }
             _ if place % 3 == 2 => {
-                let patch = &wrong[place % wrong.len()];
-                (hand_in(&patched(patch), place, &student(&stem(patch)), class), Worth::Anything)
+                let bug = &wrong[place % wrong.len()];
+                (hand_in(&bug.applied(), place, &student(&bug.name), class), Worth::Anything)
             }
             _ => {
                 let (kind, files) = &correct[(place / 3 * 2 + place % 3) % correct.len()];

@@ -1,6 +1,7 @@
 //! Checks the conformance table: everything that it names must exist, and it must contain every rule.
 
 use std::fs;
+use std::path::PathBuf;
 
 use labdocs::markdown::Page;
 use labdocs::workspace::{files, lab_tests, root};
@@ -39,8 +40,10 @@ fn known() -> Known {
         )
     };
     let at = root().join("staff/mutants");
-    // Skip the mutants of other solutions, which are in subdirectories.
-    let own = |extension| files(&at, extension).into_iter().filter(|file| file.parent() == Some(&at));
+    let is_known = |file: &PathBuf| {
+        !["fresh", "escaped", "correct"].iter().any(|other| file.starts_with(at.join(other)))
+    };
+    let own = |extension| files(&at, extension).into_iter().filter(is_known);
     let mut mutants = Vec::new();
     for file in own("patch") {
         mutants

@@ -25,6 +25,7 @@ fn pages() -> Vec<Page> {
         "CONTRIBUTING.md",
         "staff/handout/README.md",
         "staff/mutants/README.md",
+        "staff/solutions/README.md",
     ] {
         paths.push(root().join(path));
     }

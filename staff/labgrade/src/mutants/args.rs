@@ -65,7 +65,7 @@ pub(crate) struct Args {
     /// With --correct: also try the solution of this commit; may be repeated
     #[arg(long, value_name = "COMMIT", requires = "correct")]
     pub(super) release: Vec<String>,
-    /// Print the patch of this mutant, by name or number, for `git apply`, and run nothing
+    /// Print the patch of this mutant (by name or number) or correct variant, for `git apply`, and run nothing
     #[arg(long, value_name = "MUTANT", conflicts_with_all = ["filter", "correct", "sample", "check"])]
     pub(super) print: Option<String>,
     /// Check that every patch applies and compiles, and run nothing

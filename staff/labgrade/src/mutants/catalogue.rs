@@ -67,6 +67,10 @@ pub(crate) struct Variant {
     pub(crate) labs: Vec<Lab>,
     /// Whether to try Raft's safety mutants on this variant too.
     mutants: bool,
+    /// The numbers of the mutants that are left out even if they fit.
+    except: Vec<u32>,
+    /// The patch for the reference solution. `None` if the variant has sources of its own.
+    pub(super) diff: Option<String>,
     pub(crate) tree: Tree,
 }
 
@@ -127,6 +131,11 @@ fn text_of(value: &str) -> Result<String, String> {
 
 fn labs_of(value: &str) -> Result<Vec<Lab>, String> {
     value.split(',').map(|lab| lab.trim().parse()).collect()
+}
+
+fn numbers_of(value: &str) -> Result<Vec<u32>, String> {
+    let number = |word: &str| word.parse().map_err(|_| format!("{word:?} is not the number of a mutant"));
+    value.split(',').map(str::trim).map(number).collect()
 }
 
 /// The labs of all courses that `tree` has, without exercises and optional labs.
@@ -230,7 +239,9 @@ impl Catalogue {
                 if mutant.labs[0].package().name() != "raft" || known.contains(&id) {
                     continue;
                 }
-                if variant.tree.clone().apply(&mutant.diff).is_ok() {
+                if !variant.except.contains(&mutant.number)
+                    && variant.tree.clone().apply(&mutant.diff).is_ok()
+                {
                     let mut labs = mutant.labs.clone();
                     // An optional lab fails on a variant that lacks it, with or without the bug.
                     labs.retain(|lab| !lab.is_optional() || variant.labs.contains(lab));
@@ -243,6 +254,17 @@ impl Catalogue {
         self.mutants.extend(fitting);
         self.sort();
         others
+    }
+
+    /// The patch of the mutant with this name or number, or of the correct variant with this name.
+    pub(super) fn diff_of(&self, asked: &str) -> Option<&str> {
+        let is_asked = |mutant: &&Mutant| {
+            mutant.id == asked || mutant.variant.is_none() && asked.parse() == Ok(mutant.number)
+        };
+        match self.mutants.iter().find(is_asked) {
+            Some(mutant) => Some(&mutant.diff),
+            None => self.variants.iter().find(|variant| variant.name == asked)?.diff.as_deref(),
+        }
     }
 
     pub(super) fn sort(&mut self) {
@@ -263,7 +285,7 @@ impl Catalogue {
                 Err(mistake) => mistakes.push(format!("{}{mistake}", path.display())),
             }
         }
-        for path in entries(directory)? {
+        for path in mutant_paths(directory)? {
             let read = match path.extension().and_then(|extension| extension.to_str()) {
                 Some("patch") => {
                     let text = fs::read_to_string(&path)?;
@@ -306,6 +328,20 @@ fn variant_paths(root: &Path, mutants: &Path) -> io::Result<Vec<PathBuf>> {
     Ok(paths)
 }
 
+/// The files in the folder of each lab, and those directly in `mutants`, where a course may keep its own. Other
+/// folders, such as `fresh`, hold no known bugs.
+fn mutant_paths(mutants: &Path) -> io::Result<Vec<PathBuf>> {
+    let mut paths = Vec::new();
+    for path in entries(mutants)? {
+        if !path.is_dir() {
+            paths.push(path);
+        } else if stem(&path).parse::<Lab>().is_ok() {
+            paths.extend(entries(&path)?);
+        }
+    }
+    Ok(paths)
+}
+
 /// The mutants in a file of records.
 fn recorded(text: &str, solution: &Tree, variants: &[Variant]) -> Vec<Result<Mutant, String>> {
     let mutant = |record: &records::Record<'_>| {
@@ -338,7 +374,15 @@ impl Variant {
         let mut labs = all_graded(&tree);
         labs.extend(Lab::all().filter(|lab| has_begun(&tree, *lab)));
         labs.sort();
-        Variant { name: name.to_owned(), differs_in: String::new(), labs, mutants: false, tree }
+        Variant {
+            name: name.to_owned(),
+            differs_in: String::new(),
+            labs,
+            mutants: false,
+            except: Vec::new(),
+            diff: None,
+            tree,
+        }
     }
 
     /// The solution of a commit in the repository at `root`, with today's tests of the labs that it had.
@@ -353,13 +397,19 @@ impl Variant {
         Ok(Variant { tree, ..earlier })
     }
 
-    /// Reads a variant. This is either `NAME.patch`, with a header and the difference from `solution`, or a
-    /// directory `NAME`. The directory contains the header in `variant.txt`, and its own `raft/src` or the
-    /// sources of another lab. A diff after that header changes the starter files that it names. The inner
-    /// error is a mistake in these files.
+    /// Reads a variant. The inner error is a mistake in its files. There are three forms:
+    ///
+    /// - `NAME.txt`: a header, and the changes to `solution` as in a record.
+    /// - `NAME.patch`: a header, and these changes as a diff.
+    /// - A directory `NAME`, with the header in `variant.txt`, and its own `raft/src` or the sources of another
+    ///   lab. A diff after that header changes the starter files that it names.
     fn read(root: &Path, path: &Path, solution: &Tree) -> io::Result<Result<Variant, String>> {
         let is_directory = path.is_dir();
         let text = fs::read_to_string(if is_directory { path.join("variant.txt") } else { path.to_owned() })?;
+        let text = match as_patch(path, text, solution) {
+            Ok(text) => text,
+            Err(mistake) => return Ok(Err(mistake)),
+        };
         let (header, diff) = header_and_diff(&text);
         let mut tree = solution.clone();
         if is_directory {
@@ -377,13 +427,15 @@ impl Variant {
             if !is_directory || !diff.is_empty() {
                 variant.tree.apply(diff).map_err(|error| format!(": {error}"))?;
             }
+            variant.diff = (!is_directory).then(|| diff.to_owned());
             tokio::add_where_used(&mut variant.tree.files).map_err(|error| format!(": {error}"))?;
             Ok(variant)
         }))
     }
 
     fn parse(root: &Path, path: &Path, header: &str, mut tree: Tree) -> Result<Variant, String> {
-        let names = ["Variant", "Why it is right", "Differs in", "Labs", "Mutants", "Starter files"];
+        let names =
+            ["Variant", "Why it is right", "Differs in", "Labs", "Mutants", "Except", "Starter files"];
         let name = stem(path);
         let mut header = Header::read(header, 1, &names)?;
         let (line, value) = header.fields.get("Variant").cloned().unwrap_or_default();
@@ -407,9 +459,20 @@ impl Variant {
             differs_in: header.take("Differs in", text_of)?,
             labs: header.optional("Labs", labs_of)?.unwrap_or_else(|| all_graded(&tree)),
             mutants: header.optional("Mutants", yes)?.unwrap_or(false),
+            except: header.optional("Except", numbers_of)?.unwrap_or_default(),
+            diff: None,
             tree,
         })
     }
+}
+
+/// Converts the `text` of a variant into a header and a diff, if the file at `path` is a record.
+fn as_patch(path: &Path, text: String, solution: &Tree) -> Result<String, String> {
+    if path.extension() != Some("txt".as_ref()) {
+        return Ok(text);
+    }
+    let record = records::parse_one(&text)?;
+    Ok(format!("{}{}", record.header, record.diff(solution)?))
 }
 
 /// Reads a starter file of the course at `root` for a variant. It comes from the disk, because the
@@ -448,7 +511,8 @@ Kind: safety
 Labs: 2B, 2C
 
 ";
-    const DIFF: &str = "diff --git a/raft/src/a.rs b/raft/src/a.rs\n--- a/raft/src/a.rs\n+++ b/raft/src/a.rs\n@@ -1 +1 @@\n-a\n+b\n";
+    const DIFF: &str = "diff --git a/raft/src/a.rs b/raft/src/a.rs\n\
+                        --- a/raft/src/a.rs\n+++ b/raft/src/a.rs\n@@ -1 +1 @@\n-a\n+b\n";
 
     #[test]
     fn a_good_patch_is_read() {
@@ -485,7 +549,8 @@ Labs: 2B, 2C
         let with = |from: &str, to: &str| format!("{}{DIFF}", HEADER.replace(from, to));
         assert_eq!(
             complaint("1-a.patch", with("Rule:", "Rul:")),
-            "1-a.patch:2: \"Rul\" is not a header; the headers are Bug, Rule, Paper, Student sees, Kind, Labs, Expect, Warning"
+            "1-a.patch:2: \"Rul\" is not a header; \
+             the headers are Bug, Rule, Paper, Student sees, Kind, Labs, Expect, Warning"
         );
         assert!(
             complaint("1-a.patch", with("safety", "safe")).starts_with("1-a.patch:6: \"safe\" is not a kind")
@@ -509,6 +574,45 @@ Labs: 2B, 2C
         assert!(complaint("1-a.patch", HEADER.into()).ends_with("there is no diff in it"));
         assert!(complaint("a-1.patch", with("", "")).contains("NN a number"));
         assert!(complaint("1-a@none.patch", with("", "")).contains("no correct variant \"none\""));
+    }
+
+    #[test]
+    fn bugs_come_from_the_folders_of_labs_and_from_a_courses_own_files() {
+        let place = tempfile::tempdir().unwrap();
+        let put =
+            |name: &str, text: &str| lab::stand_in::put(&place.path().join("staff/mutants"), name, text);
+        let record = |name: &str| format!("Mutant: {name}\n{HEADER}In: raft/src/a.rs\n-a\n+b\n");
+        put("2B/commit-rule.records", &record("1-in-a-folder"));
+        put("2B/2-patch-in-a-folder.patch", &format!("{HEADER}{DIFF}"));
+        put("ours.records", &record("3-own-record"));
+        put("4-own-patch.patch", &format!("{HEADER}{DIFF}"));
+        put("fresh/stories.records", &record("5-fresh"));
+        put("escaped/plain.records", &record("6-escaped"));
+        let solution = tree(&[("raft/src/a.rs", "a\n")]);
+        let read = Catalogue::read(place.path(), &solution).unwrap();
+        assert_eq!(read.mutants.iter().map(|mutant| mutant.number).collect::<Vec<_>>(), [1, 2, 3, 4]);
+        for mutant in &read.mutants {
+            assert_eq!(mutant.tree(&solution, &[]), Ok(tree(&[("raft/src/a.rs", "b\n")])));
+        }
+        assert_eq!((read.diff_of("4"), read.diff_of("5")), (Some(DIFF), None));
+    }
+
+    #[test]
+    fn a_variant_may_be_a_record() {
+        let place = tempfile::tempdir().unwrap();
+        let put = |name: &str, text: &str| lab::stand_in::put(&place.path().join("staff"), name, text);
+        let record = "Variant: small\nWhy it is right: it is\nDiffers in: b\nIn: raft/src/a.rs\n-a\n+b\n";
+        put("mutants/README.md", "Known bugs.\n");
+        put("solutions/README.md", "Correct solutions.\n");
+        put("solutions/small.txt", record);
+        let mut solution = tree(&[("raft/src/a.rs", "a\n")]);
+        let read = Catalogue::read(place.path(), &solution).unwrap();
+        assert_eq!(read.variants[0].tree, tree(&[("raft/src/a.rs", "b\n")]));
+        solution.apply(read.diff_of("small").unwrap()).unwrap();
+        assert_eq!(solution, read.variants[0].tree);
+
+        let error = Catalogue::read(place.path(), &solution).err().expect("the line is gone").to_string();
+        assert!(error.ends_with("small.txt:4: raft/src/a.rs has these lines 0 times, not once"), "{error}");
     }
 
     #[test]
@@ -561,6 +665,10 @@ Labs: 2B, 2C
         assert_eq!(spread, ["1-a", "1-a@fits", "2-b", "3-c", "3-c@fits"]);
         assert_eq!([0, 1].map(|place| read.mutants[place].labs.len()), [2, 1], "the variant lacks 2E");
         assert!(read.mutants[4].diff.contains("+c"), "the one that was made for it");
+
+        put("fits/variant.txt", &format!("{}Mutants: yes\nExcept: 1, 9\n\n{makes_it_fit}", about("fits")));
+        let mut read = Catalogue::read(place.path(), &solution).unwrap();
+        assert_eq!(read.spread(), ["1-a@fits", "1-a@whole", "3-c@whole"]);
 
         put("broken.patch", &format!("{}\n{}", about("broken"), DIFF.replace("-a", "-x")));
         put("empty/variant.txt", &about("empty"));

@@ -32,11 +32,10 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
         .retain(|name, _| !name.starts_with("staff/mutants/") && !name.starts_with("staff/solutions/"));
     let mut catalogue = Catalogue::read(&root, &reference)?;
     if let Some(asked) = &args.print {
-        let is_asked =
-            |it: &&Mutant| it.id == *asked || it.variant.is_none() && asked.parse() == Ok(it.number);
-        let mutant = catalogue.mutants.iter().find(is_asked);
-        let mutant = mutant.ok_or_else(|| io::Error::other(format!("there is no mutant {asked:?}")))?;
-        print!("{}", mutant.diff);
+        let diff = catalogue
+            .diff_of(asked)
+            .ok_or_else(|| io::Error::other(format!("there is no mutant {asked:?}")))?;
+        print!("{diff}");
         return Ok(ExitCode::SUCCESS);
     }
     let bench = Bench::set_up(args, root, reference)?;

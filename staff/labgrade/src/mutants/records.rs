@@ -1,5 +1,5 @@
-//! Small mutants as records: a text in the sources, and its replacement. Each record is converted into a
-//! patch, so that the rest of the program only handles patches.
+//! Records, the format of known bugs: lines of the sources, and their replacements. Each record is converted
+//! into a patch, so that the rest of the program only handles patches.
 //!
 //! ```text
 //! Mutant: 01-no-voted-for-check
@@ -11,6 +11,7 @@
 //! ```
 //!
 //! The lines after `In:` are as in a diff. The lines with `-` or a space must occur exactly once in the file.
+//! A record has one `In:` for each place that it changes.
 
 use std::collections::BTreeMap;
 
@@ -42,38 +43,52 @@ pub(super) fn parse(text: &str) -> Result<Vec<Record<'_>>, String> {
     let mut records: Vec<Record<'_>> = Vec::new();
     for (number, line) in (1..).zip(text.lines()) {
         if let Some(name) = line.strip_prefix("Mutant:") {
-            let (name, header, changes) = (name.trim(), String::new(), Vec::new());
-            records.push(Record { name, line: number, header, changes });
-            continue;
-        }
-        let Some(record) = records.last_mut() else {
-            if line.trim().is_empty() {
-                continue;
-            }
+            records.push(Record::new(name.trim(), number));
+        } else if let Some(record) = records.last_mut() {
+            record.add_line(number, line)?;
+        } else if !line.trim().is_empty() {
             return Err(format!(":{number}: a record begins with `Mutant: NN-short-name`"));
-        };
+        }
+    }
+    Ok(records)
+}
+
+/// Parses a file that is a single record without a `Mutant:` line, such as that of a correct variant.
+pub(super) fn parse_one(text: &str) -> Result<Record<'_>, String> {
+    let mut record = Record::new("", 1);
+    for (number, line) in (1..).zip(text.lines()) {
+        record.add_line(number, line)?;
+    }
+    Ok(record)
+}
+
+impl<'a> Record<'a> {
+    fn new(name: &'a str, line: usize) -> Record<'a> {
+        Record { name, line, header: String::new(), changes: Vec::new() }
+    }
+
+    /// Adds the next line of the file to the header or to the last change.
+    fn add_line(&mut self, number: usize, line: &'a str) -> Result<(), String> {
         if let Some(file) = line.strip_prefix("In:") {
             let (file, found, becomes) = (file.trim(), String::new(), String::new());
-            record.changes.push(Change { line: number, file, found, becomes });
-        } else if let Some(change) = record.changes.last_mut() {
+            self.changes.push(Change { line: number, file, found, becomes });
+        } else if let Some(change) = self.changes.last_mut() {
             let (found, becomes) = match line.chars().next() {
                 Some('-') => (true, false),
                 Some('+') => (false, true),
                 Some(' ') => (true, true),
-                None => continue,
+                None => return Ok(()),
                 Some(_) => return Err(format!(":{number}: after `In:` a line begins with -, + or a space")),
             };
             let text = [&line[1..], "\n"].concat();
             change.found.extend(found.then_some(text.as_str()));
             change.becomes.extend(becomes.then_some(text.as_str()));
         } else {
-            record.header.extend([line, "\n"]);
+            self.header.extend([line, "\n"]);
         }
+        Ok(())
     }
-    Ok(records)
-}
 
-impl Record<'_> {
     /// The patch for `tree` that has the same effect.
     pub(super) fn diff(&self, tree: &Tree) -> Result<String, String> {
         // The start of each change, by file. All positions refer to the unchanged file.

@@ -51,7 +51,8 @@ pub(super) fn measure(bench: &Bench<'_>, solutions: &[Solution]) -> io::Result<(
         let [before, after] = gain.sizes.map(|size| size.map(|n| n.to_string()).join("/"));
         let Gain { test, seeds, cause, found_cpu_s, runs, cpu_s, .. } = &gain;
         println!(
-            "{name} ({}): {before} -> {after}, found after {found_cpu_s:.1} s of {cpu_s:.1} s CPU, {runs} runs; {test} {}: {cause}",
+            "{name} ({}): {before} -> {after}, found after {found_cpu_s:.1} s of {cpu_s:.1} s CPU, \
+             {runs} runs; {test} {}: {cause}",
             mutant.rule, seeds[1]
         );
         gains.push((name.clone(), mutant.rule.clone(), gain));

@@ -133,7 +133,8 @@ mod tests {
             ("Cargo.toml", "[profile.dev]\nopt-level = 1\n"),
             (
                 "Cargo.lock",
-                "[[package]]\nname = \"raft\"\ndependencies = [\"sim 1.0\"]\n[[package]]\nname = \"sim\"\n[[package]]\nname = \"lab\"\n",
+                "[[package]]\nname = \"raft\"\ndependencies = [\"sim 1.0\"]\n\
+                 [[package]]\nname = \"sim\"\n[[package]]\nname = \"lab\"\n",
             ),
             ("raft/Cargo.toml", "[package]\nname = \"raft\"\n"),
             ("raft/src/lib.rs", "//! Of the crate.\n/// Of it.\nfn f() { a && b }\n"),

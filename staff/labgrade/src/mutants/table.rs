@@ -182,12 +182,16 @@ impl Table {
         let safety: Vec<&Line> = self.0.iter().filter(|line| line.kind == SolutionKind::Safety).collect();
         let correct: Vec<&Line> = self.0.iter().filter(|line| line.kind == SolutionKind::Correct).collect();
         let mut page = format!(
-            "# Kill matrix\n\nWhich test objects first to each known bug, and after how many seeds. `make mutants` measures it and \
-             writes this page, with the whole table in [{table}]({table}).\n\n**{}**\n\n\
-             A bug counts once for each solution that it is planted in; the README counts it only once. It is killed \
-             if a test fails, or prints the warning that the bug's record expects. A warning costs no points. All \
-             tests run, including those that [a policy must name](staff/policy.md#points).\n\n\
-             | lab | safety bugs | killed | only by a warning | by the first seed | within {SOON} seeds |\n|---|---|---|---|---|---|\n",
+            "# Kill matrix\n\n\
+             Which test objects first to each known bug, and after how many seeds. `make mutants` measures \
+             it and writes this page, with the whole table in [{table}]({table}).\n\n\
+             **{}**\n\n\
+             A bug counts once for each solution that it is planted in; the README counts it only once. It \
+             is killed if a test fails, or prints the warning that the bug's record expects. A warning \
+             costs no points. All tests run, including those that [a policy must \
+             name](staff/policy.md#points).\n\n\
+             | lab | safety bugs | killed | only by a warning | by the first seed | within {SOON} seeds |\n\
+             |---|---|---|---|---|---|\n",
             self.summary("bugs")
         );
         let mut labs: BTreeMap<&str, Vec<&Line>> = BTreeMap::new();
@@ -228,14 +232,20 @@ impl Table {
 
         let SeedBudget { first_seed, seeds, listed, above, turns, .. } = budget;
         page += &format!(
-            "\n## How it is measured\n\nEach bug runs with the suite of its own lab, with up to {seeds} seeds from {first_seed} \
-             on: all tests with one seed, then with one more, two more, four more, until a test objects. The suites of other labs \
-             that should find it get {listed}, and those of higher labs {above}. If only one test or one rule's oracle objects, \
-             it is switched off and the bug runs again, with at least {turns} seeds.\n\nIn the table, `cpu_s` is the user and system \
-             time of the suite until the first objection, and `labs` says after how many seeds other labs object; for a \
-             correct variant, how many tests each lab ran with how many seeds.\n\n[Finding the faulty code](staff/localization.md) \
-             says how often a report names the right place.\n\n## Correct variants\n\n\
-             | variant | differs in | tests and seeds |\n|---|---|---|\n"
+            "\n## How it is measured\n\n\
+             Each bug runs with the suite of its own lab, with up to {seeds} seeds from {first_seed} on: \
+             all tests with one seed, then with one more, two more, four more, until a test objects. The \
+             suites of other labs that should find it get {listed}, and those of higher labs {above}. If \
+             only one test or one rule's oracle objects, it is switched off and the bug runs again, with at \
+             least {turns} seeds.\n\n\
+             In the table, `cpu_s` is the user and system time of the suite until the first objection, and \
+             `labs` says after how many seeds other labs object; for a correct variant, how many tests each \
+             lab ran with how many seeds.\n\n\
+             [Finding the faulty code](staff/localization.md) says how often a report names the right \
+             place.\n\n\
+             ## Correct variants\n\n\
+             | variant | differs in | tests and seeds |\n\
+             |---|---|---|\n"
         );
         correct
             .iter()
