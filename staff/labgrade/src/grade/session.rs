@@ -28,7 +28,7 @@ use super::results::{GradedTest, Results, State, Status};
 use super::score::Attempt;
 use super::{code_similarity, rounds, secrets, statics};
 
-use super::submission::{self, Accepted, packages};
+use super::submission::{self, Accepted, NotAccepted, packages};
 use super::unpack::SubmissionSource;
 use crate::files::{digest, write_whole};
 use crate::labs::{Lab, Package};
@@ -380,9 +380,11 @@ impl Session {
                 results.notes.extend(submission.notes);
                 self.run_all(&submission.files, results, watch)?;
             }
-            Err(state) => {
-                let is_unread = matches!(state, State::Unread(_));
-                let status = if is_unread { Status::NotJudged } else { Status::Failed };
+            Err(reason) => {
+                let (state, status) = match reason {
+                    NotAccepted::Refused(why) => (State::Refused(why), Status::Failed),
+                    NotAccepted::Unread(why) => (State::Unread(why), Status::NotJudged),
+                };
                 results.tests.iter_mut().for_each(|test| test.leave(status, "the submission was not graded"));
                 results.state = state;
             }
@@ -422,7 +424,7 @@ impl Session {
         results
     }
 
-    fn take(&self, from: &SubmissionSource) -> io::Result<(Result<Accepted, State>, bool)> {
+    fn take(&self, from: &SubmissionSource) -> io::Result<(Result<Accepted, NotAccepted>, bool)> {
         submission::read(from, &self.course, &self.policy)
     }
 
@@ -609,11 +611,10 @@ fn is_same_test(ours: &str, hidden: &str) -> bool {
     ours == hidden || hidden.rsplit_once("::").is_some_and(has_moved)
 }
 
-fn digest_of(taken: &Result<Accepted, State>) -> String {
+fn digest_of(taken: &Result<Accepted, NotAccepted>) -> String {
     match taken {
         Ok(taken) => digest(tree_parts(&taken.files).chain(taken.notes.iter().map(String::as_bytes))),
-        Err(State::Refused(why) | State::Unread(why)) => digest([why.as_bytes()]),
-        Err(_) => String::new(),
+        Err(NotAccepted::Refused(why) | NotAccepted::Unread(why)) => digest([why.as_bytes()]),
     }
 }
 

@@ -10,8 +10,7 @@ use std::{fs, io};
 
 use super::class::submissions::submissions;
 use super::course::Course;
-use super::results::State;
-use super::submission::{self, packages};
+use super::submission::{self, NotAccepted, packages};
 use super::table::Table;
 use super::text::{first_line, naming, printable};
 use super::{INCOMPLETE, find_course, read_policy};
@@ -76,7 +75,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
                 trees.insert(name.clone(), ("student", compared(taken.files)));
                 continue;
             }
-            (Err(State::Refused(why) | State::Unread(why)), true) => why,
+            (Err(NotAccepted::Refused(why) | NotAccepted::Unread(why)), true) => why,
             (Err(_), _) => {
                 println!("{}", printable(&format!("{name} is left out: it has no code")));
                 continue;

@@ -12,7 +12,6 @@ use lab::starter::student_files::student_dirs;
 
 use super::course::Course;
 use super::policy::Policy;
-use super::results::State;
 use super::unpack::{self, SubmissionSource, SubmittedFile};
 use crate::labs::Package;
 use crate::tree::Tree;
@@ -25,6 +24,14 @@ pub(super) struct Accepted {
     pub(super) files: Tree,
     /// Notes for the student.
     pub(super) notes: Vec<String>,
+}
+
+/// The reason why a submission is not graded.
+pub(super) enum NotAccepted {
+    /// The student has made a mistake, and gets no points.
+    Refused(String),
+    /// The submission cannot be read, and the staff has to look.
+    Unread(String),
 }
 
 /// The course's side of an assignment.
@@ -50,21 +57,21 @@ pub(super) fn packages(policy: &Policy) -> Vec<Package> {
     BTreeSet::from_iter(policy.labs.iter().map(|lab| lab.package())).into_iter().collect()
 }
 
-/// Takes the student's files from a submission, or returns the state of a submission that is not accepted.
+/// Takes the student's files from a submission, or returns the reason why it is not accepted.
 /// Also returns whether the submission contains Rust code. All errors come from the grader.
 pub(super) fn read(
     from: &SubmissionSource,
     course: &Course,
     policy: &Policy,
-) -> io::Result<(Result<Accepted, State>, bool)> {
+) -> io::Result<(Result<Accepted, NotAccepted>, bool)> {
     let found = unpack::read_apart(&from.parts)?;
     let has_code = found.as_ref().map_or(true, |found| has_code(found));
     let given = Given { trees: course.handed_out(), starter: &course.given(), graded: &packages(policy) };
     let taken = match found.and_then(|found| take(&found, given)) {
         Ok(taken) => Ok(taken),
         Err(Refusal::Unreadable(why)) => return Err(io::Error::other(why)),
-        Err(refusal) if refusal.is_unread() => Err(State::Unread(refusal.text(policy.syllabus()))),
-        Err(refusal) => Err(State::Refused(refusal.text(policy.syllabus()))),
+        Err(refusal) if refusal.is_unread() => Err(NotAccepted::Unread(refusal.text(policy.syllabus()))),
+        Err(refusal) => Err(NotAccepted::Refused(refusal.text(policy.syllabus()))),
     };
     Ok((taken, has_code))
 }

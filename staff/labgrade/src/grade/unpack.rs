@@ -26,7 +26,7 @@ use serde::{Deserialize, Serialize};
 use sevenz_rust2::{ArchiveReader, Password};
 use zip::ZipArchive;
 
-use super::jail::{set_limit, this_program};
+use super::process::{set_limit, this_program};
 
 /// The maximum number of files, without those in [`SKIPPED`] directories.
 const FILES_MAX: usize = 100_000;

@@ -8,9 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
 use super::columns::terms;
-use super::entry::Sender;
+use super::entry::{Entry, Sender};
 use super::identity::Key;
-use super::member::Member;
 use super::owners::Owners;
 use super::resemblance::Resemblance;
 use super::roster::{Roster, plain};
@@ -22,6 +21,12 @@ type Found = Vec<Vec<usize>>;
 /// A column may go against this share of the submissions that it explains, because a login may resemble
 /// another student's name by chance.
 const CHANCE: usize = 5;
+
+/// A submission, as far as its name tells.
+pub(super) struct Named<'a> {
+    pub(super) name: &'a str,
+    pub(super) entry: &'a Entry,
+}
 
 #[derive(Default)]
 pub(super) struct Matching {
@@ -50,13 +55,13 @@ struct Candidate {
 
 struct Matcher<'a> {
     roster: &'a Roster,
-    members: &'a [Member],
+    members: &'a [Named<'a>],
     resemblance: Resemblance,
 }
 
 impl Matching {
     /// Returns an error if the staff's file of matches has a mistake.
-    pub(super) fn of(roster: &Roster, members: &[Member]) -> io::Result<Matching> {
+    pub(super) fn of(roster: &Roster, members: &[Named<'_>]) -> io::Result<Matching> {
         let matcher = Matcher { roster, members, resemblance: Resemblance::new(roster) };
         let mut matching = Matching::default();
         let mut keys = roster.keys.clone();
@@ -79,7 +84,7 @@ impl Matching {
         }
         matching.senders = matcher.senders(&keys, &mut matching.columns);
         let namesakes = matching.separate_namesakes(members);
-        let names = Vec::from_iter(members.iter().map(|member| member.name.as_str()));
+        let names = Vec::from_iter(members.iter().map(|member| member.name));
         matching.by_name = by_name(roster, &keys);
         for (member, students) in roster.matches.settle(roster, &names, &matching.by_name)? {
             matching.excluded.extend(students.is_empty().then_some(member));
@@ -102,7 +107,7 @@ impl Matching {
     }
 
     /// Takes a student's submissions away if Brightspace has them under several users. Returns a warning for each.
-    fn separate_namesakes(&mut self, members: &[Member]) -> Vec<String> {
+    fn separate_namesakes(&mut self, members: &[Named<'_>]) -> Vec<String> {
         let mut users: BTreeMap<usize, BTreeSet<&str>> = BTreeMap::new();
         let user = |at: usize| match (&members[at].entry.sender, &self.senders[at].0[..]) {
             // The name of a team's submission has more parts.
@@ -137,12 +142,12 @@ impl Matching {
 
 impl Matcher<'_> {
     fn owners(&self, keys: &[Key]) -> Owners<'_> {
-        Owners::new(self.roster, &Vec::from_iter(self.members.iter().map(|it| &it.entry)), keys)
+        Owners::new(self.roster, &Vec::from_iter(self.members.iter().map(|member| member.entry)), keys)
     }
 
     fn found(&self, keys: &[Key]) -> Found {
         let owners = self.owners(keys);
-        self.members.iter().map(|member| owners.of(&member.entry)).collect()
+        self.members.iter().map(|member| owners.of(member.entry)).collect()
     }
 
     /// The columns that find a submission which the known ones do not find.
@@ -181,7 +186,7 @@ impl Matcher<'_> {
             }
             (_, [_, ..]) => Some(own == known),
             (_, []) => {
-                let similar = self.resemblance.of(&self.members[member].entry);
+                let similar = self.resemblance.of(self.members[member].entry);
                 (!similar.is_empty()).then(|| own.iter().any(|student| similar.contains(student)))
             }
         }
@@ -205,9 +210,9 @@ impl Matcher<'_> {
     fn senders(&self, keys: &[Key], used: &mut BTreeMap<usize, String>) -> Vec<(Vec<usize>, String)> {
         let (owners, always) = (self.owners(keys), self.found(&[]));
         let by_key = Vec::from_iter(keys.iter().map(|key| (key, self.found(&[*key]))));
-        let sender = |(at, member): (usize, &Member)| {
-            let students = owners.of(&member.entry);
-            let by_number = owners.column_of_number(&member.entry, &students);
+        let sender = |(at, member): (usize, &Named<'_>)| {
+            let students = owners.of(member.entry);
+            let by_number = owners.column_of_number(member.entry, &students);
             used.extend(by_number.map(|column| (column, "identifies students".to_owned())));
             let alone = by_key.iter().find(|(_, found)| found[at] == students).map(|(key, _)| key.columns());
             let columns = match (by_number, alone) {
@@ -229,7 +234,7 @@ impl Matcher<'_> {
             let by_column = candidates.iter().filter(|it| !it.is_contradicted).flat_map(|it| {
                 it.found[at].iter().map(|student| (*student, self.roster.titles(it.key.columns())))
             });
-            let by_name = self.resemblance.of(&self.members[at].entry).into_iter();
+            let by_name = self.resemblance.of(self.members[at].entry).into_iter();
             let mut all: BTreeMap<usize, String> = by_column.filter(|it| !served.contains(&it.0)).collect();
             if all.is_empty() {
                 all.extend(

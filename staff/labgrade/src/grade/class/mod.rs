@@ -39,8 +39,8 @@ use std::collections::BTreeMap;
 use std::io;
 
 use gradebook::{ByStudent, Gradebook};
-use late::Deadline;
-use matching::Matching;
+use late::{Deadline, Lateness};
+use matching::{Matching, Named};
 pub(super) use member::Member;
 use roster::Roster;
 
@@ -74,8 +74,10 @@ impl Class {
         let Some(roster) = roster else {
             return Ok(Class { members, deadline, ..Class::default() });
         };
+        let named =
+            Vec::from_iter(members.iter().map(|member| Named { name: &member.name, entry: &member.entry }));
         let Matching { senders, mut columns, excluded, proposals, by_name, warnings: mut doubts } =
-            Matching::of(&roster, &members)?;
+            Matching::of(&roster, &named)?;
         for (place, (member, sender)) in members.iter_mut().zip(senders).enumerate() {
             (member.senders, member.found_by) = sender;
             member.is_excluded = excluded.contains(&place);
@@ -102,7 +104,10 @@ impl Class {
         for member in &mut members {
             member.listed = latest(&times, &member.senders).or(latest(&times, &member.students));
         }
-        reader.check_unread(&members)?;
+        let is_late =
+            |member: &&Member| matches!(member.lateness(), Lateness::Days(_)) && member.deadline == deadline;
+        let late = members.iter().filter(is_late).flat_map(|member| &member.students);
+        reader.check_unread(&late.copied().collect())?;
         columns.extend(roster.times.map(|at| (at, reader.describe(at, "times of submissions", &times))));
         let roster = Some(roster);
         let mut class =

@@ -345,14 +345,14 @@ fn beginning<'a>(names: impl Iterator<Item = &'a str>, sign: char) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::matching::Matching;
-    use super::super::member::Member;
+    use super::super::matching::{Matching, Named};
     use super::super::roster::tests::{canvas, moodle, roster};
     use super::*;
 
     /// The owners of all submissions of a class.
     fn owners(roster: &Roster, names: &[&str]) -> Vec<Vec<usize>> {
-        let members = Vec::from_iter(names.iter().map(|name| Member::new(name, None)));
+        let entries = Vec::from_iter(names.iter().map(|name| Entry::of(name, false)));
+        let members = Vec::from_iter(names.iter().zip(&entries).map(|(name, entry)| Named { name, entry }));
         Matching::of(roster, &members).unwrap().senders.into_iter().map(|(students, _)| students).collect()
     }
 

@@ -7,10 +7,9 @@ use chrono::{Datelike as _, NaiveDateTime, NaiveTime, Timelike as _};
 
 use super::columns::{EXTENSION_WORDS, mentions};
 use super::dates::{self, Time};
-use super::late::{Deadline, Lateness};
+use super::late::Deadline;
 use super::lengths::{Unit, length};
 use super::lists::listed;
-use super::member::Member;
 use super::roster::{Roster, plain};
 
 /// Local times by student, as an index into the roster.
@@ -77,13 +76,9 @@ impl Reader<'_> {
         Ok(ends)
     }
 
-    /// Returns an error if a late student has no extension, but an entry in a column such as `Extension
-    /// granted`, which is not read.
-    pub(super) fn check_unread(&self, members: &[Member]) -> io::Result<()> {
-        let is_late = |member: &&Member| {
-            matches!(member.lateness(), Lateness::Days(_)) && member.deadline.as_ref() == self.deadline
-        };
-        let late: BTreeSet<_> = members.iter().filter(is_late).flat_map(|member| &member.students).collect();
+    /// Returns an error if one of the students who are `late` without an extension has an entry in a column such
+    /// as `Extension granted`, which is not read.
+    pub(super) fn check_unread(&self, late: &BTreeSet<usize>) -> io::Result<()> {
         let matters = |(student, cell): &(usize, &str)| {
             late.contains(student)
                 && !["", "no", "none", "na", "false"].contains(&plain(cell).trim_matches('0'))

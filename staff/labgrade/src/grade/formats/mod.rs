@@ -20,9 +20,9 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use labrecord::page::with_log;
 
+use super::grade_json::Record;
 use super::results::Results;
 use super::score::REPORT_MAX;
-use super::sum::Sum;
 use super::view::StudentView;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
@@ -101,21 +101,6 @@ impl Format {
             text_max = text_max * 3 / 4;
             view.shorten(text_max);
         }
-    }
-}
-
-/// The contents of `grade.json`. The sum is for its readers: the grader computes it again from the results.
-#[derive(serde::Serialize)]
-struct Record<'a> {
-    #[serde(flatten)]
-    sum: Sum,
-    #[serde(flatten)]
-    results: &'a Results,
-}
-
-impl Record<'_> {
-    fn of(results: &Results) -> Record<'_> {
-        Record { sum: Sum::of(results), results }
     }
 }
 

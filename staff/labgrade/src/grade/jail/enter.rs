@@ -13,14 +13,15 @@ use std::process::{Command, ExitCode};
 use nix::mount::{MntFlags, MsFlags, mount, umount2};
 use nix::sched::{CloneFlags, unshare};
 use nix::sys::prctl;
-use nix::sys::resource::{RLIM_INFINITY, Resource, getrlimit, setrlimit};
+use nix::sys::resource::{RLIM_INFINITY, Resource};
 use nix::sys::signal::Signal;
 use nix::sys::statvfs::{FsFlags, statvfs};
 use nix::unistd::{Gid, Uid, chroot, pivot_root, setsid};
 use rustix::thread::{CapabilitySet, remove_capability_from_bounding_set};
 
+use super::super::process::{set_limit, this_program};
 use super::super::text::naming;
-use super::{Jail, Limits, Strength, kernel, this_program};
+use super::{Jail, Limits, Strength, kernel};
 
 /// Run a command in a jail, as `grade` does; not for use by hand
 #[derive(Debug, clap::Args)]
@@ -203,12 +204,6 @@ fn bind(path: &Path, at: &Path, flags: Option<MsFlags>) -> io::Result<()> {
     ];
     let kept = kept.iter().filter(|(flag, _)| had.contains(*flag)).fold(flags, |all, (_, flag)| all | *flag);
     mount(none, at, none, MsFlags::MS_REMOUNT | MsFlags::MS_BIND | kept, none).map_err(named)
-}
-
-/// Sets a limit of this process, or keeps a lower one, because a process cannot raise its hard limits.
-pub(in super::super) fn set_limit(resource: Resource, soft: u64, hard: u64) -> io::Result<()> {
-    let (_, most) = getrlimit(resource)?;
-    Ok(setrlimit(resource, soft.min(most), hard.min(most))?)
 }
 
 /// Sets limits and gives up privileges for good. This also affects the current process.

@@ -31,7 +31,6 @@ use std::fs::{self, DirBuilder, Permissions};
 use std::io;
 use std::os::fd::OwnedFd;
 use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _, chown};
-use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -48,9 +47,9 @@ use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 use wait4::Wait4;
 
+use super::process::this_program;
 use crate::tree::Tree;
 
-pub(super) use enter::set_limit;
 pub(crate) use enter::{Args, run};
 pub(crate) use orphans::end_all;
 
@@ -230,13 +229,6 @@ pub(crate) fn keep_temporary_files_in(place: &Path) -> io::Result<()> {
     fs::set_permissions(place, Permissions::from_mode(0o1777))?;
     let _ = tempfile::env::override_temp_dir(place);
     Ok(())
-}
-
-/// A command for this program. It works even if the file was replaced by a new build in the meantime.
-pub(super) fn this_program() -> Command {
-    let mut command = Command::new("/proc/self/exe");
-    command.arg0("labgrade").env("TMPDIR", tempfile::env::temp_dir());
-    command
 }
 
 /// The files that every program needs to start.
