@@ -19,25 +19,23 @@
 //! | `tree` | sources in memory, with patches and scratch copies |
 #![forbid(unsafe_code)]
 
-mod builder;
-mod doctor;
-mod grade;
-mod handout;
-mod interrupted_build;
+mod class;
+mod commands;
+mod intake;
 mod mutants;
-#[cfg(test)]
-#[path = "../tests/packing/mod.rs"]
-mod packing;
-mod progress;
-mod tree;
+mod record;
+mod report;
+mod runs;
+mod sandbox;
+mod support;
 
 use std::process::ExitCode;
 
 use clap::{CommandFactory as _, Parser};
-use lab::course::labs;
-use lab::engine::{protocol, suite, workspace};
-use lab::outcome::verdict;
-use lab::system::{files, signals};
+
+use commands::{batch, doctor, grade, handout, similarity};
+use intake::unpack;
+use sandbox::jail;
 
 /// Runs, replays, grades and measures the labs
 #[derive(Debug, clap::Parser)]
@@ -62,16 +60,16 @@ enum Command {
     #[command(flatten)]
     Students(lab::Command),
     Grade(grade::Args),
-    Batch(grade::batch::Args),
-    Merge(grade::batch::merge::Args),
-    Similarity(grade::similarity::Args),
+    Batch(batch::Args),
+    Merge(batch::merge::Args),
+    Similarity(similarity::Args),
     Policy(grade::PolicyArgs),
     Handout(handout::Args),
     Mutants(mutants::Args),
     #[command(hide = true)]
-    Jail(grade::jail::Args),
+    Jail(jail::Args),
     #[command(hide = true)]
-    Unpack(grade::unpack::Args),
+    Unpack(unpack::Args),
 }
 
 fn main() -> ExitCode {
@@ -83,14 +81,14 @@ fn dispatch() -> ExitCode {
         Command::Students(lab::Command::Doctor(_)) => doctor::run(),
         Command::Students(command) => command.run(Cli::command()),
         Command::Grade(args) => grade::run(args),
-        Command::Batch(args) => grade::batch::run(args),
-        Command::Merge(args) => grade::batch::merge::run(args),
-        Command::Similarity(args) => grade::similarity::run(args),
+        Command::Batch(args) => batch::run(args),
+        Command::Merge(args) => batch::merge::run(args),
+        Command::Similarity(args) => similarity::run(args),
         Command::Policy(args) => grade::run_policy(args),
         Command::Handout(args) => handout::run(args),
         Command::Mutants(args) => mutants::run(args),
-        Command::Jail(args) => Ok(grade::jail::run(args)),
-        Command::Unpack(args) => grade::unpack::run(args),
+        Command::Jail(args) => Ok(jail::run(args)),
+        Command::Unpack(args) => unpack::run(args),
     })
 }
 

@@ -7,14 +7,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use lab::course::labs::Lab;
+use lab::starter::student_files::{is_shared_with_solution, is_student_file, student_dirs};
+use lab::starter::tokio;
 use serde::{Deserialize, Serialize};
 
 use super::records;
-use crate::grade::text::naming;
-use crate::labs::Lab;
-use crate::tree::Tree;
-use lab::starter::student_files::{is_shared_with_solution, is_student_file, student_dirs};
-use lab::starter::tokio;
+use crate::support::text::naming;
+use crate::support::tree::Tree;
 
 /// The kind of a solution: the kind of its bug, or `Correct`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -499,7 +499,7 @@ fn entries(directory: &Path) -> io::Result<Vec<PathBuf>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::tree::tests::tree;
+    use crate::support::tree::tests::tree;
 
     const HEADER: &str = "\
 Bug: counts copies of old entries

@@ -4,8 +4,9 @@
 
 use std::collections::BTreeMap;
 
+use lab::engine::workspace::short_name;
+
 use super::trial::CorrectTrial;
-use crate::workspace::short_name;
 
 /// The share of its runs in which a test should reach its situation, in percent.
 const WANTED_PERCENT: u64 = 90;
@@ -61,8 +62,8 @@ pub(super) fn summary<'a>(variants: impl Iterator<Item = (&'a str, &'a RunsByTes
 
 #[cfg(test)]
 mod tests {
+    use super::super::trial::Control;
     use super::*;
-    use crate::mutants::trial::Control;
 
     #[test]
     fn tests_that_miss_their_situation_are_listed_with_the_variants() {

@@ -15,9 +15,10 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::{fs, io};
 
-use crate::files::write_whole;
-use crate::tree::{Tree, fingerprint};
-use crate::workspace::Workspace;
+use lab::engine::workspace::Workspace;
+use lab::system::files::write_whole;
+
+use crate::support::tree::{Tree, fingerprint};
 pub(crate) use args::Args;
 use catalogue::{Catalogue, Mutant, SolutionKind, Variant};
 use scratch_build::{Bench, REFERENCE, Solution};

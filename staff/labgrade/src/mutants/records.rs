@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 
 use diffy::DiffOptions;
 
-use crate::tree::Tree;
+use crate::support::tree::Tree;
 
 /// A mutant in a file of records.
 #[derive(Debug)]
@@ -130,7 +130,7 @@ fn text_of<'t>(tree: &'t Tree, change: &Change<'_>) -> Result<&'t str, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::tree::tests::tree;
+    use crate::support::tree::tests::tree;
 
     /// The file after the record's patch was applied.
     fn changed(record: &str) -> Result<String, String> {

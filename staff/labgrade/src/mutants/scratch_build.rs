@@ -12,6 +12,9 @@ use std::sync::Mutex;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use lab::course::labs::{Lab, Package};
+use lab::engine::suite::{RunOptions, Suite};
+use lab::system::files::write_whole;
 use labrecord::{WATCHED, is_watched};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -21,13 +24,10 @@ use super::catalogue::{Mutant, SolutionKind, Variant};
 use super::sources::Sources;
 use super::table::{Line, extent};
 use super::trial::{self, Accusation, CorrectTrial, Done, Measurement, Runnable, SeedBudget, WITHOUT};
-use crate::builder::{self, BuildError, build_suite};
-use crate::files::write_whole;
-use crate::grade::text::naming;
-use crate::labs::{Lab, Package};
-use crate::progress::ProgressLine;
-use crate::suite::{RunOptions, Suite};
-use crate::tree::{Scratch, Tree, fingerprint};
+use crate::support::progress::ProgressLine;
+use crate::support::text::naming;
+use crate::support::tree::{Scratch, Tree, fingerprint};
+use crate::support::trusted_build::{self, BuildError, build_suite};
 
 /// The name of the reference solution in the list of correct solutions.
 pub(super) const REFERENCE: &str = "reference";
@@ -138,7 +138,8 @@ impl<'a> Bench<'a> {
             // A mutant only changes code inside the crates. A correct variant may have changed something that
             // the suites use, so compile them too.
             let suites = solution.mutant.is_none();
-            let check = |root: &Path, target: &Path, package| builder::check(root, target, package, suites);
+            let check =
+                |root: &Path, target: &Path, package| trusted_build::check(root, target, package, suites);
             match self.compile(solution, &mut scratch, check)? {
                 Ok(_) => progress.done(&format!("ok        {}", solution.name)),
                 Err(why) => {

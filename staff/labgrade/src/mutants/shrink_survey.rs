@@ -5,10 +5,10 @@ use std::io;
 use std::time::Duration;
 
 use lab::commands::simplify::{Gain, gain, long_failure};
+use lab::engine::suite::Suite;
+use lab::system::files::write_whole;
 
 use super::scratch_build::{Bench, Solution};
-use crate::files::write_whole;
-use crate::suite::Suite;
 
 /// Tests with random faults, ordered by their cost, cheapest first.
 const RANDOM: [&str; 5] = [

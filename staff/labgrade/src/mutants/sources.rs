@@ -6,11 +6,11 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
+use lab::course::labs::Package;
 use proc_macro2::{Delimiter, Spacing, TokenStream, TokenTree};
 use toml::{Table, Value};
 
-use crate::labs::Package;
-use crate::tree::{Tree, fingerprint};
+use crate::support::tree::{Tree, fingerprint};
 
 pub(super) struct Sources<'a> {
     solution: &'a Tree,

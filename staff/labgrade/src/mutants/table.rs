@@ -4,13 +4,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
+use lab::engine::workspace::short_name;
 use serde::{Deserialize, Serialize};
 
 use super::catalogue::SolutionKind;
 use super::exercised::{self, RunsByTest};
 use super::scratch_build::{REFERENCE, Solution};
 use super::trial::{CorrectTrial, Done, Measurement, Off, Role, SeedBudget, WARNING};
-use crate::workspace::short_name;
 
 /// The number of seeds within which a suite should detect a safety bug.
 const SOON: u32 = 3;

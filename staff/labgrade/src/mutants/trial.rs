@@ -5,13 +5,11 @@ use std::io;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
-
+use lab::course::labs::{Lab, Package};
+use lab::engine::suite::{RunOptions, Seeds, Suite, TestResult};
+use lab::outcome::verdict::{FailedSeed, TestVerdict};
 use labrecord::is_watched;
-
-use crate::labs::{Lab, Package};
-use crate::suite::{RunOptions, Seeds, Suite, TestResult};
-use crate::verdict::{FailedSeed, TestVerdict};
+use serde::{Deserialize, Serialize};
 
 /// How many seeds a mutant gets in each lab.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,0 +1,149 @@
+//! [`Member`]: one submission of a class, with its results, its students and its time.
+
+use chrono::{DateTime, NaiveDateTime};
+
+use super::adjustments::Row;
+use crate::class::deadlines::late::{Deadline, Lateness};
+use crate::class::roster::entry::Entry;
+use crate::record::sum::{Kind, Sum};
+use crate::runs::results::{GradebookTerms, LateWork, Results, State};
+use crate::support::text::first_line;
+
+/// A submission.
+pub(crate) struct Member {
+    pub(crate) name: String,
+    pub(crate) entry: Entry,
+    pub(crate) results: Option<Results>,
+    /// The students who get its points, as indices into the roster.
+    pub(super) students: Vec<usize>,
+    /// Those of them who were found by its name, and the columns or the file that found them.
+    pub(super) senders: Vec<usize>,
+    pub(super) found_by: String,
+    /// Whether the staff have excluded this submission.
+    pub(super) is_excluded: bool,
+    /// The time of the submission according to the roster.
+    pub(super) listed: Option<NaiveDateTime>,
+    /// The deadline for this submission, with the longest extension of its students.
+    pub(super) deadline: Option<Deadline>,
+    pub(super) adjustments: Vec<Row>,
+    /// The grade for full marks, if grades are scaled.
+    pub(super) scale: Option<f64>,
+}
+
+impl Member {
+    pub(crate) fn new(name: &str, results: Option<Results>) -> Member {
+        let entry = Entry::of(name, false);
+        Member {
+            name: name.to_owned(),
+            entry,
+            results,
+            students: Vec::new(),
+            senders: Vec::new(),
+            found_by: String::new(),
+            is_excluded: false,
+            listed: None,
+            deadline: None,
+            adjustments: Vec::new(),
+            scale: None,
+        }
+    }
+
+    pub(super) fn state(&self) -> &'static str {
+        match self.results.as_ref().map(|results| &results.state) {
+            None => "missing",
+            Some(State::Unfinished | State::Unread(_)) => "unfinished",
+            Some(State::Refused(_)) => "refused",
+            Some(State::Graded) => "graded",
+            Some(State::Incomplete) => "incomplete",
+        }
+    }
+
+    /// Whether the points of the submission are final.
+    pub(crate) fn is_judged(&self) -> bool {
+        matches!(self.state(), "graded" | "refused")
+    }
+
+    /// Whether the submission contains Rust code. True if that is not known.
+    pub(super) fn has_code(&self) -> bool {
+        self.results.as_ref().is_none_or(|results| !results.without_code)
+    }
+
+    /// Whether no test ran, because the submission was refused or does not compile.
+    pub(super) fn never_ran(&self) -> bool {
+        let tests = self.results.iter().flat_map(|results| &results.tests);
+        self.is_judged() && tests.clone().all(|test| test.known == 0)
+    }
+
+    /// The reason if the submission has no points at all.
+    pub(super) fn reason(&self) -> Option<&str> {
+        match self.results.as_ref().map(|it| &it.state) {
+            Some(State::Refused(why) | State::Unread(why)) => Some(first_line(why)),
+            _ => None,
+        }
+    }
+
+    /// The points of the tests, after the deductions for broken rules.
+    pub(crate) fn points(&self) -> f64 {
+        self.results.as_ref().map_or(0.0, Results::final_points)
+    }
+
+    pub(crate) fn points_max(&self) -> f64 {
+        self.results.as_ref().map_or(0.0, Results::points_max)
+    }
+
+    /// The deadline against which the commits of a clone count. `None` if the course system or the roster gives
+    /// the time of the submission, because students set the times of their commits themselves.
+    pub(crate) fn deadline_for_commits(&self) -> Option<Deadline> {
+        self.deadline.filter(|_| self.entry.handed_in.or(self.listed).is_none())
+    }
+
+    /// The time in the name of the entry, or else that in the roster, or else that of the graded commit.
+    pub(super) fn handed_in(&self) -> Option<NaiveDateTime> {
+        self.time_of(self.results.as_ref())
+    }
+
+    fn time_of(&self, results: Option<&Results>) -> Option<NaiveDateTime> {
+        self.entry.handed_in.or(self.listed).or_else(|| {
+            let committed = DateTime::parse_from_rfc3339(results?.committed.as_ref()?).ok()?;
+            Some(self.deadline.map_or(committed.naive_local(), |deadline| deadline.local(committed)))
+        })
+    }
+
+    pub(super) fn lateness(&self) -> Lateness {
+        match self.deadline.zip(self.handed_in()) {
+            Some((deadline, handed_in)) => deadline.lateness(handed_in),
+            None if self.entry.is_late => Lateness::Late,
+            None => Lateness::Unknown,
+        }
+    }
+
+    /// The deduction for late work, if `results` are those that count.
+    fn late_work(&self, results: &Results) -> Option<LateWork> {
+        let (deadline, time) = self.deadline.zip(self.time_of(Some(results)))?;
+        let late @ Lateness::Days(days) = deadline.lateness(time) else { return None };
+        let (due, rule) = (deadline.due().naive_local(), deadline.rule(results.points_max(), days));
+        let reason = format!("{late} late (due {due}, handed in {time}); {rule}");
+        Some(LateWork { cost: deadline.cost(results.points_max(), days), reason })
+    }
+
+    pub(super) fn gradebook_terms(&self, results: &Results) -> GradebookTerms {
+        GradebookTerms { late: self.late_work(results), scale: self.scale, own_grades: Vec::new() }
+    }
+
+    /// The reason for the deduction, if the submission loses points for being late.
+    pub(super) fn deduction(&self) -> Option<String> {
+        let late = self.late_work(self.results.as_ref()?)?;
+        (self.sum(None).points_of(Kind::Lateness) < 0.0).then_some(late.reason)
+    }
+
+    /// The grade of one of its students, or that which all of them share.
+    pub(super) fn sum(&self, student: Option<usize>) -> Sum {
+        let Some(results) = &self.results else { return Sum::of(&Results::default()) };
+        self.sum_with(results, student)
+    }
+
+    pub(super) fn sum_with(&self, results: &Results, student: Option<usize>) -> Sum {
+        let adjustments = Vec::from_iter(self.adjustments_of(student).map(|row| row.adjustment.clone()));
+        Sum::new(results, &self.gradebook_terms(results), &adjustments)
+    }
+}

@@ -1,0 +1,162 @@
+//! A class: its submissions, the roster, and the staff's tables about them.
+
+mod account;
+mod adjustment_warnings;
+pub(crate) mod adjustments;
+mod by_student;
+#[cfg(test)]
+mod export_tests;
+#[cfg(test)]
+mod exports;
+mod hand_back;
+mod member;
+mod normalize_headline;
+mod overview;
+#[cfg(test)]
+mod page_tests;
+mod similar_failures;
+#[cfg(test)]
+mod sum_properties;
+pub(crate) mod warnings;
+
+use std::collections::BTreeMap;
+use std::io;
+
+use crate::class::deadlines::late::{Deadline, Lateness};
+use crate::class::deadlines::roster_times;
+use crate::class::roster::matching::{Matching, Named};
+use crate::class::roster::{Roster, matches, teams};
+use by_student::{ByStudent, Gradebook};
+pub(crate) use member::Member;
+
+#[derive(Default)]
+pub(crate) struct Class {
+    pub(crate) members: Vec<Member>,
+    roster: Option<Roster>,
+    deadline: Option<Deadline>,
+    /// Warnings about the roster's columns, teams and extensions.
+    doubts: Vec<String>,
+    /// Warnings about rows of the adjustments.
+    doubtful_rows: Vec<String>,
+    /// Weaker matches, which are not used.
+    proposals: Vec<String>,
+    /// How the roster's columns with students, times and extensions were read.
+    columns: BTreeMap<usize, String>,
+    by_name: matches::ByName,
+    /// A line for each file or folder that this command does not renew.
+    pub(crate) stale: Vec<String>,
+}
+
+impl Class {
+    /// Finds the students, the time and the deadline of each submission. Returns an error if the roster has a
+    /// time, an extension or a maximum that cannot be read.
+    pub(crate) fn new(
+        mut members: Vec<Member>,
+        roster: Option<Roster>,
+        deadline: Option<Deadline>,
+    ) -> io::Result<Class> {
+        members.iter_mut().for_each(|member| member.deadline = deadline);
+        let Some(roster) = roster else {
+            return Ok(Class { members, deadline, ..Class::default() });
+        };
+        let named =
+            Vec::from_iter(members.iter().map(|member| Named { name: &member.name, entry: &member.entry }));
+        let Matching { senders, mut columns, excluded, proposals, by_name, warnings: mut doubts } =
+            Matching::of(&roster, &named)?;
+        for (place, (member, sender)) in members.iter_mut().zip(senders).enumerate() {
+            (member.senders, member.found_by) = sender;
+            member.is_excluded = excluded.contains(&place);
+        }
+        let mut students = Vec::from_iter(members.iter().map(|member| member.senders.clone()));
+        doubts.extend(teams::share(&roster, &mut students));
+        let graded = students.iter().flatten().copied().collect();
+        let reader = roster_times::Reader { roster: &roster, deadline: deadline.as_ref(), graded };
+        let latest = |times: &roster_times::Times, students: &[usize]| {
+            students.iter().filter_map(|student| times.get(student)).max().copied()
+        };
+        let extensions = reader.extensions()?;
+        let described = extensions.iter().map(|(at, ends)| (*at, reader.describe(*at, "extensions", ends)));
+        columns.extend(described);
+        let extensions = roster_times::latest_of(extensions);
+        doubts.extend(deadline.iter().flat_map(|_| roster.ignored_titles()));
+        doubts.extend(roster_times::without_effect(&roster, deadline, &extensions));
+        for (member, students) in members.iter_mut().zip(students) {
+            member.deadline = deadline.map(|deadline| deadline.extended(latest(&extensions, &students)));
+            member.students = students;
+        }
+        let deadline_of = |student| members.iter().find(|it| it.students.contains(&student))?.deadline;
+        let times = reader.handed_in(deadline_of)?;
+        for member in &mut members {
+            member.listed = latest(&times, &member.senders).or(latest(&times, &member.students));
+        }
+        let is_late =
+            |member: &&Member| matches!(member.lateness(), Lateness::Days(_)) && member.deadline == deadline;
+        let late = members.iter().filter(is_late).flat_map(|member| &member.students);
+        reader.check_unread(&late.copied().collect())?;
+        columns.extend(roster.times.map(|at| (at, reader.describe(at, "times of submissions", &times))));
+        let roster = Some(roster);
+        let mut class =
+            Class { members, roster, deadline, doubts, proposals, columns, by_name, ..Class::default() };
+        if let Some(assignment) = class.assignment().map(str::to_owned) {
+            class.find_scale(&assignment)?;
+        }
+        Ok(class)
+    }
+
+    /// Gives each submission the grade for full marks in this assignment, if grades are scaled.
+    pub(crate) fn find_scale(&mut self, assignment: &str) -> io::Result<()> {
+        let scale = self.roster.as_ref().map_or(Ok(None), |roster| roster.scale(assignment))?;
+        self.members.iter_mut().for_each(|member| member.scale = scale);
+        Ok(())
+    }
+
+    pub(crate) fn is_complete(&self) -> bool {
+        self.members.iter().all(Member::is_judged)
+    }
+
+    fn by_student(&self) -> Option<ByStudent<'_>> {
+        self.roster.as_ref().map(|roster| ByStudent::of(roster, &self.members))
+    }
+
+    /// The title of the assignment, if any submission has results.
+    fn assignment(&self) -> Option<&str> {
+        self.members.iter().flat_map(|it| &it.results).map(|it| it.assignment.as_str()).next()
+    }
+
+    /// The roster with grades. `None` without a roster or without any results.
+    pub(crate) fn gradebook(&self) -> io::Result<Option<Gradebook>> {
+        let both = self.by_student().zip(self.assignment());
+        both.map(|(students, assignment)| students.gradebook(assignment)).transpose()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::runs::results::tests::example;
+    use crate::runs::results::{Results, State, Status};
+
+    /// A class without a deadline.
+    pub(super) fn class(members: impl Into<Vec<Member>>, roster: Option<Roster>) -> Class {
+        Class::new(members.into(), roster, None).unwrap()
+    }
+
+    pub(super) fn member(name: &str, change: impl FnOnce(&mut Results)) -> Member {
+        let mut results = example();
+        change(&mut results);
+        Member::new(name, Some(results))
+    }
+
+    /// A submission that fails all four tests, with causes that begin with `cause`.
+    pub(super) fn failing(name: &str, cause: &str, seed: u64) -> Member {
+        member(name, |results| {
+            results.state = State::Graded;
+            for (place, test) in results.tests.iter_mut().enumerate() {
+                test.status = Status::Failed;
+                test.known = 30;
+                test.headline = format!("{cause} {place} at index {seed}");
+                test.seed = Some(seed);
+            }
+        })
+    }
+}

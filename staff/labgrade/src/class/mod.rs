@@ -1,0 +1,3 @@
+pub(crate) mod deadlines;
+pub(crate) mod gradebook;
+pub(crate) mod roster;

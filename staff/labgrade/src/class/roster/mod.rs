@@ -1,0 +1,339 @@
+//! The roster: a table with a row for each student, usually the gradebook that a course system exports.
+//!
+//! Its titles say which columns [identify students](identity), and which have teams and times.
+
+pub(crate) mod columns;
+pub(crate) mod dates;
+pub(crate) mod entry;
+pub(crate) mod identity;
+pub(crate) mod lengths;
+pub(crate) mod lists;
+pub(crate) mod matches;
+pub(crate) mod matching;
+mod owners;
+mod resemblance;
+pub(crate) mod scale;
+pub(crate) mod submissions;
+pub(crate) mod table;
+pub(crate) mod teams;
+
+use std::collections::BTreeSet;
+use std::io;
+use std::path::{Path, PathBuf};
+
+use unicode_normalization::UnicodeNormalization as _;
+
+use columns::{EXTENSIONS, TEAMS, TIMES};
+use dates::Order;
+use identity::{Key, without_point};
+use lengths::Unit;
+use matches::Matches;
+use scale::parse_maximum;
+use table::Table;
+
+/// The roster, the rules for grades in it, and the reports to hand back.
+#[derive(Clone, Debug, Default, clap::Args)]
+pub(crate) struct RosterArgs {
+    /// A table of all students, preferably the gradebook exported from your course system. The
+    /// report then lists students without a submission, and gradebook.csv is the same table with grades,
+    /// ready to import
+    #[arg(long, value_name = "FILE")]
+    roster: Option<PathBuf>,
+    /// A further column of the roster that identifies students, such as one with their logins, by its title or
+    /// as "column 2"; may be given several times
+    #[arg(long, value_name = "NAME", requires = "roster")]
+    pub(super) identify_by: Vec<String>,
+    /// A table that settles whose submissions are whose: in each row the name of a submission, and a student's
+    /// login or name, or - for nobody
+    #[arg(long, value_name = "FILE", requires = "roster")]
+    pub(super) matches: Option<PathBuf>,
+    /// The roster's column for grades [default: the one with the title of the policy's assignment, or Grade,
+    /// or a new one]
+    #[arg(long, value_name = "NAME", requires = "roster")]
+    pub(super) column: Option<String>,
+    /// The roster's column for the team of each student [default: Team or Group, in several languages]
+    #[arg(long, value_name = "NAME", requires = "roster")]
+    pub(super) teams: Option<String>,
+    /// The roster's column with the time of each submission [default: Moodle's "Last modified (submission)"]
+    #[arg(long, value_name = "NAME", requires = "roster")]
+    pub(super) times: Option<String>,
+    /// The roster's column with extensions, each a number of days or a new deadline [default: Extension, or
+    /// Moodle's "Due date"]
+    #[arg(long, value_name = "NAME", requires = "roster")]
+    pub(super) extensions: Option<String>,
+    /// The unit of extensions that are bare numbers [default: the one in the column's title, or days]
+    #[arg(long, value_name = "UNIT", requires = "roster")]
+    pub(super) extension_unit: Option<Unit>,
+    /// Scale the grades, so that full marks give the maximum that the roster has for the assignment
+    #[arg(long, requires = "roster")]
+    pub(super) scale: bool,
+    /// Scale the grades, so that full marks give this number
+    #[arg(long, value_name = "MAX", requires = "roster", conflicts_with = "scale")]
+    #[arg(value_parser = parse_maximum)]
+    pub(super) scale_to: Option<f64>,
+    /// The order of the numbers in the roster's dates, if the dates themselves do not show it
+    #[arg(long, value_name = "ORDER", requires = "roster")]
+    pub(super) date_order: Option<Order>,
+    /// Which submission counts if a student has several
+    #[arg(long, value_name = "RULE", default_value = "best", requires = "roster")]
+    pub(super) counts: Rule,
+    /// A table with the columns student, points and reason. The points are added to the grade, after any
+    /// deduction for late work [default: the table that these results had last]
+    #[arg(long, value_name = "FILE")]
+    pub(crate) adjustments: Option<PathBuf>,
+    /// The directory for reports to students: a folder for each submission that counts, without hidden tests
+    /// and secret seeds
+    #[arg(long, value_name = "DIR")]
+    pub(crate) hand_back: Option<PathBuf>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
+pub(super) enum Rule {
+    /// The submission with the most points
+    #[default]
+    Best,
+    /// The last submission that contains Rust code, by the time in its name, or else by name
+    Last,
+}
+
+pub(crate) struct Roster {
+    pub(super) table: Table,
+    /// The index of the row with the column names.
+    pub(super) header: Option<usize>,
+    pub(super) students: Vec<Student>,
+    /// The indices of the rows below the header that are not students.
+    pub(super) other_rows: Vec<usize>,
+    /// The columns that identify students by their titles, or because the staff have named them.
+    pub(super) keys: Vec<Key>,
+    pub(super) matches: Matches,
+    /// The columns with teams, with the times of submissions, and with extensions.
+    pub(super) teams: Option<usize>,
+    pub(super) times: Option<usize>,
+    pub(super) extensions: Option<usize>,
+    pub(super) options: RosterArgs,
+}
+
+/// A row of the roster.
+#[derive(Debug)]
+pub(super) struct Student {
+    pub(super) row: usize,
+    /// The name to display.
+    pub(super) called: String,
+    /// Normalised by [`plain`].
+    pub(super) teams: BTreeSet<String>,
+}
+
+impl RosterArgs {
+    /// Whether this is one of the staff's tables.
+    pub(crate) fn is_at(&self, path: &Path) -> bool {
+        let own = self.roster.iter().chain(&self.matches).chain(&self.adjustments);
+        own.flat_map(|file| file.canonicalize()).any(|own| path.canonicalize().is_ok_and(|path| path == own))
+    }
+
+    /// Returns an error if the reports for students would be among the staff's files in `out`.
+    pub(crate) fn check_hand_back(&self, out: &Path) -> io::Result<()> {
+        match &self.hand_back {
+            Some(to) if std::path::absolute(to)? == std::path::absolute(out)? => Err(io::Error::other(
+                "--hand-back needs another directory than --out, which holds files for the staff",
+            )),
+            _ => Ok(()),
+        }
+    }
+
+    /// An error that names the roster's file.
+    fn error(&self, why: &str) -> io::Error {
+        io::Error::other(format!("{}: {why}", self.roster.as_deref().unwrap_or(Path::new("")).display()))
+    }
+
+    pub(crate) fn read(&self) -> io::Result<Option<Roster>> {
+        self.roster.as_ref().map(|path| Roster::of(table::read(path)?, self.clone())).transpose()
+    }
+}
+
+/// The letters and digits of a text, in lower case and without accents. Course systems drop different punctuation from names.
+pub(super) fn plain(text: &str) -> String {
+    text.nfkd().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect()
+}
+
+/// Whether a row contains column names rather than a student. An example is `Email` in a column in which all
+/// other cells contain `@`.
+fn is_header(row: &[String], others: &[Vec<String>]) -> bool {
+    let tells = |cell: &str| cell.contains('@') || cell.bytes().any(|it| it.is_ascii_digit());
+    let differs = |(place, cell): (usize, &String)| {
+        let below = others.iter().filter(|other| other.get(place).is_some_and(|cell| tells(cell))).count();
+        !tells(cell) && below > others.len() / 2
+    };
+    let is_known = |title: &String| columns::is_one_of("grade", title);
+    !identity::known_keys(row).is_empty() || row.iter().any(is_known) || row.iter().enumerate().any(differs)
+}
+
+impl Roster {
+    /// Returns an error unless each option names exactly one column.
+    pub(super) fn of(table: Table, options: RosterArgs) -> io::Result<Roster> {
+        let rows = &table.rows;
+        // There may be a title above the table.
+        let widest = rows.iter().map(Vec::len).max().unwrap_or_default();
+        let first = rows.iter().position(|row| {
+            row.len() == widest && row.iter().filter(|it| !it.is_empty()).count() * 2 > widest
+        });
+        let first = first.unwrap_or_default();
+        let header = {
+            // An option that names a column shows that there is a header.
+            let named = [&options.column, &options.teams, &options.times, &options.extensions];
+            let named = named.into_iter().flatten().chain(&options.identify_by);
+            let is_named = |cell: &String| named.clone().any(|name| plain(name) == plain(cell));
+            (rows[first].iter().any(is_named) || is_header(&rows[first], &rows[first + 1..])).then_some(first)
+        };
+        let titles = header.map_or(&[][..], |row| &rows[row]);
+        let find = |option, name: &Option<String>, known| {
+            columns::find(titles, (option, name.as_deref()), known).map_err(|why| options.error(&why))
+        };
+        let teams = find("--teams", &options.teams, TEAMS)?;
+        let times = find("--times", &options.times, TIMES)?;
+        let extensions = find("--extensions", &options.extensions, EXTENSIONS)?;
+        let mut keys = identity::known_keys(titles);
+        for name in &options.identify_by {
+            let numbered = (0..widest).find(|at| plain(name) == format!("column{}", at + 1));
+            let titled = || find("--identify-by", &Some(name.clone()), "");
+            keys.extend(numbered.map_or_else(titled, |at| Ok(Some(at)))?.map(Key::Column));
+        }
+        if widest == 1 {
+            keys = vec![Key::Column(0)];
+        }
+        let below = header.map_or(first, |header| header + 1);
+        let are_students = identity::are_students(&rows[below..], titles, &keys);
+        let (students, other_rows): (Vec<_>, _) =
+            (below..rows.len()).partition(|row| are_students[row - below]);
+        let students = students.into_iter().map(|row| Student::of(row, &rows[row], &keys, teams)).collect();
+        let matches = options.matches.as_deref().map(Matches::read).transpose()?.unwrap_or_default();
+        Ok(Roster { header, students, other_rows, keys, matches, table, teams, times, extensions, options })
+    }
+
+    /// The number of columns.
+    pub(super) fn width(&self) -> usize {
+        self.table.rows.iter().map(Vec::len).max().unwrap_or_default()
+    }
+
+    /// The titles of the columns. Empty if the roster has none.
+    pub(super) fn header(&self) -> &[String] {
+        self.header.map_or(&[], |row| &self.table.rows[row])
+    }
+
+    pub(super) fn cell(&self, student: usize, column: usize) -> &str {
+        self.table.rows[self.students[student].row].get(column).map_or("", |cell| cell.trim())
+    }
+
+    pub(super) fn error(&self, why: &str) -> io::Error {
+        self.options.error(why)
+    }
+
+    /// An error about a student's cell. `why` continues a sentence that begins with the cell.
+    pub(super) fn error_in(&self, student: usize, column: usize, why: &str) -> io::Error {
+        let row = self.table.number_of(self.students[student].row);
+        let (title, cell) = (&self.header()[column], self.cell(student, column));
+        self.error(&format!("row {row}, column {title:?}: {cell:?} {why}"))
+    }
+}
+
+/// Whether this is Canvas's row with the maximum of each assignment.
+pub(super) fn is_points_possible(row: &[String]) -> bool {
+    let first = row.iter().find(|cell| cell.contains(char::is_alphabetic) && *cell != "(read only)");
+    first.is_some_and(|cell| plain(cell).starts_with("pointspossible"))
+}
+
+impl Student {
+    /// `teams` is the column with teams.
+    fn of(row: usize, cells: &[String], keys: &[Key], teams: Option<usize>) -> Student {
+        let cell = |place: usize| cells.get(place).map_or("", |cell| without_point(cell.trim()));
+        let is_name =
+            |text: &String| !text.is_empty() && !text.contains(|c: char| c == '@' || c.is_ascii_digit());
+        let of_key = |key: &Key| match Vec::from_iter(key.columns().into_iter().map(cell))[..] {
+            [half, whole] | [whole, half] if whole.contains(' ') && whole.contains(half) => whole.to_owned(),
+            ref cells => cells.join(" ").trim().to_owned(),
+        };
+        let known = keys.iter().map(of_key).filter(|text| !text.is_empty());
+        // The other cells may name a tutor, so they count only if no column is known.
+        let texts: Vec<String> = match keys {
+            [] => (0..cells.len()).map(|place| cell(place).to_owned()).collect(),
+            _ => known.collect(),
+        };
+        let called = texts.iter().find(|text| !keys.is_empty() || is_name(text)).or(texts.first()).cloned();
+        let teams = teams.map_or("", cell).split([',', ';']).map(plain).filter(|team| !team.is_empty());
+        Student { row, called: called.unwrap_or_else(|| cell(0).to_owned()), teams: teams.collect() }
+    }
+}
+
+#[cfg(test)]
+pub(super) mod tests {
+    use super::*;
+
+    /// The roster with these rows, whose cells are separated by `|`.
+    pub(crate) fn roster(rows: &[&str]) -> Roster {
+        roster_with(rows, |_| {}).unwrap()
+    }
+
+    pub(crate) fn roster_with(rows: &[&str], set: impl FnOnce(&mut RosterArgs)) -> io::Result<Roster> {
+        let mut options = RosterArgs { roster: Some("roster.csv".into()), ..RosterArgs::default() };
+        set(&mut options);
+        Roster::of(table(rows), options)
+    }
+
+    fn table(rows: &[&str]) -> Table {
+        let cells = |row: &&str| row.split('|').map(str::to_owned).collect();
+        rows.iter().map(cells).collect::<Vec<Vec<String>>>().into()
+    }
+
+    /// A gradebook as Canvas exports it.
+    pub(crate) fn canvas() -> Roster {
+        roster(&[
+            "Student|ID|SIS User ID|SIS Login ID|Section|Essay (7)|Lab 2B (8)|Final Score",
+            "    Points Possible|||||10|8|(read only)",
+            "Lee, Amy|1234|s01|alee|B|9||90",
+            "Lee, Bo|1235|s02|blee|B|||",
+            "Müller, Zoë|1236|s03|zmuller|B|8|7|",
+            "Student, Test|1299||x1|B|||",
+        ])
+    }
+
+    pub(crate) fn moodle() -> Roster {
+        roster(&[
+            "Identifier|Full name|Email address|Status|Grade|Maximum Grade|Last modified (grade)",
+            "Participant 12346|Amy Lee|alee@example.org|Submitted||8|-",
+            "Participant 12347|Bo Lee|blee@example.org|Submitted||8|-",
+            "Participant 12348|Zoë Müller|zm@example.org|No submission|3|8|-",
+        ])
+    }
+
+    #[test]
+    fn headers_are_recognised_in_any_language() {
+        let german = roster(&["Praktikum 2|", "Kennung|Vollständiger Name", "TeilnehmerIn77123|Amy Lee"]);
+        assert_eq!((german.header, german.students[0].row), (Some(1), 2));
+        assert_eq!(roster(&["amy", "bob"]).students.len(), 2);
+        assert_eq!(roster(&["amy|Amy Lee", "bob|Bob Lee"]).students.len(), 2);
+        assert_eq!((canvas().students.len(), moodle().students.len()), (3, 3));
+        assert_eq!(roster(&["Lab (7)|Student", "10|Points\u{a0}Possible", "|Amy"]).students.len(), 1);
+    }
+
+    #[test]
+    fn a_first_name_alone_does_not_identify_a_student() {
+        let halves = roster(&["Vorname|Nachname|ID", "Amy|Lee|s1001"]);
+        let texts = |roster: &Roster| Vec::from_iter(roster.keys.iter().flat_map(|key| key.texts(roster, 0)));
+        assert_eq!(halves.students[0].called, "Amy Lee");
+        assert_eq!(texts(&halves), ["amylee", "leeamy", "1001", "s1001"]);
+        // Without a column for last names, this column contains full names.
+        assert_eq!(texts(&roster(&["Nombre|ID", "Amy|s1001"]))[0], "amy");
+    }
+
+    #[test]
+    fn the_column_of_teams_is_found_by_its_header_or_by_the_option() {
+        let rows = ["Name|Gruppe|Pair", "Amy|A 1; B|7"];
+        let teams = |name: Option<&str>| {
+            let roster = roster_with(&rows, |options| options.teams = name.map(str::to_owned));
+            roster.map(|roster| roster.students[0].teams.clone())
+        };
+        assert_eq!(teams(None).unwrap(), ["a1".to_owned(), "b".into()].into());
+        assert_eq!(teams(Some("pair")).unwrap(), ["7".to_owned()].into());
+        let error = teams(Some("Crew")).unwrap_err().to_string();
+        assert_eq!(error, "roster.csv: the roster has no column \"Crew\", but Name, Gruppe, Pair");
+    }
+}

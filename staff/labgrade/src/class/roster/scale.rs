@@ -1,0 +1,54 @@
+//! The course system's maximum for an assignment, and the scaling of points to it.
+
+use std::io;
+
+use super::{Roster, is_points_possible, plain};
+
+impl Roster {
+    /// Moodle's column with the maximum.
+    pub(crate) fn column_of_maximum(&self) -> Option<usize> {
+        self.header().iter().position(|title| plain(title) == "maximumgrade")
+    }
+
+    /// The maximum in Moodle's column, Canvas's row, or the title in Blackboard and Brightspace. Returns an error if it is unclear.
+    pub(crate) fn maximum(&self, assignment: &str) -> Result<f64, String> {
+        let column = self.column_for_grades(assignment).ok().flatten();
+        let column = column.ok_or_else(|| format!("the roster has no column for {assignment:?}"))?;
+        let title = &self.header()[column];
+        let canvas = || Some(self.table.rows.iter().find(|row| is_points_possible(row))?.get(column)?.trim());
+        let after = |mark| title.split_once(mark)?.1.split([' ', ']', '>']).next();
+        let in_title = || ["[Total Pts: ", "MaxPoints:"].into_iter().find_map(after);
+        let cells: Vec<&str> = match self.column_of_maximum() {
+            Some(moodle) => (0..self.students.len()).map(|student| self.cell(student, moodle)).collect(),
+            None => canvas().or_else(in_title).into_iter().collect(),
+        };
+        let mut cells = cells.into_iter().filter(|cell| !cell.is_empty());
+        let first = cells.next().ok_or_else(|| format!("the roster gives no maximum for {title:?}"))?;
+        let maximum = parse_maximum(first)?;
+        match cells.find(|cell| decimal(cell) != Some(maximum)) {
+            Some(other) => Err(format!("the maximum is {first:?} in one row and {other:?} in another")),
+            None => Ok(maximum),
+        }
+    }
+
+    /// The grade for full marks, if the staff has asked for scaling.
+    pub(crate) fn scale(&self, assignment: &str) -> io::Result<Option<f64>> {
+        if !self.options.scale {
+            return Ok(self.options.scale_to);
+        }
+        let refused = |why| self.error(&format!("{why}. In place of --scale, give it as in --scale-to 100"));
+        self.maximum(assignment).map(Some).map_err(refused)
+    }
+}
+
+/// Reads a number with a decimal point or comma. `1,000` has two meanings, and gives `None`.
+pub(crate) fn decimal(cell: &str) -> Option<f64> {
+    let cell = cell.trim();
+    let is_ambiguous = cell.split_once(',').is_some_and(|(_, rest)| rest.len() == 3);
+    cell.replace(',', ".").parse().ok().filter(|number: &f64| number.is_finite() && !is_ambiguous)
+}
+
+pub(super) fn parse_maximum(text: &str) -> Result<f64, String> {
+    let maximum = decimal(text).filter(|maximum| *maximum > 0.0);
+    maximum.ok_or_else(|| format!("the maximum {text:?} is not a plain number above 0"))
+}

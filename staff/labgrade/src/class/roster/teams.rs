@@ -1,0 +1,109 @@
+//! Gives a submission that one member handed in under their own name to the whole team.
+//!
+//! A column `Group` may also hold the tutorials of a course, whose students all hand in their own work. So
+//! without `--teams`, a submission is shared only if no group has several members who handed in.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::Roster;
+use super::lists::listed;
+
+/// Cells that mean "no team", in the form of `plain`. The last three are Moodle's.
+const NO_TEAM: &str = "0 tbd no none na nan null noteam nogroup solo alone individual 无 defaultgroup \
+     notamemberofanygroupsounabletomakesubmissions memberofmorethanonegroupsounabletomakesubmissions";
+
+/// Extends the owners of each submission, as indices into the roster, to their team. Returns warnings about
+/// the teams for which that is doubtful.
+pub(crate) fn share(roster: &Roster, owners: &mut [Vec<usize>]) -> Vec<String> {
+    let mut teams: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
+    for (place, student) in roster.students.iter().enumerate() {
+        let real = student.teams.iter().filter(|team| !NO_TEAM.split(' ').any(|it| it == *team));
+        real.for_each(|team| teams.entry(team).or_default().push(place));
+    }
+    let senders: BTreeSet<usize> = owners.iter().filter(|it| it.len() == 1).map(|it| it[0]).collect();
+    let senders_of =
+        |team: &[usize]| team.iter().copied().filter(|it| senders.contains(it)).collect::<Vec<_>>();
+    let several: Vec<usize> =
+        teams.values().map(|it| senders_of(it)).filter(|it| it.len() > 1).flatten().collect();
+    let is_named = roster.options.teams.is_some();
+    let alone: BTreeSet<usize> = owners.iter().flatten().copied().collect();
+    if is_named || several.is_empty() {
+        for owners in owners.iter_mut().filter(|it| it.len() == 1) {
+            let theirs = &roster.students[owners[0]].teams;
+            if let Some(team) = theirs.first().filter(|_| theirs.len() == 1).and_then(|it| teams.get(&**it)) {
+                owners.clone_from(team);
+            }
+        }
+    }
+    let graded: BTreeSet<usize> = owners.iter().flatten().copied().collect();
+    let with_sender = teams.values().filter(|team| !senders_of(team).is_empty());
+    let left_out: BTreeSet<usize> =
+        with_sender.flatten().copied().filter(|it| !graded.contains(it)).collect();
+    let names = |students: Vec<usize>| listed(students.iter().map(|it| roster.students[*it].called.as_str()));
+    let mut warnings = Vec::new();
+    if is_named && !several.is_empty() {
+        warnings.push(format!(
+            "several members of one team handed in, and one submission counts for all of them: {}",
+            names(several)
+        ));
+    }
+    if !is_named && graded != alone {
+        warnings.push(format!(
+            "{} got the grade of another member of their group. If the groups are teams, name their column with \
+             --teams; if not, rename it",
+            names(graded.difference(&alone).copied().collect())
+        ));
+    }
+    if !left_out.is_empty() {
+        warnings.push(format!(
+            "no grade for {}, although somebody in their group handed in. If the groups are teams, give each \
+             student one team, and name the column with --teams",
+            names(left_out.into_iter().collect())
+        ));
+    }
+    warnings
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::tests::roster_with;
+    use super::*;
+
+    /// The owners of the submissions of these students, and the warnings.
+    fn shared(teams: [&str; 4], senders: &[usize], is_named: bool) -> (Vec<Vec<usize>>, String) {
+        let [amy, al, bo, cy] = teams;
+        let rows = format!("Name|Group\nAmy|{amy}\nAl|{al}\nBo|{bo}\nCy|{cy}");
+        let named = |options: &mut super::super::RosterArgs| options.teams = is_named.then(|| "Group".into());
+        let roster = roster_with(&rows.lines().collect::<Vec<_>>(), named).unwrap();
+        let mut owners: Vec<_> = senders.iter().map(|sender| vec![*sender]).collect();
+        let warnings = share(&roster, &mut owners);
+        (owners, warnings.join("\n"))
+    }
+
+    /// Regression test: the others had "handed in nothing".
+    #[test]
+    fn one_member_hands_in_for_the_team() {
+        for is_named in [false, true] {
+            let (owners, warning) = shared(["red", "Red", "none", "none"], &[0, 0, 2], is_named);
+            assert_eq!(owners, [vec![0, 1], vec![0, 1], vec![2]]);
+            assert!(
+                if is_named { warning.is_empty() } else { warning.starts_with("Al got the grade") },
+                "{warning}"
+            );
+        }
+    }
+
+    #[test]
+    fn doubtful_teams_are_reported() {
+        let tutorial = ["Monday", "Monday", "Monday", ""];
+        let (owners, warning) = shared(tutorial, &[0, 1], false);
+        assert!(owners == [[0], [1]] && warning.starts_with("no grade for Bo,"), "{owners:?} {warning}");
+        let (owners, warning) = shared(tutorial, &[0, 1], true);
+        assert!(
+            owners == [[0, 1, 2]; 2] && warning.ends_with("all of them: Amy, Al"),
+            "{owners:?} {warning}"
+        );
+        let (owners, warning) = shared(["red; blue", "red", "blue", ""], &[0], true);
+        assert!(owners == [[0]] && warning.starts_with("no grade for Al, Bo,"), "{owners:?} {warning}");
+    }
+}

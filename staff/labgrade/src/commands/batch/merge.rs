@@ -1,0 +1,123 @@
+//! `labgrade merge` combines the results of the machines that shared a class.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::process::ExitCode;
+use std::{fs, io};
+
+use super::lines::change;
+use super::plan::{Plan, Shard};
+use super::summary::{class_of, conclude, without_controls};
+use crate::class::gradebook::Member;
+use crate::class::roster::RosterArgs;
+use crate::record::stored;
+use crate::report::folder;
+use crate::runs::results::{Results, State};
+use crate::support::text::{naming, printable};
+
+/// Combines the results of a batch's shards
+///
+/// Exit code: 0 if each submission has a result, 2 if the parts do not belong together, 3 if something is
+/// missing or was not judged.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Examples:
+  cargo lab merge results-1 results-2 results-3 results-4 --out results
+  cargo lab merge results --out results    where all parts were written into one directory")]
+pub(crate) struct Args {
+    /// The directories that the shards were given as --out; a single one if they shared it
+    #[arg(value_name = "DIR", required = true)]
+    from: Vec<PathBuf>,
+    /// The directory for the combined results; may be one of the others
+    #[arg(long, value_name = "DIR")]
+    out: PathBuf,
+    #[command(flatten)]
+    roster: RosterArgs,
+}
+
+/// Runs `labgrade merge`. Returns an error if the parts do not belong together.
+pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
+    merge(args).map_err(without_controls)
+}
+
+fn merge(args: &Args) -> io::Result<ExitCode> {
+    args.roster.check_hand_back(&args.out)?;
+    let mut plans = Vec::new();
+    for from in &args.from {
+        plans.extend(Plan::read(from)?);
+    }
+    let (at, first) = plans.first().ok_or_else(|| {
+        io::Error::other(format!(
+            "there is nothing to merge: no shard-I-of-N.json, as batch leaves them, in {}",
+            args.from.iter().map(|from| from.display().to_string()).collect::<Vec<_>>().join(", ")
+        ))
+    })?;
+    if let Some((other, what)) =
+        plans.iter().find_map(|(other, plan)| Some((other, first.differs_from(plan)?)))
+    {
+        return Err(io::Error::other(format!(
+            "{} and {} do not belong together: {what}; run batch again for the part that is wrong",
+            at.display(),
+            other.display()
+        )));
+    }
+    let mut plan = first.clone();
+    fs::create_dir_all(&args.out).map_err(|error| naming(&args.out, error))?;
+    let mut of_output = Plan::read(&args.out)?;
+    if of_output.iter().any(|(_, it)| (&it.graded_with, &it.worth) != (&plan.graded_with, &plan.worth)) {
+        eprintln!(
+            "warning: {} was graded with another course or policy. The parts' points and visible tests replace \
+             its own. If it was the newer one, run its batch again",
+            args.out.display()
+        );
+    }
+    plan.inherit(&args.roster, &[&of_output[..], &plans].concat())?;
+    let chosen = BTreeMap::from_iter(plan.class.iter().map(|it| (it.clone(), choose(args, &plan, it))));
+    let mut class = class_of(&mut plan, args.roster.read()?, &args.out, |name| stored::read(&chosen[name]))?;
+    for shard in (1..=plan.shard.of).map(|number| Shard { number, ..plan.shard }) {
+        let has_gap = class.members.iter().enumerate().any(|(at, it)| shard.has(at) && it.results.is_none());
+        if has_gap && plans.iter().all(|(_, it)| it.shard != shard) {
+            println!("Part {shard} is missing.");
+        }
+    }
+    let has_other_deadline = |member: &&Member| {
+        plan.late_clones.get(&member.name).is_some_and(|it| Some(*it) != member.deadline_for_commits())
+    };
+    if let Some(member) = class.members.iter().find(has_other_deadline) {
+        return Err(io::Error::other(format!(
+            "{} has another extension or time than in its batch, so another of its commits may count: give \
+             batch and merge the same --roster, and run batch again",
+            member.name
+        )));
+    }
+    // With a plan, the output can be merged again. A shard's directory gets no plan of another shard, because its
+    // next batch would not renew that.
+    of_output.retain(|(_, it)| it.shard.of == plan.shard.of);
+    for shard in of_output.iter().map(|(_, it)| it.shard).chain(of_output.is_empty().then_some(plan.shard)) {
+        Plan { shard, ..plan.clone() }.write(&args.out)?;
+    }
+    for member in &mut class.members {
+        let Some(results) = member.results.take() else { continue };
+        let (results, to) = (member.adjusted(results), args.out.join(&member.name));
+        let before = stored::read(&to).filter(Results::is_final);
+        if let Some(change) = before.and_then(|before| change(before, &results, false)) {
+            println!("{}", printable(&format!("{:<32} {change}", member.name)));
+        }
+        folder::merge(&results, &chosen[&member.name], &to)?;
+        member.results = Some(results);
+    }
+    conclude(class, &plan, &args.out, &args.roster)
+}
+
+/// The folder with the most complete results of a submission. Of equally complete ones, that is the last.
+fn choose(args: &Args, plan: &Plan, name: &str) -> PathBuf {
+    let read = |at: PathBuf| Some((stored::read(&at).filter(|it| it.graded_with == plan.graded_with)?, at));
+    let mut all = Vec::from_iter(args.from.iter().filter_map(|from| read(from.join(name))));
+    all.sort_by_key(|(it, _)| (it.is_final(), it.state == State::Incomplete));
+    let Some((best, at)) = all.pop() else { return args.out.join(name) };
+    let differs = |it: &Results| it.handed_in != best.handed_in || it.points() != best.points();
+    for (_, other) in all.iter().filter(|(it, _)| it.is_final() && differs(it)) {
+        let [at, other] = [&at, other].map(|it| printable(&it.to_string_lossy()));
+        println!("{other} and {at} differ. The latter counts, because its directory was named last.");
+    }
+    at
+}

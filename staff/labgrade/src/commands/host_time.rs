@@ -1,0 +1,71 @@
+//! Compares the time that a correct solution needs with the time that a host gives to one submission.
+
+use std::io;
+use std::path::Path;
+
+use crate::intake::policy::Policy;
+use crate::runs::policy_check::Checked;
+
+/// A host that grades each submission within a limit of time. The defaults are Gradescope's.
+#[derive(Clone, Copy, Debug, clap::Args)]
+pub(crate) struct Host {
+    /// The processors that the host gives to one submission
+    #[arg(long, value_name = "N", default_value_t = 0.5, value_parser = positive)]
+    cpus: f64,
+    /// Its limit of real time for one submission
+    #[arg(long, value_name = "SECONDS", default_value_t = 570.0, value_parser = positive)]
+    within: f64,
+}
+
+fn positive(text: &str) -> Result<f64, &'static str> {
+    text.parse()
+        .ok()
+        .filter(|number: &f64| number.is_finite() && *number > 0.0)
+        .ok_or("a number above 0 is needed")
+}
+
+impl Host {
+    /// Prints whether the policy in this file fits the host, by its last check.
+    pub(crate) fn report(&self, file: &Path, policy: &Policy) -> io::Result<()> {
+        match Checked::read(file)?.cpu_s(policy) {
+            Some(cpu_s) => eprintln!("{}", self.verdict(cpu_s)),
+            None => eprintln!(
+                "warning: it is not known whether grading fits the host's time; run: cargo lab policy check {}",
+                file.display()
+            ),
+        }
+        Ok(())
+    }
+
+    fn verdict(&self, cpu_s: f64) -> String {
+        let Host { cpus, within } = self;
+        let seconds = cpu_s / cpus;
+        let fact = format!(
+            "with the published seeds, a correct solution needs about {seconds:.0} of {within} s on a host with {cpus} \
+             processors like these"
+        );
+        if seconds <= within / 2.0 {
+            return format!("note: {fact}");
+        }
+        format!(
+            "warning: {fact}. Students' code is often twice as slow, and would not be judged. Grade fewer labs at a \
+             time, publish fewer seeds, or give the host more processors or time"
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn more_than_half_of_the_time_gets_a_warning() {
+        let host = Host { cpus: 0.5, within: 570.0 };
+        assert!(
+            host.verdict(142.0)
+                .starts_with("note: with the published seeds, a correct solution needs about 284 of")
+        );
+        assert!(host.verdict(143.0).starts_with("warning: "));
+        assert!(Host { cpus: 1.0, ..host }.verdict(143.0).starts_with("note: "));
+    }
+}

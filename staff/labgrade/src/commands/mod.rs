@@ -1,0 +1,6 @@
+pub(crate) mod batch;
+pub(crate) mod doctor;
+pub(crate) mod grade;
+pub(crate) mod handout;
+mod host_time;
+pub(crate) mod similarity;

@@ -1,0 +1,67 @@
+//! The format of Autolab: two lines of JSON, which must be the last ones that an autograder prints.
+//! <https://docs.autolabproject.com/features/formatted-feedback/>.
+//!
+//! The scores have one problem for each lab, so the problems of the assessment must be called `2A`, `2B` and
+//! so on. The line before the scores shows the tests as feedback in stages. Lateness and adjustments count for the
+//! first lab.
+//!
+//! A result that is not final has no scores. Autolab then reports an error of the autograder above the feedback
+//! (`saveAutograde` in its `assessment_autograde_core.rb`).
+
+use serde_json::{Map, Value, json};
+
+use crate::report::view::StudentView;
+use crate::runs::results::Status;
+
+pub(super) fn render(view: &StudentView) -> String {
+    let labs = &view.labs;
+    let mut scores = Map::new();
+    let mut feedback = Map::new();
+    feedback.insert("_presentation".into(), json!("semantic"));
+    feedback.insert("stages".into(), json!(labs.iter().map(|(lab, _)| lab.name()).collect::<Vec<_>>()));
+    for &(lab, points) in labs {
+        let tests = view.rows.iter().filter(|test| test.lab.unwrap_or(labs[0].0) == lab);
+        if view.state.is_final() {
+            scores.insert(lab.name().into(), json!(points));
+        }
+        let stage = tests.map(|test| {
+            let passed = test.status == Status::Passed;
+            let verdict = match (passed, test.warnings.is_empty()) {
+                (true, true) => json!({ "passed": true }),
+                (true, false) => json!({ "passed": true, "hint": test.text() }),
+                (false, _) => json!({ "passed": false, "hint": test.line() }),
+            };
+            (test.name.clone(), verdict)
+        });
+        feedback.insert(lab.name().into(), Value::Object(stage.collect()));
+    }
+    // The summary may be about a submission without tests. Each of its lines gets a `#`, so that none is read
+    // as JSON.
+    let summary = view.summary();
+    let text: Vec<_> = summary.lines().map(|line| format!("# {line}")).collect();
+    format!("{}\n{}\n{}\n", text.join("\n"), Value::Object(feedback), json!({ "scores": scores }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::runs::results::tests::example;
+    use crate::runs::results::{Results, State};
+
+    #[test]
+    fn the_last_two_lines_are_feedback_and_scores() {
+        let text = render(&StudentView::of(&Results { state: State::Graded, ..example() }));
+        let lines: Vec<&str> = text.lines().rev().take(2).collect();
+        let scores: Value = serde_json::from_str(lines[0]).unwrap();
+        assert_eq!(scores, json!({ "scores": { "2B": 2.0 } }));
+        let feedback: Value = serde_json::from_str(lines[1]).unwrap();
+        assert_eq!((&feedback["_presentation"], &feedback["stages"]), (&json!("semantic"), &json!(["2B"])));
+        assert_eq!(feedback["2B"]["basic_agree_2B"], json!({ "passed": true }));
+        let failed = &feedback["2B"]["backup_2B"];
+        assert_eq!(failed["passed"], false);
+        assert!(failed["hint"].as_str().unwrap().contains("29 of 30"));
+        for state in [State::Unfinished, State::Incomplete] {
+            assert!(render(&StudentView::of(&Results { state, ..example() })).ends_with("{\"scores\":{}}\n"));
+        }
+    }
+}

@@ -1,0 +1,95 @@
+//! The format of Classroom 50, the open successor of GitHub Classroom: `result.json`, by
+//! `schemas/result-v1.schema.json` in <https://github.com/foundation50/classroom50>.
+//!
+//! Scores are whole numbers from 0. So points are given in hundredths if the policy can lead to fractions, and
+//! lateness and adjustments change only the total, up to the maximum.
+//!
+//! The runner takes a result without `score` for an error of the
+//! autograder, and publishes no grade. We use that if the result is not final.
+
+use std::time::SystemTime;
+
+use chrono::{DateTime, Utc};
+use serde_json::{Value, json};
+
+use super::json::pretty;
+use crate::report::view::{Row, StudentView};
+use crate::runs::results::Status;
+
+/// `variable` reads the runner's environment, which identifies the submission.
+pub(super) fn render(view: &StudentView, variable: impl Fn(&str) -> Option<String>) -> String {
+    let given =
+        |name, otherwise: &str| variable(name).filter(|it| !it.is_empty()).unwrap_or(otherwise.into());
+    let is_whole = !view.has_fractions;
+    let score = |points: f64| (points.max(0.0) * if is_whole { 1.0 } else { 100.0 }).round() as u64;
+    let test = |test: &Row| {
+        json!({
+            "test-name": test.name,
+            "passed": test.status == Status::Passed,
+            "score": score(test.points.min(test.points_max)),
+            "max-score": score(test.points_max),
+            "output": test.text(),
+        })
+    };
+    // Without any test, the runner would report a success.
+    let summary = json!({
+        "test-name": if is_whole { "submission" } else { "submission (scores are hundredths of points)" },
+        "passed": !view.rows.is_empty() && view.is_flawless(),
+        "score": 0,
+        "max-score": 0,
+        "output": view.summary(),
+    });
+    let commit = given("COMMIT_URL", "unknown");
+    let mut value = json!({
+        "schema": "classroom50/result/v1",
+        "classroom": given("CLASSROOM", "unknown"),
+        "assignment": given("ASSIGNMENT", "unknown"),
+        "submission": given("SUBMISSION_TAG", "submit/unknown"),
+        "release": given("RELEASE_URL", "unknown"),
+        "review": given("REVIEW_URL", &commit),
+        "commit": commit,
+        // The runner replaces these three.
+        "owner": given("OWNER", "unknown"),
+        "assignment_type": given("ASSIGNMENT_TYPE", "individual"),
+        "datetime": DateTime::<Utc>::from(SystemTime::now()).format("%FT%TZ").to_string(),
+        "max-score": score(view.sum.points_max),
+        "tests": Value::from_iter([summary].into_iter().chain(view.rows.iter().map(test))),
+    });
+    if view.state.is_final() {
+        value["score"] = json!(score(view.sum.points.min(view.sum.points_max)));
+    }
+    pretty(&value)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::runs::results::tests::example;
+    use crate::runs::results::{Adjustment, Results, State};
+
+    fn parsed(results: &Results) -> Value {
+        serde_json::from_str(&render(&StudentView::of(results), |name| {
+            (name == "CLASSROOM").then(|| "ds".into())
+        }))
+        .unwrap()
+    }
+
+    #[test]
+    fn scores_are_whole_numbers_and_only_a_final_result_has_a_total() {
+        assert_eq!(parsed(&example())["score"], Value::Null);
+        let mut results = Results { state: State::Graded, ..example() };
+        let totals = |value: &Value| ["score", "max-score"].map(|key| value[key].as_u64().unwrap());
+        assert_eq!((totals(&parsed(&results)), &parsed(&results)["classroom"]), ([2, 8], &json!("ds")));
+        results.scoring = lab::grading::scoring::Scoring::ByRule;
+        results.adjustments = vec![Adjustment { points: -0.25, reason: "style".into() }];
+        let value = parsed(&results);
+        let adjustments = value["tests"].as_array().unwrap().last().unwrap();
+        assert_eq!((totals(&value), totals(adjustments)), ([175, 800], [0, 0]));
+    }
+
+    #[test]
+    fn a_refused_submission_has_a_failed_test() {
+        let value = parsed(&Results { state: State::Refused("no".into()), ..Results::unfinished("a", "b") });
+        assert_eq!((&value["score"], &value["tests"][0]["passed"]), (&json!(0), &json!(false)));
+    }
+}

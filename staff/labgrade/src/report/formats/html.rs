@@ -1,0 +1,110 @@
+//! A static HTML page without scripts or external files.
+
+use std::fmt::Write as _;
+
+use crate::report::view::{Page, StudentView, Subject};
+use crate::runs::results::Status;
+
+const HEAD: &str = r#"<!DOCTYPE html>
+<html lang="en">
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width">
+<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'">
+<style>
+:root { color-scheme: light dark }
+body { font: 1rem/1.45 system-ui, sans-serif; max-width: 60rem; margin: 2rem auto; padding: 0 1rem }
+table { border-collapse: collapse; width: 100% }
+th, td { text-align: left; padding: .3rem .6rem; border-bottom: 1px solid #8886; vertical-align: top }
+pre { white-space: pre-wrap; overflow-wrap: anywhere; background: #8882; padding: .8rem }
+.passed::before { content: "\2713  passed" } .failed::before { content: "\2717  failed" }
+.unknown::before { content: "?  not judged" } .waiting::before { content: "\2026  not run" }
+</style>
+"#;
+
+pub(super) fn render(view: &StudentView) -> String {
+    let mut page = HEAD.to_owned();
+    let title = escaped(&view.assignment);
+    let summary = escaped(&view.summary());
+    // Writing to a string cannot fail.
+    let _ = write!(page, "<title>{title}</title>\n<h1>{title}</h1>\n<pre>{summary}</pre>\n");
+    if !view.pages.is_empty() {
+        page += "<p>These pages show what happened:\n<ul>\n";
+        for Page { file, title, log } in &view.pages {
+            let _ = match log {
+                Ok(_) => {
+                    writeln!(page, "<li><a href=\"{}\">{}</a>: {}", link(file), escaped(file), escaped(title))
+                }
+                Err(why) => writeln!(page, "<li>{}: no page, because {}", escaped(title), escaped(why)),
+            };
+        }
+        page += "</ul>\n";
+    }
+    if !view.rows.is_empty() {
+        page += "<table>\n<tr><th>lab<th>test<th>points<th>result<th>\n";
+        for test in &view.rows {
+            let class = match test.status {
+                _ if test.subject != Subject::Test => "remark",
+                Status::Passed => "passed",
+                Status::Failed => "failed",
+                Status::NotJudged => "unknown",
+                Status::NotRun => "waiting",
+            };
+            let _ = writeln!(
+                page,
+                "<tr><td>{}<td>{}<td>{}<td class={class}><td>{}",
+                test.lab_name(),
+                escaped(&test.name),
+                test.points_text(),
+                escaped(&test.line())
+            );
+        }
+        page += "</table>\n";
+    }
+    for test in view.rows.iter().filter(|test| !test.details().is_empty()) {
+        let (name, report) = (escaped(&test.name), escaped(&test.details()));
+        let _ = writeln!(page, "<h2>{name}</h2>\n<pre>{report}</pre>");
+    }
+    page
+}
+
+/// The relative address of a file. Its name may contain a student's.
+fn link(name: &str) -> String {
+    let is_plain = |byte: &u8| byte.is_ascii_alphanumeric() || b"-._".contains(byte);
+    name.bytes()
+        .map(|byte| if is_plain(&byte) { char::from(byte).into() } else { format!("%{byte:02X}") })
+        .collect()
+}
+
+/// Escapes a text for use in HTML, also inside a quoted attribute.
+fn escaped(text: &str) -> String {
+    let mut escaped = String::with_capacity(text.len());
+    for c in text.chars() {
+        match c {
+            '&' => escaped += "&amp;",
+            '<' => escaped += "&lt;",
+            '>' => escaped += "&gt;",
+            '"' => escaped += "&quot;",
+            '\'' => escaped += "&#39;",
+            _ => escaped.push(c),
+        }
+    }
+    escaped
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::runs::results::tests::example;
+
+    #[test]
+    fn hostile_text_stays_text() {
+        let page = render(&StudentView::of(&example()));
+        assert!(
+            page.contains("<td>2B<td>backup_2B<td>0 of 2<td class=failed><td>29 of 30 runs passed; seed 17")
+        );
+        assert!(page.contains("&lt;/script&gt;]]&gt;&lt;b&gt;hostile"), "{page}");
+        assert!(!page.contains("<b>") && !page.contains("<script"), "{page}");
+        assert_eq!(link("javascript:a b_1.html"), "javascript%3Aa%20b_1.html");
+        assert!(page.contains("default-src 'none'"));
+    }
+}

@@ -1,0 +1,3 @@
+pub(crate) mod folder;
+pub(crate) mod formats;
+pub(crate) mod view;

@@ -1,0 +1,84 @@
+//! Chooses the [causes](ExampleRun) of a grade: one run for the breaches of each kind in all tests of a submission.
+
+use std::collections::BTreeMap;
+
+use lab::outcome::breach::Breach;
+
+use super::results::{ExampleRun, Results, Status};
+use crate::intake::policy::Visibility;
+
+/// The number of causes that get a report. A solution with more has one mistake that hides the others.
+const REPORTS_MAX: usize = 12;
+/// The limits for the pages of one submission: their number, and the bytes of their packed logs together.
+const PAGES_MAX: usize = 10;
+const PACKED_MAX: usize = 3 << 20;
+
+/// A packed event log, or the reason why there is none.
+pub(crate) type Log = Result<String, String>;
+
+impl Results {
+    /// One breach of each cause that costs points, with the position of its test, in the order of the tests. If there is
+    /// a choice, it is one that the student may see and that no other breach precedes.
+    pub(crate) fn examples(&self) -> Vec<(usize, &Breach)> {
+        let all = || {
+            self.tests.iter().enumerate().flat_map(|(at, test)| test.breaches.iter().map(move |it| (at, it)))
+        };
+        let rank = |(at, breach): (usize, &Breach)| {
+            (self.tests[at].visibility, !self.is_published(breach.example.seed), breach.after.len(), at)
+        };
+        let mut best: BTreeMap<&str, (usize, &Breach)> = BTreeMap::new();
+        for (at, breach) in all() {
+            let known = best.entry(&breach.key).or_insert((at, breach));
+            *known = std::cmp::min_by_key(*known, (at, breach), |it| rank(*it));
+        }
+        let costs = |key: &&str| {
+            all()
+                .filter(|(_, breach)| breach.key == *key)
+                .any(|(at, _)| self.tests[at].status == Status::Passed || self.tests[at].failed_by(key))
+        };
+        let mut examples = Vec::from_iter(best.into_iter().filter(|(key, _)| costs(key)).map(|(_, it)| it));
+        examples.sort_by_key(|example| rank(*example));
+        examples.truncate(REPORTS_MAX);
+        examples
+    }
+
+    /// Chooses the causes, each with its report and, if its student may see that, its log. `evidence` returns both for an
+    /// example. The report is empty unless the run was repeated.
+    pub(super) fn choose_causes(&mut self, mut evidence: impl FnMut(usize, &Breach) -> (String, Log)) {
+        let (mut causes, mut pages, mut packed) = (Vec::new(), 0, 0);
+        for (place, breach) in self.examples() {
+            let test = &self.tests[place];
+            let (mut report, log) = evidence(place, breach);
+            if report.is_empty() && test.failed_by(&breach.key) && test.seed == Some(breach.example.seed) {
+                report.clone_from(&test.report);
+            }
+            let is_public = test.visibility == Visibility::Visible && self.is_published(breach.example.seed);
+            let (log, why_no_page) = match log {
+                _ if !is_public => (None, None),
+                Ok(log) if pages < PAGES_MAX && packed + log.len() <= PACKED_MAX => (Some(log), None),
+                Ok(_) => (None, Some("the pages before it fill the room that a grade has".to_owned())),
+                Err(why) => (None, Some(why)),
+            };
+            log.iter().for_each(|log| (pages, packed) = (pages + 1, packed + log.len()));
+            causes.push(ExampleRun {
+                test: test.name.clone(),
+                breach: breach.clone(),
+                report,
+                log,
+                why_no_page,
+            });
+        }
+        self.causes = causes;
+    }
+
+    /// Chooses the causes again, after the policy has changed. A new example has no page.
+    pub(crate) fn renew_causes(&mut self) {
+        let earlier = std::mem::take(&mut self.causes);
+        let names = Vec::from_iter(self.tests.iter().map(|test| test.name.clone()));
+        self.choose_causes(|place, breach| {
+            let cause = earlier.iter().find(|it| it.test == names[place] && it.breach == *breach).cloned();
+            let (report, log, why) = cause.map(|it| (it.report, it.log, it.why_no_page)).unwrap_or_default();
+            (report, log.ok_or(why.unwrap_or_else(|| "its run was not recorded".to_owned())))
+        });
+    }
+}

@@ -1,0 +1,181 @@
+//! [`Evidence`]: repeats one run of each cause, for a report with the places in the student's code and for its page.
+//!
+//! The run is made as the student's command would make it: strictly, without only the rules that it had broken before.
+//! This happens beside the verdicts, and changes none of them.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::io::{self, Read as _};
+use std::time::{Duration, Instant};
+
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use flate2::read::ZlibDecoder;
+use lab::outcome::breach::Breach;
+use lab::outcome::first_place;
+use lab::outcome::run::{FinishedRun, RunResult};
+use lab::starter::student_files::is_student_file;
+use labsim_protocol::variable::{ATTACH_LOG, SHOWS};
+
+use super::results::{GradedTest, Place, Results};
+use super::session::Session;
+use super::trial;
+use crate::intake::policy::Visibility;
+use crate::sandbox::jail;
+use crate::sandbox::jailed_build::BuiltSuite;
+use crate::support::tree::Tree;
+
+/// No further run is repeated after this much real time.
+const BUDGET: Duration = Duration::from_secs(60);
+/// A test whose runs took more CPU time on average, in seconds, is not repeated.
+const SLOW_S: f64 = 7.0;
+/// The limit for one log in the reader's browser, in bytes. The longest runs of the solution have 11 MB.
+const UNPACKED_MAX: u64 = 64 << 20;
+const NO_LOG: &str = "its run left no record, or one that is too large for a grade";
+
+pub(crate) struct Evidence<'a> {
+    session: &'a Session,
+    handed_in: &'a Tree,
+    /// Each suite with the positions of its tests in the results.
+    suites: &'a [(BuiltSuite, Vec<usize>)],
+    /// The repeated runs, by the position of the test and the key of the breach, or the reason why one is missing.
+    repeated: BTreeMap<(usize, String), Result<FinishedRun, &'static str>>,
+    spent: Duration,
+    error: Option<io::Error>,
+}
+
+impl<'a> Evidence<'a> {
+    pub(crate) fn new(
+        session: &'a Session,
+        handed_in: &'a Tree,
+        suites: &'a [(BuiltSuite, Vec<usize>)],
+    ) -> Self {
+        Evidence { session, handed_in, suites, repeated: BTreeMap::new(), spent: Duration::ZERO, error: None }
+    }
+
+    /// Repeats the examples of the causes that are new, as long as there is time. Then repeats the failures under
+    /// secret seeds that lack a place in the student's code, because the student cannot do that.
+    pub(super) fn gather(&mut self, results: &Results) {
+        let lacks_place = |test: &GradedTest, breach: &Breach| {
+            test.failed_by(&breach.key)
+                && test.visibility != Visibility::Hidden
+                && !results.is_published(breach.example.seed)
+                && test.places.get(&breach.key).is_none_or(|place| !is_student_file(&place.at))
+        };
+        let secret = results.tests.iter().enumerate().filter_map(|(place, test)| {
+            Some((place, test.breaches.iter().find(|breach| lacks_place(test, breach))?))
+        });
+        for (place, breach) in results.examples().into_iter().chain(secret) {
+            let (test, key) = (&results.tests[place], (place, breach.key.clone()));
+            let has_time = self.spent < BUDGET && !self.session.is_over(Duration::ZERO);
+            if !has_time || self.repeated.contains_key(&key) {
+                continue;
+            }
+            let begun = Instant::now();
+            let is_quick = test.cpu_s <= SLOW_S * f64::from(test.known);
+            let run = match is_quick.then(|| self.repeat(place, test, breach)) {
+                None => Err("its test is too slow for the grader to run it again"),
+                Some(Ok(run)) => run.ok_or("its run ended in another way when the grader recorded it"),
+                Some(Err(error)) => {
+                    self.error = Some(error);
+                    Err("the grader could not run it again")
+                }
+            };
+            self.repeated.insert(key, run);
+            self.spent += begun.elapsed();
+        }
+    }
+
+    fn repeat(&self, place: usize, test: &GradedTest, breach: &Breach) -> io::Result<Option<FinishedRun>> {
+        let Some((suite, _)) = self.suites.iter().find(|(_, places)| places.contains(&place)) else {
+            return Ok(None);
+        };
+        let sources = suite.binary.with_extension("sources");
+        jail::write_for(suite.user, &sources, &self.with_course_files(suite))?;
+        let mut variables = self.session.policy.variables_of_replay(&breach.after);
+        variables.extend([(SHOWS, "all".to_owned()), (ATTACH_LOG, "1".to_owned())]);
+        let seed = breach.example.seed;
+        let is_same = |run: &FinishedRun| {
+            run.became == RunResult::Failed && trial::headline(&run.objection.key()) == breach.key
+        };
+        let run_in = |sources| {
+            let mut attempt =
+                self.session.run(suite, &test.name, &[seed], &variables, sources, Duration::ZERO)?;
+            Ok(attempt.answer.runs.remove(&seed).filter(is_same))
+        };
+        let run: io::Result<_> = run_in(Some(&sources));
+        fs::remove_dir_all(&sources)?;
+        // The sources are read-only, so code that keeps a log file fails in another way there. It gets no places.
+        run?.map_or_else(|| run_in(None), |run| Ok(Some(run)))
+    }
+
+    /// The student's files, and those by which a suite recognises its tree and its lab. None of them is a secret.
+    fn with_course_files(&self, suite: &BuiltSuite) -> Tree {
+        let mut tree = Tree::default();
+        for (name, contents) in &self.handed_in.files {
+            if let Some((package, _)) = name.split_once("/src/") {
+                tree.files
+                    .extend([(name.clone(), contents.clone()), (format!("{package}/lab.toml"), [].into())]);
+            }
+        }
+        let steps = format!("{}/steps", suite.package.directory());
+        let files = Tree::of_directory(&self.session.course.root.join(&steps)).unwrap_or_default().files;
+        tree.files.extend(files.into_iter().map(|(name, contents)| (format!("{steps}/{name}"), contents)));
+        tree.files.insert("Cargo.lock".to_owned(), [].into());
+        tree
+    }
+
+    /// Stores the places and the causes in the results.
+    pub(super) fn store(mut self, results: &mut Results) {
+        for ((place, key), run) in &mut self.repeated {
+            let Ok(run) = run else { continue };
+            let events = run.log.as_deref().and_then(unpacked);
+            run.log.take_if(|_| events.is_none());
+            let of_panic = run.objection.place.clone().filter(|at| is_student_file(at)).map(|at| (at, true));
+            if let Some((at, is_certain)) = of_panic.or_else(|| first_place(&events?)) {
+                results.tests[*place]
+                    .places
+                    .insert(key.clone(), Place { at: trial::headline(&at), is_certain });
+            }
+        }
+        results.choose_causes(|place, breach| {
+            let run = self.repeated.remove(&(place, breach.key.clone()));
+            match run.unwrap_or(Err("the grader had no time left to record its run")) {
+                Ok(run) => (trial::report(&run.text), run.log.ok_or(NO_LOG.to_owned())),
+                Err(why) => (String::new(), Err(why.to_owned())),
+            }
+        });
+        results
+            .staff_notes
+            .extend(self.error.map(|error| format!("some reports lack their details: {error}")));
+    }
+}
+
+/// The events of a packed log, unless it is damaged or too large for a browser. The code under test may have written it.
+fn unpacked(packed: &str) -> Option<String> {
+    let compressed = BASE64_STANDARD.decode(packed).ok()?;
+    let events = io::read_to_string(ZlibDecoder::new(&compressed[..]).take(UNPACKED_MAX)).ok()?;
+    ((events.len() as u64) < UNPACKED_MAX).then_some(events)
+}
+
+#[cfg(test)]
+mod tests {
+    use flate2::Compression;
+    use flate2::read::ZlibEncoder;
+
+    use super::*;
+
+    #[test]
+    fn a_log_that_is_damaged_or_unpacks_without_end_gets_no_page() {
+        let packed = |bytes| {
+            let mut compressed = Vec::new();
+            ZlibEncoder::new(io::repeat(b' ').take(bytes), Compression::fast())
+                .read_to_end(&mut compressed)
+                .unwrap();
+            BASE64_STANDARD.encode(compressed)
+        };
+        let is_harmless = |log: &str| unpacked(log).is_some();
+        assert!(is_harmless(&packed(1000)));
+        assert!(!is_harmless(&packed(UNPACKED_MAX)) && !is_harmless("</script>") && !is_harmless("AAAA"));
+    }
+}

@@ -1,0 +1,115 @@
+//! The order of the runs. Every test gets its published seeds first. The secret seeds follow in rounds, a few for
+//! each test. So if the time for a submission ends early, all tests have lost about equally many seeds.
+
+use std::io;
+use std::time::Duration;
+
+use lab::engine::protocol::PASSED_PREFLIGHT;
+
+use super::evidence::Evidence;
+use super::results::{GradedTest, Results, Status};
+use super::session::{Session, Watch};
+use super::trial::Trial;
+use crate::intake::policy::Visibility;
+use crate::sandbox::jailed_build::BuiltSuite;
+
+/// The seeds of a test in one round, if time is limited. Fewer would spend too much on starting the jail.
+const ROUND: usize = 5;
+/// The time that is kept for the reports of failures that only secret seeds have shown.
+const RESERVE: Duration = Duration::from_secs(5);
+
+/// A test that is being judged, with its position in the results.
+struct Open<'a> {
+    place: usize,
+    suite: &'a BuiltSuite,
+    trial: Trial,
+}
+
+/// Judges the tests that have a suite, and adds the evidence for their failures. `suites` has each suite with the
+/// positions of its tests in the results.
+pub(super) fn judge(
+    session: &Session,
+    suites: &[(BuiltSuite, Vec<usize>)],
+    mut evidence: Evidence<'_>,
+    results: &mut Results,
+    watch: &Watch<'_>,
+) -> io::Result<()> {
+    let published = session.policy.seeds.published;
+    let mut open = Vec::new();
+    for (suite, place) in suites.iter().flat_map(|(suite, places)| places.iter().map(move |it| (suite, *it)))
+    {
+        let test = &mut results.tests[place];
+        let trial = Trial::new(session.policy.batches_of(&test.name), published);
+        let mut one = Open { place, suite, trial };
+        while one.trial.lacks_required_seeds() && !session.is_over(Duration::ZERO) {
+            one.advance(session, test, usize::MAX, Duration::ZERO, watch)?;
+        }
+        open.extend(one.conclude_if_over(session, test, watch));
+    }
+    // Students get pages only for published seeds, and those matter more than further seeds.
+    evidence.gather(results);
+    let round = if session.within.is_some() { ROUND } else { usize::MAX };
+    while !open.is_empty() {
+        for mut one in std::mem::take(&mut open) {
+            let test = &mut results.tests[one.place];
+            if !session.is_over(RESERVE) {
+                one.advance(session, test, round, RESERVE, watch)?;
+            }
+            open.extend(one.conclude_if_over(session, test, watch));
+        }
+    }
+    evidence.gather(results);
+    evidence.store(results);
+    note_lost_seeds(results);
+    Ok(())
+}
+
+impl Open<'_> {
+    /// Tries up to `seeds_max` seeds, until only `reserve` is left of the submission's time.
+    fn advance(
+        &mut self,
+        session: &Session,
+        test: &mut GradedTest,
+        seeds_max: usize,
+        reserve: Duration,
+        watch: &Watch<'_>,
+    ) -> io::Result<()> {
+        (watch.doing)(if test.visibility == Visibility::Visible {
+            test.short_name()
+        } else {
+            "hidden tests"
+        });
+        // A finding of the preflight fails every run. So once a run has passed, later batches need no preflight.
+        let known =
+            self.trial.has_passed_a_run().then(|| (PASSED_PREFLIGHT.0, PASSED_PREFLIGHT.1.to_owned()));
+        let variables = Vec::from_iter(session.policy.variables().into_iter().chain(known));
+        self.trial.advance(seeds_max, |seeds| {
+            session.run(self.suite, &test.name, seeds, &variables, None, reserve)
+        })?;
+        self.trial.store_progress(test);
+        Ok(())
+    }
+
+    /// Gives the test its verdict if it can have no further run. Otherwise returns it.
+    fn conclude_if_over(self, session: &Session, test: &mut GradedTest, watch: &Watch<'_>) -> Option<Self> {
+        if !self.trial.is_over() && !session.is_over(RESERVE) {
+            return Some(self);
+        }
+        self.trial.conclude(test, &session.too_late());
+        (watch.done)(test);
+        None
+    }
+}
+
+/// Says how many seeds were tried, if some tests have passed without all of theirs.
+fn note_lost_seeds(results: &mut Results) {
+    let passed = || results.tests.iter().filter(|test| test.status == Status::Passed);
+    if let Some(least) = passed().filter(|test| test.known < test.wanted).min_by_key(|test| test.known) {
+        let note = format!(
+            "The time was too short for all {} seeds. Each test that passed had at least {}, among them all published ones.",
+            least.wanted, least.known
+        );
+        results.staff_notes.push(note.clone());
+        results.notes.push(note);
+    }
+}

@@ -1,0 +1,638 @@
+//! Grades submissions, from their files to the results.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io;
+use std::os::fd::OwnedFd;
+use std::os::unix::net::UnixStream;
+use std::path::Path;
+use std::process::Stdio;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use lab::course::labs::{Lab, Package};
+use lab::engine::protocol;
+use lab::engine::suite::{LIST_ARGUMENTS, UNRECORDED, listed_tests, test_arguments};
+use lab::engine::workspace::short_name;
+use lab::grading::added_tests::is_added;
+use lab::starter::tokio;
+use lab::system::files::{digest, write_whole};
+use rustix::fs::{FlockOperation, flock};
+use rustix::io::Errno;
+use serde::{Deserialize, Serialize};
+
+use super::evidence::Evidence;
+use super::policy_check::Checked;
+use super::results::{GradedTest, Results, State, Status};
+use super::rounds;
+use super::trial::Attempt;
+use crate::intake::code_similarity::{self, KnownSolutions};
+use crate::intake::course::{self, Course};
+use crate::intake::policy::{self, Policy};
+use crate::intake::statics;
+use crate::intake::submission::{self, Accepted, NotAccepted, packages};
+use crate::intake::unpack::SubmissionSource;
+use crate::sandbox::baseline::Baseline;
+use crate::sandbox::jail::{self, Jail, Strength};
+use crate::sandbox::jailed_build::{self, BuildFailure, Builder, BuiltSuite};
+use crate::sandbox::secrets;
+use crate::support::progress::ProgressLine;
+use crate::support::tree::{Scratch, Tree, fingerprint};
+
+/// The tests found when the suites were built with the starter files.
+#[derive(Serialize, Deserialize)]
+struct Prepared {
+    /// A fingerprint of the sources and the compiler of that build.
+    key: u64,
+    tests: Vec<(String, Lab, bool)>,
+}
+
+/// The builds of a submission.
+struct Builds {
+    /// Each suite, with the positions of its tests.
+    suites: Vec<(BuiltSuite, Vec<usize>)>,
+    /// The reasons why other tests cannot run. They are kept apart from the notes about ignored changes, because only
+    /// they can explain a refusal.
+    reasons: Vec<String>,
+}
+
+/// Additional time after a run's limit, in which the suite's own process can end the run.
+const GRACE: Duration = Duration::from_secs(15);
+
+/// With this variable, a run sees all that its jail lets it see. The tests of the jail set it, because hostile code may
+/// get past the isolation of its run.
+const ONLY_THE_JAIL: &str = "LABGRADE_ONLY_THE_JAIL";
+
+/// The headline of a test that does not compile.
+const NOT_COMPILED: &str = "the code does not compile";
+
+/// Callbacks for the progress of grading: `doing` when a step begins, `done` when a test ends, and `write` to
+/// store the results at the beginning and at the end.
+pub(crate) struct Watch<'a> {
+    pub(crate) doing: &'a dyn Fn(&str),
+    pub(crate) done: &'a dyn Fn(&GradedTest),
+    pub(crate) write: &'a dyn Fn(&Results) -> io::Result<()>,
+}
+
+/// Grades submissions one after another in one working directory.
+pub(crate) struct Session {
+    pub(crate) policy: Policy,
+    pub(crate) course: Course,
+    solutions: KnownSolutions,
+    builder: Builder,
+    baseline: Baseline,
+    strength: Strength,
+    /// The reason if the jail is not the strongest one.
+    weakness: Option<String>,
+    /// A warning about the policy, for the staff.
+    caution: Option<String>,
+    scratch: Scratch,
+    /// The tests with their labs, in order. The last field is true for hidden tests.
+    pub(crate) tests: Vec<(String, Lab, bool)>,
+    /// A digest of everything but the submission that grading depends on: course, policy and compiler.
+    pub(crate) graded_with: String,
+    /// The limit of real time for a whole submission.
+    pub(crate) within: Option<Duration>,
+    /// The end of that time for the current submission.
+    until: Option<Instant>,
+    /// Keeps other graders out of the working directory.
+    _lock: File,
+}
+
+impl Session {
+    /// Builds the suites with the starter files. This checks that the grader works, lists the tests, and
+    /// leaves little to build for each submission. Blocks for minutes the first time. All errors come from
+    /// the grader, not from a submission.
+    pub(crate) fn open(policy: Policy, course: &Path, work: &Path, weak: bool) -> io::Result<Session> {
+        let course = Course::open(course)?;
+        policy.check_names(&course.root).map_err(|why| io::Error::other(format!("the policy: {why}")))?;
+        // In a container, the default directory may be read-only or belong to another user.
+        let with_remedy = |error| {
+            io::Error::other(format!(
+                "{}: {error}. Suites are built there: choose a writable directory, such as a volume, with --work",
+                work.display()
+            ))
+        };
+        fs::create_dir_all(work).map_err(with_remedy)?;
+        let lock = File::create(work.join("lock")).map_err(with_remedy)?;
+        lock_soon(&lock, FlockOperation::NonBlockingLockExclusive).map_err(|_| {
+            io::Error::other(format!(
+                "another grader works in {}: wait for it, or give this one a directory of its own by --work",
+                work.display()
+            ))
+        })?;
+        let work = work.canonicalize()?;
+        jail::keep_temporary_files_in(&work.join("tmp")).map_err(with_remedy)?;
+        let (strength, weakness) = Strength::find(weak)?;
+        let limit = Duration::from_secs(policy.limits.build_s);
+        // The first build compiles everything, so allow more time for it.
+        let builder = Builder::new(&course.root, &work, strength, limit.max(Duration::from_secs(1800)))?;
+        let scratch = Scratch::open(&builder.course())?;
+        let mut session = Session {
+            policy,
+            solutions: KnownSolutions::of(&course, &course.given())?,
+            course,
+            builder,
+            baseline: Baseline::in_directory(&work),
+            strength,
+            weakness,
+            caution: None,
+            scratch,
+            tests: Vec::new(),
+            graded_with: String::new(),
+            within: None,
+            until: None,
+            _lock: lock,
+        };
+        session.tests = session.prepared(&work.join("prepared.json"))?;
+        session.builder.limit = limit;
+        let Session { policy, tests, .. } = &mut session;
+        policy.share_points(tests.iter().map(|(test, ..)| test.as_str()));
+        policy.check_tests(tests.iter().map(|(test, ..)| test.as_str())).map_err(io::Error::other)?;
+        tests.retain(|(test, ..)| policy.grades(test));
+        session.graded_with = session.digest_of_rules(&session.policy.labs)?;
+        Ok(session)
+    }
+
+    /// Uses the results of `policy check` for the policy in `file`. Returns an error if a correct solution
+    /// fails with its seeds. If the policy was not checked, prints a warning and adds it to the staff's notes
+    /// in all results.
+    pub(crate) fn apply_check(&mut self, file: &Path) -> io::Result<()> {
+        let checked = Checked::read(file)?;
+        let mut unknown = Vec::new();
+        let check = format!("cargo lab policy check {}", file.display());
+        for lab in &self.policy.labs {
+            match checked.failing(*lab, &self.digest_of_rules(&[*lab])?) {
+                None => unknown.push(lab.name()),
+                Some(failing) if failing.is_empty() => {}
+                Some(failing) => {
+                    return Err(io::Error::other(format!(
+                        "{} is refused: with its seeds a correct solution fails in lab {lab} ({}). Change them, or mend what \
+                         is wrong, and see by `{check}` that all is well",
+                        file.display(),
+                        failing.join(", ")
+                    )));
+                }
+            }
+        }
+        self.caution = (!unknown.is_empty()).then(|| {
+            format!(
+                "policy not checked: no correct solution was graded in {} with this policy, course and compiler; run: {check}",
+                unknown.join(", ")
+            )
+        });
+        self.caution.iter().for_each(|caution| eprintln!("{caution}"));
+        Ok(())
+    }
+
+    /// Returns an error if submissions could read the secrets of the policy.
+    pub(crate) fn check_secrets(&self) -> io::Result<()> {
+        secrets::check(&self.policy.secret_paths, self.strength, self.weakness.as_deref().unwrap_or_default())
+    }
+
+    /// Adds the result of a correct solution in `labs` to `checked`.
+    pub(crate) fn add_to(&self, checked: &mut Checked, labs: &[Lab], results: &Results) -> io::Result<()> {
+        for lab in self.policy.labs.iter().filter(|lab| labs.contains(lab)) {
+            checked.add(*lab, self.digest_of_rules(&[*lab])?, &self.policy, results);
+        }
+        Ok(())
+    }
+
+    /// Updates earlier results to the current policy, because the points of tests and the warning about the
+    /// policy may have changed.
+    pub(crate) fn renew(&self, results: &mut Results) {
+        results.published = Some(self.policy.seeds.published);
+        for test in &mut results.tests {
+            let hidden = self.tests.iter().any(|(name, _, hidden)| *name == test.name && *hidden);
+            test.visibility = self.policy.visibility_of(&test.name, hidden);
+            test.points_max = self.policy.points_of(&test.name);
+            test.points = if test.status == Status::Passed { test.points_max } else { 0.0 };
+        }
+        results.deduct(self.policy.deduction_policy());
+        results.renew_causes();
+        self.remind(results);
+    }
+
+    fn remind(&self, results: &mut Results) {
+        let earlier = std::mem::replace(&mut results.policy_warning, self.caution.clone());
+        results.staff_notes.retain(|note| Some(note) != earlier.as_ref());
+        results.staff_notes.extend(self.caution.clone());
+    }
+
+    /// A digest of the files taken from the submission, or of the reason why it was not accepted. Empty if
+    /// the submission cannot be read.
+    pub(crate) fn handed_in(&self, from: &SubmissionSource) -> String {
+        self.take(from).map_or(String::new(), |(taken, _)| digest_of(&taken))
+    }
+
+    /// A digest of everything but the submission that the results of these labs depend on.
+    fn digest_of_rules(&self, labs: &[Lab]) -> io::Result<String> {
+        let policy = self.policy.of_runs(labs);
+        let policy = toml::to_string(&policy).map_err(io::Error::other)?;
+        let none = Tree::default();
+        let trees = [self.tree(&none, false)?, self.tree(&none, true)?];
+        let parts = trees.iter().flatten().flat_map(tree_parts);
+        // The points of a policy decide whether these tests run, and results without them are of no use then.
+        let added = self.tests.iter().filter(|(test, lab, _)| labs.contains(lab) && is_added(test));
+        let parts = parts.chain(added.map(|(test, ..)| test.as_bytes()));
+        Ok(digest(parts.chain([policy.as_bytes(), self.builder.compiler.as_bytes()])))
+    }
+
+    /// The tests of the course's suites. Takes the list from the file `at` if nothing has changed since.
+    fn prepared(&mut self, at: &Path) -> io::Result<Vec<(String, Lab, bool)>> {
+        let starter = self.course.given();
+        let trees = [self.tree(&starter, false)?, self.tree(&starter, true)?];
+        let mut parts: Vec<_> =
+            trees.iter().flatten().map(|tree| tree.fingerprint().to_le_bytes().to_vec()).collect();
+        parts.push(format!("checked {:?} {}", self.policy.labs, self.builder.compiler).into_bytes());
+        let key = fingerprint(parts.iter().map(Vec::as_slice));
+        let known = fs::read(at).ok().and_then(|text| serde_json::from_slice::<Prepared>(&text).ok());
+        if let Some(known) = known.filter(|known| known.key == key) {
+            return Ok(known.tests);
+        }
+        // After an interruption, the old list must not pass for a finished build.
+        write_whole(at, "")?;
+        self.baseline.discard()?;
+        let tests = self.prepare(&starter)?;
+        write_whole(at, serde_json::to_string(&Prepared { key, tests: tests.clone() })?)?;
+        Ok(tests)
+    }
+
+    /// Builds the suites with the starter files and lists their tests.
+    fn prepare(&mut self, starter: &Tree) -> io::Result<Vec<(String, Lab, bool)>> {
+        let failed =
+            |error: BuildFailure| io::Error::other(format!("the course's own suites do not build:\n{error}"));
+        let mut tests: Vec<(String, Lab, bool)> = Vec::new();
+        eprintln!("Building what all submissions share: some minutes the first time.");
+        let kinds = if self.policy.hidden.is_some() { 2 } else { 1 };
+        let progress = ProgressLine::new(kinds * packages(&self.policy).len());
+        let mut usual = BTreeMap::new();
+        for hidden in [false, true] {
+            let Some(tree) = self.tree(starter, hidden)? else { continue };
+            self.scratch.hold(&tree)?;
+            for package in packages(&self.policy) {
+                let with = if hidden { ", with hidden tests" } else { "" };
+                let what = format!("the suite of {}{with}", package.name());
+                progress.doing(&format!("building {what}"));
+                let begun = Instant::now();
+                let suite = self.builder.build(package, "prepared", false, None).map_err(failed)?;
+                let mut listed = self.list(&suite)?;
+                let usual: &Vec<String> = usual.entry(package).or_insert_with(|| listed.clone());
+                if hidden {
+                    listed.retain(|test| !usual.iter().any(|ours| is_same_test(ours, test)));
+                    self.check_hidden(package, &listed)?;
+                }
+                for test in listed {
+                    let lab = self.policy.labs.iter().find(|lab| lab.package() == package && lab.has(&test));
+                    tests.extend(lab.map(|lab| (test, *lab, hidden)));
+                }
+                progress.done(&format!("built {what} in {:.0} s", begun.elapsed().as_secs_f64()));
+            }
+        }
+        if let Some(lab) = self.policy.labs.iter().find(|lab| tests.iter().all(|(_, its, _)| its != *lab)) {
+            return Err(io::Error::other(format!(
+                "this course has no test of lab {lab}: remove it from `labs`"
+            )));
+        }
+        let order: Vec<Lab> = self.policy.syllabus().labs_then_others().collect();
+        tests.sort_by_key(|(_, lab, hidden)| (order.iter().position(|it| it == lab), *hidden));
+        Ok(tests)
+    }
+
+    /// Returns an error if hidden tests of a package would be left out. `new` are the tests that only its suite
+    /// with the hidden tests has.
+    fn check_hidden(&self, package: Package, new: &[String]) -> io::Result<()> {
+        let Some(hidden) = &self.policy.hidden else { return Ok(()) };
+        let directory = hidden.join(package.directory()).join("tests");
+        let refused = |why: String| Err(io::Error::other(format!("{}: {why}", directory.display())));
+        let labs: Vec<Lab> = Lab::all().filter(|lab| lab.package() == package).collect();
+        if let Some(test) = new.iter().find(|test| !labs.iter().any(|lab| lab.has(test))) {
+            let endings: Vec<_> = labs.iter().map(|lab| format!("_{lab}")).collect();
+            return refused(format!(
+                "{test} belongs to no lab; end its name in one of {}",
+                endings.join(", ")
+            ));
+        }
+        if new.is_empty() && directory.is_dir() && !Tree::of_directory(&directory)?.files.is_empty() {
+            return refused(
+                "these files add no test. Name each new file by a `mod` in a suite.rs there, and give each test a \
+                 name that the course's own tests do not have"
+                    .into(),
+            );
+        }
+        Ok(())
+    }
+
+    /// The workspace with `handed_in`, and with the hidden tests if `hidden`. Returns `None` if the policy has no
+    /// hidden tests.
+    fn tree(&self, handed_in: &Tree, hidden: bool) -> io::Result<Option<Tree>> {
+        let mut tree = self.course.with(handed_in);
+        tokio::add_where_used(&mut tree.files).map_err(io::Error::other)?;
+        if !hidden {
+            return Ok(Some(tree));
+        }
+        let Some(directory) = &self.policy.hidden else { return Ok(None) };
+        let overlay = Tree::of_directory(directory)?;
+        let allowed = Vec::from_iter(Package::all().map(|package| format!("{}/tests/", package.directory())));
+        if let Some(other) =
+            overlay.files.keys().find(|name| !allowed.iter().any(|dir| name.starts_with(dir.as_str())))
+        {
+            return Err(io::Error::other(format!(
+                "hidden tests must be in {}, but {other} is not",
+                allowed.join(" and ")
+            )));
+        }
+        tree.files.extend(overlay.files);
+        Ok(Some(tree))
+    }
+
+    /// Grades a submission. Writes the results and returns them. All errors come from the
+    /// grader. After an error, the results stay unfinished, and contain a note for the staff.
+    pub(crate) fn grade(&mut self, from: &SubmissionSource, watch: &Watch<'_>) -> io::Result<Results> {
+        let mut results = self.waiting(from);
+        (watch.write)(&results)?;
+        if let Err(error) = self.grade_into(&mut results, from, watch) {
+            results.state = State::Unfinished;
+            results.staff_notes.push(format!("the grader failed: {error}"));
+            // If this fails, earlier writes of the results failed too.
+            let _ = (watch.write)(&results);
+            return Err(error);
+        }
+        Ok(results)
+    }
+
+    fn grade_into(
+        &mut self,
+        results: &mut Results,
+        from: &SubmissionSource,
+        watch: &Watch<'_>,
+    ) -> io::Result<()> {
+        let begun = Instant::now();
+        self.until = self.within.map(|within| begun + within);
+        let (taken, has_code) = self.take(from)?;
+        results.without_code = !has_code;
+        results.handed_in = digest_of(&taken);
+        match taken {
+            Ok(submission) => {
+                let given = self.course.given();
+                results.likeness = code_similarity::of(&submission.files, &given);
+                results.staff_notes.extend(self.solutions.notes(&submission.files, &given));
+                results.statics = statics::of(&submission.files);
+                results.notes.extend(submission.notes);
+                self.run_all(&submission.files, results, watch)?;
+            }
+            Err(reason) => {
+                let (state, status) = match reason {
+                    NotAccepted::Refused(why) => (State::Refused(why), Status::Failed),
+                    NotAccepted::Unread(why) => (State::Unread(why), Status::NotJudged),
+                };
+                results.tests.iter_mut().for_each(|test| test.leave(status, "the submission was not graded"));
+                results.state = state;
+            }
+        }
+        results.seconds = begun.elapsed().as_secs_f64();
+        (watch.write)(results)
+    }
+
+    fn waiting(&self, from: &SubmissionSource) -> Results {
+        let mut results = Results::unfinished(&self.policy.assignment, &from.name);
+        results.committed.clone_from(&from.committed);
+        results.published = Some(self.policy.seeds.published);
+        if from.parts.len() > 1 {
+            results.entries = from.parts.iter().map(|part| part.called.clone()).collect();
+        }
+        results.release = self.course.release_name();
+        results.jail = Some(self.strength);
+        let compiler = self.builder.compiler.lines().next().unwrap_or_default();
+        results.built_with = format!("{compiler} on {} Linux", std::env::consts::ARCH);
+        (results.scoring, results.memory_mib) = (self.policy.scoring, Some(self.policy.limits.memory_mib));
+        results.deduction = self.policy.deduction_policy();
+        results.graded_with.clone_from(&self.graded_with);
+        results.staff_notes.extend(self.weakness.as_ref().map(|why| {
+            let files = if self.strength == Strength::Limits { "files, " } else { "" };
+            format!("without namespaces ({why}), {files}network and processes were held back by user and limits only")
+        }));
+        self.remind(&mut results);
+        results.tests = self
+            .tests
+            .iter()
+            .map(|(name, lab, hidden)| {
+                let visibility = self.policy.visibility_of(name, *hidden);
+                let wanted = self.policy.seeds_of(name).len() as u32;
+                GradedTest::waiting(name, *lab, visibility, self.policy.points_of(name), wanted)
+            })
+            .collect();
+        results
+    }
+
+    fn take(&self, from: &SubmissionSource) -> io::Result<(Result<Accepted, NotAccepted>, bool)> {
+        submission::read(from, &self.course, &self.policy)
+    }
+
+    fn run_all(&mut self, handed_in: &Tree, results: &mut Results, watch: &Watch<'_>) -> io::Result<()> {
+        let Builds { suites, reasons } = self.build_all(handed_in, results, watch)?;
+        results.build_cpu_s = suites.iter().map(|(suite, _)| suite.cpu.as_secs_f64()).sum();
+        rounds::judge(self, &suites, Evidence::new(self, handed_in, &suites), results, watch)?;
+        results.deduct(self.policy.deduction_policy());
+        let not_judged = results.tests.iter().any(|test| test.status == Status::NotJudged);
+        if suites.is_empty() && !not_judged {
+            results.state = State::Refused(reasons.join("\n"));
+        } else {
+            results.state = if not_judged { State::Incomplete } else { State::Graded };
+            results.notes.extend(reasons);
+        }
+        Ok(())
+    }
+
+    /// Builds the suites. Tests without one get their status here.
+    fn build_all(
+        &mut self,
+        handed_in: &Tree,
+        results: &mut Results,
+        watch: &Watch<'_>,
+    ) -> io::Result<Builds> {
+        self.baseline.restore()?;
+        if !tokio::users(&handed_in.files).is_empty() {
+            self.builder.fetch(&self.course.root);
+        }
+        let (mut suites, mut reasons, mut not_compiled) = (Vec::new(), Vec::new(), Vec::new());
+        for hidden in [false, true] {
+            let Some(tree) = self.tree(handed_in, hidden)? else { continue };
+            self.scratch.hold(&tree)?;
+            for package in packages(&self.policy) {
+                let mine = |place: &usize| {
+                    let (_, lab, is_hidden) = &self.tests[*place];
+                    lab.package() == package && *is_hidden == hidden
+                };
+                let mine: Vec<usize> = (0..self.tests.len()).filter(mine).collect();
+                if mine.is_empty() {
+                    continue;
+                }
+                // The suite, or the status of its tests without a run, with the reason.
+                let suite = if !course::is_handed_in(handed_in, package) {
+                    let why = format!("{} was not handed in", package.library());
+                    if !reasons.contains(&why) {
+                        reasons.push(why.clone());
+                    }
+                    Err((Status::Failed, why))
+                } else if not_compiled.contains(&package) {
+                    Err((Status::Failed, NOT_COMPILED.to_owned()))
+                } else if self.is_over(Duration::ZERO) {
+                    Err((Status::NotJudged, self.too_late()))
+                } else {
+                    (watch.doing)(&format!("building {}", package.name()));
+                    let name = if hidden { "hidden" } else { "graded" };
+                    // The student's code has already compiled without the hidden tests. If it does not compile
+                    // with them, they require something that the task did not promise.
+                    self.builder.build(package, name, !hidden, self.until).map_err(|error| match error {
+                        BuildFailure::Code(messages) => {
+                            not_compiled.push(package);
+                            reasons.push(format!(
+                                "The code of {} does not compile:\n{messages}",
+                                package.name()
+                            ));
+                            (Status::Failed, NOT_COMPILED.to_owned())
+                        }
+                        BuildFailure::Grader(messages) => {
+                            let note = format!("{} could not be built:\n{messages}", package.name());
+                            results.staff_notes.push(note);
+                            (Status::NotJudged, "the grader could not build it".to_owned())
+                        }
+                    })
+                };
+                match suite {
+                    Ok(suite) => suites.push((suite, mine)),
+                    Err((status, why)) => mine.iter().for_each(|it| results.tests[*it].leave(status, &why)),
+                }
+            }
+        }
+        Ok(Builds { suites, reasons })
+    }
+
+    /// Asks a suite for its tests. No student's code is in it at that time.
+    fn list(&self, suite: &BuiltSuite) -> io::Result<Vec<String>> {
+        let mut jail = self.jail(suite);
+        jail.command.extend(LIST_ARGUMENTS.map(str::to_owned));
+        let ended = jail.run(Stdio::null(), Duration::from_secs(60))?;
+        let tests = listed_tests(&ended.stdout);
+        if !ended.success || tests.is_empty() {
+            return Err(io::Error::other(format!(
+                "{} lists no tests: {}",
+                suite.binary.display(),
+                ended.stderr
+            )));
+        }
+        Ok(tests)
+    }
+
+    /// Whether no more than `reserve` is left of the submission's time.
+    pub(super) fn is_over(&self, reserve: Duration) -> bool {
+        self.until.is_some_and(|until| Instant::now() + reserve >= until)
+    }
+
+    /// The headline of a test for which no time was left.
+    pub(super) fn too_late(&self) -> String {
+        format!(
+            "the time limit of {} s for the submission was over",
+            self.within.unwrap_or_default().as_secs()
+        )
+    }
+
+    /// Runs a test over some seeds, as long as more than `reserve` is left of the submission's time. With `sources`,
+    /// it runs in that tree.
+    pub(crate) fn run(
+        &self,
+        suite: &BuiltSuite,
+        test: &str,
+        seeds: &[u64],
+        variables: &[(&str, String)],
+        sources: Option<&Path>,
+        reserve: Duration,
+    ) -> io::Result<Attempt> {
+        if !suite.is_intact() {
+            return Err(io::Error::other(format!("{} is not what was built", suite.binary.display())));
+        }
+        let limits = self.policy.limits;
+        let mut jail = self.jail(suite);
+        if let Some(sources) = sources {
+            jail.readable.push(sources.to_owned());
+            jail.directory = sources.join(suite.package.directory());
+        }
+        jail.command.extend(test_arguments(test).map(str::to_owned));
+        let slots = jailed_build::at_once().to_string();
+        let own = [("LABSIM_SLOTS", &*slots), ("CARGO_PKG_NAME", suite.package.name())];
+        let mut usual = [&[protocol::ASKS, protocol::ASKS_FOR_NOTES][..], &UNRECORDED, &own].concat();
+        usual.extend(std::env::var_os(ONLY_THE_JAIL).map(|_| (labsim_protocol::variable::SHOWN, "*")));
+        let variables = usual.into_iter().chain(variables.iter().map(|(name, value)| (*name, &**value)));
+        jail.environment = variables.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
+        // The limit for each process. A run ends itself earlier. The suite's own process needs time to read
+        // the records of all runs.
+        jail.limits.cpu_s = limits.run_s.saturating_mul(2).saturating_add(60);
+        // Parallel runs share this limit, so multiply it by their number.
+        jail.limits.processes = limits.processes.saturating_mul(jailed_build::at_once() as u64);
+        let nonce = protocol::nonce()?;
+        let (mut ours, theirs) = UnixStream::pair()?;
+        let running = jail.start(Stdio::from(OwnedFd::from(theirs)))?;
+        // A suite that does not read the request sends no answer either, which is reported below.
+        let _ = protocol::order(&mut ours, nonce, seeds);
+        thread::scope(|scope| {
+            let hearing = scope.spawn(|| protocol::hear(&mut ours, nonce, seeds));
+            let limit = Duration::from_secs(limits.test_s.saturating_mul(policy::SLOWEST)) + GRACE;
+            let left =
+                self.until.map_or(limit, |until| until.saturating_duration_since(Instant::now() + reserve));
+            let ended = running.wait(limit.min(left));
+            let mut answer = hearing.join().map_err(|_| io::Error::other("hearing a suite failed"))?;
+            let ended = ended?;
+            answer.broken = answer.broken.map(|broken| match ended.late {
+                true => format!("its runs took more than {} s of real time together", limit.as_secs()),
+                false => {
+                    let last =
+                        ended.stderr.lines().rev().find(|line| !line.trim().is_empty()).unwrap_or_default();
+                    format!("the test's process gave no valid answer: {broken}. {last}")
+                }
+            });
+            Ok(Attempt { answer, cpu: ended.cpu, is_cut_short: ended.late && left < limit })
+        })
+    }
+
+    fn jail(&self, suite: &BuiltSuite) -> Jail {
+        let binary = suite.binary.to_string_lossy();
+        let mut jail = Jail::of(self.strength, &[&*binary], Path::new("/tmp"));
+        jail.readable = jail::system_libraries();
+        jail.readable.push(suite.binary.clone());
+        jail.user = suite.user;
+        jail
+    }
+}
+
+/// Whether a test of the hidden suite is this test of the course. The hidden files may include a copy of a
+/// module that the course has since divided into submodules.
+fn is_same_test(ours: &str, hidden: &str) -> bool {
+    let has_moved = |(module, name)| ours.starts_with(&format!("{module}::")) && short_name(ours) == name;
+    ours == hidden || hidden.rsplit_once("::").is_some_and(has_moved)
+}
+
+fn digest_of(taken: &Result<Accepted, NotAccepted>) -> String {
+    match taken {
+        Ok(taken) => digest(tree_parts(&taken.files).chain(taken.notes.iter().map(String::as_bytes))),
+        Err(NotAccepted::Refused(why) | NotAccepted::Unread(why)) => digest([why.as_bytes()]),
+    }
+}
+
+fn tree_parts(tree: &Tree) -> impl Iterator<Item = &[u8]> {
+    tree.files.iter().flat_map(|(name, contents)| [name.as_bytes(), &contents[..]])
+}
+
+/// Locks a file. Tries for some seconds, because a process that a killed grader has just started can hold the
+/// lock a moment longer.
+pub(crate) fn lock_soon(file: &File, how: FlockOperation) -> Result<(), Errno> {
+    let begun = Instant::now();
+    loop {
+        match flock(file, how) {
+            Err(Errno::WOULDBLOCK) if begun.elapsed() < Duration::from_secs(3) => {
+                thread::sleep(Duration::from_millis(50));
+            }
+            locked => return locked,
+        }
+    }
+}

@@ -1,0 +1,305 @@
+//! [`Trial`]: runs a test in the [batches](lab::engine::batches) of its policy, and stores its
+//! [outcome](lab::outcome::tally).
+//!
+//! Inconclusive runs are tried again, up to twice. If some stay inconclusive and no run has failed, the test is
+//! not judged.
+
+use std::io;
+use std::mem;
+use std::ops::Range;
+use std::time::Duration;
+
+use lab::engine::batches::Batches;
+use lab::engine::protocol::{ATTEMPTS, Answer, retry};
+use lab::outcome::breach::Breach;
+use lab::outcome::cause::Signature;
+use lab::outcome::run::FinishedRun;
+use lab::outcome::tally::{Outcome, Tally};
+use lab::outcome::warnings::RelaxedCheck;
+
+use super::results::{GradedTest, NOT_RUNNABLE, Place, Status};
+use crate::intake::policy::Published;
+use crate::support::text::shortened;
+
+/// The maximum length of a report and of a headline, in bytes.
+pub(crate) const REPORT_MAX: usize = 8 << 10;
+const HEADLINE_MAX: usize = 200;
+
+/// The runs of one process of a suite.
+pub(crate) struct Attempt {
+    pub(super) answer: Answer,
+    pub(crate) cpu: Duration,
+    /// Whether the time for the submission ended first. Runs without a result are then not tried again.
+    pub(super) is_cut_short: bool,
+}
+
+/// A test while it is being judged.
+pub(crate) struct Trial {
+    batches: Batches,
+    tally: Tally,
+    /// The untried seeds of the current batch. Empty when the test is over.
+    waiting: Vec<u64>,
+    /// The number of seeds without which the test cannot pass.
+    required: usize,
+    published: Range<u64>,
+    /// The CPU time of all attempts.
+    cpu: Duration,
+}
+
+impl Trial {
+    /// The published seeds are required, and at least one seed.
+    pub(crate) fn new(mut batches: Batches, Published { first, count }: Published) -> Trial {
+        let mut tally = batches.tally();
+        let waiting = batches.next(&mut tally).unwrap_or_default();
+        let published = first..first.saturating_add(count.into());
+        Trial { batches, tally, waiting, required: count.max(1) as usize, published, cpu: Duration::ZERO }
+    }
+
+    pub(super) fn is_over(&self) -> bool {
+        self.waiting.is_empty()
+    }
+
+    /// Whether a verdict needs more runs.
+    pub(super) fn lacks_required_seeds(&self) -> bool {
+        !self.is_over() && self.tally.tried() as usize + self.tally.unknown.len() < self.required
+    }
+
+    pub(super) fn has_passed_a_run(&self) -> bool {
+        self.tally.passed > 0
+    }
+
+    /// Tries up to `seeds_max` seeds of the current batch with `run`. Returns an error if the grader itself fails.
+    pub(super) fn advance(
+        &mut self,
+        seeds_max: usize,
+        mut run: impl FnMut(&[u64]) -> io::Result<Attempt>,
+    ) -> io::Result<()> {
+        let seeds = Vec::from_iter(self.waiting.drain(..seeds_max.min(self.waiting.len())));
+        // Only the first attempt counts against the limit, because the machine caused the others.
+        let (mut first_attempt, mut is_cut_short) = (None, false);
+        let attempt = |seeds: &[u64], each: &mut dyn FnMut(u64, FinishedRun)| {
+            let attempt = run(seeds)?;
+            self.cpu += attempt.cpu;
+            first_attempt.get_or_insert(attempt.cpu);
+            attempt.answer.runs.into_iter().for_each(|(seed, run)| each(seed, run));
+            is_cut_short = attempt.is_cut_short;
+            if is_cut_short { Err(io::ErrorKind::TimedOut.into()) } else { Ok(attempt.answer.broken) }
+        };
+        let tried = retry(ATTEMPTS, &seeds, attempt, |seed, run| self.tally.count(seed, run));
+        if is_cut_short {
+            self.waiting.clear();
+            return Ok(());
+        }
+        self.tally.cpu += first_attempt.unwrap_or_default();
+        if self.waiting.is_empty() {
+            self.waiting = self.batches.next(&mut self.tally).unwrap_or_default();
+        }
+        tried
+    }
+
+    /// Stores the counts of the finished runs in `test`, without a verdict.
+    pub(super) fn store_progress(&self, test: &mut GradedTest) {
+        (test.known, test.passed, test.cpu_s) =
+            (self.tally.tried(), self.tally.passed, self.cpu.as_secs_f64());
+        test.breaches = self.tally.breaches.list().into_iter().map(without_control_characters).collect();
+    }
+
+    /// Stores the verdict in `test`, with the seeds that were tried. `too_late` is the reason if they are too few.
+    pub(crate) fn conclude(mut self, test: &mut GradedTest, too_late: &str) {
+        self.tally.forgo_seeds(self.required);
+        self.store_progress(test);
+        (test.status, test.headline) = match self.tally.outcome() {
+            Outcome::Passed | Outcome::Untested => (Status::Passed, String::new()),
+            Outcome::Failed(first) => {
+                (test.seed, test.report) = (Some(first.failure.seed), report(&first.report));
+                test.cause = Some(headline(&first.key));
+                test.after = first.after.iter().map(|rule| headline(rule)).collect();
+                let place = first.place.as_ref().map(|at| Place { at: headline(at), is_certain: true });
+                test.places.extend(test.cause.clone().zip(place));
+                if let Signature::Diagnosis { name, .. } = &first.cause {
+                    test.diagnosis = Some(headline(name));
+                }
+                (Status::Failed, headline(&first.failure.headline))
+            }
+            Outcome::TooSlow(why) => (Status::Failed, why),
+            Outcome::Inconclusive { why, .. } => {
+                (Status::NotJudged, format!("{NOT_RUNNABLE}: {}", report(&why)))
+            }
+            Outcome::Unfinished => (Status::NotJudged, too_late.to_owned()),
+        };
+        test.points = if test.status == Status::Passed { test.points_max } else { 0.0 };
+        test.traces = format!("{:016x}", self.tally.traces);
+        let of_published = self.tally.warnings.list.iter().filter(|it| self.published.contains(&it.seed));
+        test.published_relaxed_checks =
+            of_published.filter_map(|it| RelaxedCheck::decode(&it.text)).collect();
+        test.relaxed_checks = self.tally.warnings.take_relaxed();
+        test.warnings = mem::take(&mut self.tally.warnings);
+    }
+}
+
+fn without_control_characters(mut breach: Breach) -> Breach {
+    let texts = [&mut breach.key, &mut breach.example.headline].into_iter();
+    texts.chain(&mut breach.example.rule).chain(&mut breach.after).for_each(|text| *text = headline(text));
+    breach
+}
+
+pub(crate) fn headline(text: &str) -> String {
+    shortened(&harmless(text), HEADLINE_MAX, "...")
+}
+
+pub(crate) fn report(text: &str) -> String {
+    shortened(&harmless(text.trim()), REPORT_MAX, "\n[... more of this ...]")
+}
+
+/// The text without control characters, which may come from the code under test.
+fn harmless(text: &str) -> String {
+    text.chars().filter(|c| *c == '\n' || *c == '\t' || !c.is_control()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use lab::outcome::run::RunResult;
+    use labrecord::Objection;
+
+    use super::*;
+    use crate::intake::policy::Visibility;
+
+    const FOUR: Published = Published { first: 1, count: 4 };
+
+    /// Judges a test with ten seeds, of which four are published. `became` gives the result of each seed at
+    /// each attempt.
+    fn judged(became: impl Fn(u64, usize) -> Option<RunResult>) -> (GradedTest, Vec<Vec<u64>>) {
+        judged_within(Duration::MAX, became)
+    }
+
+    fn judged_within(
+        cpu_max: Duration,
+        became: impl Fn(u64, usize) -> Option<RunResult>,
+    ) -> (GradedTest, Vec<Vec<u64>>) {
+        let mut test = GradedTest::waiting("lab::a_2B", "2B".parse().unwrap(), Visibility::Visible, 2.0, 10);
+        let seeds: Vec<u64> = (1..=10).collect();
+        let mut asked: Vec<Vec<u64>> = Vec::new();
+        let mut trial = Trial::new(Batches::graded(&seeds, 4, cpu_max), FOUR);
+        let mut run = |seeds: &[u64]| {
+            asked.push(seeds.to_vec());
+            let one = |seed: &u64| {
+                let attempt = asked.iter().filter(|batch| batch.contains(seed)).count();
+                let text = "a_2B failed after 1 s:\n\nit does not hold".to_owned();
+                let (became, objection) =
+                    (became(*seed, attempt)?, Box::new(Objection::new("it does not hold")));
+                Some((*seed, FinishedRun { became, text, objection, ..FinishedRun::unknown("") }))
+            };
+            let runs: BTreeMap<_, _> = seeds.iter().filter_map(one).collect();
+            let broken = (runs.len() < seeds.len()).then(|| "it ended".to_owned());
+            Ok(Attempt { answer: Answer { runs, broken }, cpu: Duration::from_secs(1), is_cut_short: false })
+        };
+        while !trial.is_over() {
+            trial.advance(usize::MAX, &mut run).unwrap();
+        }
+        trial.conclude(&mut test, "too late");
+        (test, asked)
+    }
+
+    #[test]
+    fn a_test_scores_if_all_its_runs_pass() {
+        let (test, asked) = judged(|_, _| Some(RunResult::Passed));
+        assert_eq!((test.status, test.points, test.passed, test.cpu_s), (Status::Passed, 2.0, 10, 3.0));
+        assert_eq!(asked, [vec![1, 2, 3], vec![4], vec![5, 6, 7, 8, 9, 10]]);
+    }
+
+    #[test]
+    fn a_failed_test_still_tries_every_seed() {
+        let (test, _) = judged(|seed, _| Some(if seed == 9 { RunResult::Failed } else { RunResult::Passed }));
+        assert_eq!((test.status, test.points, test.passed, test.known), (Status::Failed, 0.0, 9, 10));
+        assert_eq!((test.seed, test.headline.as_str()), (Some(9), "it does not hold"));
+    }
+
+    /// Seed 4 is a batch of its own. Regression test: its failure counted as a sign that the solution does
+    /// nothing right.
+    #[test]
+    fn a_failed_batch_does_not_end_a_test_that_has_passed_runs() {
+        let (test, _) = judged(|seed, _| Some(if seed == 4 { RunResult::Failed } else { RunResult::Passed }));
+        assert_eq!((test.seed, test.passed, test.known), (Some(4), 9, 10));
+    }
+
+    #[test]
+    fn seeds_are_skipped_if_no_run_passes() {
+        let (test, asked) = judged(|_, _| Some(RunResult::Failed));
+        assert_eq!((test.status, test.passed, test.known, asked.len()), (Status::Failed, 0, 3, 1));
+    }
+
+    #[test]
+    fn inconclusive_runs_are_repeated_and_never_a_zero() {
+        let (test, asked) = judged(|seed, attempt| {
+            Some(if seed == 6 && attempt < 3 { RunResult::Unknown } else { RunResult::Passed })
+        });
+        assert_eq!((test.status, test.points), (Status::Passed, 2.0));
+        assert_eq!(asked[3..], [vec![6], vec![6]]);
+        let (test, _) = judged(|seed, _| (seed != 6).then_some(RunResult::Passed));
+        assert_eq!((test.status, test.points, test.known), (Status::NotJudged, 0.0, 9));
+        assert!(test.headline.ends_with("it ended"), "{}", test.headline);
+        let (test, _) = judged(|_, _| Some(RunResult::Unknown));
+        assert_eq!((test.status, test.seed), (Status::NotJudged, None));
+        // A failure counts even if other runs are inconclusive.
+        let (test, _) = judged(|seed, _| {
+            (seed != 2).then_some(if seed == 3 { RunResult::Failed } else { RunResult::Passed })
+        });
+        assert_eq!((test.status, test.seed), (Status::Failed, Some(3)));
+    }
+
+    /// Here the first attempt at each batch takes a second. Repeated attempts do not count.
+    #[test]
+    fn a_test_that_uses_up_its_cpu_time_has_failed() {
+        let second = Duration::from_secs(1);
+        let (test, asked) = judged_within(second, |_, _| Some(RunResult::Passed));
+        assert_eq!((test.status, test.points, test.known, asked.len()), (Status::Failed, 0.0, 4, 2));
+        assert_eq!(test.headline, "its runs used more than 1 s of CPU time together");
+        let (test, asked) = judged_within(second, |seed, attempt| {
+            Some(if seed == 2 && attempt < 3 { RunResult::Unknown } else { RunResult::Passed })
+        });
+        assert_eq!((test.status, test.known, asked.len()), (Status::Failed, 4, 4));
+        // A failed run gives a better reason than the used-up time. A test that has completed all seeds
+        // passes, whatever time it took.
+        let one_fails = |seed, _| Some(if seed == 3 { RunResult::Failed } else { RunResult::Passed });
+        assert_eq!(judged_within(second, one_fails).0.seed, Some(3));
+        let (test, asked) = judged_within(2 * second, |_, _| Some(RunResult::Passed));
+        assert_eq!((test.status, test.known, asked.len()), (Status::Passed, 10, 3));
+    }
+
+    /// The time ends when the runs of the first `finished` seeds have ended. Four of ten seeds are published.
+    fn judged_until(finished: u64, fails: u64) -> GradedTest {
+        let mut test = GradedTest::waiting("lab::a_2B", "2B".parse().unwrap(), Visibility::Visible, 2.0, 10);
+        let mut trial = Trial::new(Batches::graded(&Vec::from_iter(1..=10), 4, Duration::MAX), FOUR);
+        let run = |seeds: &[u64]| {
+            let became = |seed| if seed == fails { RunResult::Failed } else { RunResult::Passed };
+            let ended = seeds.iter().filter(|seed| **seed <= finished);
+            let runs = ended
+                .map(|seed| (*seed, FinishedRun { became: became(*seed), ..FinishedRun::unknown("no") }));
+            let answer = Answer { runs: runs.collect(), broken: None };
+            Ok(Attempt { is_cut_short: answer.runs.len() < seeds.len(), answer, cpu: Duration::ZERO })
+        };
+        while !trial.is_over() {
+            trial.advance(2, run).unwrap();
+        }
+        trial.conclude(&mut test, "too late");
+        test
+    }
+
+    #[test]
+    fn a_shortage_of_time_loses_secret_seeds_but_no_published_one() {
+        assert_eq!(judged_until(7, 0).line(), "7 of 7 runs passed (no time for 3 more)");
+        let status = |finished, fails| judged_until(finished, fails).status;
+        assert_eq!([status(4, 0), status(3, 0)], [Status::Passed, Status::NotJudged]);
+        assert_eq!([status(7, 7), status(2, 2)], [Status::Failed; 2]);
+    }
+
+    #[test]
+    fn headlines_and_reports_are_short_and_harmless() {
+        assert_eq!(headline("\u{1b}[31mred"), "[31mred");
+        assert!(headline(&"ä".repeat(HEADLINE_MAX)).ends_with("ä..."));
+        assert_eq!(report(" \u{1b}[31mred\u{0}\n"), "[31mred");
+        assert!(report(&"ä".repeat(REPORT_MAX)).ends_with("more of this ...]"));
+    }
+}

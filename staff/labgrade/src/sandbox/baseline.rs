@@ -1,0 +1,90 @@
+//! [`Baseline`]: the build directory as the starter files left it. Each submission's build begins from there, so nothing
+//! that one submission built reaches another.
+
+use std::os::unix::fs::DirBuilderExt as _;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::{fs, io};
+
+use lab::course::labs::Package;
+
+use crate::support::text::naming;
+
+pub(crate) struct Baseline {
+    /// The build directory of the suites' profile.
+    built: PathBuf,
+    /// A copy of the compiler's incremental data, which no jail can reach. It exists from the first submission on, so
+    /// that a prepared image holds that data only once.
+    saved: PathBuf,
+}
+
+impl Baseline {
+    pub(crate) fn in_directory(work: &Path) -> Baseline {
+        Baseline { built: work.join("target/debug"), saved: work.join("baseline") }
+    }
+
+    /// Call this before each submission's build.
+    pub(crate) fn restore(&self) -> io::Result<()> {
+        let incremental = self.built.join("incremental");
+        if self.saved.exists() {
+            self.remove_labs()?;
+            // The copy only saves time. If the disk is full, the build reports that.
+            return copy_into(&self.saved.join("incremental"), &self.built).or_else(|_| remove(&incremental));
+        }
+        // It is private, because it has the code of hidden tests.
+        let partial = self.saved.with_extension("partial");
+        remove(&partial)?;
+        fs::DirBuilder::new().mode(0o700).create(&partial)?;
+        if let Err(error) = copy_into(&incremental, &partial) {
+            eprintln!("warning: builds are slower until the course changes or its build is deleted: {error}");
+            remove(&partial.join("incremental"))?;
+        }
+        fs::rename(partial, &self.saved)
+    }
+
+    /// Call this before the starter files are built, whose build is then the baseline.
+    pub(crate) fn discard(&self) -> io::Result<()> {
+        self.remove_labs()?;
+        remove(&self.saved)
+    }
+
+    /// Removes all that was compiled from the labs' sources. The harness and the dependencies stay.
+    fn remove_labs(&self) -> io::Result<()> {
+        remove(&self.built.join("incremental"))?;
+        let libraries = Package::all().map(|package| format!("lib{}-", package.name()));
+        let prefixes = Vec::from_iter(libraries.chain(["suite-".to_owned()]));
+        let mut directories = Vec::from_iter(self.built.is_dir().then(|| self.built.clone()));
+        while let Some(directory) = directories.pop() {
+            for entry in fs::read_dir(directory)? {
+                let entry = entry?;
+                if entry.file_type()?.is_dir() {
+                    directories.push(entry.path());
+                } else if prefixes.iter().any(|it| entry.file_name().to_string_lossy().starts_with(it)) {
+                    fs::remove_file(entry.path())?;
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+fn remove(directory: &Path) -> io::Result<()> {
+    if directory.exists() {
+        fs::remove_dir_all(directory).map_err(|error| naming(directory, error))
+    } else {
+        Ok(())
+    }
+}
+
+/// Copies a directory, if it exists, with its owners: the compiler may run as another user than the grader.
+fn copy_into(from: &Path, parent: &Path) -> io::Result<()> {
+    if !from.exists() || !parent.exists() {
+        return Ok(());
+    }
+    let copied = Command::new("cp").arg("-a").args([from, parent]).output();
+    let copied = copied.map_err(|error| naming(Path::new("cp"), error))?;
+    let why = || {
+        io::Error::other(format!("cp: {}. {}", copied.status, String::from_utf8_lossy(&copied.stderr).trim()))
+    };
+    copied.status.success().then_some(()).ok_or_else(why)
+}
