@@ -33,7 +33,7 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory as _, Parser};
 
-use commands::{batch, doctor, grade, handout, similarity};
+use commands::{batch, doctor, grade, handout, policy, similarity};
 use intake::unpack;
 use sandbox::jail;
 
@@ -63,7 +63,7 @@ enum Command {
     Batch(batch::Args),
     Merge(batch::merge::Args),
     Similarity(similarity::Args),
-    Policy(grade::PolicyArgs),
+    Policy(policy::PolicyArgs),
     Handout(handout::Args),
     Mutants(mutants::Args),
     #[command(hide = true)]
@@ -84,7 +84,7 @@ fn dispatch() -> ExitCode {
         Command::Batch(args) => batch::run(args),
         Command::Merge(args) => batch::merge::run(args),
         Command::Similarity(args) => similarity::run(args),
-        Command::Policy(args) => grade::run_policy(args),
+        Command::Policy(args) => policy::run(args),
         Command::Handout(args) => handout::run(args),
         Command::Mutants(args) => mutants::run(args),
         Command::Jail(args) => Ok(jail::run(args)),

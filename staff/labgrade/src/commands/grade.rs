@@ -47,35 +47,20 @@
 //!
 //! This program runs itself again as `labgrade jail`, a command that is not for other callers. See [`jail`].
 
-use std::env;
-use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
-use std::time::Duration;
 
-use lab::course::labs::Lab;
-use lab::course::staff_file;
-use lab::grading::policy::names_of_staff;
-use lab::system::signals;
-
-use super::host_time::Host;
-use crate::intake::course;
-use crate::intake::policy::{Policy, Visibility};
+use super::options::{INCOMPLETE, Rules, see};
+use crate::intake::policy::Visibility;
 use crate::intake::unpack::SubmissionSource;
 use crate::report::folder;
 use crate::report::formats::Format;
 use crate::report::view::StudentView;
-use crate::runs::policy_check::Checked;
-use crate::runs::results::{GradedTest, Results, State, number};
+use crate::runs::results::{GradedTest, Results, State};
 use crate::runs::session::{Session, Watch};
-use crate::sandbox::jail;
 use crate::support::progress::ProgressLine;
 use crate::support::text;
-use crate::support::tree::Scratch;
-
-/// The exit code if some tests were not judged.
-pub(super) const INCOMPLETE: u8 = 3;
 
 /// Grades a submission, even if its code is hostile
 ///
@@ -112,155 +97,6 @@ pub(crate) struct Args {
     rules: Rules,
 }
 
-/// The rules for grading a submission or a class.
-#[derive(Debug, clap::Args)]
-pub(crate) struct Rules {
-    /// Grade only these labs of the policy; without a policy, any labs
-    #[arg(long, value_name = "LABS", value_delimiter = ',')]
-    labs: Vec<String>,
-    /// The grading policy [default: all labs of the default course, with published seeds only]
-    #[arg(long, value_name = "FILE")]
-    policy: Option<PathBuf>,
-    /// Limit of real time for each submission. Secret seeds that do not fit are left out; a test whose published
-    /// seeds do not fit is not judged. Choose less than the platform's own limit, after which it kills the grader
-    #[arg(long, value_name = "SECONDS")]
-    within: Option<u64>,
-    #[command(flatten)]
-    place: Place,
-}
-
-/// The course and the working directory of the grader.
-#[derive(Debug, clap::Args)]
-pub(crate) struct Place {
-    /// The course's workspace [default: the one around the current directory]
-    #[arg(long, value_name = "DIR", env = "LABGRADE_COURSE")]
-    course: Option<PathBuf>,
-    /// The directory where suites are built; parts that submissions share stay there [default: target/grade
-    /// in the course]
-    #[arg(long, value_name = "DIR")]
-    work: Option<PathBuf>,
-    /// Work without namespaces, for systems that refuse them. Then only limits restrict the code under test
-    /// and, if the grader is root, a separate user. Without root, the code may read the policy's secret
-    #[arg(long)]
-    without_namespaces: bool,
-}
-
-/// Checks policies
-#[derive(Debug, clap::Args)]
-#[command(after_help = "Examples:
-  cargo lab policy check course/policy.toml
-  cargo lab policy check course/policy.toml --variants
-  cargo lab policy check course/policy.toml --solution ../my-solution --solution ../another
-  cargo lab policy student course/policy.toml > student.toml")]
-pub(crate) struct PolicyArgs {
-    #[command(subcommand)]
-    command: PolicyCommand,
-}
-
-#[derive(Debug, clap::Subcommand)]
-enum PolicyCommand {
-    /// Check that correct solutions get full marks, because a seed on which one fails would also fail
-    /// students
-    ///
-    /// The result is kept beside the policy, in policy.checked for policy.toml. `grade` and `batch` refuse a
-    /// policy with which a correct solution fails. They print a warning if the current policy was not
-    /// checked.
-    ///
-    /// Exit code: 0 if all solutions get full marks, 1 if not, 2 if the check itself failed, 130 after
-    /// Ctrl-C.
-    Check {
-        policy: PathBuf,
-        /// A directory with raft/src and the src of the other graded labs; may be given several times
-        /// [default: the course's own solution]
-        #[arg(long, value_name = "DIR")]
-        solution: Vec<PathBuf>,
-        /// Also check the course's correct variants of its solution, from staff/solutions; this takes
-        /// some minutes for each
-        #[arg(long)]
-        variants: bool,
-        #[command(flatten)]
-        host: Host,
-        #[command(flatten)]
-        place: Place,
-    },
-    /// Say how much of a host's time the correct solutions needed in the last check, and warn above half of it
-    Time {
-        policy: PathBuf,
-        #[command(flatten)]
-        host: Host,
-        #[command(flatten)]
-        place: Place,
-    },
-    /// Print the part of a policy that students may have: published seeds, the points of their tests, limits
-    Student {
-        policy: PathBuf,
-        /// The course's workspace, to check the names of tests [default: the one around the current
-        /// directory]
-        #[arg(long, value_name = "DIR", env = "LABGRADE_COURSE")]
-        course: Option<PathBuf>,
-    },
-}
-
-impl Place {
-    fn course(&self) -> io::Result<PathBuf> {
-        find_course(self.course.as_deref())
-    }
-
-    fn read_policy(&self, file: &Path) -> io::Result<Policy> {
-        Policy::read_with(file, names_of_staff(&self.course()?)?)
-    }
-
-    fn open(&self, policy: Policy) -> io::Result<Session> {
-        // Without namespaces, processes in a jail do not die with this one.
-        signals::end_at_once(jail::end_all)?;
-        let course = self.course()?;
-        if let Some(release) = staff_file::release(&course)? {
-            release.check_labs(&policy.labs).map_err(io::Error::other)?;
-        }
-        let work = self.work.clone().unwrap_or_else(|| course.join("target/grade"));
-        Session::open(policy, &course, &work, self.without_namespaces)
-    }
-}
-
-/// The policy in `file`, or the default one, for the `labs` that the staff have named.
-pub(super) fn read_policy(course: &Path, file: Option<&Path>, labs: &[String]) -> io::Result<Policy> {
-    let names = names_of_staff(course)?;
-    let mut policy =
-        file.map_or(Ok(Policy::without_secret()), |path| Policy::read_with(path, names.clone()))?;
-    if file.is_none() && !labs.is_empty() {
-        policy.labs = Lab::all().collect();
-    } else if file.is_none() {
-        policy.labs = staff_file::release(course)?.map_or(policy.labs, |it| it.graded());
-    }
-    policy.keep_labs(labs, names.as_ref()).map_err(io::Error::other)?;
-    Ok(policy)
-}
-
-/// The course's workspace: the one that the staff have named, or the one around the current directory.
-pub(super) fn find_course(named: Option<&Path>) -> io::Result<PathBuf> {
-    let course =
-        named.map_or_else(|| course::around(&env::current_dir()?), |course| Ok(course.to_owned()))?;
-    see(&course)?;
-    course.canonicalize()
-}
-
-impl Rules {
-    /// Prepares grading. Returns an error if a correct solution fails with this policy.
-    pub(super) fn open(&self) -> io::Result<Session> {
-        let policy = read_policy(&self.place.course()?, self.policy.as_deref(), &self.labs)?;
-        let mut session = self.place.open(policy)?;
-        self.policy.iter().try_for_each(|file| session.apply_check(file))?;
-        session.within = self.within.map(Duration::from_secs);
-        Ok(session)
-    }
-
-    /// Returns an error if submissions could read the secrets of the policy, unless the user accepts that with
-    /// `--without-namespaces`.
-    pub(super) fn check_secrets(&self, session: &Session) -> io::Result<()> {
-        if self.place.without_namespaces { Ok(()) } else { session.check_secrets() }
-    }
-}
-
 /// Runs `labgrade grade`. Returns an error if grading could not begin.
 pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let write = |results: &Results| folder::write(results, &args.format, &args.out);
@@ -284,13 +120,8 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     })
 }
 
-/// Returns an error if a file or directory does not exist. Checking this early saves minutes.
-fn see(path: &Path) -> io::Result<()> {
-    fs::metadata(path).map(drop).map_err(|error| text::naming(path, error))
-}
-
 /// Grades a submission and prints a line for each test.
-fn grade_and_print(
+pub(super) fn grade_and_print(
     session: &mut Session,
     submission: &Path,
     with_secrets: bool,
@@ -323,107 +154,4 @@ fn print_secrets(results: &Results) {
         println!("\nFor the staff only:");
         text.lines().for_each(|line| println!("{}", text::printable(line)));
     }
-}
-
-/// Runs `labgrade policy`.
-pub(crate) fn run_policy(args: &PolicyArgs) -> io::Result<ExitCode> {
-    match &args.command {
-        PolicyCommand::Student { policy, course } => {
-            let theirs = for_students(policy, course.as_deref())?;
-            print!("{}", toml::to_string(&theirs).map_err(io::Error::other)?);
-            theirs.differences_at_home().iter().for_each(|why| eprintln!("note: students will read: {why}"));
-            Ok(ExitCode::SUCCESS)
-        }
-        PolicyCommand::Check { policy, solution, variants, host, place } => {
-            let code = check(policy, solution, *variants, place)?;
-            host.report(policy, &place.read_policy(policy)?).map(|()| code)
-        }
-        PolicyCommand::Time { policy, host, place } => {
-            host.report(policy, &place.read_policy(policy)?).map(|()| ExitCode::SUCCESS)
-        }
-    }
-}
-
-/// The students' copy of the policy in `file`.
-fn for_students(file: &Path, course: Option<&Path>) -> io::Result<Policy> {
-    let course = course.map_or_else(|| course::around(&env::current_dir()?), |course| Ok(course.to_owned()));
-    let policy = Policy::read_with(file, course.as_deref().map_or(Ok(None), names_of_staff)?)?;
-    let hidden = policy.named_hidden_tests(course.as_deref().ok());
-    let refused = |why| text::naming(file, io::Error::other(why));
-    match course {
-        _ if policy.named_tests().is_empty() => {}
-        Ok(course) => {
-            see(&course)?;
-            policy.check_names(&course).map_err(refused)?;
-        }
-        // The hidden files may repeat tests of the course. Only the course can tell which.
-        Err(error) if !hidden.is_empty() => return Err(error),
-        Err(error) => eprintln!("warning: the names of the tests were not checked: {error}"),
-    }
-    policy.for_students(|test| hidden.contains(test)).map_err(refused)
-}
-
-/// Runs `labgrade policy check`.
-fn check(file: &Path, solutions: &[PathBuf], variants: bool, place: &Place) -> io::Result<ExitCode> {
-    solutions.iter().try_for_each(|solution| see(solution))?;
-    let policy = place.read_policy(file)?;
-    let (graded, mut checked) = (policy.labs.clone(), Checked::read(file)?);
-    checked.keep(&graded);
-    let mut session = place.open(policy)?;
-    let own = tempfile::tempdir()?;
-    let mut correct: Vec<(PathBuf, Vec<Lab>)> =
-        solutions.iter().map(|solution| (solution.clone(), graded.clone())).collect();
-    let course = &session.course;
-    let mut ours = Vec::new();
-    if solutions.is_empty() {
-        if course.solution() == course.starter() {
-            return Err(io::Error::other("this course is without its solution: give one by --solution"));
-        }
-        ours.push(("the course's own solution".to_owned(), course.solution(), graded.clone()));
-    }
-    if variants {
-        ours.extend(course.variants()?);
-    }
-    ours.retain(|(.., labs)| graded.iter().any(|lab| labs.contains(lab)));
-    for (name, solution, labs) in ours {
-        let at = own.path().join(name);
-        Scratch::open(&at)?.hold(&solution)?;
-        correct.push((at, labs));
-    }
-    let mut worst = 0;
-    for (solution, labs) in correct {
-        let mut results = grade_and_print(&mut session, &solution, true, &|_| Ok(()))?;
-        results.tests.retain(|test| labs.contains(&test.lab));
-        // The results are kept by name, and one solution must not replace the failure of another.
-        if solutions.iter().filter(|other| other.file_name() == solution.file_name()).count() > 1 {
-            results.submission = solution.display().to_string();
-        }
-        worst = worst.max(complain(&results));
-        session.add_to(&mut checked, &labs, &results)?;
-        // Write after each solution, so that an interruption loses no results.
-        checked.write(file)?;
-    }
-    Ok(ExitCode::from(worst))
-}
-
-/// Prints the seeds on which a correct solution fails, and returns the exit code.
-fn complain(results: &Results) -> u8 {
-    let refused: Vec<_> = results.tests.iter().filter(|test| !test.is_flawless()).collect();
-    if refused.is_empty() {
-        println!("{}: {} points, full marks", results.submission, number(results.points()));
-        return 0;
-    }
-    for test in &refused {
-        println!("{}: {}: {}", results.submission, test.short_name(), test.line());
-    }
-    if let State::Refused(why) | State::Unread(why) = &results.state {
-        println!("{why}");
-    }
-    if matches!(results.state, State::Incomplete | State::Unread(_)) {
-        results.staff_notes.iter().for_each(|note| println!("{note}"));
-        results.statics.iter().for_each(|place| println!("mutable static: {place}"));
-        return 2;
-    }
-    println!("A correct solution must get full marks: choose other seeds, or correct the tests.");
-    1
 }

@@ -3,4 +3,6 @@ pub(crate) mod doctor;
 pub(crate) mod grade;
 pub(crate) mod handout;
 mod host_time;
+mod options;
+pub(crate) mod policy;
 pub(crate) mod similarity;

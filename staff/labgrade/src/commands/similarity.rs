@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::{fs, io};
 
-use super::grade::{INCOMPLETE, find_course, read_policy};
+use super::options::{INCOMPLETE, find_course, read_policy};
 use crate::class::roster::submissions::submissions;
 use crate::class::roster::table::Table;
 use crate::intake::course::Course;

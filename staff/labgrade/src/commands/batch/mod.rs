@@ -25,7 +25,7 @@ use chrono::{DateTime, FixedOffset};
 use rustix::fs::FlockOperation;
 use rustix::io::Errno;
 
-use super::grade::Rules;
+use super::options::Rules;
 use crate::class::deadlines::clones::{Clone, Clones};
 use crate::class::deadlines::commits;
 use crate::class::deadlines::late::Deadline;

@@ -8,7 +8,7 @@ use super::plan::Plan;
 use crate::class::gradebook::warnings::{DOUBTFUL, MISREAD};
 use crate::class::gradebook::{Class, Member};
 use crate::class::roster::{Roster, RosterArgs};
-use crate::commands::grade::INCOMPLETE;
+use crate::commands::options::INCOMPLETE;
 use crate::record::stored;
 use crate::report::folder::{self, Folder};
 use crate::runs::results::Results;

@@ -1,0 +1,119 @@
+//! The options that several commands share: the course, the policy and the working directory.
+
+use std::env;
+use std::fs;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use lab::course::labs::Lab;
+use lab::course::staff_file;
+use lab::grading::policy::names_of_staff;
+use lab::system::signals;
+
+use crate::intake::course;
+use crate::intake::policy::Policy;
+use crate::runs::session::Session;
+use crate::sandbox::jail;
+use crate::support::text;
+
+/// The exit code if some tests were not judged.
+pub(super) const INCOMPLETE: u8 = 3;
+
+/// The rules for grading a submission or a class.
+#[derive(Debug, clap::Args)]
+pub(crate) struct Rules {
+    /// Grade only these labs of the policy; without a policy, any labs
+    #[arg(long, value_name = "LABS", value_delimiter = ',')]
+    labs: Vec<String>,
+    /// The grading policy [default: all labs of the default course, with published seeds only]
+    #[arg(long, value_name = "FILE")]
+    policy: Option<PathBuf>,
+    /// Limit of real time for each submission. Secret seeds that do not fit are left out; a test whose published
+    /// seeds do not fit is not judged. Choose less than the platform's own limit, after which it kills the grader
+    #[arg(long, value_name = "SECONDS")]
+    within: Option<u64>,
+    #[command(flatten)]
+    place: Place,
+}
+
+/// The course and the working directory of the grader.
+#[derive(Debug, clap::Args)]
+pub(crate) struct Place {
+    /// The course's workspace [default: the one around the current directory]
+    #[arg(long, value_name = "DIR", env = "LABGRADE_COURSE")]
+    course: Option<PathBuf>,
+    /// The directory where suites are built; parts that submissions share stay there [default: target/grade
+    /// in the course]
+    #[arg(long, value_name = "DIR")]
+    work: Option<PathBuf>,
+    /// Work without namespaces, for systems that refuse them. Then only limits restrict the code under test
+    /// and, if the grader is root, a separate user. Without root, the code may read the policy's secret
+    #[arg(long)]
+    without_namespaces: bool,
+}
+
+impl Place {
+    pub(super) fn course(&self) -> io::Result<PathBuf> {
+        find_course(self.course.as_deref())
+    }
+
+    pub(super) fn read_policy(&self, file: &Path) -> io::Result<Policy> {
+        Policy::read_with(file, names_of_staff(&self.course()?)?)
+    }
+
+    pub(super) fn open(&self, policy: Policy) -> io::Result<Session> {
+        // Without namespaces, processes in a jail do not die with this one.
+        signals::end_at_once(jail::end_all)?;
+        let course = self.course()?;
+        if let Some(release) = staff_file::release(&course)? {
+            release.check_labs(&policy.labs).map_err(io::Error::other)?;
+        }
+        let work = self.work.clone().unwrap_or_else(|| course.join("target/grade"));
+        Session::open(policy, &course, &work, self.without_namespaces)
+    }
+}
+
+/// The policy in `file`, or the default one, for the `labs` that the staff have named.
+pub(super) fn read_policy(course: &Path, file: Option<&Path>, labs: &[String]) -> io::Result<Policy> {
+    let names = names_of_staff(course)?;
+    let mut policy =
+        file.map_or(Ok(Policy::without_secret()), |path| Policy::read_with(path, names.clone()))?;
+    if file.is_none() && !labs.is_empty() {
+        policy.labs = Lab::all().collect();
+    } else if file.is_none() {
+        policy.labs = staff_file::release(course)?.map_or(policy.labs, |it| it.graded());
+    }
+    policy.keep_labs(labs, names.as_ref()).map_err(io::Error::other)?;
+    Ok(policy)
+}
+
+/// The course's workspace: the one that the staff have named, or the one around the current directory.
+pub(super) fn find_course(named: Option<&Path>) -> io::Result<PathBuf> {
+    let course =
+        named.map_or_else(|| course::around(&env::current_dir()?), |course| Ok(course.to_owned()))?;
+    see(&course)?;
+    course.canonicalize()
+}
+
+impl Rules {
+    /// Prepares grading. Returns an error if a correct solution fails with this policy.
+    pub(super) fn open(&self) -> io::Result<Session> {
+        let policy = read_policy(&self.place.course()?, self.policy.as_deref(), &self.labs)?;
+        let mut session = self.place.open(policy)?;
+        self.policy.iter().try_for_each(|file| session.apply_check(file))?;
+        session.within = self.within.map(Duration::from_secs);
+        Ok(session)
+    }
+
+    /// Returns an error if submissions could read the secrets of the policy, unless the user accepts that with
+    /// `--without-namespaces`.
+    pub(super) fn check_secrets(&self, session: &Session) -> io::Result<()> {
+        if self.place.without_namespaces { Ok(()) } else { session.check_secrets() }
+    }
+}
+
+/// Returns an error if a file or directory does not exist. Checking this early saves minutes.
+pub(super) fn see(path: &Path) -> io::Result<()> {
+    fs::metadata(path).map(drop).map_err(|error| text::naming(path, error))
+}
