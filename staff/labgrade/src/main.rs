@@ -9,19 +9,36 @@
 //! | `handout` | writes the tree that students get | 0, 2 |
 //! | `mutants` | measures the kill matrix: the suites' verdicts on known bugs and on correct solutions | its help |
 //!
-//! `labgrade` also has the students' commands, which [`lab::Command`] lists. Modules of `lab` that it shares
-//! have the same names in this crate.
+//! `labgrade` also has the students' commands, which [`lab::Command`] lists.
 //!
-//! | module | purpose |
+//! # Order of reading
+//!
+//! Begin with [`commands::grade`], which says who trusts whom. Then follow a submission from [`intake`] to
+//! [`report`], and go on to the class. No folder imports from a later one, or from this file. The test in
+//! `layers.rs` takes the order from this table.
+//!
+//! | folder | job |
 //! |---|---|
-//! | `builder`, `interrupted_build` | builds suites in a separate directory; detects the remains of an interrupted build |
-//! | `progress` | the progress display |
-//! | `tree` | sources in memory, with patches and scratch copies |
+//! | [`support`] | helpers that know nothing of grades |
+//! | [`mutants`] | known bugs and the kill matrix; the grader takes only the correct solutions from here |
+//! | [`intake`] | unpacks a submission, and takes the student's files from it |
+//! | [`sandbox`] | the jail, and the builds in it |
+//! | [`runs`] | runs the tests over their seeds, and collects the results |
+//! | [`record`] | the sum of the points, and the staff's `grade.json` |
+//! | [`report`] | the student's view of a grade, in each format |
+//! | [`class::roster`] | reads the roster, and finds the students of each submission |
+//! | [`class::deadlines`] | late work and extensions |
+//! | [`class::gradebook`] | adjustments, grades by student, and the staff's tables |
+//! | [`commands`] | arguments, output and exit codes |
+//!
+//! A new result format is a file in `report/formats`, and a variant of [`report::formats::Format`].
 #![forbid(unsafe_code)]
 
 mod class;
 mod commands;
 mod intake;
+#[cfg(test)]
+mod layers;
 mod mutants;
 mod record;
 mod report;

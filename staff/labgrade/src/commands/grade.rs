@@ -13,39 +13,12 @@
 //! Rust, so it would need a bug in the compiler or the libraries to forge what the harness sees.
 //! `docs/staff/threat-model.md` describes the remaining risk. The jail stops all other attacks.
 //!
-//! # Steps
-//!
-//! 1. [`unpack`] reads the submission into memory, within limits. It runs in a separate process, because an
-//!    archive may crash it. [`submission`] takes only the student's Rust files from it.
-//! 2. [`lab::grading::submission`] searches these files for forbidden code, token by token.
-//! 3. [`course`] puts them into a fresh copy of the course's workspace, without the course's own solution.
-//!    There the crates forbid unsafe code, regardless of the sources.
-//! 4. [`build`] builds the suites in a jail: offline, with locked dependencies, and without access to the
-//!    policy or hidden tests. Suites with hidden tests are built afterwards, into separate binaries, from
-//!    which only the hidden tests run. Each submission begins from the same [`baseline`].
-//! 5. [`lab::engine::protocol`] runs each test in a jail over its seeds, each seed in a process of its own. Verdicts
-//!    come back over a socket that the student's code cannot access. They are marked with a random number for
-//!    this test, and without the end message none of them counts. Standard output is never read.
-//!    [`rounds`] orders the runs, so that a shortage of time loses secret seeds and no tests.
-//! 6. [`score`]: a test scores if all its runs pass. A run is inconclusive if the system killed it or gave it
-//!    no process. Such a run is tried again. If it stays inconclusive, the test is *not judged*. This is not
-//!    a zero but a separate state, and makes the result incomplete.
-//! 7. [`causes`] groups the failures, and [`evidence`] repeats one run of each cause for its report and its page.
-//! 8. [`sum`] adds up the points. [`view`] takes from the results what the student may see, and [`formats`]
-//!    renders that.
-//! 9. [`folder`] writes the files, each atomically. The first result says that grading did not finish. So if
-//!    the grader is killed, there is a result, and it does not count.
-//!
 //! # States of a result
 //!
 //! `unfinished` (the grader was killed) is followed by one of these: `refused` (the submission was not
 //! accepted or does not compile: zero), `graded`, `incomplete` (some tests were not judged, and the staff has
 //! to look), or `unread` (the staff has to look here too, because an archive is damaged or of an unknown
 //! kind).
-//!
-//! # The jail
-//!
-//! This program runs itself again as `labgrade jail`, a command that is not for other callers. See [`jail`].
 
 use std::io;
 use std::path::{Path, PathBuf};

@@ -1,3 +1,5 @@
+//! The staff's commands: their arguments, their output and their exit codes.
+
 pub(crate) mod batch;
 pub(crate) mod doctor;
 pub(crate) mod grade;

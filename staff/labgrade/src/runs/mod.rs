@@ -1,3 +1,14 @@
+//! The runs: a [`session`] takes a submission through intake and sandbox, runs its tests, and fills in its [`results`].
+//!
+//! 1. [`lab::engine::protocol`] runs each test in a jail over its seeds, each seed in a process of its own. Verdicts
+//!    come back over a socket that the student's code cannot access. They are marked with a random number for
+//!    this test, and without the end message none of them counts. Standard output is never read.
+//!    [`rounds`] orders the runs, so that a shortage of time loses secret seeds and no tests.
+//! 2. [`trial`]: a test scores if all its runs pass. A run is inconclusive if the system killed it or gave it
+//!    no process. Such a run is tried again. If it stays inconclusive, the test is *not judged*. This is not
+//!    a zero but a separate state, and makes the result incomplete.
+//! 3. [`causes`] groups the failures, and [`evidence`] repeats one run of each cause for its report and its page.
+
 mod causes;
 mod evidence;
 pub(crate) mod policy_check;

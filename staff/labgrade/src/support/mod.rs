@@ -1,3 +1,5 @@
+//! Helpers that know nothing of grades: sources in memory, texts, progress, processes, and builds of trusted code.
+
 pub(crate) mod interrupted_build;
 #[cfg(test)]
 #[path = "../../tests/packing/mod.rs"]

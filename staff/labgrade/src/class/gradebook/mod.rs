@@ -1,4 +1,4 @@
-//! A class: its submissions, the roster, and the staff's tables about them.
+//! The gradebook: a [`Class`] joins submissions, roster and deadlines, and gives the grades and the staff's tables.
 
 mod account;
 mod adjustment_warnings;
