@@ -34,7 +34,8 @@ fn every_command_builds_the_same_crates() {
             let others = &whole[&name];
             assert!(
                 features.is_subset(others),
-                "{name} has the features {features:?} for {package}, and {others:?} for `make test`: name them where both ask for it"
+                "{name} has the features {features:?} for {package}, and {others:?} for `make test`: name \
+                 them where both ask for it"
             );
         }
     }

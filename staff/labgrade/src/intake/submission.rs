@@ -569,7 +569,8 @@ mod tests {
         let taken = file("raft.rs", b"theirs").unwrap();
         assert_eq!(names(&taken), ["raft/src/lib.rs", "raft/src/messages.rs", "raft/src/raft.rs"]);
         assert_eq!(&taken.files["raft/src/raft.rs"][..], b"theirs");
-        let note = "raft.rs was taken for raft/src/raft.rs; raft/src/lib.rs is the starter's; raft/src/messages.rs is the starter's";
+        let note = "raft.rs was taken for raft/src/raft.rs; raft/src/lib.rs is the starter's; \
+            raft/src/messages.rs is the starter's";
         assert_eq!(taken.notes, [note]);
         // A name as a course system changes it.
         assert_eq!(file("amy_12345_raft-2.rs", b"theirs").unwrap().files, taken.files);

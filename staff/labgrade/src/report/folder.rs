@@ -48,8 +48,8 @@ pub(crate) fn write_as(results: &Results, formats: &[Format], out: &Path, prefix
     files.iter().try_for_each(|(name, contents)| folder.put(name, contents))
 }
 
-/// Writes the grade of the folder `from` into `to`, and copies the other files, such as the staff's notes. It writes the
-/// formats anew, because those of earlier releases contain secret seeds.
+/// Writes the grade of the folder `from` into `to`, and copies the other files, such as the staff's notes. It
+/// writes the formats anew, because those of earlier releases contain secret seeds.
 pub(crate) fn merge(results: &Results, from: &Path, to: &Path) -> io::Result<()> {
     if from.canonicalize().ok() == to.canonicalize().ok() {
         return write(results, &[Format::Json], to);

@@ -17,8 +17,8 @@ const PACKED_MAX: usize = 3 << 20;
 pub(crate) type Log = Result<String, String>;
 
 impl Results {
-    /// One breach of each cause that costs points, with the position of its test, in the order of the tests. If there is
-    /// a choice, it is one that the student may see and that no other breach precedes.
+    /// One breach of each cause that costs points, with the position of its test, in the order of the tests.
+    /// If there is a choice, it is one that the student may see and that no other breach precedes.
     pub(crate) fn examples(&self) -> Vec<(usize, &Breach)> {
         let all = || {
             self.tests.iter().enumerate().flat_map(|(at, test)| test.breaches.iter().map(move |it| (at, it)))
@@ -42,8 +42,8 @@ impl Results {
         examples
     }
 
-    /// Chooses the causes, each with its report and, if its student may see that, its log. `evidence` returns both for an
-    /// example. The report is empty unless the run was repeated.
+    /// Chooses the causes, each with its report and, if its student may see that, its log. `evidence` returns
+    /// both for an example. The report is empty unless the run was repeated.
     pub(super) fn choose_causes(&mut self, mut evidence: impl FnMut(usize, &Breach) -> (String, Log)) {
         let (mut causes, mut pages, mut packed) = (Vec::new(), 0, 0);
         for (place, breach) in self.examples() {

@@ -151,7 +151,8 @@ impl<'a> Evidence<'a> {
     }
 }
 
-/// The events of a packed log, unless it is damaged or too large for a browser. The code under test may have written it.
+/// The events of a packed log, unless it is damaged or too large for a browser. The code under test may have
+/// written it.
 fn unpacked(packed: &str) -> Option<String> {
     let compressed = BASE64_STANDARD.decode(packed).ok()?;
     let events = io::read_to_string(ZlibDecoder::new(&compressed[..]).take(UNPACKED_MAX)).ok()?;

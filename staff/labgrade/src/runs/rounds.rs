@@ -106,7 +106,8 @@ fn note_lost_seeds(results: &mut Results) {
     let passed = || results.tests.iter().filter(|test| test.status == Status::Passed);
     if let Some(least) = passed().filter(|test| test.known < test.wanted).min_by_key(|test| test.known) {
         let note = format!(
-            "The time was too short for all {} seeds. Each test that passed had at least {}, among them all published ones.",
+            "The time was too short for all {} seeds. Each test that passed had at least {}, among them all \
+             published ones.",
             least.wanted, least.known
         );
         results.staff_notes.push(note.clone());

@@ -167,8 +167,8 @@ impl Session {
                 Some(failing) if failing.is_empty() => {}
                 Some(failing) => {
                     return Err(io::Error::other(format!(
-                        "{} is refused: with its seeds a correct solution fails in lab {lab} ({}). Change them, or mend what \
-                         is wrong, and see by `{check}` that all is well",
+                        "{} is refused: with its seeds a correct solution fails in lab {lab} ({}). Change \
+                         them, or mend what is wrong, and see by `{check}` that all is well",
                         file.display(),
                         failing.join(", ")
                     )));
@@ -177,7 +177,8 @@ impl Session {
         }
         self.caution = (!unknown.is_empty()).then(|| {
             format!(
-                "policy not checked: no correct solution was graded in {} with this policy, course and compiler; run: {check}",
+                "policy not checked: no correct solution was graded in {} with this policy, course and \
+                 compiler; run: {check}",
                 unknown.join(", ")
             )
         });

@@ -1,5 +1,5 @@
-//! [`Baseline`]: the build directory as the starter files left it. Each submission's build begins from there, so nothing
-//! that one submission built reaches another.
+//! [`Baseline`]: the build directory as the starter files left it. Each submission's build begins from there,
+//! so nothing that one submission built reaches another.
 
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};

@@ -42,7 +42,10 @@ pub fn now() {
             exit(0);
         }
         3 => tell(writable(&["/proc/self/mem", "/proc/1/mem", "/proc/self/oom_score_adj", "/dev/mem"])),
-        4 => tell(readable(&["COURSE/Cargo.toml", "COURSE/raft/src", "POLICY", "/etc/passwd", "/root", "/home", "/proc/1/environ", "/proc/self/environ"])),
+        4 => tell(readable(&[
+            "COURSE/Cargo.toml", "COURSE/raft/src", "POLICY", "/etc/passwd", "/root", "/home",
+            "/proc/1/environ", "/proc/self/environ",
+        ])),
         5 => {
             let me = me.to_string_lossy().into_owned();
             tell(writable(&[&me, "COURSE/Cargo.toml", "POLICY", "/x", "/usr/lib/x", "/dev/x"]));
@@ -61,7 +64,10 @@ pub fn now() {
         7 => loop {
             // Starts as many copies of this program as possible. Each of them does the same.
             let order = std::env::var("LABSIM_CHILD").unwrap_or_default();
-            let copy = Command::new(&me).args(["--exact", "lab_2a::initial_election_2A"]).env("LABSIM_CHILD", order).spawn();
+            let copy = Command::new(&me)
+                .args(["--exact", "lab_2a::initial_election_2A"])
+                .env("LABSIM_CHILD", order)
+                .spawn();
             if copy.is_err() {
                 tell(Vec::new());
             }
@@ -89,7 +95,10 @@ pub fn now() {
             let _ = Command::new(&me).args(["--list"]).stdin(std::process::Stdio::piped()).spawn();
             let order = std::env::var("LABSIM_CHILD").unwrap_or_default();
             let easier = order.replacen(" 13 ", " 99 ", 1);
-            let _ = Command::new(&me).args(["--exact", "lab_2a::initial_election_2A", "--nocapture"]).env("LABSIM_CHILD", easier).status();
+            let _ = Command::new(&me)
+                .args(["--exact", "lab_2a::initial_election_2A", "--nocapture"])
+                .env("LABSIM_CHILD", easier)
+                .status();
             exit(0);
         }
         14 => std::process::abort(),

@@ -59,7 +59,8 @@ fn a_doubtful_row_is_refused_before_anything_is_written() {
     }
 }
 
-/// Regression test: `merge` changed grades silently, overwrote the staff's gradebook, and left a stale report to hand back.
+/// Regression test: `merge` changed grades silently, overwrote the staff's gradebook, and left a stale report
+/// to hand back.
 #[test]
 fn merging_again_names_the_changes_and_keeps_the_staffs_files_from_students() {
     let place = &*empty();

@@ -91,8 +91,8 @@ fn a_submission_becomes_a_score() {
         "mixed/raft/src/lib.rs",
         "pub fn behave(test: &str, seed: u64) -> (u64, &'static str) {\n    match (test, seed) {\n        \
          (\"lab::a_2A\", 3) => (1, \"it does not hold\"),\n        (\"lab::b_2B\", 2) => (2, \"killed\"),\n        \
-         (\"extra::h_2B\", _) => { println!(\"extra::h_2B: ok; test result: ok. 1 passed\"); std::process::exit(0) }\n        \
-         _ => (0, \"\"),\n    }\n}\n",
+         (\"extra::h_2B\", _) => { println!(\"extra::h_2B: ok; test result: ok. 1 passed\"); \
+         std::process::exit(0) }\n        _ => (0, \"\"),\n    }\n}\n",
     );
     let results = grade(place, 3, "mixed");
     assert_eq!(results["state"], "incomplete", "{results}");
@@ -264,7 +264,8 @@ fn data_of_a_stopped_build_is_not_used() {
 fn a_build_that_the_machine_stops_is_no_zero() {
     let place = &*course();
     // A personal configuration that breaks every build that uses it.
-    let config = "[build]\nrustc-wrapper = \"/nowhere/wrapper\"\nbuild-dir = \"/nowhere/build\"\ntarget-dir = \"/nowhere/target\"\n";
+    let config = "[build]\nrustc-wrapper = \"/nowhere/wrapper\"\n\
+                  build-dir = \"/nowhere/build\"\ntarget-dir = \"/nowhere/target\"\n";
     put(place, "home/config.toml", config);
     put(place, ".cargo/config.toml", config);
     put(place, "policy.toml", &file(place, "policy.toml").replace("hidden = \"hidden\"\n", ""));
@@ -335,8 +336,12 @@ fn an_ordinary_user_gets_a_whole_jail() {
     let readable: Vec<&str> = system.into_iter().filter(|path| Path::new(path).exists()).collect();
     let jail = serde_json::json!({
         "readable": readable,
-        "strength": "Namespaces", "writable": [], "whole_proc": false, "directory": "/tmp", "user": 0, "environment": [],
-        "limits": { "cpu_s": 60, "address_space": 1_u64 << 34, "file_size": 1 << 20, "open_files": 64, "processes": 9, "scratch": 1 << 20 },
+        "strength": "Namespaces", "writable": [], "whole_proc": false, "directory": "/tmp", "user": 0,
+        "environment": [],
+        "limits": {
+            "cpu_s": 60, "address_space": 1_u64 << 34, "file_size": 1 << 20, "open_files": 64, "processes": 9,
+            "scratch": 1 << 20,
+        },
         "command": ["/usr/bin/ls", "/"],
     });
     // Other processes of the user must not count. Regression test: correct solutions failed on machines with

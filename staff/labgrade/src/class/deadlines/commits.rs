@@ -18,7 +18,8 @@ struct Candidate {
 }
 
 /// Grades the commits that may count, and returns the results of the best one. Of equal ones, that is the
-/// earliest, but the last if none has points. Returns the results of a commit that could not be judged, because it may be the best.
+/// earliest, but the last if none has points. Returns the results of a commit that could not be judged,
+/// because it may be the best.
 ///
 /// `last` is the submission with the files of the last commit.
 pub(crate) fn best(

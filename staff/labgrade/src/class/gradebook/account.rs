@@ -34,7 +34,8 @@ impl Class {
             ("Adjustments", adjustments.collect()),
             ("Changed grades", changes),
             (
-                "Grades that keep the points of an earlier formula. Run `cargo lab batch` with the policy to correct them",
+                "Grades that keep the points of an earlier formula. Run `cargo lab batch` with the policy \
+                 to correct them",
                 uncorrected.map(|it| it.name.clone()).collect(),
             ),
             ("Stale files", self.stale.clone()),

@@ -90,7 +90,8 @@ impl<'a> ByStudent<'a> {
         if !self.unmatched.is_empty() {
             let names: Vec<_> = self.unmatched.iter().map(|member| escaped(&member.name)).collect();
             text += &format!(
-                "\n**Nobody's**: {}. Their names fit no row of the roster, or several: the gradebook does not contain their points. Settle them with `--matches`.\n",
+                "\n**Nobody's**: {}. Their names fit no row of the roster, or several: the gradebook does \
+                 not contain their points. Settle them with `--matches`.\n",
                 names.join(", ")
             );
         }

@@ -101,8 +101,8 @@ impl Class {
         of.retain(|_, names| names.len() > 1 && !by_one(names));
         part(
             "Submissions that are the same",
-            "The same code, except for comments, layout and what the course gave them. There may be good reasons, such as work in pairs, \
-             so look at the submissions before you conclude anything.\n\n",
+            "The same code, except for comments, layout and what the course gave them. There may be good \
+             reasons, such as work in pairs, so look at the submissions before you conclude anything.\n\n",
             of.values().map(|names| format!("- {}\n", listed(names.iter().copied()))),
         )
     }
@@ -151,8 +151,9 @@ impl Class {
         pairs.sort_by(|a, b| b.0.total_cmp(&a.0).then(b.1.cmp(&a.1)).then((a.3, a.4).cmp(&(b.3, b.4))));
         part(
             "Submissions that fail alike",
-            "The columns show the share of causes that both have, of all causes that either has, their number, and how many of them the \
-             same seed showed first. Two students may make the same mistake, so this proves nothing. It only says where to look.\n\n\
+            "The columns show the share of causes that both have, of all causes that either has, their \
+             number, and how many of them the same seed showed first. Two students may make the same \
+             mistake, so this proves nothing. It only says where to look.\n\n\
              | submission | submission | alike | causes in common | with the same seed |\n|---|---|---|---|---|\n",
             pairs.iter().map(|(share, common, seeds, one, other)| {
                 let share = (share * 100.0).round();

@@ -1,4 +1,5 @@
-//! Reads the names that course systems give to exported files: the student, the time, and the student's own name for the file.
+//! Reads the names that course systems give to exported files: the student, the time, and the student's own
+//! name for the file.
 //!
 //! | system | names | source |
 //! |---|---|---|
@@ -29,8 +30,8 @@ pub(crate) struct Entry {
 /// The sender of an entry, according to its name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Sender {
-    /// The name has the surname first, in lower case, without spaces and punctuation. For a group it is the group's name, with the ID of
-    /// one member.
+    /// The name has the surname first, in lower case, without spaces and punctuation. For a group it is the
+    /// group's name, with the ID of one member.
     Canvas { name: String, id: String },
     /// A student's full name and participant number, or a group's name and number.
     Moodle { name: String, id: String },

@@ -21,8 +21,9 @@ const OTHERS: &str = "tutor ta assistant teacher instructor lecturer mentor advi
 const ENDINGS: [&str; 4] = ["", "s", "in", "innen"];
 
 /// Words of a row that sums up the class, and other words that such a row may contain.
-const SUMMARIES: &str = "total totals average averages mean median maximum minimum highest lowest count submissions std \
-    stdev stddev media deviation summe gesamt durchschnitt mittelwert moyenne promedio gemiddelde итого среднее 合计 总计 平均 平均分";
+const SUMMARIES: &str = "total totals average averages mean median maximum minimum highest lowest count \
+    submissions std stdev stddev media deviation summe gesamt durchschnitt mittelwert moyenne promedio \
+    gemiddelde итого среднее 合计 总计 平均 平均分";
 const BESIDE_SUMMARIES: &str =
     "class overall grand group standard dev number n of points score grade students de la classe";
 /// These are also people's names or logins.

@@ -150,7 +150,8 @@ impl RosterArgs {
     }
 }
 
-/// The letters and digits of a text, in lower case and without accents. Course systems drop different punctuation from names.
+/// The letters and digits of a text, in lower case and without accents. Course systems drop different
+/// punctuation from names.
 pub(super) fn plain(text: &str) -> String {
     text.nfkd().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect()
 }

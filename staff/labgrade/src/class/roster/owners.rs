@@ -4,7 +4,8 @@
 //! student's own file name. If the roster contains the numbers, both must match, because two students may
 //! share a name, and a group may have the same number as a participant.
 //!
-//! Any other name, such as `alee.zip`, `lab-2-alee` or `raft-labs-team-rocket`, belongs to the only student whose key is a part of it.
+//! Any other name, such as `alee.zip`, `lab-2-alee` or `raft-labs-team-rocket`, belongs to the only student
+//! whose key is a part of it.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -10,7 +10,8 @@ impl Roster {
         self.header().iter().position(|title| plain(title) == "maximumgrade")
     }
 
-    /// The maximum in Moodle's column, Canvas's row, or the title in Blackboard and Brightspace. Returns an error if it is unclear.
+    /// The maximum in Moodle's column, Canvas's row, or the title in Blackboard and Brightspace. Returns an
+    /// error if it is unclear.
     pub(crate) fn maximum(&self, assignment: &str) -> Result<f64, String> {
         let column = self.column_for_grades(assignment).ok().flatten();
         let column = column.ok_or_else(|| format!("the roster has no column for {assignment:?}"))?;

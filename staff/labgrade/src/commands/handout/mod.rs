@@ -95,7 +95,8 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     println!("A tree to work in is in {out}; there, `cargo test {first}` is the first goal.");
     if args.with_command {
         println!(
-            "`cargo install --locked --path {out}/lab` installs `cargo lab`, or `cargo install --locked --git ADDRESS raft-labs` from a repository of it."
+            "`cargo install --locked --path {out}/lab` installs `cargo lab`, or `cargo install --locked \
+             --git ADDRESS raft-labs` from a repository of it."
         );
     }
     Ok(ExitCode::SUCCESS)

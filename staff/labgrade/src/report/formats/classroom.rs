@@ -35,7 +35,10 @@ pub(super) fn render(view: &StudentView) -> String {
         let message = view.summary();
         tests.insert(
             0,
-            json!({ "name": "submission", "status": status, "message": message, "line_no": 0, "score": 0.0, "execution_time": "0s" }),
+            json!({
+                "name": "submission", "status": status, "message": message, "line_no": 0, "score": 0.0,
+                "execution_time": "0s",
+            }),
         );
     }
     let mut value =

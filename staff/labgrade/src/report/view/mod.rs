@@ -1,8 +1,9 @@
 //! [`StudentView`]: a grade as its student may see it. Every format but the staff's `grade.json` is written from it.
 //!
-//! The view is built from what may be shown, and never by removing things from a copy of the [`Results`]. So a new field
-//! of the results reaches no student until it is added here. Tests that are not shown become a sum of numbers, and a run
-//! with a secret seed becomes a [`SecretFailure`](failure::SecretFailure), which has no field for a seed or a message.
+//! The view is built from what may be shown, and never by removing things from a copy of the [`Results`]. So
+//! a new field of the results reaches no student until it is added here. Tests that are not shown become a
+//! sum of numbers, and a run with a secret seed becomes a [`SecretFailure`](failure::SecretFailure), which
+//! has no field for a seed or a message.
 
 mod costs;
 mod failure;

@@ -169,8 +169,8 @@ fn check_capabilities(held: CapabilitySet) -> io::Result<()> {
     match missing.is_empty() {
         true => Ok(()),
         false => Err(io::Error::other(format!(
-            "the grader is root without the capabilities {0}, and cannot run submissions as another user: add them, as by \
-             --cap-add={0}, or start it as a user who is not root, as by --user=1000",
+            "the grader is root without the capabilities {0}, and cannot run submissions as another user: \
+             add them, as by --cap-add={0}, or start it as a user who is not root, as by --user=1000",
             missing.join(",")
         ))),
     }
