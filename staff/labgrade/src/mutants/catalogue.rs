@@ -32,10 +32,10 @@ pub(crate) enum SolutionKind {
     Correct,
 }
 
-/// A solution with one known bug. Most fields come from the header of its patch.
+/// A solution with one known bug. Most fields come from the header of its record.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(crate) struct Mutant {
-    /// The name of the file without `.patch`, or the name of the record.
+    /// The name of the record, or that of a patch file without `.patch`.
     pub(crate) id: String,
     /// The bug's number in the catalogue.
     pub(crate) number: u32,
