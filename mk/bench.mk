@@ -1,0 +1,62 @@
+# Benchmarks and other measurements, besides `make bench` in the Makefile.
+
+pairs: ## TEST=mixed_faults_3B N=50: how often each pair of faults and operations met in a test, rarest first
+	@LAB_LOG=labtest::pairs=trace LAB_RUNS=$(or $(N),50) $(CARGO) test --quiet $(or $(TEST),mixed_faults_3B) -- --nocapture 2>&1 | \
+	    awk -F'|' '/labtest::pairs/ { met[$$2] += $$3 } END { for (pair in met) print met[pair], pair }' | sort -n | grep .
+
+measure_page: ## CHROMIUM=program PAGES="/a.html /b.html": measures how long pages take to open and to move
+	cd harness/timeline-page && npm ci --silent --prefer-offline && node build.mjs --tests && node build/measure.mjs $(PAGES)
+
+calibrate: ## LABS="2A 2B": scores known bugs, pairs of them, partial solutions and lazy submissions in both scorings: takes hours
+	$(CARGO) build --quiet --profile tools --package labgrade
+	staff/calibration/calibrate $(or $(LABS),--csv target/calibration.csv)
+
+bench_labs: ## CPU time of the labs' tests in virtual time, as JSON lines; SINCE=COMMIT: labs 2 and 3, compared with an earlier release
+	harness/labsim/benches/labs $(N)
+
+bench_growth: ## time and memory of commits, restarts, snapshots, checks and pages at 1, 10 and 100 times the usual size
+	$(CARGO) bench --quiet -p kvraft --bench growth
+
+bench_mapreduce: ## word count on 10 and 100 MB, with real processes and sequentially
+	real/labjob/benches/word_count
+
+bench_peers: ## commits per second of this Raft, openraft and raft-rs, in one run: builds them first, some minutes
+	$(CARGO) run --quiet --release --manifest-path staff/peers/Cargo.toml --target-dir target/peers
+
+bench_stores: ## writes per second of the store of lab 3 beside etcd, in one run: needs etcd and protoc, and builds for some minutes
+	$(CARGO) build --quiet --release -p labserve
+	$(CARGO) run --quiet --release --manifest-path staff/stores/Cargo.toml --target-dir target/stores
+
+bench_first_result: ## time from `cargo install` to a new student's first result, compared with an earlier release: some minutes
+	lab/benches/first_result $(COMMIT)
+
+bench_localization: ## HALF=development, held-out or fresh: how often a report's first place is a known bug's code; HALF=correct or correct-services: correct solutions have no wrong step
+	staff/mutants/localization $(or $(HALF),development)
+
+bench_stories: ## HALF=development, held-out or fresh: how often a bug gets a story, how short and how soon; HALF=correct: correct solutions get none
+	staff/mutants/stories $(or $(HALF),development)
+
+bench_wrong_code: ## COMMIT=..: time to the first place, CPU time and lines of `cargo test` for nine known bugs, beside an earlier release
+	staff/mutants/wrong_code $(COMMIT)
+
+bench_first_failure: ## OTHER=program: time from the build to the first failure in `run` and `watch`, beside another `cargo-lab`; needs Python 3.11
+	lab/benches/first_failure $(if $(OTHER),"$(OTHER)")
+
+bench_edit_and_test: ## ROUNDS=3: `cargo test 2B` in a fresh clone and after eight edits, compared with an earlier release: ten minutes a round
+	lab/benches/edit_and_test $(COMMIT)
+
+bench_test: ## `make test` in a fresh clone, compared with `make test_all`; COMMIT=..: with `make test` of an earlier release
+	.ci/bench_test $(COMMIT)
+
+bench_grading: ## COMMIT=..: CPU time to grade one submission of labs 2 and 3, compared with an earlier release: a quarter of an hour
+	staff/labgrade/benches/grading $(COMMIT)
+
+bench_gradescope: ## POLICY=course CPUS=0.5: grades the solution with Gradescope's limits; needs Docker, or LAB_CONTAINER=podman
+	staff/labgrade/benches/gradescope $(if $(POLICY),"$(POLICY)")
+
+bench_play: cargo_lab ## CHROMIUM=program: time for a move and an undo in `cargo lab play`, in a run of 2,000 events
+	cd harness/timeline-page && npm ci --silent --prefer-offline && node build.mjs --tests && \
+	    CHROMIUM="$$(command -v "$(CHROMIUM)")" node build/measure_play.mjs
+
+bench_recording: ## CPU time that recording adds to a run, as JSON lines
+	harness/labtest/benches/recording $(N)

@@ -1,0 +1,138 @@
+# Tests, lints and slow checks. `make check` and `make check_release` in the Makefile run most of them.
+
+test_elsewhere: ## `make test_all` from an archive, not as root, in a path with a space and with other settings of Cargo
+	.ci/test_elsewhere
+
+test_fresh: ## tests labcodec with fresh random input; SEED=N repeats an earlier run
+	@seed=$(or $(SEED),$$(od -An -N4 -tu4 /dev/urandom | tr -d ' ')); \
+	echo "SEED=$$seed shows them again"; \
+	LABCODEC_SEED=$$seed LABCODEC_CASES=1000000 $(CARGO) test -p labcodec
+
+test_real: ## every test of the labs in real time: about twelve minutes
+	LAB_TIME=real $(CARGO) test
+
+check_patches: ## checks that the patch of every mutant and variant applies and compiles: ten minutes or more
+	$(RUN) labgrade -- mutants --check
+
+check_mutants: ## checks that the tests kill a sample of the mutants
+	$(RUN) labgrade -- mutants --sample 4 --above 0 --control 0
+
+check_all_mutants: ## checks that the tests kill every safety mutant and pass every correct variant
+	$(RUN) labgrade -- mutants --above 0 --turns 0
+
+# The releases whose solutions must keep passing, and the variants that are least like our solution.
+RELEASES := fcb3217 d803b68 927c4da 1f7e7de8 4cc846af 61848d97 9588eb5b
+UNLIKE := event-loop files-of-one-attempt one-call one-thread plain pre-vote retries-at-once threads-per-peer tokio
+IN_CLONE = $(shell for commit in $(RELEASES); do git cat-file -e $$commit 2>/dev/null && echo $$commit; done)
+
+check_solutions: ## checks that the solutions of earlier releases and several correct variants pass, with one seed
+	@[ "$(IN_CLONE)" = "$(RELEASES)" ] || echo 'SKIPPED: this clone lacks the releases $(filter-out $(IN_CLONE),$(RELEASES))' >&2
+	$(RUN) labgrade -- mutants --correct --changed-labs --seeds 1 $(UNLIKE) $(addprefix --release ,$(IN_CLONE))
+
+# 300 seeds show a failure that has a rate of 1 % in 19 of 20 cases.
+check_releases: ## runs the tests with random mixes of faults on the solutions of earlier releases, with 300 seeds
+	$(RUN) labgrade -- mutants --correct --seeds 300 --kv-seeds 300 --test mixed_faults:: --test random:: \
+	    release- $(addprefix --release ,$(RELEASES))
+
+check_page: cargo_lab ## checks that the pages are built from their sources, and runs their tests; in a browser too, if there is a CHROMIUM
+	@command -v "$(CHROMIUM)" >/dev/null || { echo 'SKIPPED: the tests in a browser need $(CHROMIUM)' >&2; [ -z "$(NO_SKIP)" ]; }
+	cd harness/timeline-page && npm ci --silent --prefer-offline && npm run --silent check && node build.mjs --check && \
+	    CHROMIUM="$$(command -v "$(CHROMIUM)")" npm run --silent test
+
+check_play: ## checks scenarios that were played, on other solutions, on a wrong one, on the starter files and on one that spins
+	staff/played/check
+
+check_browser: ## CHROMIUM=program: opens the page of a large history in a browser
+	CHROMIUM="$(CHROMIUM)" $(CARGO) test -p linearizability -p labtest --test browser
+
+check_debugger: ## runs `cargo lab explain` and `debug` with a real gdb on the example of docs/debugging.md
+	$(CARGO) test --profile tools -p raft-labs -p labgrade --test gdb
+
+check_attacks: ## hostile submissions, each of which must get the right verdict, and equal runs at home and in each jail: some minutes
+	staff/labgrade/check_attacks
+
+check_replay: ## grades known bugs in the image, and repeats each failure in a student's tree; needs Docker, or LAB_CONTAINER=podman
+	$(call with,$(or $(LAB_CONTAINER),docker),replay_from_image)
+
+replay_from_image:
+	staff/labgrade/check_replay
+
+check_class: ## N=40 ALL_OF=2A,2B: grades a class of N submissions, packed as people pack them, with one command that is interrupted twice
+	CLASS_SIZE=$(or $(N),40) CLASS_LABS="$(ALL_OF)" $(CARGO) test --profile tools -p labgrade --test class -- --nocapture
+
+check_update: ## updates a tree of an older release to this one, and checks that its solution still passes: some minutes
+	staff/handout/check_update
+
+check_earlier: ## checks that trees, hidden tests, course.toml and commands of the earlier releases work with this one: some minutes
+	staff/handout/check_earlier $(RELEASES)
+
+check_term: ## plays a term as staff and student: releases a lab, solves and grades it, releases the next, updates
+	staff/handout/check_term
+
+check_packages: ## builds each crate that is useful without the labs on its own
+	$(CARGO) package --quiet --allow-dirty -p labcodec -p labrpc -p labsim-protocol -p labsim -p linearizability
+
+# Run once before: rustup component add rust-src; apt-get install binutils-mingw-w64-x86-64
+# Without rustup, put conda-forge's `rust` and `rust-src` of one version first in PATH.
+check_targets: ## type-checks the workspace for macOS and Windows, and the tests that `make test_all` runs there, without warnings
+	@for target in aarch64-apple-darwin x86_64-pc-windows-gnu; do \
+	    echo "$$target"; \
+	    for what in "$(addprefix --exclude ,$(LINUX_ONLY))" "--tests $(addprefix --exclude ,$(TESTED_ON_LINUX))"; do \
+	        RUSTC_BOOTSTRAP=1 CARGO_BUILD_WARNINGS=deny $(CARGO) check --quiet -Z warnings -Z build-std --target $$target \
+	            --target-dir target/targets --workspace $$what || exit 1; \
+	    done; \
+	done
+
+audit: ## looks up the dependencies in RustSec's advisories; needs cargo-audit and the internet
+	$(CARGO) audit
+
+lint: ## the checks that run no test: formatting, clippy, rustdoc, workflows, shell scripts, Python
+	$(CARGO) fmt --all -- --check
+	$(CARGO) fmt --manifest-path staff/peers/Cargo.toml -- --check
+	$(CARGO) fmt --manifest-path staff/stores/Cargo.toml -- --check
+	$(CARGO) fmt --manifest-path staff/stores/fuzz/Cargo.toml -- --check
+	$(CARGO) clippy --workspace --all-targets --quiet -- -D warnings
+	$(CARGO) clippy --workspace --test browser --test gdb --quiet -- -D warnings
+	RUSTDOCFLAGS='-D warnings' $(CARGO) doc --workspace --no-deps --quiet
+	$(call with,actionlint,check_workflows)
+	$(call with,shellcheck,lint_shell)
+	$(call with,ruff,lint_python)
+	$(call with,mypy,type_check_python)
+
+lint_peers: ## clippy for the benchmark beside other Raft libraries, which it builds first
+	$(CARGO) clippy --manifest-path staff/peers/Cargo.toml --target-dir target/peers --quiet -- -D warnings
+
+check_workflows:
+	actionlint
+
+# These scripts are older than the check.
+UNLINTED := harness/labsim/benches/labs harness/labsim/check_aarch64 staff/handout/check_handout \
+    staff/handout/check_update staff/mutants/survival staff/steps/recording staff/steps/recording_serve staff/stores/fuzz/run
+
+lint_shell:
+	shellcheck $(filter-out $(UNLINTED),$(shell git grep -lE '^.!/.*[/ ](ba)?sh$$' -- ':!*.md' ':!*.rs'))
+
+lint_python:
+	ruff check --no-cache $(PYTHON_FILES)
+
+type_check_python:
+	mypy --strict --scripts-are-modules --cache-dir target/mypy $(PYTHON_FILES)
+
+check_layout: ## checks that lab 0 runs and writes its pages to the right place with the build directory of Cargo 1.100 too
+	rm -rf target/layout/lab-reports
+	RUSTC_BOOTSTRAP=1 CARGO_UNSTABLE_BUILD_DIR_NEW_LAYOUT=true CARGO_TARGET_DIR=target/layout LAB_TIMELINE=always LAB_RUNS=1 \
+	    $(CARGO) test --package ping L0
+	ls target/layout/lab-reports/*.timeline.html
+	@[ ! -e target/layout/debug/deps ] || echo 'this Cargo has no other build directory: only its own was checked'
+
+check_handout: ## checks the students' tree: fmt, clippy, doc and nextest are clean, it says what to write lab by lab, and passes with the solution
+	staff/handout/check_handout
+
+check_aarch64: ## labsim and lab 2A on aarch64, emulated: as root on Debian, 2 GB under /var/tmp; see the script
+	harness/labsim/check_aarch64
+
+check_store: ## CHECKS="differential programs faults pipelines slow_disk": `cargo lab serve` with real clients and beside a real Redis; needs redis-server 7.0, curl, python3 and npm
+	staff/stores/check $(CHECKS)
+
+fuzz_store: ## N=60: fuzzes each of the three parsers of `cargo lab serve` for N seconds; needs cargo-fuzz
+	staff/stores/fuzz/run $(N)
