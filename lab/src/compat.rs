@@ -89,3 +89,27 @@ pub(crate) mod of_starter {
         tree(course, Syllabus::DEFAULT, last)
     }
 }
+
+/// The module `outcome` exports this.
+pub(crate) mod of_outcome {
+    pub mod breach {
+        use labrecord::Violation;
+
+        pub use crate::outcome::violation_summary::{
+            ViolationSummaries as Breaches, ViolationSummary as Breach, replay_command,
+        };
+
+        #[deprecated(note = "use `Violation::key`")]
+        pub fn key(objection: &Violation) -> String {
+            objection.key()
+        }
+    }
+}
+
+impl policy::Policy {
+    /// The earlier name of [`points_digest`](Self::points_digest).
+    #[doc(hidden)]
+    pub fn worth(&self) -> serde_json::Result<String> {
+        self.points_digest()
+    }
+}

@@ -2,7 +2,7 @@
 
 use labnode::membership::MemberChange::{Add, Remove};
 use labnode::membership::Refused::{InProgress, Invalid, NotLeader, NotReady};
-use labtest::{Objection, rules};
+use labtest::{Violation, rules};
 
 use crate::config::{ELECTIONS, HEARTBEATS, members_test};
 
@@ -40,7 +40,7 @@ fn spare_servers_2E() {
         if let Some(spare) = cfg.links.take_callers().into_iter().find(|&server| server > 2) {
             let text =
                 format!("server {spare} has made a call, but it was never a member, and must only answer");
-            cfg.fail_under(&rules::NO_DISRUPTION, Objection::new(text).server(spare));
+            cfg.fail_under(&rules::NO_DISRUPTION, Violation::new(text).server(spare));
         }
     });
 }

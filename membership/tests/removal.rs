@@ -1,7 +1,7 @@
 //! The removal of the leader, and servers that run on after their removal.
 
 use labnode::membership::MemberChange::{Add, Remove};
-use labtest::{Objection, rules};
+use labtest::{Violation, rules};
 
 use crate::config::{Config, ELECTIONS, HEARTBEATS, members_test};
 
@@ -13,13 +13,13 @@ fn remove_leader_2E() {
         cfg.change(Remove(0));
         let resigned = cfg.poll(HEARTBEATS, || cfg.leads(0).is_none().then_some(()));
         cfg.check_under(&rules::LEADER_RESIGNS, resigned.is_some(), || {
-            Objection::new("server 0 still leads, although its own removal is committed").server(0)
+            Violation::new("server 0 still leads, although its own removal is committed").server(0)
         });
         cfg.agree_among(&[1, 2], "by the others");
         cfg.links.take_callers();
         cfg.sleep(ELECTIONS);
         cfg.check_under(&rules::NO_DISRUPTION, !cfg.links.take_callers().contains(&0), || {
-            Objection::new("server 0 still makes calls, although it knows that its removal is committed")
+            Violation::new("server 0 still makes calls, although it knows that its removal is committed")
                 .server(0)
         });
     });
@@ -109,7 +109,7 @@ fn leader_without_majority_2E() {
         let term = cfg.leads(0);
         let resigned = cfg.poll(ELECTIONS, || (cfg.leads(0) != term).then_some(()));
         cfg.check_under(&rules::LEADER_RESIGNS, resigned.is_some(), || {
-            Objection::new(
+            Violation::new(
                 "server 0 still leads, although only server 1 of its four followers has answered it for 3 s",
             )
             .server(0)
@@ -131,6 +131,6 @@ pub(crate) fn check_stays_leader(
     event();
     if cfg.poll(ELECTIONS, || (cfg.leads(leader) != term).then_some(())).is_some() {
         let text = format!("server {leader} has a majority, but stopped leading after {what}");
-        cfg.fail_if_virtual(rule, Objection::new(text).server(leader));
+        cfg.fail_if_virtual(rule, Violation::new(text).server(leader));
     }
 }

@@ -2,7 +2,7 @@
 
 use labnode::membership::MemberChange::Add;
 use labnode::membership::Refused::{InProgress, Invalid, NotLeader};
-use labtest::{Objection, rules};
+use labtest::{Violation, rules};
 
 use crate::config::{HEARTBEATS, members_test};
 use crate::removal::check_stays_leader;
@@ -15,7 +15,7 @@ fn transfer_2E() {
             cfg.phase(format!("server {leader} hands over to server {target}"));
             cfg.transfer(leader, target);
             cfg.check_under(&rules::TRANSFER_ENDS, cfg.start(target, "at once").is_some(), || {
-                Objection::new(format!("server {target} was just elected, but refuses a command"))
+                Violation::new(format!("server {target} was just elected, but refuses a command"))
                     .server(target)
             });
             cfg.agree_under(&rules::TRANSFER_ENDS, &[0, 1, 2], &format!("by server {target}"));
@@ -53,7 +53,7 @@ fn transfer_to_dead_server_2E() {
         cfg.crash(&[1]);
         cfg.begin_transfer(0, 1);
         cfg.check_under(&rules::TRANSFER_ENDS, cfg.start(0, "too early").is_none(), || {
-            Objection::new("server 0 accepted a command during a transfer, but must answer `NotLeader`")
+            Violation::new("server 0 accepted a command during a transfer, but must answer `NotLeader`")
                 .server(0)
         });
         cfg.check_answer(

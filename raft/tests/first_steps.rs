@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use labrpc::{Fate, Notice};
-use labtest::{Objection, rules};
+use labtest::{Violation, rules};
 
 use crate::config::{Config, Net, targeted_test};
 use crate::scene::message::Kind;
@@ -34,7 +34,7 @@ fn state_answers_2A() {
                     "server {server} says that it leads, but it can reach no other server: a leader needs votes from a majority \
                      (section 5.2)"
                 );
-                Objection::new(text).server(server)
+                Violation::new(text).server(server)
             });
         }
     });
@@ -130,7 +130,7 @@ fn start_appends_2B() {
             let index = cfg.start_on_leader(leader, expected).index;
             cfg.check_under(&rules::START_AND_STATE, index == expected, || {
                 let text = format!("server {leader} put command number {expected} at index {index}, expected index {expected}");
-                Objection::new(text).server(leader).index(index)
+                Violation::new(text).server(leader).index(index)
             });
         }
         cfg.phase("a command for each of the others");
@@ -140,7 +140,7 @@ fn start_appends_2B() {
                 let text = format!(
                     "server {other} accepted a command, but server {leader} leads: a follower must return `NotLeader`"
                 );
-                Objection::new(text).server(other)
+                Violation::new(text).server(other)
             });
         }
     });
@@ -162,7 +162,7 @@ fn entries_sent_2B() {
                      does not answer: it must send AppendEntries to all followers at the same time (section 5.3)",
                     names.servers["L"]
                 );
-                Objection::new(text).server(server)
+                Violation::new(text).server(server)
             });
         }
     });
@@ -189,7 +189,7 @@ fn entries_stored_2B() {
                         "server {server} did not accept the leader's first entry within 5 s: an entry at index 1 fits every log (figure 2, \
                      AppendEntries receiver)"
                     );
-                    Objection::new(text).server(server).index(1)
+                    Violation::new(text).server(server).index(1)
                 },
             );
         }
@@ -218,7 +218,7 @@ fn majority_commits_2B() {
                  leader must commit an entry that a majority has, and tell its followers (section 5.3)",
                 names.servers["L"]
             );
-            Objection::new(text).server(names.servers["L"])
+            Violation::new(text).server(names.servers["L"])
         });
     });
 }
@@ -234,7 +234,7 @@ fn vote_denied_2B() {
         cfg.disconnect(behind);
         give(cfg, &mut names);
         must(cfg, &stage, &names, "append-reply B -> L accepted up-to x delivered", || {
-            Objection::new(format!("server {next} did not accept the leader's entry within 5 s")).server(next)
+            Violation::new(format!("server {next} did not accept the leader's entry within 5 s")).server(next)
         });
         cfg.phase(format!("the leader is cut off, and server {behind} is the first candidate"));
         cfg.disconnect(old);
@@ -248,7 +248,7 @@ fn vote_denied_2B() {
                 "server {behind} was elected, but lacks a command that server {next} has: a server must vote only for a candidate whose \
                  log is at least as up-to-date as its own (section 5.4.1)"
             );
-            Objection::new(text).servers([behind, next])
+            Violation::new(text).servers([behind, next])
         });
         cfg.check_under(&rules::ELECTION_TIMEOUT, led.is_some(), || {
             let text = format!(
@@ -257,7 +257,7 @@ fn vote_denied_2B() {
                  followers)",
                 (2 * SOON).as_secs()
             );
-            Objection::new(text).servers([next, behind])
+            Violation::new(text).servers([next, behind])
         });
     });
 }
@@ -278,7 +278,7 @@ fn give(cfg: &Config, names: &mut Names) {
 
 /// Fails unless such a message was sent already, or is sent within `SOON`.
 #[track_caller]
-fn must(cfg: &Config, stage: &Stage, names: &Names, message: &str, objection: impl FnOnce() -> Objection) {
+fn must(cfg: &Config, stage: &Stage, names: &Names, message: &str, objection: impl FnOnce() -> Violation) {
     let found = stage.wait(&[pattern(message)], names, SOON);
     cfg.check(found.is_some(), || {
         let mut objection = objection();

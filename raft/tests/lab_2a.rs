@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use labtest::{Objection, rules};
+use labtest::{Violation, rules};
 
 use crate::config::{ELECTION, Net, raft_test};
 
@@ -80,7 +80,7 @@ fn re_election_2A() {
                 "server {first} has heard from no leader for 10 s, but starts no election: a leader that steps down must run \
                  its election timer again (figure 2, rules for followers)"
             );
-            Objection::new(text).server(first)
+            Violation::new(text).server(first)
         });
     });
 }

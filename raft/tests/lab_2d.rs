@@ -1,6 +1,6 @@
 //! Lab 2D: log compaction (section 7). The service makes a snapshot after every tenth command.
 
-use labtest::{Objection, rules};
+use labtest::{Violation, rules};
 
 use crate::config::{Config, Net, SNAPSHOT_INTERVAL, snapshot_test};
 
@@ -154,7 +154,7 @@ impl Config {
         for server in self.all() {
             let size = self.disk(server).state_size();
             self.check_under(&rules::LOG_TRIMMED, size < limit, || {
-                Objection::new(format!(
+                Violation::new(format!(
                     "server {server} has {size} bytes of Raft state on disk, but must have less than \
                      {limit}: the log that a snapshot covers must be discarded (section 7)"
                 ))

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use labswarm::{Fault, Swarm};
-use labtest::{Objection, rules, seconds, servers};
+use labtest::{Violation, rules, seconds, servers};
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 
@@ -106,7 +106,7 @@ fn check_recovers(cfg: &Config, core: &[usize], failure: &str, mut is_done: impl
     let done = cfg.wait_until_asked(RECOVERY_LIMIT, || is_done().then_some(()));
     cfg.check_under(&rules::NO_AGREEMENT, done.is_some(), || {
         let (named, limit) = (servers(core), seconds(RECOVERY_LIMIT));
-        Objection::new(format!(
+        Violation::new(format!(
             "{named} {failure} within {limit}, although they are a majority and reach each other"
         ))
         .servers(core.iter().copied())

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use labnode::State;
 use labrpc::{Fate, Faults, Notice, Priority};
 use labtest::events::Endpoint;
-use labtest::{Objection, rules};
+use labtest::{Violation, rules};
 
 use crate::config::{Config, ELECTION, Net, SNAPSHOT_INTERVAL, targeted_test};
 use crate::scene::message::Kind;
@@ -58,7 +58,7 @@ fn heard_again_2B() {
                      nothing for a second: send heartbeats on time even to a follower that did not answer (figure \
                      2, rules for leaders 1)"
                 );
-                Objection::new(text).servers([leader, away])
+                Violation::new(text).servers([leader, away])
             });
             cfg.set_drift(away, 0);
         }
@@ -138,7 +138,7 @@ fn patience_after_vote_2A() {
         for _ in 0..10 {
             cfg.sleep(Duration::from_secs(1));
             if let Some((server, candidate, after)) = stage.candidacy_after_vote(soon.clone()) {
-                let objection = Objection::new(format!(
+                let objection = Violation::new(format!(
                     "server {server} voted for server {candidate} and started its own election only {} ms later: a \
                      server must restart its election timer when it grants a vote (figure 2, rules for followers)",
                     after.as_millis()
@@ -348,7 +348,7 @@ fn long_conflict_2B() {
                  leader whose entries are refused must go back and try again (section 5.3)",
                 BACKING_UP_MAX.as_secs()
             );
-            Objection::new(text).server(leader)
+            Violation::new(text).server(leader)
         });
         if !labtest::is_simulated() {
             cfg.check_relaxed(
@@ -381,7 +381,7 @@ fn long_conflict_2B() {
                 "server {leader} leads term {term}, but `start` returned `NotLeader`. In an earlier term it \
                  accepted {lost} commands that another leader has replaced"
             );
-            Objection::new(text).server(leader).term(term)
+            Violation::new(text).server(leader).term(term)
         });
     });
 }
@@ -524,7 +524,7 @@ fn check_loss_is_no_refusal(cfg: &Config, log: u64) {
             "the servers sent {bytes} bytes while the calls to server {leader} failed, although no server \
              lacked an entry: a failed call is no reason to send entries that a follower has acknowledged"
         );
-        cfg.fail_under(&rules::RPC_BUDGET, Objection::new(text).server(leader));
+        cfg.fail_under(&rules::RPC_BUDGET, Violation::new(text).server(leader));
     }
 }
 
@@ -561,7 +561,7 @@ fn calls_return_at_once_2B() {
                          return at once and leave replication to other threads (section 5.3)"
                     );
                     if labtest::is_simulated() {
-                        cfg.fail_under(&rules::CALLS_RETURN, Objection::new(text).server(leader));
+                        cfg.fail_under(&rules::CALLS_RETURN, Violation::new(text).server(leader));
                     }
                     cfg.warn(text);
                 }
@@ -761,7 +761,7 @@ fn check_heartbeats_after_snapshot(cfg: &Config, stage: &Stage) {
             "server {away} has answered a snapshot, but server {leader}, the leader, has sent it nothing for a second \
              since: a snapshot must not postpone the heartbeats after it (figure 2, rules for leaders 1)"
         );
-        Objection::new(text).servers([leader, away])
+        Violation::new(text).servers([leader, away])
     });
 }
 

@@ -21,7 +21,7 @@ pub(crate) mod cluster {
 
 pub(crate) mod events {
     use crate::events::Party;
-    pub use crate::events::{EventKind as What, MessageStep as Passage};
+    pub use crate::events::{EventKind as What, IdleState as Rest, MessageStep as Passage};
 
     #[doc(hidden)]
     pub mod picture {
@@ -38,6 +38,10 @@ pub(crate) mod events {
 
 pub(crate) mod oracles {
     pub use crate::oracles::DisabledRules as Off;
+}
+
+pub(crate) mod rule {
+    pub use crate::rule::Violation as Objection;
 }
 
 pub(crate) mod run {

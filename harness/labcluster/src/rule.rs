@@ -1,14 +1,17 @@
-//! [`Objection`]: the reason why a run failed, in the form used within the run.
+//! [`Violation`]: the reason why a run failed, in the form used within the run.
 
 pub use labrecord::rules::Rule;
 
+#[doc(hidden)]
+pub use crate::compat::rule::*;
+
 /// The reason why a run failed. Within the run it refers to the whole rule, not just to the rule's name.
-pub type Objection = labrecord::Objection<&'static Rule>;
+pub type Violation = labrecord::Violation<&'static Rule>;
 
 /// The verdict of an oracle on an event, or of a check.
-pub type Judged = Result<(), Box<Objection>>;
+pub type Judged = Result<(), Box<Violation>>;
 
 /// Formats an objection as reports show it: its text and its rule.
-pub(crate) fn in_words(objection: &Objection) -> String {
+pub(crate) fn in_words(objection: &Violation) -> String {
     objection.rule.map_or(objection.text.clone(), |rule| format!("{}\n{rule}", objection.text))
 }

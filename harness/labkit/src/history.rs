@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use labtest::events::{Endpoint, Outcome};
 use labtest::rules::{EXECUTED_ONCE, LINEARIZABLE};
-use labtest::{Node, Objection, Run, TestName, is_reviewed, observe, seconds};
+use labtest::{Node, Run, TestName, Violation, is_reviewed, observe, seconds};
 use linearizability::{ClientLog, History, Model, Options, Recorder, Verdict, check, page, report};
 use parking_lot::Mutex;
 
@@ -167,7 +167,7 @@ impl<M: Recordable> ClerkHistory<M> {
 
     /// Ends the recording and checks the history. Returns an error if the history is impossible, or if the
     /// check is inconclusive.
-    fn judge(&self) -> Result<(), Objection> {
+    fn judge(&self) -> Result<(), Violation> {
         let Recording { recorder, answers, event_numbers } =
             observe(|| std::mem::take(&mut *self.recording.lock()));
         let history = answers.restore(recorder.finish()).of("clerk");
@@ -181,7 +181,7 @@ impl<M: Recordable> ClerkHistory<M> {
         };
         let file = self.write_page(&history, &verdict);
         let Verdict::Violation(violation) = &verdict else {
-            return Err(Objection { text, file, ..Objection::default() });
+            return Err(Violation { text, file, ..Violation::default() });
         };
         let twice = M::executed_twice(&history, &violation.core);
         let core: Vec<usize> = violation.core.iter().copied().chain(twice).collect();
@@ -189,7 +189,7 @@ impl<M: Recordable> ClerkHistory<M> {
         let rule = if twice.is_some() { &EXECUTED_ONCE } else { &LINEARIZABLE };
         let why = twice.and_then(|place| (self.why_twice)(&history.operations()[place].input));
         let text = why.map_or_else(|| text.clone(), |why| text.replacen('\n', &format!(". {why}\n"), 1));
-        Err(Objection { text, rule: Some(rule), core, file, ..Objection::default() })
+        Err(Violation { text, rule: Some(rule), core, file, ..Violation::default() })
     }
 
     /// Writes the page that shows the whole history, if pages are enabled. Returns a line for the report.

@@ -1,6 +1,6 @@
 //! The sizes of logs and snapshots on the servers' disks.
 
-use labtest::{Node, Objection, rules};
+use labtest::{Node, Violation, rules};
 
 use crate::testbed::Testbed;
 
@@ -55,7 +55,7 @@ impl<N: Node> Testbed<N> {
         let others: Vec<usize> = groups.members(group).filter(has_snapshot).collect();
         let leader = || self.cluster().leader(group).filter(|leader| others.contains(leader));
         if let Some(objection) = size_objection(server, state, snapshot, max_raft_state, &others, leader) {
-            self.fail_under(&rules::LOG_TRIMMED, Objection::new(objection).server(server));
+            self.fail_under(&rules::LOG_TRIMMED, Violation::new(objection).server(server));
         }
     }
 }

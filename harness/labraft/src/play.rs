@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use labrecord::play::{Beginning, Note, OWN_SCENARIOS, Order, read_scenario};
-use labtest::{Objection, observe};
+use labtest::{Violation, observe};
 
 use crate::scene::language::{Author, Line, Scenario};
 use crate::scene::{NotSo, Scene};
@@ -53,9 +53,9 @@ pub(crate) fn play(cfg: &Testbed, mut scene: Scene<'_>, order: &Order) {
     match outcome {
         Ok(position) => notes.add(|| Note::Reached(position)),
         // `cargo test` has no verdict between a pass and a failure. A command that reads the notes has one.
-        Err(NotSo(line, why)) if is_story && order.notes.is_none() => cfg.fail(Objection {
+        Err(NotSo(line, why)) if is_story && order.notes.is_none() => cfg.fail(Violation {
             place: Some(format!("{}:{line}", order.file)),
-            ..Objection::new(format!("the story no longer applies to your code: {why}\n{OUTDATED}"))
+            ..Violation::new(format!("the story no longer applies to your code: {why}\n{OUTDATED}"))
         }),
         Err(NotSo(line, why)) => {
             cfg.not_exercised(format!("{}:{line}: {why}", order.file));

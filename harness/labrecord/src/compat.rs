@@ -1,6 +1,7 @@
 //! The names of earlier releases. Our own code does not use them.
 
-use crate::Objection;
+use crate::Violation;
+pub use crate::Violation as Objection;
 use crate::trim::{Part, TrimmedRun};
 
 /// The former name of [`TrimmedRun`].
@@ -17,8 +18,8 @@ impl Part {
     pub const Deeds: Part = Part::ServerFaults;
 }
 
-impl Objection {
-    /// Like [`key`](Objection::key), but a headline keeps its numbers.
+impl Violation {
+    /// Like [`key`](Violation::key), but a headline keeps its numbers.
     #[deprecated(note = "use `key`")]
     pub fn cause(&self) -> String {
         if self.rule.is_none() && self.place.is_none() { self.headline().to_owned() } else { self.key() }

@@ -1,8 +1,8 @@
-//! [`Objection`]: why a run of a test failed, as data.
+//! [`Violation`]: why a run of a test failed, as data.
 //!
 //! The check that objects creates it once: a check in a test, an oracle, the panic hook, or the checker of client
 //! histories. The report, the event log and the page all show this record. The run's process also passes it on, encoded
-//! ([`Objection::encode`]), to the commands that count and compare failures. So no program has to parse a sentence to
+//! ([`Violation::encode`]), to the commands that count and compare failures. So no program has to parse a sentence to
 //! find out which servers it is about.
 //!
 //! This is a separate crate, so that those commands need not compile the harness.
@@ -23,6 +23,8 @@ use serde::{Deserialize, Serialize};
 
 #[allow(deprecated)]
 pub use compat::Course;
+#[doc(hidden)]
+pub use compat::Objection;
 pub use trim::{Name, NoTrim, Part, Trim, TrimmedRun, name_of};
 
 /// The file, beside the reports, with the test and the seed of the last failure that was shown.
@@ -30,17 +32,17 @@ pub const LAST_FAILURE: &str = "last-failure";
 
 /// Why a run failed. `R` is the rule: the full record within the run, and only its name elsewhere.
 ///
-/// Any text can be converted to an objection. A check that knows more adds it:
+/// Any text can be converted to a violation. A check that knows more adds it:
 ///
 /// ```
-/// use labrecord::Objection;
+/// use labrecord::Violation;
 ///
-/// let plain: Objection = "no leader was elected".into();
-/// let more: Objection = Objection::new("server 2 went back to term 3").server(2).term(3);
+/// let plain: Violation = "no leader was elected".into();
+/// let more: Violation = Violation::new("server 2 went back to term 3").server(2).term(3);
 /// assert_eq!((plain.servers, more.servers, more.term), (vec![], vec![2], Some(3)));
 /// ```
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Objection<R = String> {
+pub struct Violation<R = String> {
     /// A sentence that names the server, its action, and the fact that this contradicts. The first line is complete by
     /// itself; further lines add details.
     pub text: String,
@@ -62,9 +64,9 @@ pub struct Objection<R = String> {
     pub file: Option<String>,
 }
 
-impl<R> Default for Objection<R> {
-    fn default() -> Objection<R> {
-        Objection {
+impl<R> Default for Violation<R> {
+    fn default() -> Violation<R> {
+        Violation {
             text: String::new(),
             rule: None,
             place: None,
@@ -78,56 +80,56 @@ impl<R> Default for Objection<R> {
     }
 }
 
-// This conversion is the reason why `Objection` does not implement `Display`.
-impl<T: Display, R> From<T> for Objection<R> {
-    fn from(text: T) -> Objection<R> {
-        Objection { text: text.to_string(), ..Objection::default() }
+// This conversion is the reason why `Violation` does not implement `Display`.
+impl<T: Display, R> From<T> for Violation<R> {
+    fn from(text: T) -> Violation<R> {
+        Violation { text: text.to_string(), ..Violation::default() }
     }
 }
 
-impl<R> Objection<R> {
+impl<R> Violation<R> {
     /// Creates an objection that consists only of a text.
-    pub fn new(text: impl Display) -> Objection<R> {
+    pub fn new(text: impl Display) -> Violation<R> {
         text.into()
     }
 
     /// Adds a server concerned.
-    pub fn server(self, server: usize) -> Objection<R> {
+    pub fn server(self, server: usize) -> Violation<R> {
         self.servers([server])
     }
 
     /// Adds servers concerned.
-    pub fn servers(mut self, servers: impl IntoIterator<Item = usize>) -> Objection<R> {
+    pub fn servers(mut self, servers: impl IntoIterator<Item = usize>) -> Violation<R> {
         self.servers.extend(servers);
         self
     }
 
     /// Sets the log index concerned.
-    pub fn index(mut self, index: u64) -> Objection<R> {
+    pub fn index(mut self, index: u64) -> Violation<R> {
         self.index = Some(index);
         self
     }
 
     /// Sets the term concerned.
-    pub fn term(mut self, term: u64) -> Objection<R> {
+    pub fn term(mut self, term: u64) -> Violation<R> {
         self.term = Some(term);
         self
     }
 
     /// Adds events that show the failure.
-    pub fn shown_by(mut self, events: impl IntoIterator<Item = u64>) -> Objection<R> {
+    pub fn shown_by(mut self, events: impl IntoIterator<Item = u64>) -> Violation<R> {
         self.evidence.extend(events);
         self
     }
 
     /// Prefixes the objection's text with `words`.
-    pub fn after(mut self: Box<Self>, words: &str) -> Box<Objection<R>> {
+    pub fn after(mut self: Box<Self>, words: &str) -> Box<Violation<R>> {
         self.text.insert_str(0, words);
         self
     }
 
     /// Turns the objection into the result of a check.
-    pub fn err<T>(self) -> Result<T, Box<Objection<R>>> {
+    pub fn err<T>(self) -> Result<T, Box<Violation<R>>> {
         Err(Box::new(self))
     }
 
@@ -169,7 +171,7 @@ impl<R> Objection<R> {
     }
 }
 
-impl<R: Serialize> Objection<R> {
+impl<R: Serialize> Violation<R> {
     /// Encodes the objection for another process.
     pub fn encode(&self) -> Vec<u8> {
         // Encoding plain data can only fail if the data exceeds the size limit. Nobody would read a text of that
@@ -188,24 +190,24 @@ impl<R: Serialize> Objection<R> {
     }
 }
 
-impl Objection {
-    /// Decodes the result of [`encode`](Objection::encode). Returns an error if the bytes are malformed.
-    pub fn decode(bytes: &[u8]) -> Result<Objection, DecodeError> {
+impl Violation {
+    /// Decodes the result of [`encode`](Violation::encode). Returns an error if the bytes are malformed.
+    pub fn decode(bytes: &[u8]) -> Result<Violation, DecodeError> {
         labcodec::decode(bytes)
     }
 
-    /// Decodes the result of [`encode_with`](Objection::encode_with) or [`encode`](Objection::encode). Returns an error
+    /// Decodes the result of [`encode_with`](Violation::encode_with) or [`encode`](Violation::encode). Returns an error
     /// if the bytes are malformed.
-    pub fn decode_with(bytes: &[u8]) -> Result<(Objection, Option<TrimmedRun>), DecodeError> {
+    pub fn decode_with(bytes: &[u8]) -> Result<(Violation, Option<TrimmedRun>), DecodeError> {
         let alone = |objection| (objection, None);
         labcodec::decode(bytes)
             .map(|(objection, course)| (objection, Some(course)))
-            .or_else(|_| Objection::decode(bytes).map(alone))
+            .or_else(|_| Violation::decode(bytes).map(alone))
     }
 
-    /// Decodes the result of [`encode_with_log`](Objection::encode_with_log). Returns an error if the bytes are
+    /// Decodes the result of [`encode_with_log`](Violation::encode_with_log). Returns an error if the bytes are
     /// malformed.
-    pub fn decode_with_log(bytes: &[u8]) -> Result<(Objection, String), DecodeError> {
+    pub fn decode_with_log(bytes: &[u8]) -> Result<(Violation, String), DecodeError> {
         labcodec::decode(bytes)
     }
 }
@@ -241,23 +243,23 @@ pub fn is_watched(rule: &str) -> bool {
 mod tests {
     use super::*;
 
-    fn full() -> Objection {
-        let objection = Objection::new("server 2 voted twice\nfor 0 and for 1").server(2).term(5).index(7);
+    fn full() -> Violation {
+        let objection = Violation::new("server 2 voted twice\nfor 0 and for 1").server(2).term(5).index(7);
         let (rule, place) = (Some("one-vote-per-term".to_owned()), Some("raft/src/raft.rs:12:9".to_owned()));
-        Objection { rule, place, core: vec![3], file: Some("a page".into()), ..objection.shown_by([8, 9]) }
+        Violation { rule, place, core: vec![3], file: Some("a page".into()), ..objection.shown_by([8, 9]) }
     }
 
     #[test]
     fn a_complete_objection_is_decoded_and_an_incomplete_one_is_refused() {
         let bytes = full().encode();
-        assert_eq!(Objection::decode(&bytes), Ok(full()));
+        assert_eq!(Violation::decode(&bytes), Ok(full()));
         for cut in 0..bytes.len() {
-            assert!(Objection::decode(&bytes[..cut]).is_err(), "cut at {cut}");
+            assert!(Violation::decode(&bytes[..cut]).is_err(), "cut at {cut}");
         }
         let course =
             TrimmedRun { trim: "p".into(), made: vec![(Part::ServerFaults, 2)], ..TrimmedRun::default() };
-        assert_eq!(Objection::decode_with(&bytes), Ok((full(), None)));
-        assert_eq!(Objection::decode_with(&full().encode_with(&course)), Ok((full(), Some(course))));
+        assert_eq!(Violation::decode_with(&bytes), Ok((full(), None)));
+        assert_eq!(Violation::decode_with(&full().encode_with(&course)), Ok((full(), Some(course))));
     }
 
     #[test]
@@ -298,6 +300,6 @@ mod tests {
         assert_eq!(objection.key(), "failure at raft/src/raft.rs:12:9");
         objection.place = None;
         assert_eq!(objection.key(), "server  voted twice");
-        assert_eq!(Objection::<String>::default().key(), "no reason given");
+        assert_eq!(Violation::<String>::default().key(), "no reason given");
     }
 }

@@ -6,7 +6,7 @@ use std::fmt;
 
 use serde::{Serialize, Serializer};
 
-use crate::Objection;
+use crate::Violation;
 
 /// A rule of Raft, or of the service above it.
 #[derive(Debug, PartialEq, Eq)]
@@ -192,8 +192,8 @@ impl AsRef<str> for Rule {
 
 impl Rule {
     /// Creates the objection that this rule was broken. `text` says how.
-    pub fn broken(&'static self, text: String) -> Objection<&'static Rule> {
-        Objection { rule: Some(self), ..Objection::new(text) }
+    pub fn broken(&'static self, text: String) -> Violation<&'static Rule> {
+        Violation { rule: Some(self), ..Violation::new(text) }
     }
 }
 

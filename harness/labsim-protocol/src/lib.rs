@@ -24,7 +24,7 @@
 //! | result with notes | 16 plus its [`Status`] | the same, followed by [`Notes`]. Only if [`variable::NOTES`] is set |
 //! | end | 4 | nonce, kind, number of results, 0, 0, 0, 0 |
 //! | waiting | 6 | nonce, kind, 0, 0, 0, 0, 0. Only if [`variable::SHOWS`] is set |
-//! | notes | | number of warnings, plus 256 times the number of measurements, plus 65,536 times that of slips, plus 2^24 if there is a taught rule; the [`WarningKind`] and the text of each warning; the diagnosis; the name, unit and thousandths of each [`Measurement`]; the rule and the headline of each [`Slip`]; the [taught rule](Notes::taught_rule), if there is one. A text is its length and its bytes |
+//! | notes | | number of warnings, plus 256 times the number of measurements, plus 65,536 times that of slips, plus 2^24 if there is a taught rule; the [`WarningKind`] and the text of each warning; the diagnosis; the name, unit and thousandths of each [`Measurement`]; the rule and the headline of each [`ToleratedViolation`]; the [taught rule](Notes::taught_rule), if there is one. A text is its length and its bytes |
 //!
 //! The test contains the code under test, so readers treat all input as hostile: every length is bounded.
 //!
@@ -63,7 +63,7 @@ pub mod variable {
     pub const MEASUREMENTS: &str = "LABSIM_MEASUREMENTS";
     /// The program also reads the [taught rule](crate::Notes::taught_rule) in the notes. Earlier tests ignore this.
     pub const TAUGHT_RULE: &str = "LABSIM_TAUGHT_RULE";
-    /// The program scores by rule. A run continues after a [`Slip`](crate::Slip), and lists it in its notes.
+    /// The program scores by rule. A run continues after a [`ToleratedViolation`](crate::ToleratedViolation), and lists it in its notes.
     pub const BY_RULE: &str = "LABSIM_BY_RULE";
     /// The record of a failure also contains the harness's log of the run.
     pub const ATTACH_LOG: &str = "LABSIM_ATTACH_LOG";
@@ -173,20 +173,25 @@ pub struct Notes {
     /// The figures that the test has measured, in the order in which to show them.
     pub measurements: Vec<Measurement>,
     /// The first slip under each rule, in the order in which they happened.
-    pub slips: Vec<Slip>,
+    pub slips: Vec<ToleratedViolation>,
     /// The rule of the harness's finding in a run that failed. The advice comes from the step of the guide that teaches
     /// this rule. The run may have failed under another one.
     pub taught_rule: Option<String>,
 }
 
-/// A broken rule that did not end its run, because the program [scores by rule](variable::BY_RULE).
+/// A broken rule that did not end its run, because the program [scores by rule](variable::BY_RULE). Fields that
+/// list them are called `slips`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Slip {
+pub struct ToleratedViolation {
     /// The name of the rule.
     pub rule: String,
-    /// The first line of the objection.
+    /// The first line of the violation's text.
     pub headline: String,
 }
+
+/// The name of earlier releases.
+#[doc(hidden)]
+pub use ToleratedViolation as Slip;
 
 /// A figure about the code under test, such as a latency.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -353,7 +358,7 @@ impl Notes {
         for Measurement { name, unit, thousandths } in measurements {
             put(bytes, &(cut(name, NOTE_MAX), cut(unit, NOTE_MAX), thousandths));
         }
-        for Slip { rule, headline } in slips {
+        for ToleratedViolation { rule, headline } in slips {
             put(bytes, &(cut(rule, NOTE_MAX), cut(headline, NOTE_MAX)));
         }
         if let Some(rule) = &self.taught_rule {
@@ -388,7 +393,7 @@ impl Notes {
         let measurement =
             |_| Ok(Measurement { name: note(from)?, unit: note(from)?, thousandths: fixed(from)? });
         let measurements = (0..measurements).map(measurement).collect::<io::Result<_>>()?;
-        let slips = (0..slips).map(|_| Ok(Slip { rule: note(from)?, headline: note(from)? }));
+        let slips = (0..slips).map(|_| Ok(ToleratedViolation { rule: note(from)?, headline: note(from)? }));
         let slips = slips.collect::<io::Result<_>>()?;
         let taught_rule = (rules == 1).then(|| note(from)).transpose()?;
         Ok(Notes { warnings, diagnosis, measurements, slips, taught_rule })

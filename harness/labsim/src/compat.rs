@@ -1,6 +1,9 @@
 //! Earlier public names, so that code written for them still compiles. The workspace does not use them.
 
 #[doc(hidden)]
+pub use labsim_protocol::ToleratedViolation as Slip;
+
+#[doc(hidden)]
 pub use crate::process::env_vars::{EnvVarError as KnobError, EnvVars as Knobs};
 #[doc(hidden)]
 pub use crate::process::test::RunInfo as Run;

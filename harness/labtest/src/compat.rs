@@ -2,6 +2,6 @@
 
 #[doc(hidden)]
 pub use labcluster::{
-    cluster::FreshCluster as Beside, cluster::NodeContext as Seat, rule::Objection as Finding,
-    run::ClientHost as Station,
+    cluster::FreshCluster as Beside, cluster::NodeContext as Seat, rule::Violation as Finding,
+    rule::Violation as Objection, run::ClientHost as Station,
 };

@@ -119,7 +119,7 @@ pub use name::TestName;
 pub use oracles::evidence::Review;
 pub use oracles::{RULES, rules};
 pub use probe::{Probe, ProbeCluster, ProbeServer};
-pub use rule::{Judged, Objection, Rule};
+pub use rule::{Judged, Rule, Violation};
 pub use run::threads::shielded;
 pub use run::{ClientHost, Incarnation, RepliesSoFar, Run, Speed, Subject, Task, panic_message};
 pub use runner::{

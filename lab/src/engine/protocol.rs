@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Read, Write};
 
-use labrecord::Objection;
+use labrecord::Violation;
 use labsim_protocol::{Message, Notes, Request, SeedResult, Status, Warning, WarningKind, variable};
 
 use crate::course::labs::Lab;
@@ -147,11 +147,11 @@ fn run_of(result: SeedResult) -> FinishedRun {
         Status::Failed => RunResult::Failed,
         Status::Killed | Status::NotStarted | Status::Starved => RunResult::Unknown,
     };
-    let (objection, course, log) = Objection::decode_with(&record)
+    let (objection, course, log) = Violation::decode_with(&record)
         .map(|(objection, course)| (objection, course, None))
-        .or_else(|_| Objection::decode_with_log(&record).map(|(objection, log)| (objection, None, Some(log))))
+        .or_else(|_| Violation::decode_with_log(&record).map(|(objection, log)| (objection, None, Some(log))))
         // A process that died has left no valid record.
-        .unwrap_or_else(|_| (Objection::new(&text), None, None));
+        .unwrap_or_else(|_| (Violation::new(&text), None, None));
     let Notes { warnings, diagnosis, measurements, slips, taught_rule } =
         notes.unwrap_or_else(|| notes_of_earlier_release(&output));
     FinishedRun {
@@ -212,7 +212,7 @@ mod tests {
             (eight.became, eight.text.as_str(), eight.output.as_str()),
             (RunResult::Failed, "bad", "hm")
         );
-        assert_eq!(*eight.objection, Objection::new("bad"), "there is no record");
+        assert_eq!(*eight.objection, Violation::new("bad"), "there is no record");
     }
 
     #[test]

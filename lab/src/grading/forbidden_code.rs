@@ -15,7 +15,7 @@ use crate::starter::Files;
 
 /// A place in the code for which a submission is refused.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Violation {
+pub(crate) struct ForbiddenUse {
     file: String,
     at: LineColumn,
     what: String,
@@ -23,10 +23,10 @@ pub(crate) struct Violation {
 }
 
 /// The reason for refusing a submission with these violations. The first line is complete by itself, for tables.
-pub(crate) fn refusal(violations: &[Violation]) -> String {
+pub(crate) fn refusal(violations: &[ForbiddenUse]) -> String {
     let (broken, forbidden): (Vec<_>, Vec<_>) =
         violations.iter().partition(|violation| violation.why == NOT_RUST);
-    let broken = broken.iter().map(|Violation { file, at, what, .. }| {
+    let broken = broken.iter().map(|ForbiddenUse { file, at, what, .. }| {
         format!("The code cannot be read as Rust from {file}:{}:{} on: `{what}`", at.line, at.column + 1)
     });
     let heading =
@@ -35,9 +35,9 @@ pub(crate) fn refusal(violations: &[Violation]) -> String {
     lines.collect::<Vec<_>>().join("\n")
 }
 
-impl fmt::Display for Violation {
+impl fmt::Display for ForbiddenUse {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Violation { file, at, what, why } = self;
+        let ForbiddenUse { file, at, what, why } = self;
         write!(f, "{file}:{}:{}: `{what}`: {why}", at.line, at.column + 1)
     }
 }
@@ -71,7 +71,7 @@ const MACROS: [(&str, &str); 3] = [(INCLUDE, "include"), (ENVIRONMENT, "env"), (
 /// Cargo does not compile a file that no `mod` names, so such a file may contain anything, for example an
 /// older version or an unfinished one. If it contains forbidden code, this function replaces it by a
 /// `compile_error!`, in case a macro generates the `mod`.
-pub(crate) fn check(files: &mut Files) -> Vec<Violation> {
+pub(crate) fn check(files: &mut Files) -> Vec<ForbiddenUse> {
     let mut violations = Vec::new();
     let mut modules = BTreeMap::new();
     for (file, bytes) in files.iter() {
@@ -82,7 +82,7 @@ pub(crate) fn check(files: &mut Files) -> Vec<Violation> {
             Err(error) => {
                 let what = text.lines().nth(error.span().start().line.max(1) - 1).unwrap_or_default().trim();
                 let what = what.chars().take(60).collect();
-                look.violations.push(Violation {
+                look.violations.push(ForbiddenUse {
                     file: file.clone(),
                     at: error.span().start(),
                     what,
@@ -132,7 +132,7 @@ struct Search<'a> {
     file: &'a str,
     /// The location of the string that is being searched.
     within: Option<LineColumn>,
-    violations: Vec<Violation>,
+    violations: Vec<ForbiddenUse>,
     /// The names that follow `mod`.
     modules: BTreeSet<String>,
 }
@@ -179,7 +179,7 @@ impl Search<'_> {
             .or(named_path.then_some(PATH));
         if let Some(why) = why {
             let at = self.within.unwrap_or(word.span().start());
-            self.violations.push(Violation { file: self.file.to_owned(), at, what: text, why });
+            self.violations.push(ForbiddenUse { file: self.file.to_owned(), at, what: text, why });
         }
     }
 

@@ -485,7 +485,7 @@ impl Policy {
     }
 
     /// A digest of the points and the visibility of tests.
-    pub fn worth(&self) -> serde_json::Result<String> {
+    pub fn points_digest(&self) -> serde_json::Result<String> {
         let mut points = serde_json::to_string(&(self.points, self.visibility, &self.test))?;
         if !self.lab_points.is_empty() {
             points += &serde_json::to_string(&self.lab_points)?;
@@ -793,8 +793,11 @@ mod tests {
             assert!(policy(text).grades(added), "{text}");
         }
         // Stored classes have this digest, and `merge` compares it with that of new parts.
-        assert_eq!(policy("").worth().unwrap(), "0ce2d7c34537182eb06757e0ecfcf3be");
-        assert_ne!(policy("").worth().unwrap(), policy("lab_points.3A = 10").worth().unwrap());
+        assert_eq!(policy("").points_digest().unwrap(), "0ce2d7c34537182eb06757e0ecfcf3be");
+        assert_ne!(
+            policy("").points_digest().unwrap(),
+            policy("lab_points.3A = 10").points_digest().unwrap()
+        );
     }
 
     #[test]

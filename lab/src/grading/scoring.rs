@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::course::labs::Lab;
-use crate::outcome::breach::Breach;
+use crate::outcome::violation_summary::ViolationSummary;
 
 /// The reason for a [`Deduction`] without a rule, which only grades of earlier releases have.
 pub const UNTESTED: &str = "Tests that never reached their situation have shown nothing. They earn points only if nothing else is wrong in their lab";
@@ -46,7 +46,7 @@ pub struct ScoredTest<'a> {
     pub lab: Lab,
     pub points: f64,
     pub points_max: f64,
-    pub breaches: &'a [Breach],
+    pub breaches: &'a [ViolationSummary],
     /// Whether it has passed although no run reached the situation that it is about. This costs nothing.
     pub is_untested: bool,
 }
@@ -95,7 +95,7 @@ mod tests {
         let breach = |rule: &str| {
             let example =
                 FailedSeed { seed: 1, rule: Some(rule.into()), headline: String::new(), taught_rule: None };
-            Breach { key: rule.into(), example, after: Vec::new(), is_deducted: false }
+            ViolationSummary { key: rule.into(), example, after: Vec::new(), is_deducted: false }
         };
         let breaches =
             Vec::from_iter(labs.iter().map(|(.., rules)| Vec::from_iter(rules.split(' ').map(breach))));

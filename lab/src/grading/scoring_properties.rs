@@ -1,7 +1,7 @@
 //! The four properties that define scoring by rule, on random runs. These go through the batches and the tally as real
 //! ones do.
 
-use labsim_protocol::{Slip, Warning, WarningKind};
+use labsim_protocol::{ToleratedViolation, Warning, WarningKind};
 
 use super::policy::Policy;
 use super::scoring::{ScoredTest, Scoring};
@@ -18,7 +18,7 @@ const ROUNDING: f64 = 1e-9;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Event {
-    Slip(&'static str),
+    Tolerated(&'static str),
     /// It ends the run, and so hides the events after it.
     Failure(Option<&'static str>),
     Warning(WarningKind),
@@ -56,7 +56,7 @@ fn cases() -> impl Iterator<Item = Case> {
                 0 => events.extend((0..SEEDS).map(|seed| (test, seed, Event::Warning(kind)))),
                 1 => events.push((test, seed, Event::Warning(kind))),
                 2 => events.push((test, seed, Event::Failure([None, Some(rule)][below(2)]))),
-                _ => events.push((test, seed, Event::Slip(rule))),
+                _ => events.push((test, seed, Event::Tolerated(rule))),
             }
         }
         Case { policy: toml::from_str(&policy).unwrap(), events }
@@ -70,10 +70,10 @@ impl Case {
         for (.., event) in self.events.iter().filter(|it| it.0 == test && seeds[it.1] == seed) {
             match (*event, self.policy.scoring) {
                 (Event::Warning(kind), _) => run.warnings.push(Warning { kind, text: String::new() }),
-                (Event::Slip(rule), Scoring::ByRule) => {
-                    run.slips.push(Slip { rule: rule.into(), headline: String::new() })
+                (Event::Tolerated(rule), Scoring::ByRule) => {
+                    run.slips.push(ToleratedViolation { rule: rule.into(), headline: String::new() })
                 }
-                (Event::Slip(rule) | Event::Failure(Some(rule)), _) => {
+                (Event::Tolerated(rule) | Event::Failure(Some(rule)), _) => {
                     run.objection.rule = Some(rule.into());
                     return FinishedRun { became: RunResult::Failed, ..run };
                 }
@@ -134,7 +134,7 @@ fn nobody_gets_less_than_by_test_but_a_broken_rule_costs() {
         let (by_rule, full) = (case.points(), case.without(|_| true).points());
         let is_free = case.policy.deduction_policy().unwrap().percent_per_rule == 0.0;
         for &(test, _, event) in &case.events {
-            let Event::Slip(rule) = event else { continue };
+            let Event::Tolerated(rule) = event else { continue };
             let lab = usize::from(test.ends_with("2B"));
             let lost = full[lab] - by_rule[lab];
             let is_own = [(TESTS[0], RULES[1]), (TESTS[4], RULES[4])].contains(&(test, rule));

@@ -1,12 +1,15 @@
 //! Results as data: a [`run::FinishedRun`] for each seed, which a [`tally::Tally`] adds up to the [`tally::Outcome`] of
 //! a test. Every command and the grader use these types, and never parse a report's text to learn what happened.
 
-pub mod breach;
 pub mod cause;
 pub(crate) mod places;
 pub mod run;
 pub mod tally;
 pub mod verdict;
+pub mod violation_summary;
 pub mod warnings;
 
 pub use places::first_place;
+
+#[doc(hidden)]
+pub use crate::compat::of_outcome::breach;

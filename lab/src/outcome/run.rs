@@ -2,17 +2,19 @@
 
 use std::time::Duration;
 
-use labrecord::{Objection, TrimmedRun};
-use labsim_protocol::{Measurement, Slip, Warning};
+use labrecord::{TrimmedRun, Violation};
+use labsim_protocol::{Measurement, ToleratedViolation, Warning};
 
 /// The result of one run.
+// `became`, `objection`, `course` and `slips` keep their names: programs use them, and a field cannot have an alias.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FinishedRun {
+    /// Whether the run has passed.
     pub became: RunResult,
     /// The summary of a run that passed, or the reason of a failure.
     pub text: String,
     /// The reason of a failure, as data. The code under test may have written this too.
-    pub objection: Box<Objection>,
+    pub objection: Box<Violation>,
     /// The events that led to the result, if the run was told to [leave something out](labrecord::Trim).
     pub course: Option<TrimmedRun>,
     /// The output of the run. The code under test may have written all of this.
@@ -28,7 +30,7 @@ pub struct FinishedRun {
     pub measurements: Vec<Measurement>,
     /// The broken rules after which the run continued. Empty unless it was [scored by
     /// rule](labsim_protocol::variable::BY_RULE).
-    pub slips: Vec<Slip>,
+    pub slips: Vec<ToleratedViolation>,
     /// The packed event log of a failure, if the suite was [asked for it](labsim_protocol::variable::ATTACH_LOG).
     pub log: Option<String>,
     /// The hash of all switches of threads in a run that passed.
@@ -50,7 +52,7 @@ impl FinishedRun {
         FinishedRun {
             became: RunResult::Unknown,
             text: why.to_owned(),
-            objection: Box::new(Objection::new(why)),
+            objection: Box::new(Violation::new(why)),
             course: None,
             output: String::new(),
             elapsed: Duration::ZERO,
@@ -64,12 +66,12 @@ impl FinishedRun {
         }
     }
 
-    pub(super) fn objection_of(slip: &Slip) -> Objection {
-        Objection { rule: Some(slip.rule.clone()), ..Objection::new(&slip.headline) }
+    pub(super) fn objection_of(slip: &ToleratedViolation) -> Violation {
+        Violation { rule: Some(slip.rule.clone()), ..Violation::new(&slip.headline) }
     }
 
     /// The rules that the run had broken before it first broke that of `objection`.
-    pub(super) fn slips_before(&self, objection: &Objection) -> Vec<String> {
+    pub(super) fn slips_before(&self, objection: &Violation) -> Vec<String> {
         let rules = self.slips.iter().map(|slip| slip.rule.clone());
         rules.take_while(|rule| Some(rule) != objection.rule.as_ref()).collect()
     }

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use labrecord::Objection;
+use labrecord::Violation;
 
-use super::breach::Breaches;
 use super::cause::Signature;
 use super::run::{FinishedRun, RunResult};
 use super::verdict::FailedSeed;
+use super::violation_summary::ViolationSummaries;
 use super::warnings::Warnings;
 use crate::starter::student_files::is_student_file;
 
@@ -23,7 +23,7 @@ pub struct Tally {
     /// Inconclusive seeds, with the reason.
     pub unknown: BTreeMap<u64, String>,
     pub warnings: Warnings,
-    pub breaches: Breaches,
+    pub breaches: ViolationSummaries,
     /// The traces of the runs that passed, combined by exclusive or.
     pub traces: u64,
     /// The rules that this test is meant to check. Breaking one fails the run even if it is scored by rule.
@@ -78,7 +78,7 @@ pub struct FirstFailure {
     /// File, line and column, if the failure has a location.
     pub place: Option<String>,
     pub report: String,
-    /// The [key](Objection::key) of its symptom. Failures with different signatures may share it.
+    /// The [key](Violation::key) of its symptom. Failures with different signatures may share it.
     pub key: String,
     /// The rules that its run had broken before.
     pub after: Vec<String>,
@@ -167,7 +167,7 @@ impl FirstFailure {
     pub fn of(seed: u64, run: FinishedRun) -> FirstFailure {
         let (failure, cause) = (FailedSeed::of(seed, &run), Signature::of(&run));
         let (key, after) = (run.objection.key(), run.slips_before(&run.objection));
-        let Objection { text, place, .. } = *run.objection;
+        let Violation { text, place, .. } = *run.objection;
         #[allow(deprecated)]
         FirstFailure { failure, cause, symptom: key.clone(), text, place, report: run.text, key, after }
     }

@@ -1,6 +1,6 @@
 //! The verdict on a test, and the stored form of a failure.
 
-use labrecord::{Objection, rules};
+use labrecord::{Violation, rules};
 use serde::{Deserialize, Serialize};
 
 use crate::outcome::run::{FinishedRun, RunResult};
@@ -42,7 +42,7 @@ impl TestVerdict {
 }
 
 impl FailedSeed {
-    pub fn new(seed: u64, objection: &Objection) -> FailedSeed {
+    pub fn new(seed: u64, objection: &Violation) -> FailedSeed {
         let mut headline = objection.headline().to_owned();
         if let Some((end, _)) = headline.char_indices().nth(HEADLINE_MAX) {
             headline.truncate(end);
@@ -67,7 +67,7 @@ mod tests {
 
     #[test]
     fn long_headlines_are_cut() {
-        let long = FailedSeed::new(1, &Objection::new("ä".repeat(2 * HEADLINE_MAX))).headline;
+        let long = FailedSeed::new(1, &Violation::new("ä".repeat(2 * HEADLINE_MAX))).headline;
         assert_eq!(long.chars().count(), HEADLINE_MAX + 3);
     }
 

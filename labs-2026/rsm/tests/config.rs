@@ -10,7 +10,7 @@ use std::sync::Arc;
 pub(crate) use labkit::{ELECTION, NO_SNAPSHOTS};
 use labkit::{Net, Setup, Testbed, raft_decoder};
 use labnode::State;
-use labtest::{Node, NodeContext, Objection, Run, TestName, rules, servers};
+use labtest::{Node, NodeContext, Run, TestName, Violation, rules, servers};
 use raft::{Raft, RaftClient, RaftService};
 use rsm::Rsm;
 
@@ -151,7 +151,7 @@ impl Config {
                 "every server must apply each command and each snapshot, whether or not a `submit` waits";
             self.fail_under(
                 &rules::NO_AGREEMENT,
-                Objection::new(format!("{straggler}: {advice}")).server(server),
+                Violation::new(format!("{straggler}: {advice}")).server(server),
             );
         }
     }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use labnode::Start;
 use labnode::membership::{self, Members};
-use labtest::{Objection, Rule, rules, seconds, servers, show};
+use labtest::{Rule, Violation, rules, seconds, servers, show};
 
 use super::tenure::Request;
 use super::{Config, ELECTIONS};
@@ -37,7 +37,7 @@ impl Config {
                 seconds(ELECT_LIMIT),
                 self.members(server)
             );
-            self.fail_under(&rules::NO_AGREEMENT, Objection::new(text).server(server))
+            self.fail_under(&rules::NO_AGREEMENT, Violation::new(text).server(server))
         };
         term
     }
@@ -170,7 +170,7 @@ impl Config {
         self.sleep(Duration::from_secs(1));
         let appliers = self.cluster.applied().lock().ever(index);
         self.check_under(&rules::COMMIT, appliers.is_empty(), || {
-            Objection::new(format!("{} applied index {index}, but {why}", servers(&appliers))).index(index)
+            Violation::new(format!("{} applied index {index}, but {why}", servers(&appliers))).index(index)
         });
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use labnode::Start;
 use labnode::membership::{self, MemberChange, Members, Refused};
-use labtest::{Objection, rules, seconds};
+use labtest::{Violation, rules, seconds};
 
 use super::Config;
 use super::tenure::Request;
@@ -29,7 +29,7 @@ impl Config {
         for &server in servers {
             let said = self.members(server);
             self.check_under(&rules::LATEST_CONFIGURATION, said == expected, || {
-                Objection::new(format!(
+                Violation::new(format!(
                     "`members` of server {server} returns {said:?}, not {expected:?}: {why}"
                 ))
                 .server(server)
@@ -46,7 +46,7 @@ impl Config {
         let is_later =
             self.accepted.lock().iter().any(|(index, members)| *index > applied && *members == said);
         self.check_under(&rules::LATEST_CONFIGURATION, said == committed || is_later, || {
-            Objection::new(format!(
+            Violation::new(format!(
                 "`members` of server {server} returns {said:?}. But its entries and snapshots up to index {applied} make \
                  {committed:?} the members, and no later entry has the configuration that it returns."
             ))
@@ -81,7 +81,7 @@ impl Config {
         match self.try_change(leader, change) {
             Ok(start) => start.index,
             Err(why) => self.fail(
-                Objection::new(format!(
+                Violation::new(format!(
                     "server {leader} refused {change:?} with `{why:?}`, although it has just committed an entry as leader, and \
                      no other change is in progress"
                 ))
@@ -103,7 +103,7 @@ impl Config {
             Vec::from_iter(self.all().filter(|&server| !leaves && self.cluster.is_connected(server)));
         if let Err(why) = self.wait_applied(&connected, index, &membership::encode(&members)) {
             let text = format!("server {leader} accepted {change:?} at index {index}, but {why}");
-            self.fail_under(&rules::NO_AGREEMENT, Objection::new(text).server(leader).index(index));
+            self.fail_under(&rules::NO_AGREEMENT, Violation::new(text).server(leader).index(index));
         }
         self.all().for_each(|server| self.check_configuration(server));
         leader
@@ -139,7 +139,7 @@ impl Config {
         because: &str,
     ) {
         self.check(answer.as_ref().err() == Some(&expected), || {
-            Objection::new(format!(
+            Violation::new(format!(
                 "`{call}` on server {server} returned {answer:?}, not Err({expected:?}): {because}"
             ))
             .server(server)
@@ -161,7 +161,7 @@ impl Config {
             let text = format!(
                 "server {leader} leads, but refused to hand over to the member {target} with `{why:?}`"
             );
-            self.fail_under(&rules::TRANSFER_ENDS, Objection::new(text).servers([leader, target]));
+            self.fail_under(&rules::TRANSFER_ENDS, Violation::new(text).servers([leader, target]));
         }
     }
 
@@ -174,7 +174,7 @@ impl Config {
         self.check_under(&rules::TRANSFER_ENDS, term == Some(next), || {
             let limit = seconds(TRANSFER_LIMIT);
             let text = format!("server {leader} accepted a transfer, but server {target} was not elected in term {next} within {limit}");
-            Objection::new(text).servers([leader, target]).term(next)
+            Violation::new(text).servers([leader, target]).term(next)
         });
     }
 }

@@ -10,7 +10,7 @@ use std::time::Duration;
 use labnode::membership::MemberChange;
 use labrpc::{Event, Kind, Observer, Step};
 use labtest::events::Endpoint;
-use labtest::{Incarnation, Objection, now, observe, rules};
+use labtest::{Incarnation, Violation, now, observe, rules};
 use parking_lot::Mutex;
 
 use super::{Config, ELECTIONS, HEARTBEATS};
@@ -140,7 +140,7 @@ impl Config {
             let text = format!(
                 "server {leader} still leads, although no majority of {members:?} has answered it for 3 s"
             );
-            Objection::new(text).server(leader).term(tenure.term)
+            Violation::new(text).server(leader).term(tenure.term)
         });
     }
 
@@ -181,7 +181,7 @@ impl Config {
                 &rules::TRANSFER_ENDS,
                 !is_wrong || !self.is_in_term(server, tenure.term),
                 || {
-                    Objection::new(format!("server {server} accepted {what}"))
+                    Violation::new(format!("server {server} accepted {what}"))
                         .server(server)
                         .term(tenure.term)
                 },

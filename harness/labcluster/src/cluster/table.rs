@@ -199,7 +199,7 @@ mod tests {
 
     use super::*;
     use crate::events::cluster_state::Standing;
-    use crate::events::{Command, Entry, Life, Rest, Transition};
+    use crate::events::{Command, Entry, IdleState, Life, Transition};
 
     fn peer(server: usize, role: Role, terms: &[u64]) -> Peer {
         let entries: Vec<Entry> =
@@ -263,8 +263,8 @@ state() of server 1 does not answer
         let mut inspection = Inspection::default();
         inspection.steps.push(Transition {
             life: Life { server: 0, incarnation: 0 },
-            from: Rest::default(),
-            to: Rest { values: Values::of(variables).into(), ..Rest::default() },
+            from: IdleState::default(),
+            to: IdleState { values: Values::of(variables).into(), ..IdleState::default() },
             events: Vec::new(),
             saves: Vec::new(),
             snapshot_save: None,

@@ -12,7 +12,7 @@ use rustc_hash::FxHashMap;
 
 use crate::events::{Content, Event, EventKind, Party};
 use crate::oracles::rules;
-use crate::rule::Objection;
+use crate::rule::Violation;
 
 /// How often a leader may get the same refusal. The longest runs of the reference solution make 15,000 calls in all.
 const REFUSALS_MAX: u32 = 20_000;
@@ -34,7 +34,7 @@ struct Refusal {
 
 impl Stalemates {
     /// Looks at the latest event. Returns an objection if it is one refusal too many.
-    pub(crate) fn see(&mut self, event: &Event) -> Option<Objection> {
+    pub(crate) fn see(&mut self, event: &Event) -> Option<Violation> {
         let refusal = Refusal::of(event)?;
         let Refusal { leader, follower, term, prev_log_index } = refusal;
         let count = self.refusals.entry(refusal).or_default();

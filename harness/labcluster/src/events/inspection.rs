@@ -42,9 +42,9 @@ pub struct Inspection {
 pub struct Transition {
     /// The server.
     pub life: Life,
-    /// The rest before the step, and the one that ends it.
-    pub from: Rest,
-    pub to: Rest,
+    /// Its state before the step, and after it.
+    pub from: IdleState,
+    pub to: IdleState,
     /// The messages that it received and sent, and its other events. After a restart, they begin in its earlier life.
     pub events: Vec<Event>,
     pub saves: Vec<Save>,
@@ -52,9 +52,9 @@ pub struct Transition {
     pub snapshot_save: Option<(Save, usize)>,
 }
 
-/// A server at a moment at which its threads rest.
+/// The state of a server at a moment at which all its threads are idle.
 #[derive(Clone, Debug, Default)]
-pub struct Rest {
+pub struct IdleState {
     /// The number of the next event.
     pub event: Number,
     /// The time of [`labsim::now`].
@@ -76,7 +76,7 @@ pub struct Values {
 #[derive(Default)]
 struct Server {
     inspector: Option<(labsim::node::Node, Inspector)>,
-    last: Rest,
+    last: IdleState,
     events: Vec<Event>,
     saves: Vec<Save>,
     snapshot_save: Option<(Save, usize)>,
@@ -195,7 +195,7 @@ impl Inspection {
         let (values, server) = (Values::of(variables), self.server(life.server));
         let is_same = *server.last.values == values;
         let values = if is_same { server.last.values.clone() } else { Arc::new(values) };
-        let to = Rest { event, at, values, time_left };
+        let to = IdleState { event, at, values, time_left };
         let from = mem::replace(&mut server.last, to.clone());
         if !(is_same && server.events.is_empty() && server.saves.is_empty()) {
             let (events, saves) = (mem::take(&mut server.events), mem::take(&mut server.saves));

@@ -62,7 +62,7 @@ pub use endpoint::Endpoint;
 pub(crate) use extra::Extra;
 pub use extra::is_pre_vote;
 pub use groups::Groups;
-pub use inspection::{Inspection, Inspector, Rest, Transition, Values};
+pub use inspection::{IdleState, Inspection, Inspector, Transition, Values};
 pub use origins::{Origins, Place, Save, Saved};
 pub use payloads::Payload;
 pub use recorder::{Consequences, Hook, Watcher};

@@ -19,7 +19,7 @@ use super::{
     MessageStep, Number, Origins, Party, Payload, Place, Save, Transcript,
 };
 use crate::oracles::rules;
-use crate::rule::{Judged, Objection};
+use crate::rule::{Judged, Violation};
 
 /// How many events are kept, at about 180 bytes each.
 const KEPT_EVENTS: usize = 60_000;
@@ -145,7 +145,7 @@ impl fmt::Display for Promised {
 #[derive(Default)]
 pub struct Consequences {
     /// The reason why the run has failed, if it has.
-    pub objection: Option<Box<Objection>>,
+    pub objection: Option<Box<Violation>>,
     /// A promise that was made, and the hook to call with it.
     pub promise: Option<(Promise, Hook)>,
 }
@@ -479,7 +479,7 @@ impl Events {
 }
 
 /// The server and the entry, if the objection is that the server lacks an entry that it has acknowledged.
-fn disproved_by(objection: &Objection) -> Option<(usize, u64)> {
+fn disproved_by(objection: &Violation) -> Option<(usize, u64)> {
     objection.rule.filter(|rule| [&rules::ACKNOWLEDGED, &rules::CONSISTENCY_CHECK].contains(rule))?;
     Some((*objection.servers.first()?, objection.index?))
 }

@@ -49,7 +49,7 @@ use labnode::membership::{self, Refused};
 use labrpc::{AnyMessage, CallId, Envelope, Kind, MessageId, Method, Reason, Step};
 
 use crate::events::{self, *};
-use crate::rule::Objection;
+use crate::rule::Violation;
 
 /// The environment variable that makes the tests overwrite the expected answers in the histories.
 const ANEW: &str = "LABTEST_NEW_REPORTS";
@@ -106,7 +106,7 @@ pub struct Script {
     /// The promises that servers have made by their answers.
     pub promises: Vec<Promise>,
     /// The objection of the recorder's watcher, if it has one.
-    pub objection: Option<Box<Objection>>,
+    pub objection: Option<Box<Violation>>,
     now: Duration,
     requests: Vec<Request>,
     variables: Vec<labnode::Variables>,

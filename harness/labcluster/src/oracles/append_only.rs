@@ -11,7 +11,7 @@ use super::Judged;
 use super::by_index::ByIndex;
 use super::rules::APPEND_ONLY as RULE;
 use crate::events::{Content, InstallSnapshot, Number, Seen};
-use crate::rule::Objection;
+use crate::rule::Violation;
 
 #[derive(Default)]
 pub(crate) struct AppendOnly {
@@ -65,7 +65,7 @@ impl AppendOnly {
 }
 
 /// The objection to a snapshot whose last entry has the wrong term.
-pub(super) fn in_snapshot(mut why: Box<Objection>, install: &InstallSnapshot) -> Box<Objection> {
+pub(super) fn in_snapshot(mut why: Box<Violation>, install: &InstallSnapshot) -> Box<Violation> {
     if install.last_included_term == install.term {
         why.text.push_str(
             ". Its snapshot names the leader's own term: last_included_term must be the term of the last \

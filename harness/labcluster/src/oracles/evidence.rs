@@ -15,7 +15,7 @@ use std::time::Duration;
 use labcodec::Limits;
 use labnode::membership::Refused;
 use labrpc::{CallId, MessageId, Step};
-use labsim::Slip;
+use labsim::ToleratedViolation;
 use serde::{Deserialize, Serialize};
 
 use super::{Allowances, DisabledRules, Leniency, Oracles, PerGroup, is_scored_by_rule, rules};
@@ -78,7 +78,7 @@ enum Shown {
 pub(crate) fn encode<'a>(
     groups: &Groups,
     events: impl IntoIterator<Item = &'a Event>,
-    slips: &[Slip],
+    slips: &[ToleratedViolation],
     of_suite: &[u8],
 ) -> Vec<u8> {
     let mut events = events.into_iter().peekable();
@@ -107,7 +107,7 @@ pub fn review(evidence: &[u8], of_suite: Option<Review>) -> Result<(), String> {
         return Err("its beginning is missing".to_owned());
     }
     let groups = Groups::of_sizes(&record.sizes);
-    let is_reported = move |objection: &rule::Objection| {
+    let is_reported = move |objection: &rule::Violation| {
         let tolerable = objection.rule.filter(|rule| is_scored_by_rule() && rules::is_tolerable(rule));
         tolerable.is_some_and(|rule| record.slips.iter().any(|reported| reported == rule.id))
     };

@@ -4,10 +4,10 @@ use std::env;
 use std::sync::Arc;
 
 use super::{DisabledRules, Judged};
-use crate::rule::Objection;
+use crate::rule::Violation;
 
 /// Says whether the run continues after an objection, and takes note of it.
-type Tolerates = dyn Fn(&Objection) -> bool + Send + Sync;
+type Tolerates = dyn Fn(&Violation) -> bool + Send + Sync;
 
 /// Drops the objections under rules that are switched off, and those that the run tolerates.
 #[derive(Clone, Default)]
@@ -19,7 +19,7 @@ pub(crate) struct Leniency {
 impl Leniency {
     pub(crate) fn new(
         off: DisabledRules,
-        tolerates: impl Fn(&Objection) -> bool + Send + Sync + 'static,
+        tolerates: impl Fn(&Violation) -> bool + Send + Sync + 'static,
     ) -> Self {
         Leniency { off, tolerates: Some(Arc::new(tolerates)) }
     }
@@ -31,14 +31,14 @@ impl Leniency {
 
     #[inline]
     pub(super) fn pass(&self, judged: Judged) -> Judged {
-        let is_tolerated = |objection: &Objection| self.tolerates.as_ref().is_some_and(|it| it(objection));
+        let is_tolerated = |objection: &Violation| self.tolerates.as_ref().is_some_and(|it| it(objection));
         self.off
             .pass(judged)
             .or_else(|objection| if is_tolerated(&objection) { Ok(()) } else { Err(objection) })
     }
 }
 
-/// Whether runs may continue after a [slip](labsim::Slip). Call this as an observer.
+/// Whether runs may continue after a [slip](labsim::ToleratedViolation). Call this as an observer.
 pub(crate) fn is_scored_by_rule() -> bool {
     env::var_os(labsim::variable::BY_RULE).is_some()
 }

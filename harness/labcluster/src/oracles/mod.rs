@@ -180,7 +180,7 @@ mod tests {
 
     use super::*;
     use crate::events::script::{self, Script};
-    use crate::rule::{self, Objection};
+    use crate::rule::{self, Violation};
 
     /// The first objection to a history, with its rule's name, or else the rules that were relaxed.
     /// `? oracles 3 5` asks about groups of these sizes.
@@ -200,7 +200,7 @@ mod tests {
         let said = objection.as_ref().map(|objection| rule::in_words(objection));
         is_seen_again(script, &groups, said);
         objection.map_or(String::from_iter(BTreeSet::from_iter(relaxed.try_iter())), |objection| {
-            let Objection { rule, text, evidence, .. } = *objection;
+            let Violation { rule, text, evidence, .. } = *objection;
             assert!(evidence.iter().all(|&event| event < script.events.len() as u64));
             format!("{}: {text}", rule.expect("an oracle's rule").id)
         })

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use labrecord::story::Chronicle;
 
-use crate::rule::{Objection, Rule};
+use crate::rule::{Rule, Violation};
 
 #[derive(Default)]
 pub struct Attachments {
@@ -39,4 +39,4 @@ pub trait Subject: Send + Sync {
 }
 
 /// Checks the result of a run when the run is over. The error is the objection.
-pub(crate) type Judge = Box<dyn FnOnce() -> Result<(), Objection> + Send>;
+pub(crate) type Judge = Box<dyn FnOnce() -> Result<(), Violation> + Send>;

@@ -3,12 +3,12 @@
 use std::panic::Location;
 
 use super::{Failure, Incarnation, Run, threads, unwind};
-use crate::rule::{Objection, Rule};
+use crate::rule::{Rule, Violation};
 
 impl Run {
     /// Fails the run in virtual time. In real time it only prints a warning, because the cause may be a loaded machine.
     #[track_caller]
-    pub fn fail_if_virtual(&self, rule: &'static Rule, message: impl Into<Objection>) {
+    pub fn fail_if_virtual(&self, rule: &'static Rule, message: impl Into<Violation>) {
         let objection = message.into();
         if labsim::is_simulated() {
             self.fail_under(rule, objection);
@@ -17,22 +17,22 @@ impl Run {
     }
 
     /// Fails the run with a message and the caller's source location. A check that knows the servers, the index or the
-    /// term concerned should add them: `Objection::new(message).server(2).term(5)`.
+    /// term concerned should add them: `Violation::new(message).server(2).term(5)`.
     #[track_caller]
-    pub fn fail(&self, message: impl Into<Objection>) -> ! {
+    pub fn fail(&self, message: impl Into<Violation>) -> ! {
         self.fail_under(None, message)
     }
 
     /// Fails the run like [`fail`](Run::fail), and names the broken rule if there is one.
     #[track_caller]
-    pub fn fail_under(&self, rule: impl Into<Option<&'static Rule>>, message: impl Into<Objection>) -> ! {
+    pub fn fail_under(&self, rule: impl Into<Option<&'static Rule>>, message: impl Into<Violation>) -> ! {
         let mut objection = message.into();
         objection.rule = rule.into().or(objection.rule);
         self.fail_with(objection)
     }
 
     #[track_caller]
-    fn fail_with(&self, mut objection: Objection) -> ! {
+    fn fail_with(&self, mut objection: Violation) -> ! {
         // Call this outside of the closure: inside, the location would be the closure's.
         let here = Location::caller();
         objection.place.get_or_insert_with(|| here.to_string());
@@ -50,7 +50,7 @@ impl Run {
 
     /// Fails the run with `message` unless `holds` is true.
     #[track_caller]
-    pub fn check<M: Into<Objection>>(&self, holds: bool, message: impl FnOnce() -> M) {
+    pub fn check<M: Into<Violation>>(&self, holds: bool, message: impl FnOnce() -> M) {
         if !holds {
             self.fail(message());
         }
@@ -60,7 +60,7 @@ impl Run {
     #[track_caller]
     pub fn check_under<M>(&self, rule: &'static Rule, holds: bool, message: impl FnOnce() -> M)
     where
-        M: Into<Objection>,
+        M: Into<Violation>,
     {
         if !holds {
             self.fail_under(rule, message());
@@ -75,7 +75,7 @@ impl Run {
 
     /// Fails the run because of something that a server did. Threads of the harness call this, not the test's own code.
     /// Does nothing if the server is already dead.
-    pub fn fail_server(&self, incarnation: &Incarnation, objection: Objection) {
+    pub fn fail_server(&self, incarnation: &Incarnation, objection: Violation) {
         if incarnation.is_alive() {
             self.record(Failure {
                 thread: Some(threads::current_name()),

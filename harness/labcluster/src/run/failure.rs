@@ -4,12 +4,12 @@ use std::backtrace::Backtrace;
 use std::fmt;
 use std::time::Duration;
 
-use crate::rule::Objection;
+use crate::rule::Violation;
 
 /// The first objection of a run: from a check, an oracle, a panic or an exceeded limit.
 #[derive(Debug)]
 pub struct Failure {
-    pub objection: Objection,
+    pub objection: Violation,
     /// The causes of the failure, one sentence each, the likeliest first.
     pub causes: Vec<String>,
     /// The name of the finder that found the first of the causes.
@@ -27,7 +27,7 @@ pub struct Failure {
 
 impl Failure {
     /// A failure that no particular thread caused.
-    pub fn new(objection: impl Into<Objection>, at: Duration) -> Failure {
+    pub fn new(objection: impl Into<Violation>, at: Duration) -> Failure {
         let mut objection = objection.into();
         objection.evidence.sort_unstable();
         objection.evidence.dedup();
@@ -59,7 +59,7 @@ impl Failure {
 
     /// Adds an objection, and its causes, that a check found after the run.
     pub fn add(&mut self, found: &Failure) {
-        let Objection { rule, core, place, servers, .. } = &found.objection;
+        let Violation { rule, core, place, servers, .. } = &found.objection;
         let known = &mut self.objection;
         if known.text.is_empty() {
             (known.place, known.servers) = (place.clone(), servers.clone());

@@ -6,7 +6,7 @@ use std::panic::{self, AssertUnwindSafe, PanicHookInfo};
 use std::sync::Once;
 
 use super::{Failure, active, threads};
-use crate::rule::Objection;
+use crate::rule::Violation;
 
 thread_local! {
     /// Whether this thread is inside [`panic_message`].
@@ -47,7 +47,7 @@ fn caught(info: &PanicHookInfo<'_>) -> bool {
     let Some(owner) = threads::owner_in(&run) else { return false };
     let backtrace = Backtrace::capture();
     let place = info.location().map(ToString::to_string);
-    let mut objection = Objection { place, ..Objection::new(text_of(info.payload())) };
+    let mut objection = Violation { place, ..Violation::new(text_of(info.payload())) };
     if run.present_call() == Some("snapshot()") {
         objection.text += IN_SNAPSHOT;
     }

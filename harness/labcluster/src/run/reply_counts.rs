@@ -6,14 +6,14 @@ use litemap::LiteMap;
 use super::Run;
 use crate::events::is_of_the_paper;
 use crate::oracles::rules::ANSWERS_HAVE_CAUSES;
-use crate::rule::Objection;
+use crate::rule::Violation;
 
 #[derive(Default)]
 pub(crate) struct ReplyCounts {
     /// The number of replies by their receiver, without those of Raft. `None` if no network is watched.
     replies: Option<LiteMap<String, u64>>,
     /// The objection to the first result that a client returned without having been sent a reply.
-    objection: Option<Objection>,
+    objection: Option<Violation>,
 }
 
 /// The number of replies that servers had sent to a machine at some moment.
@@ -60,7 +60,7 @@ impl Run {
     }
 
     /// The objection to the first result without a cause. Call it when the run is over.
-    pub fn uncaused_result(&self) -> Option<Objection> {
+    pub fn uncaused_result(&self) -> Option<Violation> {
         self.reply_counts(|counts| counts.objection.take())
     }
 }

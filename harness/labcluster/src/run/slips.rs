@@ -1,11 +1,11 @@
-//! Lets a run that is scored by rule continue after a broken rule. Each such [`Slip`] is listed in the run's notes.
+//! Lets a run that is scored by rule continue after a broken rule. Each such [`ToleratedViolation`] is listed in the run's notes.
 
-use labsim::Slip;
+use labsim::ToleratedViolation;
 
 use super::Run;
 use crate::events::Number;
 use crate::oracles::{self, rules};
-use crate::rule::{Objection, Rule};
+use crate::rule::{Rule, Violation};
 
 /// How many events a run with a slip may continue after a storm of calls has begun. The longest runs of the reference
 /// solution have 60,000 events in all.
@@ -19,14 +19,14 @@ impl Run {
             let is_by_rule = oracles::is_scored_by_rule();
             let slips = &mut self.shared.notes.lock().slips;
             if is_by_rule && slips.iter().all(|slip| slip.rule != rule.id) {
-                slips.push(Slip { rule: rule.id.to_owned(), headline: headline.to_owned() });
+                slips.push(ToleratedViolation { rule: rule.id.to_owned(), headline: headline.to_owned() });
             }
             is_by_rule
         })
     }
 
     /// Whether the run continues after this objection of an oracle.
-    pub(crate) fn tolerates(&self, objection: &Objection) -> bool {
+    pub(crate) fn tolerates(&self, objection: &Violation) -> bool {
         objection
             .rule
             .is_some_and(|rule| rules::is_tolerable(rule) && self.tolerate(rule, objection.headline()))
@@ -39,14 +39,14 @@ impl Run {
 
     /// Returns the first slip as a failure if a storm has lasted too long by event `number`. A follower that has
     /// lost entries may refuse its leader for ever, and millions of calls would use up the grader's time and memory.
-    pub(super) fn slip_in_long_storm(&self, number: Number) -> Option<Box<Objection>> {
+    pub(super) fn slip_in_long_storm(&self, number: Number) -> Option<Box<Violation>> {
         self.shared.storms.lock().first().filter(|first| number > first + STORM_EVENTS_MAX)?;
         self.first_slip_as_failure()
     }
 
     /// The failure of a run that has slipped, and whose servers then call each other without end.
-    pub(super) fn first_slip_as_failure(&self) -> Option<Box<Objection>> {
-        let Slip { rule, headline } = self.shared.notes.lock().slips.first()?.clone();
+    pub(super) fn first_slip_as_failure(&self) -> Option<Box<Violation>> {
+        let ToleratedViolation { rule, headline } = self.shared.notes.lock().slips.first()?.clone();
         let text =
             format!("{headline}\nThe run continued, but then its servers called each other without end.");
         Some(Box::new(rules::named(&rule)?.broken(text)))

@@ -2,7 +2,7 @@
 //! threads or a clock.
 
 use labnode::State;
-use labtest::Objection;
+use labtest::Violation;
 use litemap::LiteMap;
 
 /// The leaders and terms that servers have reported. A method that finds a broken rule returns the objection.
@@ -21,12 +21,12 @@ pub(super) struct Elections {
 impl Elections {
     /// Records that `server` led `term`, because it said so or accepted a command as leader. Returns an
     /// objection if another server has led that term.
-    pub(super) fn leads(&mut self, server: usize, term: u64) -> Result<(), Objection> {
+    pub(super) fn leads(&mut self, server: usize, term: u64) -> Result<(), Violation> {
         let first = *self.leaders.entry(term).or_insert(server);
         if first == server {
             return Ok(());
         }
-        let objection = Objection::new(format!(
+        let objection = Violation::new(format!(
             "servers {first} and {server} both led term {term}: a term can have only one leader (section 5.2; figure \
              3, Election Safety)"
         ));

@@ -8,7 +8,7 @@ use std::time::Duration;
 use labnode::Start;
 use labrpc::{Fate, Kind, Notice, Priority};
 use labtest::events::Endpoint;
-use labtest::{Objection, rules, servers};
+use labtest::{Violation, rules, servers};
 
 use super::{ELECTION, Net, SNAPSHOT_INTERVAL, Testbed};
 
@@ -164,12 +164,12 @@ impl Testbed {
 }
 
 /// The objection if servers have not applied the last command.
-fn silent(behind: &[usize], index: u64, leader: usize, term: impl Display) -> Objection {
+fn silent(behind: &[usize], index: u64, leader: usize, term: impl Display) -> Violation {
     let text = format!(
         "{} did not apply index {index} within {} s, although server {leader} accepted it as leader of term {term} and nothing has \
          failed since. This must work without another command (section 5.3).",
         servers(behind),
         SILENCE_LIMIT.as_secs()
     );
-    Objection::new(text).servers(behind.iter().copied()).index(index)
+    Violation::new(text).servers(behind.iter().copied()).index(index)
 }

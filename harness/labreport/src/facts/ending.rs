@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use labcluster::events::Endpoint;
-use labcluster::rule::Objection;
+use labcluster::rule::Violation;
 use labcluster::run::{Failure, Run};
 use labsim::ThreadDump;
 
@@ -18,13 +18,13 @@ pub(crate) fn of_end(ended: &labsim::RunFailure, at: Duration) -> Failure {
 
 /// The reason why a run failed, for the program that started the test. Returns `None` if the run was ended while it
 /// recorded an event.
-pub(crate) fn record(run: &Run, report: &labsim::RunReport<String>) -> Option<Objection> {
+pub(crate) fn record(run: &Run, report: &labsim::RunReport<String>) -> Option<Violation> {
     let ended = report.result.as_ref().err()?;
     let progress = run.lock_after_end(&run.shared.progress)?;
     let events = run.lock_after_end(&run.shared.events)?;
     let about = |failure: &Failure| {
         let About { servers, .. } = About::of(failure, &events);
-        Objection { servers, text: failure.text(), ..failure.objection.clone() }
+        Violation { servers, text: failure.text(), ..failure.objection.clone() }
     };
     if let Some(failure) = &progress.failure {
         return Some(about(failure));
@@ -32,7 +32,7 @@ pub(crate) fn record(run: &Run, report: &labsim::RunReport<String>) -> Option<Ob
     let failure = of_end(ended, report.elapsed);
     // A panic that came first is the likelier cause.
     Some(match report.panics.first() {
-        Some(first) => Objection { place: Some(first.location.clone()), ..Objection::new(&first.message) },
+        Some(first) => Violation { place: Some(first.location.clone()), ..Violation::new(&first.message) },
         None => about(&failure),
     })
 }

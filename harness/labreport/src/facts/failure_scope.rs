@@ -2,7 +2,7 @@
 //! have to do with them.
 
 use labcluster::events::{EventKind, Events, Number, Party};
-use labcluster::rule::Objection;
+use labcluster::rule::Violation;
 use labcluster::run::Failure;
 
 use super::history::{History, Operation};
@@ -35,7 +35,7 @@ impl About {
     /// Collects the servers that the objection names, the server of the thread that failed, and the servers in the
     /// events that show the failure.
     pub(crate) fn of(failure: &Failure, events: &Events) -> About {
-        let Objection { servers, index, term, evidence, core, .. } = &failure.objection;
+        let Violation { servers, index, term, evidence, core, .. } = &failure.objection;
         let mut servers = servers.clone();
         servers.extend(failure.server);
         for event in evidence.iter().filter_map(|&number| events.get(number)) {

@@ -480,7 +480,7 @@ pub(crate) fn traffic(failure: &Failure, events: &Events) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use labcluster::events::script::{self, Script};
-    use labcluster::rule::Objection;
+    use labcluster::rule::Violation;
 
     use super::*;
 
@@ -489,7 +489,7 @@ mod tests {
     #[test]
     fn the_snapshot_that_ends_at_the_index_is_shown() {
         let events = Script::of("servers 2\n0>1 snapshot 2 upto 5/2\n0>1 snapshot 2 upto 9/2").recorder;
-        let objection = Objection::new("server 1 applied a snapshot up to index 9").server(1).index(9);
+        let objection = Violation::new("server 1 applied a snapshot up to index 9").server(1).index(9);
         let failure = Failure::new(objection, Duration::ZERO);
         let shown = events_of(&failure, &About::of(&failure, &events), &events);
         let snapshot = "InstallSnapshot term 2, up to entry 9 of term 2";

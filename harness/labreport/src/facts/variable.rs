@@ -1,6 +1,6 @@
 //! [`Variable`]: one of the variables of figure 2, by name.
 
-use labcluster::events::{Rest, Values};
+use labcluster::events::{IdleState, Values};
 
 /// How many terms of a log are shown, from its end.
 const TERMS_SHOWN: usize = 4;
@@ -83,7 +83,7 @@ fn log(values: &Values) -> String {
 }
 
 /// One line with the variables that a step has changed, and one with the others that are not at their defaults.
-pub(crate) fn before_and_after(before: &Values, after: &Rest) -> Vec<String> {
+pub(crate) fn before_and_after(before: &Values, after: &IdleState) -> Vec<String> {
     let (mut changed, mut same) = (Vec::new(), Vec::new());
     for variable in Variable::ALL {
         let (name, old, new) = (variable.name(), variable.of(before), variable.of(&after.values));

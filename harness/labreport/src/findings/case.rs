@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use labcluster::events::cluster_state::ClusterState;
 use labcluster::events::{Event, Events, Number, Transition};
-use labcluster::rule::Objection;
+use labcluster::rule::Violation;
 use labcluster::run::{Busy, Failure, SlowCall};
 
 use super::finding::{Finding, Origin};
@@ -26,7 +26,7 @@ pub(crate) const SETTLED: Duration = Duration::from_secs(1);
 /// A failure whose cause we look for.
 pub(crate) struct Case<'a> {
     pub(crate) failure: &'a Failure,
-    pub(crate) objection: &'a Objection,
+    pub(crate) objection: &'a Violation,
     pub(crate) at: Duration,
     pub(crate) events: &'a Events,
     pub(crate) history: &'a History<'a>,

@@ -129,7 +129,7 @@ pub(crate) enum Blame {
     /// The function that writes has chosen the value.
     Value,
     /// The handler has decided it. The function that writes may only be a setter.
-    Occasion,
+    Handler,
     /// A restart does not bring the value back.
     Lost,
 }

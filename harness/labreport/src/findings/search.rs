@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use labcluster::events::{EventKind, Events};
 use labcluster::oracles::rules;
-use labcluster::rule::{Objection, Rule};
+use labcluster::rule::{Rule, Violation};
 use labcluster::run::Failure;
 
 use super::case::{Case, CheckedVariables};
@@ -133,7 +133,7 @@ impl Findings {
 /// The first rule that a request has broken in a run that has passed.
 fn broken_request(events: &Events, inquiries: &[Inquiry<'_, '_>]) -> Option<Finding> {
     let (passed, history) =
-        (Failure::new(Objection::default(), Duration::ZERO), History::of(events.before(), []));
+        (Failure::new(Violation::default(), Duration::ZERO), History::of(events.before(), []));
     table::earliest_broken_rule(&Case { inquiries, ..Case::of(&passed, events, &history) })
 }
 
@@ -159,7 +159,7 @@ fn with_arrival(mut finding: Finding, events: &Events) -> Finding {
 /// Whether Raft caused the failure, and not a service: Raft is the lab, or an oracle, the cause or a panic points to
 /// it.
 pub(crate) fn is_of_raft(failure: &Failure, events: &Events) -> bool {
-    let Objection { rule, place, servers, .. } = &failure.objection;
+    let Violation { rule, place, servers, .. } = &failure.objection;
     let blames_raft = |finder: &&Finder| finder.layer == Layer::Raft && finder.has_explained(failure);
     events.before().cast.is_none()
         || events.has_objection()

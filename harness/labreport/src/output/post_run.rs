@@ -1,6 +1,6 @@
 //! The work after a run: the final checks, the event log, and the rest of the report.
 
-use labcluster::rule::Objection;
+use labcluster::rule::Violation;
 use labcluster::run::{Failure, Run};
 use labsim::{Finding, ThreadDump};
 
@@ -54,7 +54,7 @@ pub fn complete(
     Some(Finding { excerpt, next: next.or(finding.next), ..finding })
 }
 
-fn finding(run: &Run, objection: &Objection, places: Places, is_simulated: bool) -> Finding {
+fn finding(run: &Run, objection: &Violation, places: Places, is_simulated: bool) -> Finding {
     let mut finding = Finding {
         symptom: objection.key(),
         headline: objection.headline().to_owned(),
@@ -194,7 +194,7 @@ fn judge(
         return files;
     }
     let judges = run.attached(|attached| std::mem::take(&mut attached.judges));
-    let mut findings: Vec<Objection> = judges.into_iter().filter_map(|judge| judge().err()).collect();
+    let mut findings: Vec<Violation> = judges.into_iter().filter_map(|judge| judge().err()).collect();
     if findings.is_empty() && report.result.is_ok() {
         findings.extend(run.uncaused_result());
     }
@@ -202,7 +202,7 @@ fn judge(
         files.extend(finding.file.iter().map(|file| format!("{file}\n")));
         let elapsed = report.elapsed;
         run.progress(|progress| {
-            let failure = progress.failure.get_or_insert_with(|| Failure::new(Objection::default(), elapsed));
+            let failure = progress.failure.get_or_insert_with(|| Failure::new(Violation::default(), elapsed));
             let failure_report = made.get_or_insert_with(|| Box::new(Report::when_over(run)));
             failure_report.add(&finding, failure, run, style);
             report.result = Err(labsim::RunFailure::Reported(failure_report.to_string()));

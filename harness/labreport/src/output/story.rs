@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use labcluster::events::{EventKind, Events};
 use labcluster::oracles::rules;
-use labcluster::rule::{Objection, Rule};
+use labcluster::rule::{Rule, Violation};
 use labcluster::run::Run;
 use labrecord::story::{self, Chronicle, Fault, Nature, Needs, Story, WrongStep};
 
@@ -26,7 +26,7 @@ const OF_THREADS: [&Rule; 5] = [
 ];
 
 /// The facts that the search needs. `None` for a service, and for a run that was ended from outside.
-pub(super) fn fault(run: &Run, objection: &Objection, places: &Places) -> Option<Fault> {
+pub(super) fn fault(run: &Run, objection: &Violation, places: &Places) -> Option<Fault> {
     let (events, progress) =
         (run.lock_after_end(&run.shared.events)?, run.lock_after_end(&run.shared.progress)?);
     let first = places.findings.first();

@@ -208,7 +208,7 @@ impl<'a> Execution<'a> {
             let did = format!("ran in the step that changed {}{unsaved}", variable.name());
             return Vec::from_iter(self.occasion(step, variable, &handlers).map(|it| (it, did)));
         };
-        let is_setter = blame == Blame::Occasion || blame == Blame::Lost && variable != Variable::Term;
+        let is_setter = blame == Blame::Handler || blame == Blame::Lost && variable != Variable::Term;
         let callers = self.callers(path.iter().filter(|it| it.0 == thread && is_setter).map(|it| it.1));
         let is_in_handler = |it: &&Line| handlers.iter().any(|handler| handler.has(**it));
         let caller = callers.iter().find(is_in_handler).or(callers.get(1)).filter(|it| **it != line);

@@ -22,7 +22,7 @@ pub use plan::{Probe, ProbeCluster, ProbeServer};
 
 use crate::events::{Event, EventKind};
 use crate::oracles::rules::{self, NO_SHARED_STATE};
-use crate::rule::Objection;
+use crate::rule::Violation;
 use crate::run::Run;
 
 /// The result of a preflight is empty, or begins with a line that has one of these words or the name of a rule.
@@ -78,7 +78,7 @@ pub(crate) fn enforce(run: &Run, is_required: bool) {
 
 /// Fails a run whose servers work, although they did not work in the experiments. Otherwise a solution could keep its
 /// state in a `static`, and escape the check by refusing the experiments' value.
-fn check_no_work(run: &Run, why: &str) -> Result<(), Objection> {
+fn check_no_work(run: &Run, why: &str) -> Result<(), Violation> {
     let mut appliers = BTreeSet::new();
     let mut is_work = |event: &Event| match &event.what {
         EventKind::Return { value, .. } => value.is_some(),

@@ -363,7 +363,7 @@ pub(crate) mod tests {
             run.phase("first");
             run.phase("second");
             let place = Some("raft/tests/lab_2a.rs:1:2".to_owned());
-            run.fail(crate::Objection { place, .."it is wrong".into() });
+            run.fail(crate::Violation { place, .."it is wrong".into() });
         });
     }
 

@@ -8,7 +8,7 @@ use labreport::Report;
 use labreport::style::Style;
 
 use crate::oracles::rules;
-use crate::rule::Objection;
+use crate::rule::Violation;
 use crate::run::{Call, Failure, Limits, Over, Run, set_active, text_of, threads};
 
 /// How long a failed test's body may take to unwind, and its servers to be killed. After that they are abandoned.
@@ -118,12 +118,12 @@ fn wait_for_end(run: &Run) -> bool {
 }
 
 /// The objection if a limit has been exceeded.
-fn limit_passed(limits: Limits, oldest_call: Option<&Call>, now: Duration) -> Option<Objection> {
+fn limit_passed(limits: Limits, oldest_call: Option<&Call>, now: Duration) -> Option<Violation> {
     if let Some(call) = oldest_call.filter(|call| now >= call.since + limits.call) {
         return Some(rules::CALLS_RETURN.broken(call.overdue(limits.call)).server(call.server));
     }
     (now >= limits.test)
-        .then(|| Objection::new(format!("the test has not ended within {:?} of its clock", limits.test)))
+        .then(|| Violation::new(format!("the test has not ended within {:?} of its clock", limits.test)))
 }
 
 /// Gives a failed test's body a short time to unwind, and its servers a short time to end. Then abandons them.

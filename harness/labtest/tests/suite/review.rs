@@ -97,7 +97,7 @@ fn a_run_that_is_scored_by_rule_continues_but_cannot_hide_its_slip() {
 #[test]
 fn the_log_of_a_failure_is_attached_on_request() {
     let record = judged_without("heartbeats", "review::votes_twice", &[variable::ATTACH_LOG]).record;
-    let (objection, log) = labrecord::Objection::decode_with_log(&record).unwrap();
+    let (objection, log) = labrecord::Violation::decode_with_log(&record).unwrap();
     assert!(objection.headline().contains("voted twice") && log.len() > 100, "{log}");
 }
 
@@ -107,7 +107,7 @@ fn the_log_of_a_failure_is_attached_on_request() {
 fn the_record_of_a_run_that_ended_early_names_the_cause() {
     let SeedResult { status, text, record, .. } = judged("review::exits", &[]);
     assert_eq!(status, Status::Failed, "{text}");
-    let objection = labrecord::Objection::decode(&record).unwrap();
+    let objection = labrecord::Violation::decode(&record).unwrap();
     let cause = "the test's process ended before the test: a thread called `process::exit(0)`";
     assert_eq!(objection.headline(), cause);
     assert!(text.starts_with("exits failed after ") && text.contains(cause), "{text}");

@@ -12,7 +12,7 @@ use linearizability::{Options, Verdict, check};
 use crate::events::script::{self, Script, value};
 use crate::events::{Endpoint, Event, EventKind};
 use crate::runner::tests::{alone, report_of};
-use crate::{Objection, Rule, Run, Subject, rules, seconds, table};
+use crate::{Rule, Run, Subject, Violation, rules, seconds, table};
 
 /// Height of a terminal, in lines.
 const LINES: usize = 46;
@@ -45,7 +45,7 @@ fn play(events: Vec<Event>, run: &Run) {
 }
 
 /// The verdict on the answers that clients got, as the tests of a service make it.
-fn judge(events: &[Event]) -> Result<(), Objection> {
+fn judge(events: &[Event]) -> Result<(), Violation> {
     let (recorder, mut numbers) = (KvRecorder::new(), Vec::new());
     for event in events {
         let EventKind::Call { id, client, op, key, value } = &event.what else { continue };
@@ -74,7 +74,7 @@ fn judge(events: &[Event]) -> Result<(), Objection> {
     let text = linearizability::report(&KvStore, &history, &verdict);
     let core = violation.core.iter().map(|&id| numbers[id]).collect();
     let file = Some("all operations, on another: none".to_string());
-    Err(Objection { text, rule: Some(&rules::LINEARIZABLE), core, file, ..Objection::default() })
+    Err(Violation { text, rule: Some(&rules::LINEARIZABLE), core, file, ..Violation::default() })
 }
 
 /// The question is `? COLUMNS [RULE TEXT]`: the width of the screen, and the failure if no oracle objects. The text
@@ -83,12 +83,12 @@ fn report(script: &Script, question: &str) -> String {
     let (columns, failure) = question.split_once(' ').unwrap_or((question, ""));
     let columns = columns.parse().expect("a width");
     let (rule, text) = failure.split_once(' ').unwrap_or_default();
-    let objection = Objection {
+    let objection = Violation {
         rule: rules::named(rule),
         text: text.to_owned(),
         servers: value(text, "server").into_iter().map(|server| server as usize).collect(),
         index: value(text, "index"),
-        ..Objection::default()
+        ..Violation::default()
     };
     let events = script.events.clone();
     let report = report_of(Style { colour: false, width: Some(columns) }, move |run| {

@@ -8,8 +8,8 @@ use crate::engine::recorded_run::{Recorded, Recording, with_story, without_colou
 use crate::engine::time::Time;
 use crate::engine::workspace::Selection;
 use crate::grading::policy::Policy;
-use crate::outcome::breach::replay_command;
 use crate::outcome::verdict::TestVerdict;
+use crate::outcome::violation_summary::replay_command;
 use crate::system::files::write_whole;
 use crate::terminal::text::counted;
 use crate::tracking::saved_results::Progress;

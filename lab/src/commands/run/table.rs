@@ -9,8 +9,8 @@ use crate::grading::policy::{Policy, points_text};
 use crate::grading::preview::Preview;
 use crate::grading::rounding::{apportioned, rounded, total};
 use crate::grading::scoring::{Deduction, ScoredTest};
-use crate::outcome::breach::{Breach, replay_command};
 use crate::outcome::tally::{Outcome, Tally};
+use crate::outcome::violation_summary::{ViolationSummary, replay_command};
 use crate::terminal::text::{counted, folded};
 
 /// A table with one row for each lab.
@@ -127,7 +127,7 @@ struct Loss<'a> {
     lost: f64,
     /// The test's result and that part, in words.
     share: String,
-    breach: Option<Breach>,
+    breach: Option<ViolationSummary>,
 }
 
 /// The cost of a rule, the terms of that sum, and a run that shows it.
@@ -140,7 +140,9 @@ fn entry(rule: Option<&str>, cost: f64, losses: &mut [Loss<'_>]) -> String {
         text += &format!("  {} {} of {points} points\n", counted(alike.len(), "test"), alike[0].share);
     }
     let breaches = losses.iter().filter_map(|it| Some((it.test, it.breach.as_ref()?)));
-    if let Some((test, Breach { example, after, .. })) = breaches.min_by_key(|(_, it)| it.after.len()) {
+    if let Some((test, ViolationSummary { example, after, .. })) =
+        breaches.min_by_key(|(_, it)| it.after.len())
+    {
         let command = replay_command(test, &example.seed.to_string(), after);
         text += &format!("  {}\n  {command}\n", folded(&example.headline, 2));
     }

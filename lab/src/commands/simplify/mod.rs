@@ -242,8 +242,8 @@ pub(crate) fn in_one_line(
     let Some(simplest) = found.ok().filter(Simplest::is_simpler) else { return Ok(()) };
     let build = simplest.record(selection, test)?.build;
     let Simplest { first, best, .. } = simplest;
-    let gain = if best.course.messages < first.course.messages {
-        format!("{} instead of {}", counted(best.course.messages, "message"), first.course.messages)
+    let gain = if best.trimmed_run.messages < first.trimmed_run.messages {
+        format!("{} instead of {}", counted(best.trimmed_run.messages, "message"), first.trimmed_run.messages)
     } else {
         "fewer faults".to_owned()
     };
@@ -255,8 +255,8 @@ pub(crate) fn in_one_line(
 impl Simplest {
     /// Whether the run deserves a second report: it has fewer messages, or the same number with fewer faults.
     fn is_simpler(&self) -> bool {
-        let length = |course: &TrimmedRun| (course.messages, course.disturbances());
-        length(&self.best.course) < length(&self.first.course)
+        let length = |trimmed_run: &TrimmedRun| (trimmed_run.messages, trimmed_run.disturbances());
+        length(&self.best.trimmed_run) < length(&self.first.trimmed_run)
     }
 
     /// Prints the run's report, its size compared with the first run, and the test that a fix has to pass.
@@ -299,15 +299,15 @@ impl Simplest {
     fn describe(&self, test: &str, recorded: &Recorded, neighbours: &Neighbours) -> String {
         let Simplest { first, best, runs, found, took, .. } = self;
         let row = |what: &str, of: fn(&TrimmedRun) -> u64| {
-            format!("  {what:<28}{:>10}{:>10}\n", of(&first.course), of(&best.course))
+            format!("  {what:<28}{:>10}{:>10}\n", of(&first.trimmed_run), of(&best.trimmed_run))
         };
         let seed = Seed { number: best.seed, trim: Some(best.trim.clone()), build: recorded.build.clone() };
         let table = [
             format!("  {:<28}{:>10}{:>10}\n", "", format!("seed {}", first.seed), "simplest"),
-            row("messages", |course| course.messages),
-            row("lost, copied, held up", |course| course.count(Part::MessageFaults) as u64),
-            row("crashes, cuts, stalls", |course| course.count(Part::ServerFaults) as u64),
-            row("threads preempted", |course| course.preemptions),
+            row("messages", |trimmed_run| trimmed_run.messages),
+            row("lost, copied, held up", |trimmed_run| trimmed_run.count(Part::MessageFaults) as u64),
+            row("crashes, cuts, stalls", |trimmed_run| trimmed_run.count(Part::ServerFaults) as u64),
+            row("threads preempted", |trimmed_run| trimmed_run.preemptions),
         ];
         let outcome = match best.seed == first.seed && best.trim == first.trim {
             true => "no simpler run was found".to_owned(),

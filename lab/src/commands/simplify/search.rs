@@ -19,7 +19,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 use std::{io, iter};
 
-use labrecord::{Name, Objection, Part, Trim, TrimmedRun};
+use labrecord::{Name, Part, Trim, TrimmedRun, Violation};
 
 use crate::engine::{Plan, Unit};
 use crate::outcome::run::{FinishedRun, RunResult};
@@ -49,33 +49,33 @@ const SINGLE_MAX: usize = 1_000;
 pub(crate) struct FailingRun {
     pub(crate) seed: u64,
     pub(crate) trim: Trim,
-    pub(crate) objection: Objection,
-    pub(crate) course: TrimmedRun,
+    pub(crate) objection: Violation,
+    pub(crate) trimmed_run: TrimmedRun,
 }
 
 impl FailingRun {
     /// Returns `None` if the run has not failed, or if its process died without a record.
     pub(crate) fn of(seed: u64, run: FinishedRun) -> Option<FailingRun> {
-        let (course, objection) = (run.course?, *run.objection);
-        let trim = Trim { messages_max: None, ..course.trim.parse().ok()? };
-        Some(FailingRun { seed, trim, objection, course })
+        let (trimmed_run, objection) = (run.course?, *run.objection);
+        let trim = Trim { messages_max: None, ..trimmed_run.trim.parse().ok()? };
+        Some(FailingRun { seed, trim, objection, trimmed_run })
     }
 
     /// The effort to read the run, in messages.
     fn size(&self) -> u64 {
-        let TrimmedRun { messages, preemptions, .. } = &self.course;
-        messages + MESSAGES_EACH * (preemptions + self.course.disturbances() as u64)
+        let TrimmedRun { messages, preemptions, .. } = &self.trimmed_run;
+        messages + MESSAGES_EACH * (preemptions + self.trimmed_run.disturbances() as u64)
     }
 
     /// Whether the run is so short that a shorter one would not help.
     fn is_short(&self) -> bool {
-        self.course.messages <= FEW && self.course.disturbances() == 0
+        self.trimmed_run.messages <= FEW && self.trimmed_run.disturbances() == 0
     }
 
     /// Whether a search is likely to make the run much shorter. If a check of the test has failed, all that the test
     /// does to the servers must stay.
     fn is_promising(&self) -> bool {
-        self.course.messages >= MANY && self.objection.is_of_any_run()
+        self.trimmed_run.messages >= MANY && self.objection.is_of_any_run()
     }
 
     /// The objection's key without its numbers, since a simpler run may fail at an earlier line of the same file, and
@@ -215,7 +215,7 @@ impl Search {
                     level.failed = level.units.min(level.failed + 1);
                 }
                 // Fewer faults do not make up for more messages than the user began with.
-                if found.size() < self.size() && found.course.messages <= first.course.messages {
+                if found.size() < self.size() && found.trimmed_run.messages <= first.trimmed_run.messages {
                     self.take(found);
                 }
             }
@@ -239,7 +239,7 @@ impl Search {
         while let Some((step, trim)) = self.less.pop_front() {
             if let Entry::Vacant(entry) = self.tried.entry((seed, trim.to_string())) {
                 entry.insert(step);
-                self.spent[0] += START + self.best.as_ref().map_or(0, |best| best.course.messages);
+                self.spent[0] += START + self.best.as_ref().map_or(0, |best| best.trimmed_run.messages);
                 return Some((vec![seed], trim));
             }
         }
@@ -251,8 +251,8 @@ impl Search {
         let (first, best) = (self.first.as_ref()?, self.best.as_ref()?);
         // Preemptions can be left out one by one only if threads draw apart. If the simplest run has others,
         // a longer run may still be simpler.
-        let is_apart = best.trim.apart.is_some() || best.course.preemptions == 0;
-        let messages = if is_apart { best.course.messages } else { first.course.messages };
+        let is_apart = best.trim.apart.is_some() || best.trimmed_run.preemptions == 0;
+        let messages = if is_apart { best.trimmed_run.messages } else { first.trimmed_run.messages };
         if self.in_vain >= IN_VAIN && self.has_found() {
             return None;
         }
@@ -320,7 +320,7 @@ fn less(of: &FailingRun) -> Vec<(Step, Trim)> {
     }
     let named = [(2, Waits), (3, ServerFaults), (4, MessageFaults), (5, Preemptions)];
     for (way, part) in named.into_iter().filter(|(_, part)| may_lack(*part)) {
-        let made = of.course.made.iter().filter(|(its, _)| *its == part);
+        let made = of.trimmed_run.made.iter().filter(|(its, _)| *its == part);
         let made: Vec<Name> = made.map(|(_, name)| *name).collect();
         let mut chunk = made.len();
         while chunk > 0 && made.len() <= SINGLE_MAX {
@@ -365,7 +365,7 @@ fn levels(first: &FailingRun) -> Vec<Trim> {
                 // command.
                 Some(Trim { commands: Some(16), ..trim.clone() })
             } else {
-                (first.course.rounds > 2).then(|| Trim { rounds: Some(2), ..trim.clone() })
+                (first.trimmed_run.rounds > 2).then(|| Trim { rounds: Some(2), ..trim.clone() })
             };
             shorter.into_iter().chain([trim])
         })
@@ -381,7 +381,7 @@ impl Plan for Search {
             self.more_seeds().or_else(|| self.with_less())?
         };
         // A longer run is not simpler, even if it leaves out more, so give it up at this length.
-        let longest = self.best.as_ref().map(|best| best.size().min(best.course.messages * 3 / 2));
+        let longest = self.best.as_ref().map(|best| best.size().min(best.trimmed_run.messages * 3 / 2));
         trim.messages_max = trim.messages_max.or(longest);
         Some(Unit { test: self.test, seeds, trim: Some(trim) })
     }
@@ -391,7 +391,10 @@ impl Plan for Search {
         let (seed, runs, best) = (self.seed, self.runs, &self.best);
         self.board.whole(|| match best {
             Some(best) => {
-                format!("a simpler run than that of seed {seed}: {runs} tried; {}", in_short(&best.course))
+                format!(
+                    "a simpler run than that of seed {seed}: {runs} tried; {}",
+                    in_short(&best.trimmed_run)
+                )
             }
             None => format!("a simpler run than that of seed {seed}"),
         });
@@ -405,7 +408,7 @@ impl Plan for Search {
 
     fn has_enough(&self) -> bool {
         if self.goes_on {
-            let is_short = |best: &FailingRun| best.is_short() && best.course.preemptions == 0;
+            let is_short = |best: &FailingRun| best.is_short() && best.trimmed_run.preemptions == 0;
             self.cpu >= self.cpu_max || self.best.as_ref().is_some_and(is_short)
         } else {
             // Stop as soon as the result of the given run is known.
@@ -419,10 +422,10 @@ impl Plan for Search {
 }
 
 /// `the simplest has 21 messages, 1 of them lost, copied or late, no crash or cut`.
-fn in_short(course: &TrimmedRun) -> String {
-    let TrimmedRun { messages, preemptions, .. } = course;
+fn in_short(trimmed_run: &TrimmedRun) -> String {
+    let TrimmedRun { messages, preemptions, .. } = trimmed_run;
     let (message_faults, server_faults) =
-        (course.count(Part::MessageFaults), course.count(Part::ServerFaults));
+        (trimmed_run.count(Part::MessageFaults), trimmed_run.count(Part::ServerFaults));
     format!(
         "the simplest has {messages} messages, of which {message_faults} are lost, copied or late, {server_faults} crashes and cuts, and \
          {preemptions} preemptions"
@@ -445,19 +448,19 @@ mod tests {
                 let messages = becomes(seed, &made);
                 let is_short = |messages: &u64| trim.messages_max.is_none_or(|max| *messages <= max);
                 let messages = messages.filter(is_short);
-                let course = messages.map(|messages| TrimmedRun {
+                let trimmed_run = messages.map(|messages| TrimmedRun {
                     trim: trim.to_string(),
                     messages,
                     made: made.into_iter().map(|name| (Part::MessageFaults, name)).collect(),
                     ..TrimmedRun::default()
                 });
-                let became = if course.is_some() { RunResult::Failed } else { RunResult::Passed };
+                let became = if trimmed_run.is_some() { RunResult::Failed } else { RunResult::Passed };
                 let objection =
-                    Objection { rule: Some("one-vote".into()), ..Objection::new("server 2 voted twice") };
+                    Violation { rule: Some("one-vote".into()), ..Violation::new("server 2 voted twice") };
                 let run = FinishedRun {
                     became,
                     objection: Box::new(objection),
-                    course,
+                    course: trimmed_run,
                     ..FinishedRun::unknown("")
                 };
                 search.ran(0, seed, run).unwrap();
@@ -469,7 +472,7 @@ mod tests {
     #[test]
     fn unnecessary_faults_are_left_out_and_other_seeds_are_shorter() {
         let found = search(|seed, _| Some(100 + 100 * (seed % 7))).best.unwrap();
-        assert_eq!((found.course.messages, found.course.made.len()), (100, 0));
+        assert_eq!((found.trimmed_run.messages, found.trimmed_run.made.len()), (100, 0));
     }
 
     #[test]
@@ -478,7 +481,7 @@ mod tests {
             (seed == 41 && [3, 8].iter().all(|it| made.contains(it))).then_some(100)
         };
         let found = search(needs).best.unwrap();
-        assert_eq!(found.course.made, [(Part::MessageFaults, 3), (Part::MessageFaults, 8)]);
+        assert_eq!(found.trimmed_run.made, [(Part::MessageFaults, 3), (Part::MessageFaults, 8)]);
         assert_eq!(found.seed, 41);
     }
 
@@ -487,16 +490,16 @@ mod tests {
         // Only the first fault can go without making the run one message longer.
         let length = |made: &[Name]| if (2..=9).all(|name| made.contains(&name)) { 100 } else { 101 };
         let found = search(|seed, made| (seed == 41).then(|| length(made))).best.unwrap();
-        assert_eq!((found.course.messages, found.course.made.len()), (100, 8));
+        assert_eq!((found.trimmed_run.messages, found.trimmed_run.made.len()), (100, 8));
     }
 
     #[test]
     fn an_automatic_search_needs_a_long_run_that_a_rule_has_ended() {
         let is_promising = |messages, place: Option<&str>| {
             let (rule, place) = (Some("one-vote".to_owned()), place.map(str::to_owned));
-            let objection = Objection { rule, place, ..Objection::new("it is wrong") };
-            let course = TrimmedRun { messages, ..TrimmedRun::default() };
-            FailingRun { seed: 1, trim: Trim::default(), objection, course }.is_promising()
+            let objection = Violation { rule, place, ..Violation::new("it is wrong") };
+            let trimmed_run = TrimmedRun { messages, ..TrimmedRun::default() };
+            FailingRun { seed: 1, trim: Trim::default(), objection, trimmed_run }.is_promising()
         };
         assert!(is_promising(MANY, None));
         assert!(!is_promising(MANY - 1, None) && !is_promising(MANY, Some("raft/tests/lab_2b.rs:1:1")));
@@ -511,12 +514,12 @@ mod tests {
     #[test]
     fn a_short_run_is_not_simplified() {
         let found = |messages, made| {
-            let course = TrimmedRun { messages, made, ..TrimmedRun::default() };
+            let trimmed_run = TrimmedRun { messages, made, ..TrimmedRun::default() };
             FailingRun {
                 seed: 1,
                 trim: Trim::default(),
-                objection: Objection::new("not yet implemented"),
-                course,
+                objection: Violation::new("not yet implemented"),
+                trimmed_run,
             }
         };
         assert!(found(0, vec![]).is_short() && found(FEW, vec![(Part::Waits, 1)]).is_short());
@@ -526,13 +529,13 @@ mod tests {
     #[test]
     fn crashes_stay_if_the_failed_check_may_rely_on_them() {
         let levels_of = |rule: Option<&str>, place: Option<&str>| {
-            let objection = Objection {
+            let objection = Violation {
                 rule: rule.map(str::to_owned),
                 place: place.map(str::to_owned),
-                ..Objection::new("it is wrong")
+                ..Violation::new("it is wrong")
             };
-            let course = TrimmedRun { rounds: 20, ..TrimmedRun::default() };
-            levels(&FailingRun { seed: 1, trim: Trim::default(), objection, course })
+            let trimmed_run = TrimmedRun { rounds: 20, ..TrimmedRun::default() };
+            levels(&FailingRun { seed: 1, trim: Trim::default(), objection, trimmed_run })
         };
         let has_crashes = |trim: &Trim| !trim.kept.contains_key(&Part::ServerFaults);
         assert!(levels_of(None, Some("raft/tests/a.rs:1:1")).iter().all(has_crashes));

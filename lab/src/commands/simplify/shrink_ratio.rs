@@ -44,15 +44,20 @@ pub fn gain(suite: &Suite, test: &str, seed: u64, cpu_max: Duration) -> io::Resu
     let limits = Limits { cpu: cpu_max, ..Limits::of_time(PATIENCE * cpu_max) };
     let found = simplify(&selection, test, &seed.into(), limits, &never())?;
     Ok(found.ok().map(|Simplest { first, best, runs, cpu, found_cpu, .. }| {
-        let size = |course: &TrimmedRun| {
-            let count = |part| course.count(part) as u64;
-            [course.messages, count(Part::MessageFaults), count(Part::ServerFaults), course.preemptions]
+        let size = |trimmed_run: &TrimmedRun| {
+            let count = |part| trimmed_run.count(part) as u64;
+            [
+                trimmed_run.messages,
+                count(Part::MessageFaults),
+                count(Part::ServerFaults),
+                trimmed_run.preemptions,
+            ]
         };
         Gain {
             test: test.short_name().to_owned(),
             seeds: [first.seed.to_string(), format!("{}~{}", best.seed, best.trim)],
             cause: best.objection.key(),
-            sizes: [size(&first.course), size(&best.course)],
+            sizes: [size(&first.trimmed_run), size(&best.trimmed_run)],
             found_cpu_s: found_cpu.as_secs_f64(),
             runs,
             cpu_s: cpu.as_secs_f64(),
@@ -75,7 +80,7 @@ pub fn long_failure(suite: &Suite, test: &str, seeds: u64, messages_min: u64) ->
         }
 
         fn ran(&mut self, _: usize, seed: u64, run: FinishedRun) -> io::Result<()> {
-            let is_long = run.course.is_some_and(|course| course.messages >= self.messages_min);
+            let is_long = run.course.is_some_and(|trimmed_run| trimmed_run.messages >= self.messages_min);
             self.long.extend(is_long.then_some(seed));
             Ok(())
         }

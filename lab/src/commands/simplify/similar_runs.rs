@@ -111,7 +111,7 @@ impl Plan for Neighbours {
     }
 
     fn ran(&mut self, _: usize, seed: u64, run: FinishedRun) -> io::Result<()> {
-        let course = run.course.clone();
+        let trimmed_run = run.course.clone();
         let found = FailingRun::of(seed, run);
         let fails = found.is_some_and(|found| found.key() == self.of.key());
         if seed != self.of.seed {
@@ -120,9 +120,10 @@ impl Plan for Neighbours {
         }
         // A neighbour may restore an event that would only come after the failure. Such a run is the same as
         // the simplest one.
-        let same =
-            |course: TrimmedRun| TrimmedRun { trim: self.of.course.trim.clone(), ..course } == self.of.course;
-        if !course.is_some_and(same) {
+        let same = |trimmed_run: TrimmedRun| {
+            TrimmedRun { trim: self.of.trimmed_run.trim.clone(), ..trimmed_run } == self.of.trimmed_run
+        };
+        if !trimmed_run.is_some_and(same) {
             self.near.count(fails);
         }
         Ok(())
@@ -131,7 +132,7 @@ impl Plan for Neighbours {
 
 #[cfg(test)]
 mod tests {
-    use labrecord::Objection;
+    use labrecord::Violation;
 
     use super::*;
 
@@ -149,8 +150,8 @@ mod tests {
         let found = FailingRun {
             seed: 1,
             trim: Trim::default(),
-            objection: Objection::new("server 2 voted twice"),
-            course: TrimmedRun::default(),
+            objection: Violation::new("server 2 voted twice"),
+            trimmed_run: TrimmedRun::default(),
         };
         let mut neighbours = Neighbours::new(0, found);
         assert_eq!(neighbours.describe() + &neighbours.proof("a_2A"), "");

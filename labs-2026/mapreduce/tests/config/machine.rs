@@ -7,7 +7,7 @@ use std::{io, thread};
 
 use labrpc::{Event, Kind, Observer, Step};
 use labtest::events::Endpoint;
-use labtest::{Incarnation, Objection, RepliesSoFar, Run, seconds};
+use labtest::{Incarnation, RepliesSoFar, Run, Violation, seconds};
 use mapreduce::{Application, CoordinatorClient, FileSystem};
 
 use super::journal::{Fate, Point};
@@ -65,7 +65,7 @@ impl Machine {
     fn fail(&self, what: &str) -> ! {
         self.stop_if_crashed();
         let worker = self.life.server();
-        self.life.run().fail(Objection::new(format!("worker {worker} {what}")).server(worker))
+        self.life.run().fail(Violation::new(format!("worker {worker} {what}")).server(worker))
     }
 
     /// In real time a crash cannot stop threads, so they stop here.

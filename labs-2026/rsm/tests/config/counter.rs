@@ -5,7 +5,7 @@ use std::fmt::Display;
 use std::sync::Arc;
 
 use labtest::events::Endpoint;
-use labtest::{Incarnation, Objection, Rule, no_preempt, observe, rules};
+use labtest::{Incarnation, Rule, Violation, no_preempt, observe, rules};
 use parking_lot::Mutex;
 use rsm::StateMachine;
 use serde::{Deserialize, Serialize};
@@ -125,7 +125,7 @@ impl Counter {
 
     fn object(&self, rule: &'static Rule, text: String) {
         let server = self.server.server();
-        let objection: Objection = rule.broken(format!("server {server} {text}"));
+        let objection: Violation = rule.broken(format!("server {server} {text}"));
         self.server.run().object(objection.server(server));
     }
 }

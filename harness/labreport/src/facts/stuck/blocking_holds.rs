@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use labcluster::events::Endpoint;
 use labcluster::oracles::rules;
-use labcluster::rule::Objection;
+use labcluster::rule::Violation;
 use labcluster::run::Run;
 use labsim::{Awaited, BlockingHold, RunFailure, RunReport, ThreadDump};
 
@@ -26,7 +26,7 @@ const ON_A_CHANNEL: &str = "waits on a channel";
 
 /// A thread that has delayed a call which must return at once.
 pub(super) struct Delay {
-    pub(super) objection: Objection,
+    pub(super) objection: Violation,
     /// The thread, at the place where it has waited.
     pub(super) holder: ThreadDump,
     /// Whether it may explain a failure. A short wait on a channel may be deliberate, and beside another mistake.
@@ -64,7 +64,7 @@ pub(super) fn longest_delay(holds: &[BlockingHold]) -> Option<Delay> {
     let place = holder.split_once(" at ").map(|(_, place)| place.to_string());
     let objection = rules::NO_WAIT_WITH_LOCK.broken(text).servers(Endpoint::of(&hold.holder.node).server());
     Some(Delay {
-        objection: Objection { place, ..objection },
+        objection: Violation { place, ..objection },
         holder: backtrace::of_thread(&hold.holder),
         is_harmful: activity(hold) != ON_A_CHANNEL || hold.delay >= HARMFUL_DELAY,
     })

@@ -6,7 +6,7 @@ mod shared_threads;
 
 use labcluster::events::Endpoint;
 use labcluster::oracles::rules;
-use labcluster::rule::Objection;
+use labcluster::rule::Violation;
 use labcluster::run::Failure;
 use labcluster::text;
 use labsim::ThreadDump;
@@ -110,7 +110,7 @@ impl Stuck {
     }
 
     /// The objection to a run that ended because threads can never continue. It names their server.
-    pub(crate) fn deadlock(&self) -> Objection {
+    pub(crate) fn deadlock(&self) -> Violation {
         let server = |thread: &&ThreadDump| Endpoint::of(&thread.node).server();
         let server = self.circle().first().and_then(server);
         let why = self.blocker().unwrap_or_else(|| "threads wait for each other's locks".to_string());

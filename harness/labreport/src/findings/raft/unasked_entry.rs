@@ -7,7 +7,7 @@ use std::collections::HashSet;
 
 use labcluster::events::{Content, EventKind, Events};
 use labcluster::oracles::rules::START_AND_STATE;
-use labcluster::rule::Objection;
+use labcluster::rule::Violation;
 use labcluster::run::Failure;
 
 const DIAGNOSIS: &str = "log::unasked_entry";
@@ -15,17 +15,17 @@ const DIAGNOSIS: &str = "log::unasked_entry";
 /// Names such an entry in the failure, if the run has one.
 pub(crate) fn explain(failure: &mut Failure, events: &Events) {
     let Some(found) = find(events) else { return };
-    let Objection { rule, place, .. } = &mut failure.objection;
+    let Violation { rule, place, .. } = &mut failure.objection;
     // Only the checks of a test have both a rule and a place. Panics and oracles are right with any entries.
     if rule.is_some() && place.is_some() {
-        failure.objection = Objection { place: place.take(), ..found };
+        failure.objection = Violation { place: place.take(), ..found };
         failure.diagnosis = Some(DIAGNOSIS);
     } else {
         failure.explain((DIAGNOSIS, format!("Earlier, {}", found.text)));
     }
 }
 
-fn find(events: &Events) -> Option<Objection> {
+fn find(events: &Events) -> Option<Violation> {
     let offered: HashSet<_> = events.offered().collect();
     let (mut accepted, mut is_raft_test) = (HashSet::new(), !offered.is_empty());
     for event in events.kept() {
@@ -66,7 +66,7 @@ mod tests {
     use super::*;
 
     fn text_after(history: &str, place: Option<&str>) -> String {
-        let objection = Objection { place: place.map(str::to_owned), ..COMMIT.broken("too early".into()) };
+        let objection = Violation { place: place.map(str::to_owned), ..COMMIT.broken("too early".into()) };
         let mut failure = Failure::new(objection, Duration::ZERO);
         explain(&mut failure, &Script::of(&format!("servers 3\n{history}")).recorder);
         failure.text()

@@ -10,7 +10,7 @@ use labcluster::events::{
     Activity, Command, Content, Endpoint, Entry, Event, EventKind, Events, MessageStep, Number, Party,
     Request, Save, ServerSet,
 };
-use labcluster::rule::Objection;
+use labcluster::rule::Violation;
 use labcluster::run::Failure;
 use labcluster::run::log_buffer::{Line, LogBuffer};
 use labrpc::{MessageId, Step};
@@ -513,7 +513,7 @@ impl Writer<'_> {
     }
 
     fn failure(&mut self, failure: &Failure, events: &Events, stuck: &[ThreadDump], places: &Places) {
-        let Failure { objection: Objection { text, rule, evidence, core, .. }, thread, .. } = failure;
+        let Failure { objection: Violation { text, rule, evidence, core, .. }, thread, .. } = failure;
         let about = About::of(failure, events);
         let object = self.object("failure").text("text", text);
         let object = match rule {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use labcluster::oracles::rules;
-use labcluster::rule::{Objection, Rule};
+use labcluster::rule::{Rule, Violation};
 use labcluster::run::{Failure, Run};
 use labrecord::story::Story;
 use labsim::Preemption;
@@ -62,13 +62,13 @@ pub(crate) fn afterwards(
         }
         (rule, is_safety)
     });
-    let keepers =
+    let blocking_threads =
         threads("threads that wait while they hold a lock that other threads need", &stuck.holders, style);
     // If too little happened, the waiting threads are the likely cause, and come before the events.
     if is_safety {
-        report.rest += &keepers;
+        report.rest += &blocking_threads;
     } else {
-        report.keepers = keepers;
+        report.blocking_threads = blocking_threads;
     }
     let Report { rest, .. } = &mut report;
     *rest += &threads("threads that have waited long for a lock", &stuck.at_lock, style);
@@ -107,7 +107,7 @@ fn forms(
     let (progress, events) =
         (run.lock_after_end(&run.shared.progress), run.lock_after_end(&run.shared.events));
     // A run that was ended from outside has not recorded a failure.
-    let ended = Failure::new(Objection::default(), Duration::ZERO);
+    let ended = Failure::new(Violation::default(), Duration::ZERO);
     let recorded = progress.as_ref().and_then(|progress| progress.failure.as_ref());
     let failure = recorded.unwrap_or(&ended);
     let of_raft = events.as_ref().is_none_or(|events| is_of_raft(failure, events));

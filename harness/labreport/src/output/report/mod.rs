@@ -11,7 +11,7 @@ use std::time::Duration;
 use labcluster::cluster::table;
 use labcluster::events::Events;
 use labcluster::oracles::rules;
-use labcluster::rule::{Objection, Rule};
+use labcluster::rule::{Rule, Violation};
 use labcluster::run::{Call, Failure, Phase, Run};
 use labcluster::text::seconds;
 
@@ -59,7 +59,7 @@ pub struct Report {
     /// The state of the servers, and of anything else attached to the run.
     about: String,
     /// Threads that make others wait, if that may be the cause.
-    keepers: String,
+    blocking_threads: String,
     /// The calls of a service that led to the failure.
     trail: String,
     /// The events that led to the failure.
@@ -98,7 +98,7 @@ impl Report {
             found,
             places,
             about,
-            keepers,
+            blocking_threads,
             trail,
             led_there,
             story,
@@ -113,7 +113,7 @@ impl Report {
             (if head.is_empty() { Role::Failure } else { Role::Detail }, found),
             (Role::Detail, places),
             (Role::Detail, about),
-            (Role::Detail, keepers),
+            (Role::Detail, blocking_threads),
             (Role::Detail, trail),
             (Role::Detail, led_there),
             (Role::Detail, story),
@@ -142,7 +142,7 @@ impl Report {
             found,
             places,
             about,
-            keepers,
+            blocking_threads,
             trail,
             led_there,
             story,
@@ -162,11 +162,12 @@ impl Report {
             drop_picture(found);
         }
         clip(found, DETAIL_LINES);
-        clip(keepers, DETAIL_LINES);
+        clip(blocking_threads, DETAIL_LINES);
         clip(rest, DETAIL_LINES);
-        let mut room = Room::beside(&[title, head, needed, found, places, keepers, trail, story, rest, step]);
+        let mut room =
+            Room::beside(&[title, head, needed, found, places, blocking_threads, trail, story, rest, step]);
         // The events that prove the failure come last, so they must not be cut.
-        if keepers.is_empty() && rest.is_empty() {
+        if blocking_threads.is_empty() && rest.is_empty() {
             room.force(led_there)
         } else {
             room.whole(led_there)
@@ -180,7 +181,7 @@ impl Report {
         self.about.clear();
         self.phases.clear();
         self.led_there = if is_of_raft { std::mem::take(&mut self.key_events) } else { String::new() };
-        for part in [&mut self.found, &mut self.keepers, &mut self.rest] {
+        for part in [&mut self.found, &mut self.blocking_threads, &mut self.rest] {
             clip(part, EXCERPT_DETAIL_LINES);
         }
     }
@@ -199,7 +200,7 @@ impl Report {
     }
 
     /// Adds the objection of a check made after the run, also to `failure`, which is the run's failure.
-    pub(crate) fn add(&mut self, found: &Objection, failure: &mut Failure, run: &Run, style: Style) {
+    pub(crate) fn add(&mut self, found: &Violation, failure: &mut Failure, run: &Run, style: Style) {
         let events = run.shared.events.lock();
         let mut found = Failure::new(found.clone(), failure.at);
         let causes = History::with(&events, |history| cause(&Case::of(&found, &events, history)));
@@ -215,7 +216,7 @@ impl Report {
             None => {}
         }
         let rule = found.objection.rule.filter(|_| !is_known).map(|rule| rule.to_string());
-        let shown = Failure::new(Objection::new(&found.objection.text), failure.at);
+        let shown = Failure::new(Violation::new(&found.objection.text), failure.at);
         let shown = Failure { causes: found.causes.iter().cloned().chain(rule).collect(), ..shown };
         self.found += &format!("\n{}", style.wrap_prose(&shown.text()));
         failure.add(&found);
@@ -249,7 +250,7 @@ pub fn failure(run: &Run, style: Style) -> Box<Report> {
 
 /// Makes the report of a run that ended in a deadlock. The run is over, so the servers cannot be asked. Returns `None`
 /// if a thread was stopped while it recorded an event.
-pub(crate) fn deadlock(run: &Run, why: &Objection, at: Duration, style: Style) -> Option<Box<Report>> {
+pub(crate) fn deadlock(run: &Run, why: &Violation, at: Duration, style: Style) -> Option<Box<Report>> {
     drop((run.lock_after_end(&run.shared.phases)?, run.lock_after_end(&run.shared.lives)?));
     let picture = run.lock_after_end(&run.shared.events)?.picture();
     run.lock_after_end(&run.shared.progress)?.failure = Some(Failure::new(why.clone(), at));

@@ -179,7 +179,7 @@ fn snapshot_not_saved(step: &Step<'_>) -> Option<Wrong> {
     let has_new_bytes = step.transition.events.iter().any(|event| gets_snapshot(step.me, base, event));
     let keeps_old_bytes = has_new_bytes && step.transition.snapshot_save.is_none();
     (step.transition.saves.is_empty() || keeps_old_bytes).then(|| Wrong {
-        origin: step.write(Variable::Snapshot, Blame::Occasion),
+        origin: step.write(Variable::Snapshot, Blame::Handler),
         action: format!("cut its log at index {base}, and saved no new snapshot"),
     })
 }

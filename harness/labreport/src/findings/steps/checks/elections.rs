@@ -21,7 +21,7 @@ pub(super) const TERM_DECREASES: Check = Check {
 fn term_decreases(step: &Step<'_>) -> Option<Wrong> {
     let (old, new) = (step.before.current_term, step.term());
     (new < old).then(|| Wrong {
-        origin: step.write(Variable::Term, Blame::Occasion),
+        origin: step.write(Variable::Term, Blame::Handler),
         action: format!("went back from term {old} to term {new}"),
     })
 }
@@ -175,7 +175,7 @@ fn vote_changes(step: &Step<'_>) -> Option<Wrong> {
     // A vote for the term's leader changes nothing.
     let is_for_leader = step.arrived.iter().any(|message| message.peer == new && message.is_from_leader());
     (new != old && !is_for_leader).then(|| Wrong {
-        origin: step.write(Variable::Vote, Blame::Occasion),
+        origin: step.write(Variable::Vote, Blame::Handler),
         action: format!("changed its vote of term {term} from server {old} to server {new}"),
     })
 }
@@ -333,7 +333,7 @@ fn votes_miscounted(step: &Step<'_>) -> Option<Wrong> {
         origin: if step.stands {
             step.write(Variable::Term, Blame::Value)
         } else {
-            step.write(Variable::Votes, Blame::Occasion)
+            step.write(Variable::Votes, Blame::Handler)
         },
         action: format!("counts {counted} votes in term {term}, but has {votes}"),
     })
@@ -359,7 +359,7 @@ fn leads_without_election(step: &Step<'_>) -> Option<Wrong> {
     let origin = match (step.start, step.sent.iter().rfind(|message| message.is_from_leader())) {
         (Some((start, _)), _) => Origin::Start(start.clone()),
         (_, Some(message)) if has_other_role => message.sender(),
-        _ if step.before.role != step.after.role => step.write(Variable::Role, Blame::Occasion),
+        _ if step.before.role != step.after.role => step.write(Variable::Role, Blame::Handler),
         _ => step.write(Variable::Term, Blame::Value),
     };
     Some(Wrong { origin, action: format!("leads term {term}, in which it was no candidate") })
@@ -386,7 +386,7 @@ fn leads_without_majority(step: &Step<'_>) -> Option<Wrong> {
     let last_reply =
         step.known.arrived.iter().rfind(|message| matches!(message.content, Content::RequestVoteReply(_)));
     let origin = match last_reply {
-        _ if step.before.role != step.after.role => step.write(Variable::Role, Blame::Occasion),
+        _ if step.before.role != step.after.role => step.write(Variable::Role, Blame::Handler),
         Some(reply) if step.before.current_term == term => reply.handler(),
         _ => step.write(Variable::Term, Blame::Value),
     };
@@ -501,7 +501,7 @@ fn timer_restarted(step: &Step<'_>) -> Option<Wrong> {
         return None; // These are the two occasions of figure 2.
     }
     (step.before.election_due != step.after.election_due).then(|| Wrong {
-        origin: step.write(Variable::Timer, Blame::Occasion),
+        origin: step.write(Variable::Timer, Blame::Handler),
         action: "restarted its election timer for a request that it refused".to_owned(),
     })
 }

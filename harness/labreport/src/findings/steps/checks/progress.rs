@@ -104,7 +104,7 @@ fn next_out_of_range(step: &Step<'_>) -> Option<Wrong> {
         let origin = if step.takes_lead || step.before.next_index != step.after.next_index {
             progress_write(step, Variable::Next)
         } else {
-            step.write(Variable::Match, Blame::Occasion)
+            step.write(Variable::Match, Blame::Handler)
         };
         let and_match =
             shown_match.map(|matched| format!("match_index[{peer}] = {matched} and ")).unwrap_or_default();
@@ -128,7 +128,7 @@ fn match_decreases(step: &Step<'_>) -> Option<Wrong> {
     followers(step, &step.after.match_index).find_map(|(peer, new)| {
         let old = *step.before.match_index.get(peer)?;
         (new < old).then(|| Wrong {
-            origin: step.write(Variable::Match, Blame::Occasion),
+            origin: step.write(Variable::Match, Blame::Handler),
             action: format!("lowered match_index[{peer}] from {old} to {new}"),
         })
     })
@@ -190,7 +190,7 @@ fn commit_not_told(step: &Step<'_>) -> Option<Wrong> {
     }
     let allowed = step.known.told_committed.max(step.before.commit_index);
     (!is_committed_elsewhere(step)).then(|| Wrong {
-        origin: step.write(Variable::Commit, Blame::Occasion),
+        origin: step.write(Variable::Commit, Blame::Handler),
         action: format!(
             "raised commit_index to {index}, but the messages that it accepted allow only {allowed}"
         ),
@@ -208,7 +208,7 @@ pub(super) const COMMIT_DECREASES: Check = Check {
 fn commit_decreases(step: &Step<'_>) -> Option<Wrong> {
     let (old, new) = (step.before.commit_index, step.after.commit_index);
     (new < old).then(|| Wrong {
-        origin: step.write(Variable::Commit, Blame::Occasion),
+        origin: step.write(Variable::Commit, Blame::Handler),
         action: format!("lowered commit_index from {old} to {new}"),
     })
 }
@@ -314,7 +314,7 @@ fn progress_write(step: &Step<'_>, variable: Variable) -> Origin {
         write.is_some_and(|write| write.to.values.current_term == step.term())
     };
     match [variable, Variable::Next, Variable::Role].into_iter().find(is_written_in_term) {
-        Some(written) => step.write(written, if step.takes_lead { Blame::Value } else { Blame::Occasion }),
+        Some(written) => step.write(written, if step.takes_lead { Blame::Value } else { Blame::Handler }),
         None => {
             let last_vote = step.known.arrived.iter().rfind(|message| message.is_vote());
             last_vote.map_or(Origin::Unknown, Message::handler)

@@ -1,34 +1,29 @@
-//! [`Breach`]: one thing that went wrong in the runs of a test. A grade lists each only once, over all its tests.
+//! [`ViolationSummary`]: one thing that went wrong in the runs of a test. A grade lists each only once, over all its tests.
 
-use labrecord::{Objection, rules};
+use labrecord::rules;
 use labsim_protocol::variable::WITHOUT;
 use serde::{Deserialize, Serialize};
 
 use super::run::{FinishedRun, RunResult};
 use super::verdict::FailedSeed;
 
-/// The number of different breaches that are kept for a test, beside those of known rules. The code under test can
+/// The number of different violations that are kept for a test, beside those of known rules. The code under test can
 /// make up any number.
-const BREACHES_MAX: usize = 32;
+const SUMMARIES_MAX: usize = 32;
 
 /// A broken rule, or a failure without a rule, with the earliest run that shows it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Breach {
-    /// Equal for all breaches of one kind: see [`Objection::key`].
+pub struct ViolationSummary {
+    /// Equal for all violations of one kind: see [`labrecord::Violation::key`].
     pub key: String,
     #[serde(flatten)]
     pub example: FailedSeed,
-    /// The rules that the example had broken before. It shows this breach only if they are switched off.
+    /// The rules that the example had broken before. It shows this violation only if they are switched off.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub after: Vec<String>,
-    /// Whether some run continued after it. Earlier releases set this only for the first breach of a run, so points
+    /// Whether some run continued after it. Earlier releases set this only for the first violation of a run, so points
     /// must not depend on it.
     pub is_deducted: bool,
-}
-
-#[deprecated(note = "use `Objection::key`")]
-pub fn key(objection: &Objection) -> String {
-    objection.key()
 }
 
 /// The command that repeats a failure that came `after` slips under these rules.
@@ -37,12 +32,12 @@ pub fn replay_command(test: &str, seed: &str, after: &[String]) -> String {
     format!("{without}cargo lab replay {test} {seed}")
 }
 
-/// The breaches of a test, each with the position of its example's seed among the test's seeds.
+/// The violations of a test, each with the position of its example's seed among the test's seeds.
 #[derive(Debug, Default)]
-pub struct Breaches(Vec<(usize, Breach)>);
+pub struct ViolationSummaries(Vec<(usize, ViolationSummary)>);
 
-impl Breaches {
-    /// Adds the breaches of a run: its slips, and its failure. `position` is that of `seed` among the test's seeds.
+impl ViolationSummaries {
+    /// Adds the violations of a run: its slips, and its failure. `position` is that of `seed` among the test's seeds.
     pub(super) fn add(&mut self, position: usize, seed: u64, run: &FinishedRun) {
         let slips = run.slips.iter().map(FinishedRun::objection_of);
         let failure = (run.became == RunResult::Failed).then(|| (*run.objection).clone());
@@ -50,27 +45,27 @@ impl Breaches {
             let (example, after) = (FailedSeed::new(seed, &objection), run.slips_before(&objection));
             let is_deducted = nth < run.slips.len();
             let is_known_rule = objection.rule.as_deref().and_then(rules::named).is_some();
-            let breach = Breach { key: objection.key(), example, after, is_deducted };
-            match self.0.iter().position(|(_, known)| known.key == breach.key) {
+            let summary = ViolationSummary { key: objection.key(), example, after, is_deducted };
+            match self.0.iter().position(|(_, known)| known.key == summary.key) {
                 Some(at) => {
-                    let is_deducted = breach.is_deducted || self.0[at].1.is_deducted;
+                    let is_deducted = summary.is_deducted || self.0[at].1.is_deducted;
                     if position < self.0[at].0 {
-                        self.0[at] = (position, breach);
+                        self.0[at] = (position, summary);
                     }
                     self.0[at].1.is_deducted = is_deducted;
                 }
-                None if self.0.len() < BREACHES_MAX || is_known_rule => {
-                    self.0.push((position, breach));
+                None if self.0.len() < SUMMARIES_MAX || is_known_rule => {
+                    self.0.push((position, summary));
                 }
                 None => {}
             }
         }
     }
 
-    /// The breaches in the order of their seeds, and within a run in the order in which they happened.
-    pub fn list(&self) -> Vec<Breach> {
+    /// The violations in the order of their seeds, and within a run in the order in which they happened.
+    pub fn list(&self) -> Vec<ViolationSummary> {
         let mut list = self.0.clone();
-        list.sort_by_key(|(position, breach)| (*position, breach.after.len()));
-        list.into_iter().map(|(_, breach)| breach).collect()
+        list.sort_by_key(|(position, summary)| (*position, summary.after.len()));
+        list.into_iter().map(|(_, summary)| summary).collect()
     }
 }
