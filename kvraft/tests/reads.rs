@@ -121,8 +121,9 @@ fn read_of_a_later_moment_3A() {
 /// election because it had heard nothing, and its voters did not wait for any timeout. So a recent answer
 /// from a majority proves nothing about the present.
 ///
-/// "The leader exchanges heartbeat messages with a majority of the cluster before responding to read-only requests" (section 8).
-/// "Alternatively, the leader could rely on the heartbeat mechanism to provide a form of lease": then voters must wait too.
+/// "The leader exchanges heartbeat messages with a majority of the cluster before responding to read-only requests"
+/// (section 8). "Alternatively, the leader could rely on the heartbeat mechanism to provide a form of lease": then
+/// voters must wait too.
 #[test]
 fn replaced_at_once_3A() {
     targeted_test(3, NO_SNAPSHOTS, |cfg| {
@@ -282,8 +283,8 @@ fn read_across_reigns_3A() {
 /// next leader does not know it either, until it has committed an entry itself. Until then it must not answer
 /// from the state that it has executed.
 ///
-/// "The Leader Completeness Property guarantees that a leader has all committed entries, but at the start of its term, it
-/// may not know which those are" (section 8).
+/// "The Leader Completeness Property guarantees that a leader has all committed entries, but at the start of its term,
+/// it may not know which those are" (section 8).
 #[test]
 fn first_read_of_a_leader_3A() {
     targeted_test(3, NO_SNAPSHOTS, |cfg| {

@@ -842,7 +842,8 @@ fn place_lost_for_a_moment_3A() {
 /// must find the next leader, whether the old one says that it does not lead any more, says that it takes too
 /// long, or says nothing.
 ///
-/// "If the leader crashes, client requests will time out; clients then try again with randomly-chosen servers" (section 8).
+/// "If the leader crashes, client requests will time out; clients then try again with randomly-chosen servers"
+/// (section 8).
 #[test]
 fn leader_without_followers_3A() {
     targeted_test(3, NO_SNAPSHOTS, |cfg| {

@@ -4,8 +4,8 @@ use std::time::Instant;
 
 /// Shows a Raft server's variables. It is optional, and never changes a verdict.
 ///
-/// With it, the report of a failure begins with the first step that departs from figure 2. The harness calls it only when
-/// it repeats a failed run and in `cargo lab play`.
+/// With it, the report of a failure begins with the first step that departs from figure 2. The harness calls it only
+/// when it repeats a failed run and in `cargo lab play`.
 ///
 /// ```
 /// # struct State { current_term: u64, voted_for: Option<usize> }
@@ -29,7 +29,8 @@ pub trait Inspect {
     fn inspect(&self) -> Variables;
 }
 
-/// The state of figure 2. End the value with `..Default::default()`, which stands for the variables that you do not have.
+/// The state of figure 2. End the value with `..Default::default()`, which stands for the variables that you
+/// do not have.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Variables {
     /// The latest term that the server has seen.

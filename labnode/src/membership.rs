@@ -51,7 +51,8 @@ impl MemberChange {
     /// The members after this change, in a cluster with `peers` possible servers.
     ///
     /// # Errors
-    /// [`Refused::Invalid`] if the server is not among the peers, if nothing would change, or if no member would remain.
+    /// [`Refused::Invalid`] if the server is not among the peers, if nothing would change, or if no member
+    /// would remain.
     pub fn applied_to(self, members: &Members, peers: usize) -> Result<Members, Refused> {
         let mut after = members.clone();
         let changes = match self {

@@ -175,7 +175,8 @@ impl Network {
         self.core.release(id)
     }
 
-    /// Drops a [held](Fate::Hold) message. Its call fails 20 ms later. Returns false if no message with this id is held.
+    /// Drops a [held](Fate::Hold) message. Its call fails 20 ms later. Returns false if no message with
+    /// this id is held.
     pub fn discard(&self, id: MessageId) -> bool {
         self.core.discard(id)
     }

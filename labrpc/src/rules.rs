@@ -34,7 +34,8 @@ pub struct RuleId(pub u64);
 /// 2. If none does, or the fate is [`Fate::Default`], the network draws random faults: those of the network or the
 ///    link, together with all that [were added](MessageRules::add_faults).
 ///
-/// An owner removes only its own rules, unless it takes over. [Observers](crate::Observer::observe_rule) see each rule begin and end.
+/// An owner removes only its own rules, unless it takes over. [Observers](crate::Observer::observe_rule) see each rule
+/// begin and end.
 #[derive(Clone)]
 pub struct MessageRules {
     pub(crate) core: Weak<Core>,

@@ -30,7 +30,8 @@ pub(crate) const HEARTBEATS: Duration = Duration::from_millis(300);
 /// Time for several elections.
 pub(crate) const ELECTIONS: Duration = Duration::from_secs(3);
 
-/// Runs a test with `peers` servers, all running and connected. The first `members` of them are the initial configuration.
+/// Runs a test with `peers` servers, all running and connected. The first `members` of them are the initial
+/// configuration.
 pub(crate) fn members_test<F: Fn(&Config) + Send + Sync + 'static>(members: usize, peers: usize, body: F) {
     run(TestName::of::<F>(), (0..members).collect(), peers, Box::new(body));
 }

@@ -31,8 +31,8 @@ fn state_answers_2A() {
             let leads = cfg.state(server).is_some_and(|state| state.is_leader);
             cfg.check_under(&rules::ELECTION_MAJORITY, !leads, || {
                 let text = format!(
-                    "server {server} says that it leads, but it can reach no other server: a leader needs votes from a majority \
-                     (section 5.2)"
+                    "server {server} says that it leads, but it can reach no other server: a leader needs \
+                     votes from a majority (section 5.2)"
                 );
                 Violation::new(text).server(server)
             });
@@ -55,8 +55,8 @@ fn timer_runs_out_2A() {
             let asked = cfg.wait_until_asked(SOON, || (cfg.calls() > before).then_some(()));
             cfg.check_under(&rules::ELECTION_TIMEOUT, asked.is_some(), || {
                 format!(
-                    "no server started its {time} election within {} s: a {what} must start one when its timeout expires \
-                     (section 5.2)",
+                    "no server started its {time} election within {} s: a {what} must start one when its \
+                     timeout expires (section 5.2)",
                     SOON.as_secs()
                 )
             });
@@ -102,8 +102,8 @@ fn vote_granted_2A() {
         // set.
         stage.drop_all(&[Kind::Append]);
         must(cfg, &stage, &Names::default(), "vote-reply A -> B granted", || {
-            "no candidate got a vote within 5 s, although all servers are connected: a server that has not voted in a term must \
-             vote for the first candidate that asks (section 5.2)"
+            "no candidate got a vote within 5 s, although all servers are connected: a server that has not \
+             voted in a term must vote for the first candidate that asks (section 5.2)"
                 .into()
         });
     });
@@ -129,7 +129,10 @@ fn start_appends_2B() {
         for expected in 1..=3 {
             let index = cfg.start_on_leader(leader, expected).index;
             cfg.check_under(&rules::START_AND_STATE, index == expected, || {
-                let text = format!("server {leader} put command number {expected} at index {index}, expected index {expected}");
+                let text = format!(
+                    "server {leader} put command number {expected} at index {index}, expected index \
+                     {expected}"
+                );
                 Violation::new(text).server(leader).index(index)
             });
         }
@@ -158,8 +161,9 @@ fn entries_sent_2B() {
         for (name, server) in [("A", names.servers["A"]), ("B", names.servers["B"])] {
             must(cfg, &stage, &names, &format!("append L -> {name} holds x"), || {
                 let text = format!(
-                    "server {}, the leader, accepted a command but did not send it to server {server} within 5 s, while one follower \
-                     does not answer: it must send AppendEntries to all followers at the same time (section 5.3)",
+                    "server {}, the leader, accepted a command but did not send it to server {server} within \
+                     5 s, while one follower does not answer: it must send AppendEntries to all followers at \
+                     the same time (section 5.3)",
                     names.servers["L"]
                 );
                 Violation::new(text).server(server)
@@ -186,8 +190,8 @@ fn entries_stored_2B() {
                 || {
                     let server = names.servers[name];
                     let text = format!(
-                        "server {server} did not accept the leader's first entry within 5 s: an entry at index 1 fits every log (figure 2, \
-                     AppendEntries receiver)"
+                        "server {server} did not accept the leader's first entry within 5 s: an entry at \
+                         index 1 fits every log (figure 2, AppendEntries receiver)"
                     );
                     Violation::new(text).server(server).index(1)
                 },
@@ -204,8 +208,8 @@ fn entries_stored_2B() {
     });
 }
 
-/// "A log entry is committed once the leader that created the entry has replicated it on a majority of the servers"; the leader
-/// "includes that index in future AppendEntries RPCs (including heartbeats)" (section 5.3).
+/// "A log entry is committed once the leader that created the entry has replicated it on a majority of the servers";
+/// the leader "includes that index in future AppendEntries RPCs (including heartbeats)" (section 5.3).
 #[test]
 fn majority_commits_2B() {
     test(|cfg| {
@@ -245,8 +249,8 @@ fn vote_denied_2B() {
         let led = cfg.wait_until_asked(2 * SOON, || [behind, next].into_iter().find(|&server| leads(server)));
         cfg.check_under(&rules::LEADER_COMPLETENESS, led != Some(behind), || {
             let text = format!(
-                "server {behind} was elected, but lacks a command that server {next} has: a server must vote only for a candidate whose \
-                 log is at least as up-to-date as its own (section 5.4.1)"
+                "server {behind} was elected, but lacks a command that server {next} has: a server must vote \
+                 only for a candidate whose log is at least as up-to-date as its own (section 5.4.1)"
             );
             Violation::new(text).servers([behind, next])
         });

@@ -77,8 +77,8 @@ fn re_election_2A() {
         let calls = cfg.wait_until_asked(10 * ELECTION, || (cfg.calls() > before).then_some(()));
         cfg.check_under(&rules::ELECTION_TIMEOUT, calls.is_some(), || {
             let text = format!(
-                "server {first} has heard from no leader for 10 s, but starts no election: a leader that steps down must run \
-                 its election timer again (figure 2, rules for followers)"
+                "server {first} has heard from no leader for 10 s, but starts no election: a leader that \
+                 steps down must run its election timer again (figure 2, rules for followers)"
             );
             Violation::new(text).server(first)
         });

@@ -234,7 +234,8 @@ fn entries_in_new_term_2C() {
             let leader = cfg.check_one_leader();
             let away = cfg.after(leader, 1);
             cfg.phase(format!(
-                "round {round}: server {away} has a slow clock and learns of an election from AppendEntries with entries"
+                "round {round}: server {away} has a slow clock and learns of an election from AppendEntries \
+                 with entries"
             ));
             cfg.set_drift(away, -800_000);
             let mut names = Names::of([("A", away)]);
@@ -390,8 +391,8 @@ fn long_conflict_2B() {
 /// entries that both servers have, more than fit into one message. The old leader's own entries come after
 /// these, and the new leader does not have them.
 ///
-/// "If leaderCommit > commitIndex, set commitIndex = min(leaderCommit, index of last new entry)" (figure 2, AppendEntries
-/// RPC, receiver implementation 5): the last *new* entry, not the follower's last one.
+/// "If leaderCommit > commitIndex, set commitIndex = min(leaderCommit, index of last new entry)" (figure 2,
+/// AppendEntries RPC, receiver implementation 5): the last *new* entry, not the follower's last one.
 #[test]
 fn large_conflict_2B() {
     const ENTRIES: usize = 4;

@@ -16,7 +16,8 @@ macro_rules! scenarios {
         $(#[test]
         fn $name() {
             let file = concat!("raft/tests/scenarios/", stringify!($name), ".txt");
-            let text = include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/scenarios/", stringify!($name), ".txt"));
+            let text =
+                include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/scenarios/", stringify!($name), ".txt"));
             crate::scene::play(|| (), file, text);
         })*
     };

@@ -256,7 +256,10 @@ fn stalled_votes_2A() {
         let (mut has_rivals, mut has_vote) = (false, false);
         let begun = Instant::now();
         for round in (1..).take_while(|_| begun.elapsed() < LONG_ENOUGH) {
-            cfg.phase(format!("round {round}: two servers ask the third for its vote, in the same term and at the same moment"));
+            cfg.phase(format!(
+                "round {round}: two servers ask the third for its vote, in the same term and at the same \
+                 moment"
+            ));
             begin("vote * -> *");
             let both = ["vote A -> C in T held", "vote B -> C in T held"].map(pattern);
             if let Some(names) = stage.wait(&both, &Names::default(), PATIENCE) {
@@ -399,7 +402,10 @@ fn stalled_appends_2B() {
             let [follower, a, b, c] = [1, 2, 3, 4].map(|i| cfg.after(leader, i));
             let mut names = Names::of([("L", leader), ("F", follower), ("A", a), ("B", b), ("C", c)]);
             // The next message also tells the follower of this commit, and so makes it write to its disk.
-            cfg.phase(format!("round {round}: server {follower} has a command, and freezes before it hears that it is committed"));
+            cfg.phase(format!(
+                "round {round}: server {follower} has a command, and freezes before it hears that it is \
+                 committed"
+            ));
             let mut is_kept = false;
             if let Ok(kept) = cfg.start(leader, format!("kept in round {round}")) {
                 let kept = Command { bytes: Vec::new(), index: kept.index, term: kept.term };
@@ -600,7 +606,8 @@ fn stalled_sender_2D() {
             }
             (0..=SNAPSHOT_INTERVAL).for_each(|_| _ = cfg.one_retry(cfg.random_command(), 2));
             cfg.phase(format!(
-                "round {round}: server {follower} is sent a snapshot, while the service of leader {leader} makes one after the other"
+                "round {round}: server {follower} is sent a snapshot, while the service of leader {leader} \
+                 makes one after the other"
             ));
             cfg.set_eager(leader, true);
             cfg.set_stalls(leader, 4, Duration::from_millis(100));

@@ -1,7 +1,7 @@
 //! The suites of labs 2A to 2D. `cargo test 2A` runs the first.
 //!
-//! A test's name ends in its lab, whichever file it is in. Hidden tests bring their own copy of this file, so the modules
-//! keep their paths.
+//! A test's name ends in its lab, whichever file it is in. Hidden tests bring their own copy of this file, so the
+//! modules keep their paths.
 //!
 //! | tests | content |
 //! |---|---|

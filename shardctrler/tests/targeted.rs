@@ -195,8 +195,9 @@ fn refused_for_good_4A() {
         let (result, latest) = (join.join(), cfg.admin().query_all());
         cfg.check_under(&rules::EXECUTED_ONCE, result.is_err() && before == latest, || {
             format!(
-                "a join of group 2, which was there, got no answer; the group left, and the clerk asked again: the answer is {result:?}, and {} \
-                 became {}. A repeated request must get its first answer again, here the refusal.",
+                "a join of group 2, which was there, got no answer; the group left, and the clerk asked \
+                 again: the answer is {result:?}, and {} became {}. A repeated request must get its first \
+                 answer again, here the refusal.",
                 shown(&before),
                 shown(&latest)
             )

@@ -381,7 +381,8 @@ impl Raft {
         }
     }
 
-    /// "If there exists an N such that N > commitIndex, a majority of matchIndex[i] >= N, and log[N].term == currentTerm."
+    /// "If there exists an N such that N > commitIndex, a majority of matchIndex[i] >= N, and log[N].term ==
+    /// currentTerm."
     fn commit(&self, state: &mut RaftState) {
         state.followers[self.shared.me].match_index = state.log.last_index();
         let mut indexes: Vec<u64> = state.followers.iter().map(|follower| follower.match_index).collect();

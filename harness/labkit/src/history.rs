@@ -37,7 +37,8 @@ pub trait Recordable: Model<Input: Clone + Send + 'static> + Default + 'static {
         None
     }
 
-    /// Whether a clerk can give this answer only after a server's reply. It needs none to refuse a key that is too long.
+    /// Whether a clerk can give this answer only after a server's reply. It needs none to refuse a key that
+    /// is too long.
     fn needs_reply(_input: &Self::Input, _answer: &Answer<Self>) -> bool {
         false
     }

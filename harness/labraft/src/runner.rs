@@ -95,9 +95,9 @@ pub fn run_scenario(solution: &'static dyn Solution, name: TestName, file: &'sta
         }
         if Scene::new(cfg, &scenario).complete(&|_| ()).is_err() {
             cfg.not_exercised(
-                "the schedule did not happen in any attempt, so this run tested only that the servers recover. If other \
-                 tests fail, fix those first. Otherwise this is no mistake: other seeds try it again, and some designs \
-                 never allow it",
+                "the schedule did not happen in any attempt, so this run tested only that the servers \
+                 recover. If other tests fail, fix those first. Otherwise this is no mistake: other seeds \
+                 try it again, and some designs never allow it",
             );
         }
     };

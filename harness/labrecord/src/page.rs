@@ -1,8 +1,8 @@
 //! The timeline page: a single file that shows an event log in a browser, without any network access.
 //!
-//! The page is built from `harness/timeline-page/src` (`make page`). The built page is checked in, so that only Cargo is needed
-//! to write one. The log in it is *packed*: compressed by zlib, and then written in base64. So nothing that the code
-//! under test has logged can close the HTML element around it.
+//! The page is built from `harness/timeline-page/src` (`make page`). The built page is checked in, so that only Cargo
+//! is needed to write one. The log in it is *packed*: compressed by zlib, and then written in base64. So nothing that
+//! the code under test has logged can close the HTML element around it.
 
 const TEMPLATE: &str = include_str!("../../timeline-page/dist/page.html");
 

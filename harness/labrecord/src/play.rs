@@ -181,7 +181,8 @@ pub fn read_scenario(path: &Path, file: &str) -> Result<String, String> {
     read_text(path).map_err(|error| format!("{file}: {error}"))
 }
 
-/// The words of the statement in a line, the first in lower case. `None` for a comment, an indented text or an empty line.
+/// The words of the statement in a line, the first in lower case. `None` for a comment, an indented text or
+/// an empty line.
 pub fn words(line: &str) -> Option<Vec<String>> {
     let code = line
         .trim_start_matches('\u{feff}')

@@ -1,6 +1,7 @@
 //! The rules that failures name. A rule is registered only in this table. Its page is `docs/rules/<id>.md`.
 //!
-//! Rules that oracles check are in the first part of the table, and their oracles in `harness/labcluster/src/oracles/mod.rs`.
+//! Rules that oracles check are in the first part of the table, and their oracles in
+//! `harness/labcluster/src/oracles/mod.rs`.
 
 use std::fmt;
 
@@ -59,14 +60,16 @@ RULES {
     safety PERSIST_BEFORE_ANSWER "persist-before-answer", "figure 2, persistent state":
         "a server saves everything that an answer promises before it sends the answer";
     safety TERMS "terms-never-go-back", "section 5.1; figure 2, currentTerm":
-        "a server's term never decreases, and after a crash the server remembers every term in which it voted, acknowledged entries or led";
+        "a server's term never decreases, and after a crash the server remembers every term in which it \
+         voted, acknowledged entries or led";
     safety STALE_TERM "stale-term-refused", "section 5.1; figure 2, receiver 1 of RequestVote and AppendEntries":
         "a server grants no vote and accepts no entries for a term lower than its own";
     safety ONE_LEADER "one-leader-per-term", "section 5.2; figure 3, Election Safety":
         "at most one leader can be elected in a given term";
     safety ELECTION_MAJORITY "election-by-majority", "section 5.2; figure 2, rules for candidates":
         "a candidate becomes leader only with votes from a majority of all servers, given for its current term";
-    safety ACKNOWLEDGED "acknowledged-entries-stay", "section 5.3; figure 2, persistent state and AppendEntries receiver 3":
+    safety ACKNOWLEDGED "acknowledged-entries-stay",
+        "section 5.3; figure 2, persistent state and AppendEntries receiver 3":
         "a server keeps every entry it has acknowledged, even after a crash, until a later leader's entries replace it";
     safety ELECTION_RESTRICTION "election-restriction", "section 5.4.1; figure 2, RequestVote receiver 2":
         "a server votes only for a candidate whose log is at least as up-to-date as its own";
@@ -75,15 +78,19 @@ RULES {
     safety APPEND_ONLY "leader-append-only", "section 5.3; figure 3, Leader Append-Only":
         "a leader never overwrites or deletes entries in its log; it only appends new ones";
     safety CONSISTENCY_CHECK "log-consistency-check", "section 5.3; figure 2, AppendEntries receiver 2":
-        "a follower accepts AppendEntries from its term's leader if it has the entry before the new ones, with the right term, and only then";
+        "a follower accepts AppendEntries from its term's leader if it has the entry before the new ones, \
+         with the right term, and only then";
     safety LEADER_COMPLETENESS "leader-completeness", "section 5.4; figure 3, Leader Completeness":
         "every later leader has all committed entries in its log";
     safety COMMIT "commit-rule", "section 5.4.2; figure 2, rules for leaders; figure 8":
-        "a leader commits an index when a majority has acknowledged it and the entry there is of the leader's current term";
+        "a leader commits an index when a majority has acknowledged it and the entry there is of the \
+         leader's current term";
     safety ONE_CHANGE "one-change-at-a-time", "thesis, section 4.1, with the correction of 2015":
-        "a leader adds or removes one server at a time, and only after it has committed its latest configuration and an entry of its own term";
+        "a leader adds or removes one server at a time, and only after it has committed its latest \
+         configuration and an entry of its own term";
     safety APPLY "apply-only-committed", "section 5.3; figure 2, AppendEntries receiver 5 and rules for all servers":
-        "a server applies only entries that its leader has reported as committed, up to where their logs are known to match";
+        "a server applies only entries that its leader has reported as committed, up to where their logs are \
+         known to match";
     safety STATE_MACHINE "state-machine-safety", "section 5.4.3; figure 3, State Machine Safety":
         "all servers apply the same command at an index: the one that was committed there";
     safety SNAPSHOT_BOUNDS "snapshot-within-applied", "section 7; figure 13, lastIncludedIndex":
@@ -106,7 +113,8 @@ CHECKED {
     progress NO_WAIT_WITH_LOCK "no-wait-with-lock", "the contract of the labs":
         "a thread holds no lock while it sleeps, or waits for a reply, a channel or another thread";
     progress ELECTION_TIMEOUT "election-timeout", "section 5.2":
-        "a follower starts an election when it has neither heard from the current leader nor granted a vote for a whole election timeout, and never earlier";
+        "a follower starts an election when it has neither heard from the current leader nor granted a vote \
+         for a whole election timeout, and never earlier";
     progress HEARTBEATS "heartbeats", "section 5.2; figure 2, rules for leaders 1":
         "a leader never stays silent for long towards a server it can reach";
     progress KILL_ENDS "kill-ends-threads", "the contract of the labs":
@@ -120,7 +128,8 @@ CHECKED {
     safety START_AND_STATE "start-and-state", "section 5.3; figure 2, state and rules for leaders 2":
         "`start` and `state` report the server's own term and the right index";
     safety STEP_DOWN "step-down", "section 5.1":
-        "a server that learns of a higher term adopts it and becomes a follower; a candidate that hears from a leader of its own term follows it";
+        "a server that learns of a higher term adopts it and becomes a follower; a candidate that hears from \
+         a leader of its own term follows it";
     safety LOG_TRIMMED "log-trimmed", "section 7":
         "once the service has made a snapshot, the server discards the log entries that it covers";
     safety LATEST_CONFIGURATION "latest-configuration", "thesis, section 4.1":
@@ -128,9 +137,11 @@ CHECKED {
     progress NO_DISRUPTION "no-disruption", "thesis, section 4.2.3":
         "a server that is not a member does not depose a leader that has a majority";
     progress LEADER_RESIGNS "leader-resigns", "thesis, sections 4.2.2 and 6.2":
-        "a leader steps down once its own removal is committed, and when no majority has answered it for an election timeout";
+        "a leader steps down once its own removal is committed, and when no majority has answered it for an \
+         election timeout";
     progress TRANSFER_ENDS "transfer-ends", "thesis, section 3.10":
-        "a transfer makes its target the leader if the target can be reached, and otherwise ends after an election timeout";
+        "a transfer makes its target the leader if the target can be reached, and otherwise ends after an \
+         election timeout";
     safety LINEARIZABLE "linearizable", "section 8":
         "clerks see one store that executes each operation at some moment between its call and its return";
     safety EXECUTED_ONCE "executed-once", "section 8":
@@ -144,7 +155,8 @@ CHECKED {
     safety SAME_CONFIGURATION "same-configuration", "the contract of the sharded store":
         "every replica computes the same configurations from the same log, and never changes one";
     safety SHARDS_BALANCED "shards-balanced", "the contract of the sharded store":
-        "after a join or leave, the groups' numbers of shards differ by at most one, and as few shards as possible have moved";
+        "after a join or leave, the groups' numbers of shards differ by at most one, and as few shards as \
+         possible have moved";
     safety CHANGES_REFUSED "refused-changes", "the contract of the sharded store":
         "the controller refuses a change that names an impossible group or shard, and creates no configuration for it";
     safety ONE_OWNER "one-owner-per-shard", "the contract of the sharded store":
@@ -158,7 +170,8 @@ CHECKED {
     safety ONE_CONFIGURATION "one-configuration-per-number", "the contract of the sharded store":
         "configurations are published in the order of their numbers, and each number belongs to one configuration";
     progress CHANGES_FINISH "changes-finish", "the contract of the sharded store":
-        "a change of the configuration finishes once its groups are running, and every controller that can reach the store returns";
+        "a change of the configuration finishes once its groups are running, and every controller that can \
+         reach the store returns";
 }}
 
 /// Whether this is a safety rule, which says what must never happen. The other rules say what must happen in time.

@@ -1,5 +1,5 @@
-//! [`Trim`]: the random events that a shortened run leaves out. [`TrimmedRun`]: the events that it did not leave out, and
-//! its length.
+//! [`Trim`]: the random events that a shortened run leaves out. [`TrimmedRun`]: the events that it did not leave out,
+//! and its length.
 //!
 //! When a random test fails, most of what happened before has nothing to do with the failure. Each kind of random event
 //! can be left out. The run then takes the harmless choice instead: the message is not lost, the thread is not

@@ -63,14 +63,15 @@ pub mod variable {
     pub const MEASUREMENTS: &str = "LABSIM_MEASUREMENTS";
     /// The program also reads the [taught rule](crate::Notes::taught_rule) in the notes. Earlier tests ignore this.
     pub const TAUGHT_RULE: &str = "LABSIM_TAUGHT_RULE";
-    /// The program scores by rule. A run continues after a [`ToleratedViolation`](crate::ToleratedViolation), and lists it in its notes.
+    /// The program scores by rule. A run continues after a [`ToleratedViolation`](crate::ToleratedViolation), and lists
+    /// it in its notes.
     pub const BY_RULE: &str = "LABSIM_BY_RULE";
     /// The record of a failure also contains the harness's log of the run.
     pub const ATTACH_LOG: &str = "LABSIM_ATTACH_LOG";
     /// The rules that the harness does not check, separated by commas. Users may set this too.
     pub const WITHOUT: &str = "LAB_WITHOUT";
-    /// The variables that an isolated run sees, separated by commas. With `*`, the labs do not isolate their runs. Users
-    /// may set this too.
+    /// The variables that an isolated run sees, separated by commas. With `*`, the labs do not isolate their runs.
+    /// Users may set this too.
     pub const SHOWN: &str = "LAB_ENV";
     /// Runs that pass must leave evidence, which the test's own process checks again.
     pub const REVIEW: &str = "LABSIM_REVIEW";

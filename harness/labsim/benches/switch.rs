@@ -64,7 +64,8 @@ fn per_unit(name: &str, handover: Handover, f: impl Fn() -> u64 + Copy + Send + 
         wall.push(start.1.elapsed().as_nanos() as f64 / units);
     }
     println!(
-        "{{\"name\":\"{name}\",\"handover\":\"{handover:?}\",\"cpu_ns\":{:.0},\"cpu_ns_per_switch\":{:.0},\"wall_ns\":{:.0}}}",
+        "{{\"name\":\"{name}\",\"handover\":\"{handover:?}\",\"cpu_ns\":{:.0},\"cpu_ns_per_switch\":{:.0},\
+         \"wall_ns\":{:.0}}}",
         median(per_unit),
         median(per_switch),
         median(wall)

@@ -19,8 +19,8 @@ pub fn begin(wanted: Wanted<'_>, detailed: Vec<Range<u64>>) -> Result<(), &'stat
     platform::coverage::begin(wanted, detailed, None)
 }
 
-/// As [`begin`], but records nothing outside the range, and also calls `on_line`. A range that ends at [`u64::MAX`] includes
-/// that label. A line is also reported when the thread returns to it from a call.
+/// As [`begin`], but records nothing outside the range, and also calls `on_line`. A range that ends at [`u64::MAX`]
+/// includes that label. A line is also reported when the thread returns to it from a call.
 pub fn follow(wanted: Wanted<'_>, range: Range<u64>, on_line: OnLine) -> Result<(), &'static str> {
     platform::coverage::begin(wanted, vec![range], Some(on_line))
 }
@@ -31,8 +31,8 @@ pub fn checkpoint(label: u64) {
     platform::coverage::checkpoint(label);
 }
 
-/// The record, once the run is over. Returns an error if nothing was recorded, or if the run has executed more than two million
-/// recorded lines.
+/// The record, once the run is over. Returns an error if nothing was recorded, or if the run has executed more than two
+/// million recorded lines.
 pub fn result() -> Result<Coverage, &'static str> {
     platform::coverage::result()
 }

@@ -108,7 +108,8 @@ fn main() {
         for (reads, name) in [(Reads::ByIndex, "index"), (Reads::ByLog, "log")] {
             let Rate { per_second, cpu_us } = measure(reads, clerks, round);
             println!(
-                r#"{{"bench":"kv_operations","clerks":{clerks},"reads":"{name}","per_second":{per_second:.0},"cpu_us":{cpu_us:.1},"vs_ping_pong":{:.3}}}"#,
+                "{{\"bench\":\"kv_operations\",\"clerks\":{clerks},\"reads\":\"{name}\",\
+                 \"per_second\":{per_second:.0},\"cpu_us\":{cpu_us:.1},\"vs_ping_pong\":{:.3}}}",
                 per_second / ping_pong
             );
         }

@@ -116,7 +116,8 @@ mod tests {
     fn only_errors_with_a_location_are_collected() {
         let message = |level: &str, spans: &str| {
             format!(
-                r#"{{"reason":"compiler-message","message":{{"level":"{level}","spans":{spans},"rendered":"error: x\n --> y\n\n"}}}}"#
+                "{{\"reason\":\"compiler-message\",\"message\":{{\"level\":\"{level}\",\"spans\":{spans},\
+                 \"rendered\":\"error: x\\n --> y\\n\\n\"}}}}"
             )
         };
         assert_eq!(error_in(&message("error", "[{}]")).as_deref(), Some("error: x\n --> y"));

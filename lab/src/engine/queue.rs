@@ -226,7 +226,8 @@ impl Plan for Queue {
                         RunResult::Unknown => "was inconclusive alone",
                     };
                     board.print(&format!(
-                        "{name}: seed {seed} failed in parallel with other tests, and {alone}. The failure was: {headline}"
+                        "{name}: seed {seed} failed in parallel with other tests, and {alone}. The failure \
+                         was: {headline}"
                     ));
                 }
                 queued.count(seed, run);

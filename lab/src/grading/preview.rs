@@ -48,7 +48,8 @@ impl Preview {
         // The course's own repository has no list, and nobody hands it in.
         if !has_list && !root.join("staff").is_dir() {
             preview.notes.push(format!(
-                "({LIST} is missing, so your changes to the course's files are not known here; `lab update` restores it)"
+                "({LIST} is missing, so your changes to the course's files are not known here; `lab update` \
+                 restores it)"
             ));
         }
         Ok(preview)

@@ -13,7 +13,8 @@ use crate::course::labs::Lab;
 use crate::outcome::violation_summary::ViolationSummary;
 
 /// The reason for a [`Deduction`] without a rule, which only grades of earlier releases have.
-pub const UNTESTED: &str = "Tests that never reached their situation have shown nothing. They earn points only if nothing else is wrong in their lab";
+pub const UNTESTED: &str = "Tests that never reached their situation have shown nothing. They earn points \
+    only if nothing else is wrong in their lab";
 
 /// How verdicts become points.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,4 +1,5 @@
-//! [`ViolationSummary`]: one thing that went wrong in the runs of a test. A grade lists each only once, over all its tests.
+//! [`ViolationSummary`]: one thing that went wrong in the runs of a test. A grade lists each only once, over
+//! all its tests.
 
 use labrecord::rules;
 use labsim_protocol::variable::WITHOUT;

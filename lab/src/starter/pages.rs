@@ -157,7 +157,8 @@ mod tests {
 
     #[test]
     fn marked_lines_stay_only_in_their_course() {
-        let page = "a\n\n<!-- only course 2023 -->\n\nold\n\n<!-- only course 2026 -->\n\nnew\n\n<!-- end of course -->\n\nz\n";
+        let page = "a\n\n<!-- only course 2023 -->\n\nold\n\n<!-- only course 2026 -->\n\nnew\n\n\
+            <!-- end of course -->\n\nz\n";
         assert_eq!(fitted("2023", &[("README.md", page)]), ["a\n\nold\n\nz\n"]);
         assert_eq!(fitted("2026", &[("README.md", page)]), ["a\n\nnew\n\nz\n"]);
     }
@@ -171,7 +172,8 @@ mod tests {
 
     #[test]
     fn guides_of_other_courses_are_left_out_with_the_links_to_them() {
-        let list = "- [A](lab-2a.md)\n- [B](lab-3a.md)\r\n  - [C](show-it.md)\n- [D](../lab-3a.md#x), [E](e.md) a[0](1\n";
+        let list = "- [A](lab-2a.md)\n- [B](lab-3a.md)\r\n  - [C](show-it.md)\n- [D](../lab-3a.md#x), \
+            [E](e.md) a[0](1\n";
         let files = [("docs/SUMMARY.md", list), ("docs/lab-2a.md", "# A\n"), ("docs/zh/lab-3a.md", "# B\n")];
         assert_eq!(fitted("2023", &files), files.map(|(_, text)| text));
         assert_eq!(

@@ -14,7 +14,11 @@ pub fn behave(test: &str, seed: u64) -> (u64, String) {
     if !test.ends_with("b_2B") || seed < 5 {
         return (0, String::new());
     }
-    let why = if seed % 10 == 0 { "server 1 voted twice\nrule one-vote".into() } else { format!("index {seed} is lost") };
+    let why = if seed % 10 == 0 {
+        "server 1 voted twice\nrule one-vote".into()
+    } else {
+        format!("index {seed} is lost")
+    };
     (1, why)
 }
 "#;

@@ -270,7 +270,8 @@ fn all_faults_MR1() {
     });
 }
 
-/// Waits for the end of the job. Returns false, after a warning, if a design that the guide allows has used up the time.
+/// Waits for the end of the job. Returns false, after a warning, if a design that the guide allows has used
+/// up the time.
 fn ends_with_few_workers(job: &Job, slow_task: Option<Point>) -> bool {
     // Each lost reply costs 10 s, so no time limit would be safe with random loss.
     job.set_faults(Faults::reliable());

@@ -64,8 +64,8 @@ pub(super) fn sentence(part: &KvPart<'_>, ops: &[Op<'_>], flaw: &Flaw) -> (&'sta
         Flaw::NoWrite { read, offset } => (
             "read a text at the wrong time",
             format!(
-                "{} returned a value with {} at byte {offset}, but each write of that text was overwritten before, is seen \
-                 elsewhere, or was called later",
+                "{} returned a value with {} at byte {offset}, but each write of that text was overwritten \
+                 before, is seen elsewhere, or was called later",
                 name(read),
                 from(&value(read), offset)
             ),

@@ -265,8 +265,11 @@ mod tests {
 
     #[test]
     fn a_file_is_read() {
-        let h = parse("# header\n#! 3 server 1 crashed\n4\t1\t5\tappend\tk\ta;\t\n2\t2\t6\tget\tk\t\ta;\n2\t7\t-1\tget\tk\t\n")
-            .unwrap();
+        let h = parse(
+            "# header\n#! 3 server 1 crashed\n4\t1\t5\tappend\tk\ta;\t\n2\t2\t6\tget\tk\t\ta;\n\
+             2\t7\t-1\tget\tk\t\n",
+        )
+        .unwrap();
         assert_eq!(h.marks(), [Mark { at: 3, text: "server 1 crashed".into() }]);
         let ops = h.operations();
         assert_eq!((ops[0].client, ops[0].call, &ops[0].input), (4, 1, &KvInput::append("k", "a;")));

@@ -59,8 +59,9 @@ impl UnknownFields {
             let is_remark = is_remark(&bare).unwrap_or_else(|| has_only_remarks(name));
             if !(is_constant || is_remark || ignored.iter().any(|it| self::bare(it) == bare)) {
                 let why = format!(
-                    "the field {name} is not understood, and it differs between operations or reports a failure, so it \
-                     could change the verdict. If it holds the key, call it key. If it does not matter, use --ignore {bare:?}"
+                    "the field {name} is not understood, and it differs between operations or reports a \
+                     failure, so it could change the verdict. If it holds the key, call it key. If it does \
+                     not matter, use --ignore {bare:?}"
                 );
                 return Err(ReadError::new(field.at, why));
             }

@@ -32,8 +32,9 @@ impl Config {
         self.links.set_speaker(None);
         let Some(term) = term else {
             let text = format!(
-                "server {server} was not elected within {}, although it is the only candidate, its log is up to date, and it \
-                 reaches a majority of the latest configuration in that log. Its `members` returns {:?}.",
+                "server {server} was not elected within {}, although it is the only candidate, its log is up \
+                 to date, and it reaches a majority of the latest configuration in that log. Its `members` \
+                 returns {:?}.",
                 seconds(ELECT_LIMIT),
                 self.members(server)
             );
@@ -52,9 +53,9 @@ impl Config {
 
     /// Waits for a leader among `side`, until the time `end`.
     ///
-    /// With changing members, chance alone can take very long. A voter with an old configuration starts elections that it
-    /// cannot win, and does not ask the only candidate that can. That candidate learns each new term too late. So after a few
-    /// elections, each server in turn is favoured.
+    /// With changing members, chance alone can take very long. A voter with an old configuration starts elections that
+    /// it cannot win, and does not ask the only candidate that can. That candidate learns each new term too late. So
+    /// after a few elections, each server in turn is favoured.
     fn wait_for_leader(&self, side: &[usize], end: Duration) -> Option<usize> {
         let leader = || Some(side.iter().filter_map(|&it| Some((self.leads(it)?, it))).max()?.1);
         let mut turns = side.iter().cycle().take_while(|_| self.elapsed() < end);
@@ -124,7 +125,8 @@ impl Config {
         leader
     }
 
-    /// Waits until the running members in `side` have applied `command` at `index`. The error says what happened instead.
+    /// Waits until the running members in `side` have applied `command` at `index`. The error says what
+    /// happened instead.
     pub(super) fn wait_applied(&self, side: &[usize], index: u64, command: &[u8]) -> Result<(), String> {
         let outcome = || {
             let applied = self.cluster.applied().lock().command(index).map(<[u8]>::to_vec);
@@ -156,7 +158,8 @@ impl Config {
         latest.unwrap_or_else(|| self.initial.clone())
     }
 
-    /// The configurations in which a majority may still be needed: the committed one, and all that were accepted after it.
+    /// The configurations in which a majority may still be needed: the committed one, and all that were
+    /// accepted after it.
     pub(crate) fn possible_configurations(&self) -> Vec<Members> {
         let applied = self.cluster.applied().lock().highest();
         let mut possible = vec![self.committed_members(applied)];

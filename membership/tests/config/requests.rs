@@ -47,8 +47,9 @@ impl Config {
             self.accepted.lock().iter().any(|(index, members)| *index > applied && *members == said);
         self.check_under(&rules::LATEST_CONFIGURATION, said == committed || is_later, || {
             Violation::new(format!(
-                "`members` of server {server} returns {said:?}. But its entries and snapshots up to index {applied} make \
-                 {committed:?} the members, and no later entry has the configuration that it returns."
+                "`members` of server {server} returns {said:?}. But its entries and snapshots up to index \
+                 {applied} make {committed:?} the members, and no later entry has the configuration that it \
+                 returns."
             ))
             .server(server)
         });
@@ -82,22 +83,23 @@ impl Config {
             Ok(start) => start.index,
             Err(why) => self.fail(
                 Violation::new(format!(
-                    "server {leader} refused {change:?} with `{why:?}`, although it has just committed an entry as leader, and \
-                     no other change is in progress"
+                    "server {leader} refused {change:?} with `{why:?}`, although it has just committed an \
+                     entry as leader, and no other change is in progress"
                 ))
                 .server(leader),
             ),
         }
     }
 
-    /// Commits a command and then a change, and waits until the running members have applied it. Returns the leader that
-    /// accepted it.
+    /// Commits a command and then a change, and waits until the running members have applied it. Returns the leader
+    /// that accepted it.
     #[track_caller]
     pub(crate) fn change(&self, change: MemberChange) -> usize {
         let leader = self.agree(&format!("before {change:?}"));
         let index = self.begin_change(leader, change);
         let members = self.accepted.lock().last().map(|(_, members)| members.clone()).unwrap_or_default();
-        // A leader that leaves need not tell the others of the commit. They learn of it from the next leader's first commit.
+        // A leader that leaves need not tell the others of the commit. They learn of it from the next leader's
+        // first commit.
         let leaves = !members.contains(&leader);
         let connected =
             Vec::from_iter(self.all().filter(|&server| !leaves && self.cluster.is_connected(server)));
@@ -173,7 +175,10 @@ impl Config {
         let term = self.poll(TRANSFER_LIMIT, || self.leads(target));
         self.check_under(&rules::TRANSFER_ENDS, term == Some(next), || {
             let limit = seconds(TRANSFER_LIMIT);
-            let text = format!("server {leader} accepted a transfer, but server {target} was not elected in term {next} within {limit}");
+            let text = format!(
+                "server {leader} accepted a transfer, but server {target} was not elected in term {next} \
+                 within {limit}"
+            );
             Violation::new(text).servers([leader, target]).term(next)
         });
     }

@@ -221,7 +221,8 @@ fn report(clients: usize, in_flight: u64, rate: &Rate, ring: Option<&Rate>) {
         .map(|ring| format!(r#","vs_ring":{:.2}"#, rate.per_second / ring.per_second))
         .unwrap_or_default();
     println!(
-        r#"{{"bench":"raft_commits","clients":{clients},"in_flight":{in_flight},"per_second":{:.0},"cpu_us":{:.1}{ring}}}"#,
+        "{{\"bench\":\"raft_commits\",\"clients\":{clients},\"in_flight\":{in_flight},\"per_second\":{:.0},\
+         \"cpu_us\":{:.1}{ring}}}",
         rate.per_second, rate.cpu_us
     );
 }

@@ -1,5 +1,5 @@
-//! With `wire`, the only code of the suite that uses the types of the `raft` crate. A change to one of them compiles this file
-//! again, and no test.
+//! With `wire`, the only code of the suite that uses the types of the `raft` crate. A change to one of them compiles
+//! this file again, and no test.
 
 use std::any::Any;
 use std::sync::Arc;

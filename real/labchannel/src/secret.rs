@@ -29,7 +29,8 @@ impl Secret {
         let secret = secret.trim_ascii();
         if secret.len() < MIN_SECRET_CHARS {
             return Err(io::Error::other(format!(
-                "the secret in {} has {} characters of printable ASCII, fewer than {MIN_SECRET_CHARS}: make one by `openssl rand -hex 32`",
+                "the secret in {} has {} characters of printable ASCII, fewer than {MIN_SECRET_CHARS}: make \
+                 one by `openssl rand -hex 32`",
                 file.display(),
                 secret.len()
             )));

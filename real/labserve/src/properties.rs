@@ -1,5 +1,5 @@
-//! Properties that must hold for any input to the three parsers. The seeded tests and the fuzzers in `staff/stores/fuzz`
-//! both call these functions.
+//! Properties that must hold for any input to the three parsers. The seeded tests and the fuzzers in
+//! `staff/stores/fuzz` both call these functions.
 
 use crate::Secret;
 use crate::greeting::{self, Ends};

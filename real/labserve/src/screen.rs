@@ -217,7 +217,8 @@ impl View {
                 self.rates[server],
             );
         }
-        text += "\n  0 1 2  choose a server   k  kill it   r  restart it   c  cut it off   h  heal the network   q  end\n";
+        text += "\n  0 1 2  choose a server   k  kill it   r  restart it   c  cut it off   \
+            h  heal the network   q  end\n";
         text += "                           n  replace it by a new server with an empty disk\n\n";
         let events = &self.events[self.events.len().saturating_sub(EVENTS)..];
         events.iter().for_each(|event| text += &format!("  {event}\n"));

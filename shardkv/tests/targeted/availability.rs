@@ -125,7 +125,9 @@ fn taker_is_down_4B() {
         let get = cfg.spawn("a clerk", move |_| clerk.get(KEY));
         let value = get.is_done_within(Duration::from_secs(5)).then(|| get.join());
         cfg.check_under(&rules::SHARDS_WHOLE, value.as_deref() == Some("here"), || {
-            let what = value.map_or("does not serve the shard within 5 s".to_owned(), |value| format!("has {value:?}, not \"here\""));
+            let what = value.map_or("does not serve the shard within 5 s".to_owned(), |value| {
+                format!("has {value:?}, not \"here\"")
+            });
             format!(
                 "group 101 was down for 20 s when it should get a shard, and now {what}. Group 100 must keep the \
                  shard and try again until group 101 has it"

@@ -165,7 +165,8 @@ mod tests {
     #[test]
     fn commands_are_found_in_blocks_and_between_backticks() {
         let page = page(
-            "Run `make test` or `LAB_RUNS=5 cargo test 2B`, not `cargo`.\n\n    cargo test 2A   # a lab\n\n- a\n    cargo no\n",
+            "Run `make test` or `LAB_RUNS=5 cargo test 2B`, not `cargo`.\n\n    cargo test 2A   # a lab\n\n\
+             - a\n    cargo no\n",
         );
         assert_eq!(page.commands(), ["cargo test 2A", "make test", "LAB_RUNS=5 cargo test 2B"]);
     }

@@ -1,10 +1,11 @@
 //! Writes per second: the store of lab 3, as `cargo lab serve` runs it, beside etcd, in one run.
 //!
-//! Each is a cluster of three processes on this machine that syncs its disk before it answers. The clients are the same tasks: each writes a
-//! value of 64 bytes under one of 1,000 keys, waits for the answer, and writes the next. They ask the leader. Rounds take turns, and the
-//! table shows medians and how many times as many writes the labs' store does.
+//! Each is a cluster of three processes on this machine that syncs its disk before it answers. The clients are the same
+//! tasks: each writes a value of 64 bytes under one of 1,000 keys, waits for the answer, and writes the next. They ask
+//! the leader. Rounds take turns, and the table shows medians and how many times as many writes the labs' store does.
 //!
-//! `make bench_stores`, or `cargo run --release -- [seconds per round]` here. `etcd` must be in the path, and `target/release/labserve` built.
+//! `make bench_stores`, or `cargo run --release -- [seconds per round]` here. `etcd` must be in the path, and
+//! `target/release/labserve` built.
 #![forbid(unsafe_code)]
 
 use std::error::Error;

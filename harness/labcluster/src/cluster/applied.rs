@@ -127,8 +127,8 @@ impl Applied {
         let Some(earlier) = earlier else { return Ok(()) };
         START_AND_STATE
             .broken(format!(
-                "server {server} accepted {} at index {} as leader of term {}, but had already put {} there: each call of `start` needs \
-                 its own index, even for the same command",
+                "server {server} accepted {} at index {} as leader of term {}, but had already put {} there: \
+                 each call of `start` needs its own index, even for the same command",
                 show(command),
                 start.index,
                 start.term,
@@ -210,8 +210,8 @@ impl Applied {
         Ok(())
     }
 
-    /// Notes the last index of a delivered snapshot. Objects if the server delivers the same snapshot without end: such a
-    /// run would otherwise use up its limit of real time.
+    /// Notes the last index of a delivered snapshot. Objects if the server delivers the same snapshot without end: such
+    /// a run would otherwise use up its limit of real time.
     fn cover(&mut self, server: usize, index: u64) -> Judged {
         /// A server may deliver its snapshot for each copy that reaches it. A leader that sends one with each heartbeat
         /// needs minutes for this many.
@@ -240,7 +240,8 @@ impl Applied {
         if known != term {
             return SNAPSHOT_BOUNDARY
                 .broken(format!(
-                    "with term {term}, although server {first} delivered one for the same index with term {known}: {RULE}"
+                    "with term {term}, although server {first} delivered one for the same index with term \
+                     {known}: {RULE}"
                 ))
                 .servers([server, first])
                 .index(index)
@@ -261,16 +262,17 @@ impl Applied {
         if agreed.command != command {
             return STATE_MACHINE
                 .broken(format!(
-                "{} at index {index}, but server {} applied {} there: all servers must apply the same command at an index{}",
-                show(command),
-                agreed.first,
-                show(&agreed.command),
-                // We do not know which of the two commands is wrong. The answers of `start` may show it.
-                self.given_at(index).map_or(String::new(), |given| format!(". {given}"))
-            ))
-            .servers([server, agreed.first])
-            .index(index)
-            .err();
+                    "{} at index {index}, but server {} applied {} there: all servers must apply the same \
+                     command at an index{}",
+                    show(command),
+                    agreed.first,
+                    show(&agreed.command),
+                    // We do not know which of the two commands is wrong. The answers of `start` may show it.
+                    self.given_at(index).map_or(String::new(), |given| format!(". {given}"))
+                ))
+                .servers([server, agreed.first])
+                .index(index)
+                .err();
         }
         self.agreed[at].servers[server] = true;
         Ok(())

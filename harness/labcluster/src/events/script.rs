@@ -31,13 +31,13 @@
 //! there is a second copy of it. `@a` gives the request a name: `arrive @a` then delivers it, or its copy, and
 //! `0<1 yes @a` answers it.
 //!
-//! In the value of an operation, `_` stands for a space; `returns ""` returns nothing. The command `ab*500` is `ab`, repeated 500 times.
-//! A command, a snapshot or data such as `k=ab,j=?,#7` is the encoding of a key and its value, of a key alone, and of
-//! the id of clerk 7. In a service, the shard of a key is its length.
+//! In the value of an operation, `_` stands for a space; `returns ""` returns nothing. The command `ab*500` is `ab`,
+//! repeated 500 times. A command, a snapshot or data such as `k=ab,j=?,#7` is the encoding of a key and its value, of a
+//! key alone, and of the id of clerk 7. In a service, the shard of a key is its length.
 //! All events pass through the recorder, [`Events`], as those of a real run do.
 //!
-//! Only the harness's own tests use this module. Its functions are generic or `#[inline]`, and it has no `static`, so that a
-//! student's build makes no machine code for it.
+//! Only the harness's own tests use this module. Its functions are generic or `#[inline]`, and it has no `static`, so
+//! that a student's build makes no machine code for it.
 
 use std::fmt::{self, Write};
 use std::path::Path;

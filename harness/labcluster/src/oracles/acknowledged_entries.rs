@@ -232,15 +232,15 @@ impl Server {
             None => Ok(()),
             Some(tip) if at == 0 || voted.is_some() => CONSISTENCY_CHECK
                 .broken(format!(
-                    "server {} refused AppendEntries from server {}, the leader of term {}, although it has the entry before the new \
-                     ones (prev_log_index {at}){}",
+                    "server {} refused AppendEntries from server {}, the leader of term {}, although it has \
+                     the entry before the new ones (prev_log_index {at}){}",
                     follower.server,
                     leader.server,
                     asked.term,
                     match voted {
                         Some((_, candidate, _)) => format!(
-                            ". It voted for server {candidate}, but must follow the leader of its term even if it voted for another \
-                             candidate (section 5.2)."
+                            ". It voted for server {candidate}, but must follow the leader of its term even \
+                             if it voted for another candidate (section 5.2)."
                         ),
                         None => ": index 0 is the start of every log".to_owned(),
                     }
@@ -251,9 +251,13 @@ impl Server {
                 .err(),
             Some(tip) => KEPT
                 .broken(format!(
-                    "server {} acknowledged entry {} of term {} to the leader of term {}, but then refused the entries after it, \
-                     although no later leader has sent it anything{}",
-                    follower.server, tip.index, tip.term, tip.under, why(&tip)
+                    "server {} acknowledged entry {} of term {} to the leader of term {}, but then refused \
+                     the entries after it, although no later leader has sent it anything{}",
+                    follower.server,
+                    tip.index,
+                    tip.term,
+                    tip.under,
+                    why(&tip)
                 ))
                 .server(follower.server)
                 .index(tip.index)

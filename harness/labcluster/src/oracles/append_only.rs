@@ -86,8 +86,8 @@ fn show(
     if shown.term != term {
         return RULE
             .broken(format!(
-                "server {leader}, leader of term {reign}, gave entry {index} of its log two different terms: first {}, then \
-                 {term}",
+                "server {leader}, leader of term {reign}, gave entry {index} of its log two different terms: \
+                 first {}, then {term}",
                 shown.term
             ))
             .server(leader)

@@ -20,8 +20,8 @@
 //! - Acknowledgements count from the moment they are sent, whether or not they arrive, and also if their sender has
 //!   crashed.
 //! - The leader's own copy always counts, if it is a member.
-//! - A leader whose members change may commit an entry with the majority of any configuration that it had while the entry
-//!   was in its log. It is not judged during a call of `change`, nor while it may be the only member.
+//! - A leader whose members change may commit an entry with the majority of any configuration that it had while the
+//!   entry was in its log. It is not judged during a call of `change`, nor while it may be the only member.
 //! - A message counts for a follower as soon as it arrives, before its handler has processed it.
 //! - The bound never falls, not even in a crash, since a solution may save its commit index.
 //! - Old messages only carry lower indexes.
@@ -373,7 +373,9 @@ impl CommitRule {
         let reign = self.reigns.range((life.server, 0)..=(life.server, u64::MAX)).next_back();
         let newest = server.received.last().map_or(0, |received| received.term);
         match reign {
-            Some((&(_, term), _)) if term >= newest => self.unjustified((life.server, term), what, index, configurations),
+            Some((&(_, term), _)) if term >= newest => {
+                self.unjustified((life.server, term), what, index, configurations)
+            }
             _ => APPLY
                 .broken(format!(
                     "server {} {what} {index} too early: the leader's messages confirm the log only up to index \
@@ -428,20 +430,21 @@ impl CommitRule {
             )
         } else if is_old {
             format!(
-                "the entry is from term {}{}, but server {leader} leads term {term}. Counting copies commits only entries of \
-                 the leader's own term.",
+                "the entry is from term {}{}, but server {leader} leads term {term}. Counting copies commits \
+                 only entries of the leader's own term.",
                 majority.term,
                 if majority.index > index { " or earlier" } else { "" }
             )
         } else if who.is_empty() {
             format!(
-                "no other server has acknowledged entry {index} in term {term}. The commit index can be at most {}.{cause}",
+                "no other server has acknowledged entry {index} in term {term}. The commit index can be at \
+                 most {}.{cause}",
                 server.bound
             )
         } else {
             format!(
-                "only {} acknowledged entry {index} in term {term}, but {} of the {others} other servers must. The commit \
-                 index can be at most {}.{cause}",
+                "only {} acknowledged entry {index} in term {term}, but {} of the {others} other servers \
+                 must. The commit index can be at most {}.{cause}",
                 servers(&who),
                 needed,
                 server.bound

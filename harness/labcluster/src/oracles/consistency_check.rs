@@ -70,8 +70,8 @@ impl ConsistencyCheck {
             };
             return RULE
                 .broken(format!(
-                    "server {follower} accepted AppendEntries from server {} in term {}, but lacks the entry before the new \
-                     ones (prev_log_index {index}, prev_log_term {term}): {instead}",
+                    "server {follower} accepted AppendEntries from server {} in term {}, but lacks the entry \
+                     before the new ones (prev_log_index {index}, prev_log_term {term}): {instead}",
                     answer.to.server, asked.term
                 ))
                 .servers([follower, answer.to.server])

@@ -116,7 +116,8 @@ impl ElectionMajority {
             };
             return RULE
                 .broken(format!(
-                    "server {server} leads term {term} without an election: it asked no server for a vote in that term{why}"
+                    "server {server} leads term {term} without an election: it asked no server for a vote in \
+                     that term{why}"
                 ))
                 .server(server)
                 .term(term)
@@ -181,7 +182,8 @@ impl ElectionMajority {
             .repeated
             .map_or(String::new(), |voter| format!(" Server {voter} granted its vote more than once."));
         RULE.broken(format!(
-            "{said}server {server} leads term {term}, but it has only {votes} of {} votes, from {others}.{configuration}{repeated}{stale}{refused}",
+            "{said}server {server} leads term {term}, but it has only {votes} of {} votes, from \
+             {others}.{configuration}{repeated}{stale}{refused}",
             members.count()
         ))
         .server(server)

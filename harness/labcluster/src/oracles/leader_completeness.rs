@@ -128,8 +128,8 @@ impl LeaderCompleteness {
                 if committed.term != term {
                     return RULE
                         .broken(format!(
-                            "two different entries were committed at index {index}: one from term {}, by the leader of term {}, \
-                             and one from term {term}, by the leader of term {reign}",
+                            "two different entries were committed at index {index}: one from term {}, by the \
+                             leader of term {}, and one from term {term}, by the leader of term {reign}",
                             committed.term, committed.by
                         ))
                         .index(index)
@@ -176,8 +176,8 @@ impl LeaderCompleteness {
         committed: Committed,
     ) -> Judged {
         RULE.broken(format!(
-            "server {leader} leads term {reign} but lacks entry {index} of term {}, which was committed in term {}: when it \
-             asked for votes, it said that its log {}{}",
+            "server {leader} leads term {reign} but lacks entry {index} of term {}, which was committed in \
+             term {}: when it asked for votes, it said that its log {}{}",
             committed.term,
             committed.by,
             end_of_log(last, last_term),
@@ -197,13 +197,13 @@ impl LeaderCompleteness {
 
 fn differs(leader: usize, reign: u64, index: u64, term: u64, committed: Committed) -> Judged {
     RULE.broken(format!(
-            "server {leader} leads term {reign} with the wrong entry {index}: it has the one from term {term}, but the one from \
-             term {} was committed, in term {}",
-            committed.term, committed.by
-        ))
-        .server(leader)
-        .index(index)
-        .term(reign)
-        .shown_by([committed.event])
-        .err()
+        "server {leader} leads term {reign} with the wrong entry {index}: it has the one from term {term}, \
+         but the one from term {} was committed, in term {}",
+        committed.term, committed.by
+    ))
+    .server(leader)
+    .index(index)
+    .term(reign)
+    .shown_by([committed.event])
+    .err()
 }

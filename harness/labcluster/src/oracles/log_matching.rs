@@ -122,7 +122,8 @@ impl LogMatching {
         if known.command != command {
             return RULE
                 .broken(format!(
-                    "entry {index} of term {term} has two different commands: {} before, and now {command} on server {server}.{}",
+                    "entry {index} of term {term} has two different commands: {} before, and now {command} \
+                     on server {server}.{}",
                     known.command,
                     after_restart(self.started.get(&server), known)
                 ))
@@ -135,8 +136,8 @@ impl LogMatching {
         match (known.prev_term, prev_term) {
             (Some(before), Some(now)) if before != now => RULE
                 .broken(format!(
-                    "the entry before entry {index} of term {term} has two different terms: {before} before, and now {now} on \
-                     server {server}.{}",
+                    "the entry before entry {index} of term {term} has two different terms: {before} before, \
+                     and now {now} on server {server}.{}",
                     after_restart(self.started.get(&server), known)
                 ))
                 .server(server)

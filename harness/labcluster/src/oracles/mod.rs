@@ -88,7 +88,10 @@ pub(crate) fn watcher(
 /// Makes `Oracles` from a table. Each line has the oracle's field, type and initial state (if it keeps any), and the
 /// call that shows it an event.
 macro_rules! oracles {
-    ($members:ident, $servers:ident, $all:ident, $seen:ident: $($($name:ident: $oracle:ty = $new:expr)? => $see:expr;)*) => {
+    (
+        $members:ident, $servers:ident, $all:ident, $seen:ident:
+        $($($name:ident: $oracle:ty = $new:expr)? => $see:expr;)*
+    ) => {
         /// All oracles that watch one group.
         pub(crate) struct Oracles {
             $($($name: $oracle,)?)*

@@ -33,8 +33,8 @@ pub(crate) fn see(
         return Ok(());
     } else if at == 0 {
         format!(
-            "it has not committed an entry of term {term}. Until then, `change` must answer `NotReady`: an earlier leader may \
-             have left another configuration on other servers."
+            "it has not committed an entry of term {term}. Until then, `change` must answer `NotReady`: an \
+             earlier leader may have left another configuration on other servers."
         )
     } else {
         format!(

@@ -101,7 +101,8 @@ impl OneVote {
             } else if vote.candidate == voter
                 && self.stood.get(&(voter, term)).is_some_and(|stood| *stood > first.event)
             {
-                ".\nIt became a candidate in a term in which it had already voted: a candidate must increment its term first."
+                ".\nIt became a candidate in a term in which it had already voted: a candidate must \
+                 increment its term first."
                     .to_string()
             } else {
                 // A handler that began before the refusal may have seen that the vote was free, and granted it late.

@@ -20,7 +20,8 @@ pub(crate) fn see(seen: &Seen<'_>, log: &LogMatching, completeness: &LeaderCompl
             match log.command(index, term) {
                 Some(agreed) if agreed != command => RULE
                     .broken(format!(
-                        "server {} applied {command} at index {index}, but {agreed} of term {term} was committed there{}",
+                        "server {} applied {command} at index {index}, but {agreed} of term {term} was \
+                         committed there{}",
                         life.server,
                         if log.has_reached(life.server, index, term) {
                             ". It had received the committed entry, too."

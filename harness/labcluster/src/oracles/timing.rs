@@ -336,8 +336,9 @@ impl Timing {
         }
         ELECTION_TIMEOUT
             .broken(format!(
-                "server {} started an election in term {term} only {} ms after it answered server {} in term {}. A message from the \
-                 current leader must restart the election timer, even if the server refuses its entries, and so must a vote that the server grants.",
+                "server {} started an election in term {term} only {} ms after it answered server {} in term \
+                 {}. A message from the current leader must restart the election timer, even if the server \
+                 refuses its entries, and so must a vote that the server grants.",
                 life.server,
                 (at - heard.begun).as_millis(),
                 heard.from,
@@ -378,8 +379,8 @@ impl Timing {
             if is_reached && !waits && at > silent_since + silence_max {
                 return HEARTBEATS
                     .broken(format!(
-                        "server {one}, leader of term {term}, has sent server {other} nothing for {} ms, although they are connected \
-                         and no call is pending",
+                        "server {one}, leader of term {term}, has sent server {other} nothing for {} ms, \
+                         although they are connected and no call is pending",
                         (at - silent_since).as_millis()
                     ))
                     .servers([one, other])
@@ -407,8 +408,8 @@ mod tests {
         script.events.iter().try_for_each(|event| timing.see(event))
     }
 
-    /// Server 0, the leader of term 1, calls server 1, which refuses. The call takes 4 ms, and the request arrives after
-    /// the first.
+    /// Server 0, the leader of term 1, calls server 1, which refuses. The call takes 4 ms, and the request arrives
+    /// after the first.
     const CALL: &str = "0>1 append 1 after 0/0 no\n";
 
     /// Server 0 has led term 1 for more than a second and sent heartbeats at this interval, in milliseconds.
@@ -482,7 +483,8 @@ mod tests {
 
     #[test]
     fn a_leader_may_be_silent_towards_a_disconnected_server_or_during_a_call() {
-        let silent = "state 0 1 leader\nlinks 0,1\n0>1 append 1 after 0/0 sent\nwait 8000\nstate 0 1 leader\nlinks 0,1,2";
+        let silent = "state 0 1 leader\nlinks 0,1\n0>1 append 1 after 0/0 sent\nwait 8000\nstate 0 1 leader\n\
+            links 0,1,2";
         let then = |wait| judge(&format!("{}{silent}\nwait {wait}\nstate 0 1 leader", heartbeats(100)));
         assert!(then(900).is_ok() && then(1100).is_err());
     }

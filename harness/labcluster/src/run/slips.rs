@@ -1,4 +1,5 @@
-//! Lets a run that is scored by rule continue after a broken rule. Each such [`ToleratedViolation`] is listed in the run's notes.
+//! Lets a run that is scored by rule continue after a broken rule. Each such [`ToleratedViolation`] is listed in the
+//! run's notes.
 
 use labsim::ToleratedViolation;
 

@@ -228,9 +228,10 @@ impl Pattern {
                 "dropped" => Condition::At(Place::Dropped),
                 other => {
                     return Err(format!(
-                        "expected a condition, found `{other}`: in T, after T, until T, granted, denied, accepted, refused, \
-                         entries, empty, holds x, up-to x, short-of x, behind x, misplaced-at x, ends-at x, not-ends-at x, \
-                         commits x, not-commits x, sent, held, delivered, dropped, new"
+                        "expected a condition, found `{other}`: in T, after T, until T, granted, denied, \
+                         accepted, refused, entries, empty, holds x, up-to x, short-of x, behind x, \
+                         misplaced-at x, ends-at x, not-ends-at x, commits x, not-commits x, sent, held, \
+                         delivered, dropped, new"
                     ));
                 }
             };

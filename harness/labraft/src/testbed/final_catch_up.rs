@@ -166,8 +166,8 @@ impl Testbed {
 /// The objection if servers have not applied the last command.
 fn silent(behind: &[usize], index: u64, leader: usize, term: impl Display) -> Violation {
     let text = format!(
-        "{} did not apply index {index} within {} s, although server {leader} accepted it as leader of term {term} and nothing has \
-         failed since. This must work without another command (section 5.3).",
+        "{} did not apply index {index} within {} s, although server {leader} accepted it as leader of term \
+         {term} and nothing has failed since. This must work without another command (section 5.3).",
         servers(behind),
         SILENCE_LIMIT.as_secs()
     );

@@ -77,8 +77,8 @@ impl Testbed {
             let is_first = matches!(&first, ApplyMsg::Command { index: 1, command } if command == b"first");
             self.check_under(&rules::NO_SHARED_STATE, is_first, || {
                 format!(
-                    "server {server} started with an empty disk and first applied {first:?}, expected the first command, at \
-                     index 1: {NOWHERE_ELSE}"
+                    "server {server} started with an empty disk and first applied {first:?}, expected the \
+                     first command, at index 1: {NOWHERE_ELSE}"
                 )
             });
         }

@@ -17,8 +17,8 @@ pub(crate) struct GuideStep {
 }
 
 impl GuideStep {
-    /// The step that teaches the broken rule, or else the test's own. Returns `None` if the test's package, which is the
-    /// current directory, has no steps for its lab.
+    /// The step that teaches the broken rule, or else the test's own. Returns `None` if the test's package, which is
+    /// the current directory, has no steps for its lab.
     pub(crate) fn of(test: &str, rule: Option<&str>) -> Option<GuideStep> {
         let own = test.rsplit('_').next()?.to_lowercase();
         let files = fs::read_dir("steps").ok()?.filter_map(|entry| {

@@ -95,7 +95,8 @@ impl<'a> Execution<'a> {
         Some(self.thread(&|thread| thread == last))
     }
 
-    /// The code that the apply channel's commands have run. Its thread may have other work, and belong to an earlier lab.
+    /// The code that the apply channel's commands have run. Its thread may have other work, and belong to an
+    /// earlier lab.
     fn applier(&self) -> Option<Thread<'a>> {
         let sources = self.sources();
         let applies = |line: &&Line| {

@@ -18,7 +18,8 @@ const CRASHED: &str = "LABSIM_PREFLIGHT_CRASHED";
 /// Maximum length of a result, in characters. The system limits the length of a variable.
 const RESULT_MAX: usize = 2000;
 
-/// A record of a preflight is `BEGIN key END`, followed by `result END`, by [`CRASHED`], or by nothing if it was stopped.
+/// A record of a preflight is `BEGIN key END`, followed by `result END`, by [`CRASHED`], or by nothing if it
+/// was stopped.
 const BEGIN: char = '\x01';
 const END: char = '\0';
 

@@ -26,7 +26,8 @@ pub(crate) fn success(name: &str, seed: u64, runs: u32, finished: &Finished) -> 
     if finished.simulated {
         let Finished { switches, threads, trace, .. } = finished;
         format!(
-            "{name}: ok;{summary} {seconds:.3} s, {threads} threads, seed={seed}{more} switches={switches} trace={trace:016x}"
+            "{name}: ok;{summary} {seconds:.3} s, {threads} threads, seed={seed}{more} switches={switches} \
+             trace={trace:016x}"
         )
     } else {
         format!("{name}: ok;{summary} {seconds:.3} s of real time, seed={seed}{more}")

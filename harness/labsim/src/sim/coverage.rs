@@ -4,16 +4,17 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
-/// How often a line is recorded at least, outside the detailed ranges. This is enough for code that runs at each election
-/// or restart, and keeps code that runs at each message from taking the time.
+/// How often a line is recorded at least, outside the detailed ranges. This is enough for code that runs at each
+/// election or restart, and keeps code that runs at each message from taking the time.
 pub const RARE: u32 = 24;
 
 /// Chooses the lines to record. It gets the path of a source file, relative to the directory in which the compiler
-/// ran, or absolute for a file elsewhere. It returns a number for the file and the wanted lines, counted from 1, or `None`.
+/// ran, or absolute for a file elsewhere. It returns a number for the file and the wanted lines, counted from
+/// 1, or `None`.
 pub type Wanted<'a> = &'a mut dyn FnMut(&Path) -> Option<(usize, BTreeSet<u32>)>;
 
-/// An [observer](crate::observe) that gets the lines which a thread is about to run. There are several if functions were
-/// inlined, the outermost first. It runs in a signal handler.
+/// An [observer](crate::observe) that gets the lines which a thread is about to run. There are several if functions
+/// were inlined, the outermost first. It runs in a signal handler.
 pub type OnLine = fn(&[Line]);
 
 /// A line of a source file.

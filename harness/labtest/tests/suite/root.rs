@@ -56,7 +56,8 @@ fn tree(name: &str) -> Place {
         ("ping", "", "#[test] fn answers_L0() {}"),
         (
             "kvraft",
-            "macro_rules! tests { ($($name:ident)*) => { $(#[test] fn $name() {})* } }\n#[cfg(test)] tests! { by_macro }",
+            "macro_rules! tests { ($($name:ident)*) => { $(#[test] fn $name() {})* } }\n\
+             #[cfg(test)] tests! { by_macro }",
             "#[test] fn puts_3A() {}\n#[test] fn fails_3B() { panic!() }",
         ),
     ] {

@@ -176,7 +176,8 @@ fn no_cargo(error: std::io::Error) -> Option<String> {
     Some(format!("cargo cannot be run: {error}"))
 }
 
-/// The options of `cargo test` that decide where this program was built, so that a second `cargo test` uses the same build.
+/// The options of `cargo test` that decide where this program was built, so that a second `cargo test` uses
+/// the same build.
 fn build_options() -> Vec<OsString> {
     // Older versions of Cargo set this variable only for the compiler. In that case it may name an outdated build
     // directory, since the tree may have been moved.

@@ -31,8 +31,9 @@ const OLDEST: u32 = 12;
 
 const INSTALL: &str = "showing your variables needs gdb 12 or later with Python: install it with `apt install gdb`, \
                        `dnf install gdb` or `pacman -S gdb`";
-const PERMIT: &str = "showing your variables needs permission to trace a program (ptrace): set kernel.yama.ptrace_scope to \
-                      0 or 1, or start the container with `--cap-add SYS_PTRACE --security-opt seccomp=unconfined`";
+const PERMIT: &str = "showing your variables needs permission to trace a program (ptrace): set \
+    kernel.yama.ptrace_scope to 0 or 1, or start the container with `--cap-add SYS_PTRACE --security-opt \
+    seccomp=unconfined`";
 
 /// The reason why gdb cannot debug here.
 #[derive(Debug)]

@@ -29,7 +29,8 @@ use gdb::{Job, Session};
 const SESSIONS: &str = "target/lab-debug";
 /// The session that `.vscode/launch.json` names.
 const FOR_EDITOR: &str = "editor";
-pub(crate) const NEEDS_VIRTUAL_TIME: &str = "a run in real time cannot be repeated exactly. It needs virtual time: unset LAB_TIME, or see `cargo lab doctor`";
+pub(crate) const NEEDS_VIRTUAL_TIME: &str = "a run in real time cannot be repeated exactly. It needs virtual \
+    time: unset LAB_TIME, or see `cargo lab doctor`";
 
 /// Shows your variables at any event of a run, and who wrote them
 ///

@@ -18,7 +18,8 @@ const SLOW_TURNS: &str =
     "runs take several times as long, because threads switch by futexes; their results are the same";
 const RANDOM_ADDRESSES: &str =
     "a seed may not replay if threads contend for a lock in a static, whose address then changes";
-const FEW_STALLS: &str = "threads do not stall after an unlock, so a race may pass here and fail in the grader: build without this setting";
+const FEW_STALLS: &str = "threads do not stall after an unlock, so a race may pass here and fail in the \
+    grader: build without this setting";
 const FEW_PROCESSES: &str = "runs with many threads may fail: raise the limit with `ulimit -u`";
 const FEW_FILES: &str = "many parallel runs may fail: raise the limit with `ulimit -n`";
 

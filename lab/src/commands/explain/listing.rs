@@ -100,7 +100,8 @@ fn disk(saves: &[Save]) -> String {
 mod tests {
     use super::*;
 
-    const SOURCE: &str = "impl A {\r\n\tfn vote(&self) {\r\n\t\tif 新 {\r\n\t\t\tset();\r\n\t\t\tsave();\r\n\t\t}\r\n\t\tgrant();\r\n\t}\r\n}";
+    const SOURCE: &str = "impl A {\r\n\tfn vote(&self) {\r\n\t\tif 新 {\r\n\t\t\tset();\r\n\t\t\tsave();\r\n\
+        \t\t}\r\n\t\tgrant();\r\n\t}\r\n}";
 
     fn listing(failure: &str) -> Listing {
         Listing::of(&serde_json::from_str(failure).unwrap(), |file| {
@@ -144,7 +145,10 @@ the disk of server 1 after its last saves ([..] has changed):
     fn what_is_not_known_is_said() {
         assert!(listing("{}").text.contains("no place in your code"));
         // One file is gone, and the other has become shorter.
-        let places = r#"[{"at":"src/b.rs:1:1","function":"f","did":"ran"},{"at":"src/a.rs:90:1","function":"g","did":"ran"}]"#;
+        let places = concat!(
+            r#"[{"at":"src/b.rs:1:1","function":"f","did":"ran"},"#,
+            r#"{"at":"src/a.rs:90:1","function":"g","did":"ran"}]"#
+        );
         let text = listing(&format!(r#"{{"places":{places}}}"#)).text;
         assert!(text.ends_with("--> src/a.rs:90:1\n"), "{text}");
     }

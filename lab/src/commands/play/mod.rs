@@ -75,7 +75,12 @@ pub struct Args {
     #[arg(long, conflicts_with_all = ["what", "exercise", "servers", "snapshots"])]
     story: bool,
     /// The number of servers in a new cluster
-    #[arg(long, default_value = "5", value_parser = clap::value_parser!(u8).range(2..=9), conflicts_with_all = ["what", "exercise"])]
+    #[arg(
+        long,
+        default_value = "5",
+        value_parser = clap::value_parser!(u8).range(2..=9),
+        conflicts_with_all = ["what", "exercise"]
+    )]
     servers: u8,
     /// Let the service of a new cluster make snapshots, as in lab 2D
     #[arg(long, conflicts_with_all = ["what", "exercise"])]

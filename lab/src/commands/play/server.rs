@@ -1,8 +1,9 @@
 //! The HTTP server for the page. `GET /SECRET/` returns the page, `GET /SECRET/view` the view of the session, and
 //! `POST /SECRET/view` executes the line in its body first.
 //!
-//! Other users of the machine can reach the port, and so can any website in the student's browser. So each request needs
-//! the secret. Its `Host` must name this machine, which stops DNS rebinding, and its `Origin` must be the page's own.
+//! Other users of the machine can reach the port, and so can any website in the student's browser. So each request
+//! needs the secret. Its `Host` must name this machine, which stops DNS rebinding, and its `Origin` must be
+//! the page's own.
 
 use std::io::{self, Read as _};
 use std::net::{Ipv4Addr, TcpListener};

@@ -19,7 +19,8 @@ use crate::terminal::text::cut;
 const SEED: u64 = 1;
 /// The width of the names, in columns.
 const NAME_WIDTH: usize = 34;
-const HEAD: &str = "# The costs of the reference solution, which `cargo lab run` shows. `make generate` writes this file.\n\n";
+const HEAD: &str = "# The costs of the reference solution, which `cargo lab run` shows. `make generate` \
+    writes this file.\n\n";
 
 /// The figures of a lab, by the short name of the test and the name of the measurement.
 type Reference = BTreeMap<String, Figures>;

@@ -42,9 +42,9 @@ use failures::Reports;
 /// would refuse or ignore in this tree. If a speed test has passed and no run has failed, it shows your costs
 /// beside those of the reference solution.
 ///
-/// Exit code: 0 if all runs passed, 1 if some failed or broke a rule or, with --policy, the grader would refuse the tree, 2 if
-/// nothing could be run (no such test, code that does not compile),
-/// 3 if some runs were inconclusive and no other failed, 130 after Ctrl-C.
+/// Exit code: 0 if all runs passed, 1 if some failed or broke a rule or, with --policy, the grader would refuse the
+/// tree, 2 if nothing could be run (no such test, code that does not compile), 3 if some runs were inconclusive and
+/// no other failed, 130 after Ctrl-C.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   cargo lab run 2B                       a lab
@@ -56,7 +56,12 @@ pub struct Args {
     /// Labs, or parts of test names [default: all tests, except those of optional labs]
     filter: Vec<String>,
     /// Number of seeds for each test [default: 5 to 20, depending on the lab; 1 in real time]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1_000_000), conflicts_with = "policy")]
+    #[arg(
+        long,
+        value_name = "N",
+        value_parser = clap::value_parser!(u32).range(1..=1_000_000),
+        conflicts_with = "policy"
+    )]
     seeds: Option<u32>,
     /// The first seed; the others follow it [default: random]
     #[arg(long, value_name = "SEED", conflicts_with = "policy")]
@@ -192,7 +197,8 @@ fn select_graded(workspace: &Workspace, filters: &[String], policy: &Policy) -> 
         let absent: Vec<String> = absent_labs.chain(absent_tests).collect();
         if !absent.is_empty() {
             eprintln!(
-                "warning: the points leave out what the policy has and this tree has not: {}. `lab update` may bring it",
+                "warning: the points leave out what the policy has and this tree has not: {}. `lab update` \
+                 may bring it",
                 absent.join(", ")
             );
         }

@@ -191,8 +191,8 @@ pub(crate) fn simplify(
     })
 }
 
-/// Simplifies the first failure under each rule or at each place, and prints the results. `failures` contains tests, each with
-/// the seed and that symptom of its failure. Skips failures that cannot be simplified. Ctrl-C prints the
+/// Simplifies the first failure under each rule or at each place, and prints the results. `failures` contains tests,
+/// each with the seed and that symptom of its failure. Skips failures that cannot be simplified. Ctrl-C prints the
 /// simplest run found so far and ends the search.
 pub(crate) fn first_of_each_symptom<'a>(
     selection: &Selection,

@@ -271,8 +271,8 @@ impl Search {
 }
 
 /// A step to a simpler run. Steps are tried in this order: by kind (all decisions of several kinds, commands,
-/// waits, faults of servers, faults of messages, preemptions), then by the number left out at a time, largest first, then by
-/// position.
+/// waits, faults of servers, faults of messages, preemptions), then by the number left out at a time, largest first,
+/// then by position.
 type Step = (usize, Reverse<usize>, usize);
 
 /// When threads draw [apart](Trim::apart), each is preempted at one chance in this many. Some bugs need a
@@ -427,8 +427,8 @@ fn in_short(trimmed_run: &TrimmedRun) -> String {
     let (message_faults, server_faults) =
         (trimmed_run.count(Part::MessageFaults), trimmed_run.count(Part::ServerFaults));
     format!(
-        "the simplest has {messages} messages, of which {message_faults} are lost, copied or late, {server_faults} crashes and cuts, and \
-         {preemptions} preemptions"
+        "the simplest has {messages} messages, of which {message_faults} are lost, copied or late, \
+         {server_faults} crashes and cuts, and {preemptions} preemptions"
     )
 }
 

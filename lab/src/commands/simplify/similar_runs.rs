@@ -86,7 +86,8 @@ impl Neighbours {
         let Share { runs, failed } = self.far;
         let seeds = self.far.enough();
         let text = format!(
-            "\n  fixed?  cargo lab stress {test} --seeds {seeds}   has to pass: {failed} of {runs} other seeds fail in the same way"
+            "\n  fixed?  cargo lab stress {test} --seeds {seeds}   has to pass: {failed} of {runs} other \
+             seeds fail in the same way"
         );
         if runs >= RUNS_MIN { text } else { String::new() }
     }

@@ -113,7 +113,10 @@ impl Submit<'_> {
         let Err(error) = self.result_by(cfg.elapsed() + PATIENCE, why) else { return true };
         let is_deposed = term.is_none() || cfg.led_term(server) != term;
         cfg.check(error == SubmitError::WrongLeader && is_deposed, || {
-            format!("`submit` of operation {number} returned {error:?}, although server {server} leads and can commit it")
+            format!(
+                "`submit` of operation {number} returned {error:?}, although server {server} leads and can \
+                 commit it"
+            )
         });
         false
     }
@@ -132,7 +135,10 @@ impl Submit<'_> {
         let Submit { cfg, server, number, .. } = *self;
         let result = self.result_by(deadline, why);
         cfg.check(result == Err(expected), || {
-            format!("`submit` of operation {number} on server {server} returned {result:?}, expected {expected:?}: {why}")
+            format!(
+                "`submit` of operation {number} on server {server} returned {result:?}, expected \
+                 {expected:?}: {why}"
+            )
         });
     }
 }

@@ -74,7 +74,8 @@ pub(crate) enum Foreign {
     #[error("belongs to server {0}, not to server {1}: give each server its own directory")]
     Server(usize, usize),
     #[error(
-        "belongs to another cluster, which has another secret. If you have only changed the secret, start once with --adopt"
+        "belongs to another cluster, which has another secret. If you have only changed the secret, start \
+         once with --adopt"
     )]
     Cluster,
 }

@@ -40,7 +40,8 @@ fn links_and_anchors_resolve() {
 fn a_broken_link_or_anchor_is_named() {
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join("b.md"), "# There\n").unwrap();
-    let text = "[a](b.md) [b](b.md#there) [c](b.md#not-there) [d](c.md) [e](#here) [f](https://example.org/x)\n# Here\n";
+    let text = "[a](b.md) [b](b.md#there) [c](b.md#not-there) [d](c.md) [e](#here) \
+        [f](https://example.org/x)\n# Here\n";
     let objections = broken(&Page::parse(&dir.path().join("a.md"), text));
     assert_eq!(objections.len(), 2, "{objections:?}");
     assert!(objections[0].contains("#not-there") && objections[1].contains("c.md"), "{objections:?}");

@@ -73,7 +73,8 @@ fn tests_files_and_variables_on_pages_exist() {
 
 #[test]
 fn unknown_names_are_found() {
-    let text = "`basic_agree_2B` `basic_disagree_2B` `LAB_SEED` `LAB_SOOD=1` `raft/src/lib.rs` `raft/src/none.rs` `docs/rules/<id>.md`";
+    let text = "`basic_agree_2B` `basic_disagree_2B` `LAB_SEED` `LAB_SOOD=1` `raft/src/lib.rs` \
+        `raft/src/none.rs` `docs/rules/<id>.md`";
     let page = Page::parse(&root().join("docs/page.md"), text);
     let objections = unknown(&page, &lab_tests(), &variables());
     assert_eq!(objections.len(), 3, "{objections:?}");

@@ -46,7 +46,8 @@ struct Server {
     log_ends: Vec<(Number, usize)>,
     /// The replies that it got as a leader.
     replies: Vec<Reply>,
-    /// As a leader: the term, and the highest index that each follower has accepted, before and after its reply arrives.
+    /// As a leader: the term, and the highest index that each follower has accepted, before and after its
+    /// reply arrives.
     accepted: [BTreeMap<usize, (u64, u64)>; 2],
 }
 

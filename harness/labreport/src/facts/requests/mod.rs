@@ -1,7 +1,7 @@
 //! [`Requests`]: the way of each request through a service, from the clerk to the log and back.
 //!
-//! It knows none of the student's types. `labcodec` writes a text as its length and its bytes, so keys and values can be
-//! found in any message, command or snapshot.
+//! It knows none of the student's types. `labcodec` writes a text as its length and its bytes, so keys and values can
+//! be found in any message, command or snapshot.
 //!
 //! | module | reads |
 //! |---|---|

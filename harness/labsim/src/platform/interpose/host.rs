@@ -99,7 +99,8 @@ pub(crate) unsafe extern "C" fn getenv(name: *const c_char) -> *mut c_char {
     value.as_ptr().cast_mut()
 }
 
-/// A run can read only the files that it has created or emptied, and devices of random bytes, which then come from its seed.
+/// A run can read only the files that it has created or emptied, and devices of random bytes, which then come
+/// from its seed.
 ///
 /// # Safety
 /// As in libc. The register of a missing `mode` is readable, and the kernel ignores it.

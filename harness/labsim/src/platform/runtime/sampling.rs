@@ -1,7 +1,7 @@
 //! Calls an observer when nodes rest, and abandons reads that would wait: see [`crate::sampling`].
 //!
-//! Invariant: a read runs on a stack of its own, which is never used again once a read on it was abandoned. So its frames
-//! stay valid, as those of a thread that was stopped for good.
+//! Invariant: a read runs on a stack of its own, which is never used again once a read on it was abandoned. So its
+//! frames stay valid, as those of a thread that was stopped for good.
 
 use std::cell::{Cell, OnceCell, RefCell};
 use std::ffi::c_void;
@@ -118,8 +118,8 @@ fn attempt(sampler: &Sampler, mut function: &mut dyn FnMut(), frees_locks: bool)
         }
     }
     let Some(stack) = sampler.spare_stack.take().or_else(new_stack) else { return false };
-    // SAFETY: zeroed contexts are valid, and neither moves. The call of `swapcontext` returns once: when `enter` returns,
-    // or through `before_switch`. No other code uses the stack.
+    // SAFETY: zeroed contexts are valid, and neither moves. The call of `swapcontext` returns once: when `enter`
+    // returns, or through `before_switch`. No other code uses the stack.
     unsafe {
         let (mut caller, mut own): (libc::ucontext_t, libc::ucontext_t) = mem::zeroed();
         libc::getcontext(&mut own);
@@ -148,7 +148,8 @@ fn new_stack() -> Option<*mut c_void> {
     }
 }
 
-/// Called before a thread waits, at `futex` or otherwise, yields, or wakes or starts another. Abandons the read in progress, if any.
+/// Called before a thread waits, at `futex` or otherwise, yields, or wakes or starts another. Abandons the read in
+/// progress, if any.
 #[inline]
 pub(super) fn before_switch(inside: &Inside, futex: Option<usize>) {
     let sampler = &inside.runtime().sampler;
