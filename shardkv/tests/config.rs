@@ -23,7 +23,7 @@ use labkit::{Actor, Cast, ClerkHistory, Endpoint, Groups, Partitioning, Setup, T
 pub(crate) use labkit::{AnyServer as Server, NO_SNAPSHOTS, Net};
 use labrpc::Faults;
 use labtest::{Rule, Run, Task, TestName, rules};
-use linearizability::models::{KvInput, KvStore};
+use linearizability::models::KvStore;
 use parking_lot::Mutex;
 use shardctrler::{Config as Configuration, SHARDS};
 
