@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use lab::outcome::breach::Breach;
+use lab::outcome::violation_summary::ViolationSummary;
 
 use super::results::{ExampleRun, Results, Status};
 use crate::intake::policy::Visibility;
@@ -19,14 +19,14 @@ pub(crate) type Log = Result<String, String>;
 impl Results {
     /// One breach of each cause that costs points, with the position of its test, in the order of the tests.
     /// If there is a choice, it is one that the student may see and that no other breach precedes.
-    pub(crate) fn examples(&self) -> Vec<(usize, &Breach)> {
+    pub(crate) fn examples(&self) -> Vec<(usize, &ViolationSummary)> {
         let all = || {
             self.tests.iter().enumerate().flat_map(|(at, test)| test.breaches.iter().map(move |it| (at, it)))
         };
-        let rank = |(at, breach): (usize, &Breach)| {
+        let rank = |(at, breach): (usize, &ViolationSummary)| {
             (self.tests[at].visibility, !self.is_published(breach.example.seed), breach.after.len(), at)
         };
-        let mut best: BTreeMap<&str, (usize, &Breach)> = BTreeMap::new();
+        let mut best: BTreeMap<&str, (usize, &ViolationSummary)> = BTreeMap::new();
         for (at, breach) in all() {
             let known = best.entry(&breach.key).or_insert((at, breach));
             *known = std::cmp::min_by_key(*known, (at, breach), |it| rank(*it));
@@ -44,7 +44,10 @@ impl Results {
 
     /// Chooses the causes, each with its report and, if its student may see that, its log. `evidence` returns
     /// both for an example. The report is empty unless the run was repeated.
-    pub(super) fn choose_causes(&mut self, mut evidence: impl FnMut(usize, &Breach) -> (String, Log)) {
+    pub(super) fn choose_causes(
+        &mut self,
+        mut evidence: impl FnMut(usize, &ViolationSummary) -> (String, Log),
+    ) {
         let (mut causes, mut pages, mut packed) = (Vec::new(), 0, 0);
         for (place, breach) in self.examples() {
             let test = &self.tests[place];

@@ -11,9 +11,9 @@ use std::time::{Duration, Instant};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use flate2::read::ZlibDecoder;
-use lab::outcome::breach::Breach;
 use lab::outcome::first_place;
 use lab::outcome::run::{FinishedRun, RunResult};
+use lab::outcome::violation_summary::ViolationSummary;
 use lab::starter::student_files::is_student_file;
 use labsim_protocol::variable::{ATTACH_LOG, SHOWS};
 
@@ -56,7 +56,7 @@ impl<'a> Evidence<'a> {
     /// Repeats the examples of the causes that are new, as long as there is time. Then repeats the failures under
     /// secret seeds that lack a place in the student's code, because the student cannot do that.
     pub(super) fn gather(&mut self, results: &Results) {
-        let lacks_place = |test: &GradedTest, breach: &Breach| {
+        let lacks_place = |test: &GradedTest, breach: &ViolationSummary| {
             test.failed_by(&breach.key)
                 && test.visibility != Visibility::Hidden
                 && !results.is_published(breach.example.seed)
@@ -86,7 +86,12 @@ impl<'a> Evidence<'a> {
         }
     }
 
-    fn repeat(&self, place: usize, test: &GradedTest, breach: &Breach) -> io::Result<Option<FinishedRun>> {
+    fn repeat(
+        &self,
+        place: usize,
+        test: &GradedTest,
+        breach: &ViolationSummary,
+    ) -> io::Result<Option<FinishedRun>> {
         let Some((suite, _)) = self.suites.iter().find(|(_, places)| places.contains(&place)) else {
             return Ok(None);
         };

@@ -7,7 +7,7 @@ use lab::engine::workspace::short_name;
 pub(crate) use lab::grading::policy::points_text as number;
 pub(crate) use lab::grading::rounding::total;
 use lab::grading::scoring::{Deduction, DeductionPolicy, ScoredTest, Scoring};
-use lab::outcome::breach::Breach;
+use lab::outcome::violation_summary::ViolationSummary;
 use lab::outcome::warnings::{RelaxedCheck, Warnings};
 use labrecord::rules;
 use serde::{Deserialize, Serialize};
@@ -166,7 +166,7 @@ pub(crate) struct GradedTest {
     pub(crate) after: Vec<String>,
     /// Everything that went wrong in its runs, including slips after which they passed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) breaches: Vec<Breach>,
+    pub(crate) breaches: Vec<ViolationSummary>,
     /// The known places of these breaches, by their keys.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) places: BTreeMap<String, Place>,
@@ -198,7 +198,7 @@ pub(crate) struct Place {
 pub(crate) struct ExampleRun {
     /// The full name of the test of that run.
     pub(crate) test: String,
-    pub(crate) breach: Breach,
+    pub(crate) breach: ViolationSummary,
     /// The harness's report. The code under test may have written parts of it.
     pub(crate) report: String,
     /// The packed event log, for the page.

@@ -11,10 +11,10 @@ use std::time::Duration;
 
 use lab::engine::batches::Batches;
 use lab::engine::protocol::{ATTEMPTS, Answer, retry};
-use lab::outcome::breach::Breach;
 use lab::outcome::cause::Signature;
 use lab::outcome::run::FinishedRun;
 use lab::outcome::tally::{Outcome, Tally};
+use lab::outcome::violation_summary::ViolationSummary;
 use lab::outcome::warnings::RelaxedCheck;
 
 use super::results::{GradedTest, NOT_RUNNABLE, Place, Status};
@@ -137,7 +137,7 @@ impl Trial {
     }
 }
 
-fn without_control_characters(mut breach: Breach) -> Breach {
+fn without_control_characters(mut breach: ViolationSummary) -> ViolationSummary {
     let texts = [&mut breach.key, &mut breach.example.headline].into_iter();
     texts.chain(&mut breach.example.rule).chain(&mut breach.after).for_each(|text| *text = headline(text));
     breach
@@ -161,7 +161,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     use lab::outcome::run::RunResult;
-    use labrecord::Objection;
+    use labrecord::Violation;
 
     use super::*;
     use crate::intake::policy::Visibility;
@@ -188,7 +188,7 @@ mod tests {
                 let attempt = asked.iter().filter(|batch| batch.contains(seed)).count();
                 let text = "a_2B failed after 1 s:\n\nit does not hold".to_owned();
                 let (became, objection) =
-                    (became(*seed, attempt)?, Box::new(Objection::new("it does not hold")));
+                    (became(*seed, attempt)?, Box::new(Violation::new("it does not hold")));
                 Some((*seed, FinishedRun { became, text, objection, ..FinishedRun::unknown("") }))
             };
             let runs: BTreeMap<_, _> = seeds.iter().filter_map(one).collect();

@@ -5,7 +5,7 @@ use std::fs;
 
 use clap::ValueEnum as _;
 use lab::grading::scoring::{DeductionPolicy, Scoring};
-use lab::outcome::breach::Breach;
+use lab::outcome::violation_summary::ViolationSummary;
 use serde_json::{Value, json};
 
 use super::adjustments::Adjustments;
@@ -42,7 +42,7 @@ fn random_test(random: &mut Random, name: &str, lab: &str, points: f64) -> Grade
     for rule in RULES.into_iter().filter(|_| random.below(3) == 0) {
         let breach =
             json!({ "key": rule, "seed": 1, "rule": rule, "headline": "wrong", "is_deducted": true });
-        test.breaches.push(serde_json::from_value::<Breach>(breach).unwrap());
+        test.breaches.push(serde_json::from_value::<ViolationSummary>(breach).unwrap());
     }
     test.headline.clear();
     (test.status, test.points) = (Status::Passed, points);

@@ -63,7 +63,9 @@ fn merge(args: &Args) -> io::Result<ExitCode> {
     let mut plan = first.clone();
     fs::create_dir_all(&args.out).map_err(|error| naming(&args.out, error))?;
     let mut of_output = Plan::read(&args.out)?;
-    if of_output.iter().any(|(_, it)| (&it.graded_with, &it.worth) != (&plan.graded_with, &plan.worth)) {
+    if of_output.iter().any(|(_, other)| {
+        (&other.graded_with, &other.points_digest) != (&plan.graded_with, &plan.points_digest)
+    }) {
         eprintln!(
             "warning: {} was graded with another course or policy. The parts' points and visible tests replace \
              its own. If it was the newer one, run its batch again",

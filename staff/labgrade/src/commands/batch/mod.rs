@@ -102,7 +102,7 @@ fn batch(args: &Args) -> io::Result<ExitCode> {
     let mut plan = Plan {
         shard: args.shard,
         graded_with: session.graded_with.clone(),
-        worth: session.policy.worth()?,
+        points_digest: session.policy.points_digest()?,
         deadline: session.policy.deadline.as_ref().map(Deadline::try_from).transpose()?,
         class: submissions.keys().cloned().collect(),
         late_clones: [].into(),

@@ -29,8 +29,8 @@ pub(super) struct Plan {
     pub(super) shard: Shard,
     pub(super) graded_with: String,
     /// A digest of the points and the visibility of tests.
-    #[serde(default)]
-    pub(super) worth: String,
+    #[serde(default, rename = "worth")]
+    pub(super) points_digest: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) deadline: Option<Deadline>,
     /// The names of all submissions in all shards.
@@ -146,7 +146,7 @@ impl Plan {
         if self.graded_with != other.graded_with {
             return Some("they graded with different courses, policies or compilers".to_owned());
         }
-        if (&self.worth, &self.deadline) != (&other.worth, &other.deadline) {
+        if (&self.points_digest, &self.deadline) != (&other.points_digest, &other.deadline) {
             return Some("their policies differ in points, visibility or deadline".to_owned());
         }
         if self.late_clones != other.late_clones {

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use lab::engine::workspace::unique_name;
 use lab::grading::rounding::rounded;
 use lab::grading::scoring::{Deduction, Scoring, UNTESTED};
-use lab::outcome::breach::{Breach, replay_command};
+use lab::outcome::violation_summary::{ViolationSummary, replay_command};
 use lab::outcome::warnings::{CountedWarning, WarningKind};
 use labrecord::rules;
 use labsim_protocol::Platform;
@@ -60,7 +60,13 @@ impl<'a> ShownTests<'a> {
     }
 
     /// The only constructor of a [`Failure`]. Grades of early releases have no `breach`.
-    fn failure(&self, test: &'a GradedTest, seed: u64, breach: Option<&Breach>, texts: [&str; 2]) -> Failure {
+    fn failure(
+        &self,
+        test: &'a GradedTest,
+        seed: u64,
+        breach: Option<&ViolationSummary>,
+        texts: [&str; 2],
+    ) -> Failure {
         let [headline, report] = texts.map(str::to_owned);
         if self.results.is_published(seed) {
             let command = self.command(test, seed, breach);
@@ -71,7 +77,7 @@ impl<'a> ShownTests<'a> {
     }
 
     /// The command that repeats a run up to a breach, in the student's tree.
-    fn command(&self, test: &'a GradedTest, seed: u64, breach: Option<&Breach>) -> String {
+    fn command(&self, test: &'a GradedTest, seed: u64, breach: Option<&ViolationSummary>) -> String {
         let Results { built_with, memory_mib, .. } = self.results;
         let after = breach.filter(|it| it.example.seed == seed).map_or(&test.after, |it| &it.after);
         let processor = built_with.split_whitespace().rev().nth(1);
