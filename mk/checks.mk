@@ -11,7 +11,7 @@ test_fresh: ## tests labcodec with fresh random input; SEED=N repeats an earlier
 test_real: ## every test of the labs in real time: about twelve minutes
 	LAB_TIME=real $(CARGO) test
 
-check_patches: ## checks that the patch of every mutant and variant applies and compiles: ten minutes or more
+check_patches: ## checks that every known bug and variant applies and compiles: ten minutes or more
 	$(RUN) labgrade -- mutants --check
 
 check_mutants: ## checks that the tests kill a sample of the mutants
