@@ -314,13 +314,8 @@ impl<'i, 'r, 'a> Lost<'i, 'r, 'a> {
                 let text = format!(
                     "groups {home} and {group} both served a shard, and {operation} did not move with it"
                 );
-                let row = format!("the shard moves without this key: {}", handover.request_text(None));
-                self.finding(
-                    &OWN_SHARD,
-                    text,
-                    Owner::executor(self.entry, operation),
-                    Some((handover.moment(), row)),
-                )
+                let row = format!("the last call that names the shard: {}", handover.text(None));
+                self.finding(&OWN_SHARD, text, Owner::unknown(witness.server), Some((handover.moment(), row)))
             }
             None if witness.transfer.is_none() => {
                 self.read_without_shard("before the shard had arrived", None)
@@ -331,7 +326,12 @@ impl<'i, 'r, 'a> Lost<'i, 'r, 'a> {
 
     fn after_departure(&self, departure: &Transfer<'_, '_>) -> Option<Finding> {
         let (operation, Entry { group, index, .. }) = (self.write.operation, self.entry);
-        let text = format!("group {group} executed {operation} at {index}, after its shard had left");
+        // A group may set a shard aside long before it sends it. No message shows that moment.
+        let answered = operation.last_heard().and_then(|accepted| accepted.reply);
+        let text = match answered.is_some_and(|reply| departure.sent().number < reply.moment.number) {
+            true => format!("group {group} executed {operation} at {index}, after its shard had left"),
+            false => format!("group {group} executed {operation} at {index}, but its shard left without it"),
+        };
         self.finding(&OWN_SHARD, text, Owner::executor(self.entry, operation), self.row_of(departure))
     }
 

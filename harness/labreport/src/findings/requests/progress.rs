@@ -205,6 +205,12 @@ fn not_handed_over(inquiry: &Inquiry<'_, '_>) -> Option<Finding> {
             life,
         ));
     }
+    if let Some(reply) = call.reply.filter(|_| !last.message.message.is_reply && is_receipt(call, requests)) {
+        let receiver = requests.name(call.server);
+        let text =
+            format!("{receiver} answered {} to a shard that its group never committed", reply.text(None));
+        return Some(HANDS_OVER.broken(reply.moment.number, text, Owner::handler(call, requests), life));
+    }
     // A group that is down cannot send, and one that still asks has not given up.
     let is_alive = |server| requests.logs.term_led(server, end.number).is_some();
     let is_asking = requests
@@ -220,8 +226,24 @@ fn not_handed_over(inquiry: &Inquiry<'_, '_>) -> Option<Finding> {
         return None;
     }
     let text = format!(
-        "a shard has left group {group}, and `{method}` was not repeated until its new group had committed it"
+        "a shard has left group {group} and is no longer sent, although no other group has committed it"
     );
     let owner = Owner { server: caller, ..Owner::caller(call, requests) };
     Some(HANDS_OVER.broken(sent.number, text, owner, life))
+}
+
+/// Whether a call got the reply that a leader gives to such a call after a majority has answered it.
+fn is_receipt(call: &Exchange<'_>, requests: &Requests<'_>) -> bool {
+    let reply = |exchange: &Exchange<'_>| exchange.reply.and_then(|reply| reply.bytes()).map(<[u8]>::to_vec);
+    let is_alike = |other: &&Exchange<'_>| other.request.message.method == call.request.message.method;
+    let confirmed = requests.internal.iter().filter(is_alike).filter(|other| requests.is_confirmed(other));
+    // A refusal may go through the log too, but its caller then asks again.
+    let mut last = confirmed.filter(|other| {
+        requests
+            .internal
+            .iter()
+            .rfind(|again| again.asks_as(other))
+            .is_some_and(|again| std::ptr::eq(again, *other))
+    });
+    last.any(|other| !other.asks_as(call) && reply(other) == reply(call))
 }
