@@ -247,7 +247,7 @@ impl Server {
         }
         core.answer_reads();
         // A timeout may come at any time here. So these fields decide nothing, and must not make states differ.
-        (core.election_deadline, core.deposed, core.pace.has_better_rival) = (now, false, false);
+        (core.election_deadline, core.deposed, core.backoff.saw_better_candidate) = (now, false, false);
         self.candidacy.take_if(|_| !matches!(core.role, Role::Candidate { .. }));
     }
 }
