@@ -67,7 +67,7 @@ fn has_function(name: &str, test: bool) -> bool {
     let Some((module, function)) = name.rsplit_once("::") else { return false };
     let path = match module.split_once('/') {
         Some((package, module)) => format!("{package}/src/{module}.rs"),
-        None => format!("raft/src/{module}.rs"),
+        None => format!("raft/src/{}.rs", module.replace("::", "/")),
     };
     let Ok(text) = fs::read_to_string(root().join(path)) else { return false };
     let (code, tests) = text
