@@ -14,7 +14,6 @@ use parking_lot::MutexGuard;
 
 use super::{Locked, Shared};
 use crate::apply::ToApply;
-use crate::core::Core;
 use crate::election::ELECTION_TIMEOUT_MIN;
 use crate::messages::{AppendEntriesArgs, InstallSnapshotArgs, RequestVoteArgs};
 use crate::progress::Sent;
@@ -179,28 +178,6 @@ impl Shared {
         Some(Outgoing::AppendEntries(args, sent))
     }
 
-    /// A shortcut for a single client. If two commands in a row find all earlier ones applied, there is
-    /// nothing to batch. The caller of `start` then sends these messages, and the replicators need not wake up.
-    pub(super) fn messages_if_idle(
-        &self,
-        core: &mut Core,
-        now: Instant,
-    ) -> Vec<(usize, (AppendEntriesArgs, Sent))> {
-        let previous = core.log.last_index() - 1;
-        let is_idle = core.last_applied == previous;
-        let was_idle = self.was_idle.swap(is_idle, Ordering::Relaxed);
-        let mut messages = Vec::new();
-        if is_idle && was_idle {
-            for peer in core.others() {
-                let is_current = core.follower(peer).is_some_and(|follower| follower.match_index == previous);
-                if is_current && core.wants_to_send(peer, now) {
-                    messages.extend(core.append_entries_for(peer, now).map(|message| (peer, message)));
-                }
-            }
-        }
-        messages
-    }
-
     pub(super) fn send_append_entries(self: &Arc<Self>, peer: usize, args: &AppendEntriesArgs, sent: Sent) {
         let shared = Arc::clone(self);
         self.peers[peer].append_entries(args).on_reply(move |reply| {
@@ -246,17 +223,6 @@ impl Shared {
                     }
                 }),
             }
-        }
-    }
-
-    /// A shortcut for a single command: if the service can take it without a wait, the applier need not wake up.
-    /// Unlike `send`, `try_send` never waits for the service, so it may be called with the lock held.
-    fn try_hand_over(&self, core: &mut Core) {
-        let Some((index, command)) = core.single_command_to_apply() else { return };
-        let Some(apply_ch) = self.apply_ch.upgrade() else { return };
-        self.handed_over.store(index, Ordering::Release);
-        if apply_ch.try_send(ApplyMsg::Command { index, command }).is_ok() {
-            core.last_applied = index;
         }
     }
 
