@@ -6,6 +6,7 @@
 //! The rules of figure 2 stay as they are, but count only members. For a server from `Raft::new`, all peers are members,
 //! and no other rule here applies.
 
+mod backoff;
 pub(crate) mod configurations;
 mod lease;
 pub(crate) mod state;

@@ -1,6 +1,6 @@
-//! [`Membership`]: the state that lab 2E adds to that of figure 2.
+//! [`Membership`] and [`ElectionBackoff`]: the state that lab 2E adds to that of figure 2.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 /// The additional state of a server whose cluster can change. None of it is persistent.
 #[derive(Debug)]
@@ -22,4 +22,15 @@ pub(super) struct Transfer {
     pub(super) send_at: Instant,
     /// When the leader gives up, because the target may be dead.
     pub(super) deadline: Instant,
+}
+
+/// Facts about the elections since the last stable leader. They lengthen this server's timeout on slow disks.
+#[derive(Debug, Default)]
+pub(crate) struct ElectionBackoff {
+    /// How long a majority took to answer its last two candidacies.
+    pub(crate) vote_times: [Duration; 2],
+    /// A candidate had a better log, or an equal log and a higher id.
+    pub(crate) saw_better_candidate: bool,
+    /// The term of the latest leader, and when this server learned of it.
+    pub(crate) leader_since: Option<(u64, Instant)>,
 }
