@@ -15,14 +15,24 @@ use crate::messages::RequestVoteArgs;
 const VOTE_TIME_MAX: Duration = Duration::from_secs(5);
 
 impl Core {
+    /// Postpones the election deadline that was just drawn, if votes take too long for it.
+    pub(crate) fn back_off_if_votes_are_slow(&mut self) {
+        if let Some(delay) = self.vote_delay() {
+            // Slow requests often cross and split the vote, so the best candidate gets a head start.
+            let wait = if self.backoff.saw_better_candidate { 4 * delay } else { delay };
+            self.election_deadline += rand::random_range(wait..wait + delay);
+        }
+    }
+
     /// The time that votes take, if it is too long for the election timeout. Raft needs "broadcastTime ≪
     /// electionTimeout" (section 5.6), and a vote waits for two disks in a row. Only repeated late answers count.
     /// Missing ones do not, so a partition lengthens no timeout. The slower of two votes is the safer estimate.
-    pub(crate) fn vote_delay(&self) -> Option<Duration> {
+    pub(super) fn vote_delay(&self) -> Option<Duration> {
         let [earlier, later] = self.backoff.vote_times;
         (earlier.min(later) > ELECTION_TIMEOUT_MIN).then_some(earlier.max(later))
     }
 
+    /// Notes whether a candidate is better than this server.
     pub(crate) fn note_rival(&mut self, rival: &RequestVoteArgs) {
         let own = (self.log.last_term(), self.log.last_index(), self.me);
         self.backoff.saw_better_candidate |=

@@ -6,10 +6,11 @@ use std::time::Instant;
 use crossbeam_channel::Sender;
 use labnode::membership::{MemberChange, Members, Refused};
 use labnode::{ApplyMsg, Persister, Start};
+use labrpc::RpcError;
 use parking_lot::MutexGuard;
 
 use super::{Raft, Shared};
-use crate::messages::RaftClient;
+use crate::messages::{RaftClient, TimeoutNowArgs};
 use crate::progress::HEARTBEAT_INTERVAL;
 
 impl Raft {
@@ -65,6 +66,15 @@ impl Raft {
     /// See [`Refused`].
     pub fn transfer(&self, target: usize) -> Result<(), Refused> {
         self.shared.run(|locked, now| locked.core.begin_transfer(target, now)).ok_or(Refused::NotLeader)?
+    }
+
+    /// Handles TimeoutNow: the target of a transfer starts its election.
+    pub(super) fn stand_at_once(&self, args: TimeoutNowArgs) -> labrpc::Result<()> {
+        let candidacy = self.shared.run(|locked, now| locked.core.handle_timeout_now(&args, now));
+        if let Some(args) = candidacy.ok_or(RpcError::Stopped)? {
+            self.shared.request_votes(&args);
+        }
+        Ok(())
     }
 }
 
