@@ -72,7 +72,7 @@ mod tests {
     use crate::core::tests::core;
     use crate::election::ELECTION_TIMEOUT_MAX;
 
-    /// Regression test: after held votes, no server stood within the 5 s that `stalled_votes_2A` allows.
+    /// After held votes, a server must still stand within the 5 s that `stalled_votes_2A` allows.
     #[test]
     fn late_votes_do_not_lengthen_the_timeout_with_fixed_members() {
         let (mut core, now) = (core(0, 3, 4, &[]), Instant::now());

@@ -3,8 +3,8 @@
 //! Any majority of a configuration overlaps any majority of one that differs by a single server. So servers may switch
 //! to a new configuration at different times, and there is still at most one leader in a term.
 //!
-//! The rules of figure 2 stay as they are, but count only members. For a server from `Raft::new`, all peers are members,
-//! and no other rule here applies.
+//! The rules of figure 2 stay as they are, but count only members. For a server from `Raft::new`, all peers are
+//! members, and no other rule here applies.
 
 mod backoff;
 pub(crate) mod configurations;
@@ -28,7 +28,7 @@ impl Core {
         let core = Core { initial_members, membership: Some(membership), ..self };
         let (members, peers) = (core.members(), core.peer_count);
         assert!(
-            members.iter().all(|&it| it < peers),
+            members.iter().all(|&member| member < peers),
             "the log has the members {members:?}, of {peers} peers"
         );
         core

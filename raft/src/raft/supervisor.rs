@@ -14,9 +14,9 @@ use crate::messages::{RaftClient, TimeoutNowArgs};
 use crate::progress::HEARTBEAT_INTERVAL;
 
 impl Raft {
-    /// Like [`new`](Raft::new), for a cluster whose members can change. `peers` lists all servers that may ever be
-    /// members. `initial` is the cluster's first configuration: all servers get the same, also after a restart. A server
-    /// outside of it waits until a leader adds it.
+    /// Like [`new`](Raft::new), for a cluster whose members can change. `peers` lists all servers that may
+    /// ever be members. `initial` is the cluster's first configuration: all servers get the same, also after a
+    /// restart. A server outside of it waits until a leader adds it.
     ///
     /// The service receives each configuration as a command, which [`labnode::membership::decode`] recognises.
     /// [`start`](Raft::start) panics on such a command.
@@ -59,8 +59,8 @@ impl Raft {
         self.shared.locked.lock().core.members().clone()
     }
 
-    /// Begins to transfer the leadership to another member, and returns at once. This server takes no commands until the
-    /// target has started its election, or for one election timeout if it does not.
+    /// Begins to transfer the leadership to another member, and returns at once. This server takes no
+    /// commands until the target has started its election, or for one election timeout if it does not.
     ///
     /// # Errors
     /// See [`Refused`].

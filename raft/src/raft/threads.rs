@@ -31,7 +31,7 @@ impl Shared {
         std::thread::Builder::new()
             .name(format!("raft-{}-{task}", self.me))
             .spawn(move || {
-                catch_unwind(AssertUnwindSafe(|| run(&shared))).unwrap_or_else(|it| shared.die(it))
+                catch_unwind(AssertUnwindSafe(|| run(&shared))).unwrap_or_else(|panic| shared.die(panic))
             })
             .expect("the system gives us a thread");
     }
@@ -445,7 +445,8 @@ mod tests {
             raft.snapshot(index, vec![7; MAX_SNAPSHOT_BYTES]);
         }
         cluster.connect(late, true);
-        let arrived = |message| matches!(message, ApplyMsg::Snapshot { data, .. } if data == vec![7; MAX_SNAPSHOT_BYTES]);
+        let largest = vec![7; MAX_SNAPSHOT_BYTES];
+        let arrived = |message| matches!(message, ApplyMsg::Snapshot { data, .. } if data == largest);
         until("the snapshot arrives", || cluster.applied[late].try_recv().is_ok_and(arrived));
         cluster.rafts.iter().for_each(Raft::kill);
     }
@@ -476,7 +477,7 @@ mod tests {
         cluster.rafts.iter().for_each(Raft::kill);
     }
 
-    /// Regression test: a killed server used to hand over the rest of its batch.
+    /// A killed server does not hand over the rest of its batch.
     #[test]
     fn kill_ends_the_threads_and_nothing_more_is_applied() {
         let cluster = Cluster::start(1);
@@ -495,7 +496,7 @@ mod tests {
         assert_eq!((raft.start(Vec::new()), raft.state().is_leader), (Err(NotLeader), false));
     }
 
-    /// Such a command used to change the members, even on a leader that had lost its followers.
+    /// Only `change` may change the members: such a command would bypass its checks.
     #[test]
     fn start_refuses_a_configuration_and_the_server_runs_on() {
         let network = Network::new(NetworkOptions::default());
