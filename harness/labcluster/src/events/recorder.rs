@@ -202,9 +202,11 @@ impl Events {
         self.payloads.get(sent)
     }
 
-    /// From now on, keeps a [`Transcript`]. Call it before the first event.
+    /// Keeps a [`Transcript`]. It must be whole, so a call after the first event has no effect.
     pub fn transcribe(&mut self) {
-        self.transcript = Some(Box::default());
+        if self.next == 0 {
+            self.transcript = Some(Box::default());
+        }
     }
 
     /// The whole record of the run, if one was kept.

@@ -54,7 +54,8 @@ impl Findings {
             Err(fault) => (None, Some(fault)),
         };
         let blamed = failure.map(|failure| blamed_operations(failure, events));
-        let requests = Requests::of(events).filter(|_| !is_strict);
+        let is_followed = !is_strict && blamed.as_ref().is_none_or(|blamed| !blamed.is_empty());
+        let requests = is_followed.then(|| Requests::of(events)).flatten();
         let inquiries =
             requests.as_ref().map_or_else(Vec::new, |requests| Inquiry::all(requests, blamed.as_deref()));
         let Some(failure) = failure else {

@@ -68,6 +68,10 @@ impl<'a> Requests<'a> {
     /// Returns `None` unless the run has a transcript.
     pub(crate) fn of(events: &'a Events) -> Option<Requests<'a>> {
         let (transcript, groups) = (events.transcript()?, events.groups()?);
+        if events.servers() > groups.servers() {
+            // The test has had a larger cluster before this one.
+            return None;
+        }
         let partitioning = events.before().cast.as_ref()?.partitioning;
         let (mut operations, mut internal) = (operations(transcript), Vec::new());
         for exchange in exchanges_among(&mut transcript.events().iter(), &|sent| transcript.payload(sent)) {
