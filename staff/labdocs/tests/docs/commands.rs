@@ -33,7 +33,8 @@ fn cargo(subcommand: &str, arguments: &[&str], tests: &[String]) -> Option<Strin
     match subcommand {
         // Chooses a toolchain for the command that follows.
         _ if subcommand.starts_with('+') => return cargo(arguments.first()?, &arguments[1..], tests),
-        "lab" => return lab(own),
+        // The second is the alias that builds the command from this repository.
+        "lab" | "labs" => return lab(own),
         // This installs other people's programs, or is checked by `make check_handout`.
         "install" | "add" => return None,
         // The reader's own unit test, which `make check_handout` runs.
