@@ -1,6 +1,6 @@
 //! Longer election timeouts on slow disks. No lab requires them.
 //!
-//! If a vote takes longer than the election timeout, each candidacy is overtaken by the next and nobody is
+//! If a vote takes longer than the election timeout, each candidacy is overtaken by the next and no leader is
 //! elected. So a server measures its votes, and waits longer until there is a stable leader. Only a server from
 //! `Raft::with_members` measures them. For any other, no rule here has an effect.
 

@@ -13,7 +13,7 @@
 //!
 //! # Order of reading
 //!
-//! Begin with [`commands::grade`], which says who trusts whom. Then follow a submission from [`intake`] to
+//! Begin with [`commands::grade`], which says what is trusted. Then follow a submission from [`intake`] to
 //! [`report`], and go on to the class. No folder imports from a later one, or from this file. The test in
 //! `layers.rs` takes the order from this table.
 //!

@@ -31,7 +31,8 @@ impl Leniency {
 
     #[inline]
     pub(super) fn pass(&self, judged: Judged) -> Judged {
-        let is_tolerated = |objection: &Violation| self.tolerates.as_ref().is_some_and(|it| it(objection));
+        let is_tolerated =
+            |objection: &Violation| self.tolerates.as_ref().is_some_and(|tolerates| tolerates(objection));
         self.off
             .pass(judged)
             .or_else(|objection| if is_tolerated(&objection) { Ok(()) } else { Err(objection) })

@@ -79,7 +79,7 @@ pub(crate) enum Rank {
     RejectedStep,
     /// A function or a thread of the solution that makes others wait.
     SlowCode,
-    /// A stage of a request that breaks its rule. Of these findings the earliest wins, and not the first in the table.
+    /// A stage of a request that breaks its rule. The earliest finding wins, wherever it is in the table.
     BrokenRequest,
     /// A message or a decision that the paper forbids.
     WrongStep,

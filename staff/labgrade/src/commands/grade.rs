@@ -1,6 +1,6 @@
 //! `labgrade grade`: turns a submission into a score, even if the student's code is hostile.
 //!
-//! # Who trusts whom
+//! # Trust
 //!
 //! | part | where it runs | permissions |
 //! |---|---|---|
@@ -121,8 +121,11 @@ fn print_secrets(results: &Results) {
     let is_secret = |test: &&GradedTest| {
         test.seed.is_some_and(|seed| test.visibility == Visibility::Hidden || !results.is_published(seed))
     };
-    let reports =
-        results.tests.iter().filter(is_secret).map(|it| format!("{}: {}\n{}", it.name, it.line(), it.report));
+    let reports = results
+        .tests
+        .iter()
+        .filter(is_secret)
+        .map(|test| format!("{}: {}\n{}", test.name, test.line(), test.report));
     for text in results.staff_notes.iter().cloned().chain(reports) {
         println!("\nFor the staff only:");
         text.lines().for_each(|line| println!("{}", text::printable(line)));

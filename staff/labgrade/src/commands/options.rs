@@ -82,7 +82,7 @@ pub(super) fn read_policy(course: &Path, file: Option<&Path>, labs: &[String]) -
     if file.is_none() && !labs.is_empty() {
         policy.labs = Lab::all().collect();
     } else if file.is_none() {
-        policy.labs = staff_file::release(course)?.map_or(policy.labs, |it| it.graded());
+        policy.labs = staff_file::release(course)?.map_or(policy.labs, |release| release.graded());
     }
     policy.keep_labs(labs, names.as_ref()).map_err(io::Error::other)?;
     Ok(policy)

@@ -107,8 +107,8 @@ impl<'r, 'a> Key<'r, 'a> {
         arrivals
     }
 
-    /// The message that has led to an entry: the last one at its leader that fits the command. One that shares a value
-    /// with the command comes before one that shares only the key, and a new one before one that has an entry already.
+    /// The message that has led to an entry: the last one at its leader that fits the command. A shared value is
+    /// better evidence than a shared key alone. Then a message without an entry comes before one that has an entry.
     fn source_of<'s>(&self, entry: &Entry<'_>, arrivals: &'s mut [Arrival]) -> Option<&'s mut Arrival> {
         let mut best: Option<((bool, bool), &mut Arrival)> = None;
         for arrival in

@@ -44,7 +44,7 @@ pub(crate) fn exchanges(events: &Events) -> Vec<Exchange<'_>> {
     exchanges_among(&mut events.kept(), &|sent| events.payload(sent))
 }
 
-/// The same for any events. `payload` finds the message that an event has sent.
+/// All calls except Raft's among these events. `payload` finds the message that an event has sent.
 pub(crate) fn exchanges_among<'a>(
     events: &mut dyn Iterator<Item = &'a Event>,
     payload: &dyn Fn(Number) -> Option<&'a Payload>,

@@ -229,7 +229,7 @@ impl Class {
 
     /// The submissions with this name, or else those in whose names a course system has put this sender.
     fn submissions_called(&self, name: &str, key: &str) -> Vec<&Member> {
-        let named = matches::find(&Vec::from_iter(self.members.iter().map(|it| &*it.name)), name);
+        let named = matches::find(&Vec::from_iter(self.members.iter().map(|member| &*member.name)), name);
         let fits = |sender: &Sender| match named[..] {
             [] => plain(sender.name()) == key,
             _ => named.iter().any(|at| self.members[*at].entry.sender == *sender),
