@@ -243,7 +243,7 @@ fn stalled_leader_3A() {
     });
 }
 
-/// Threads lose the processor between any two steps, while leaders come and go. A fact that a thread has
+/// Threads lose the processor at any point, while leaders come and go. A fact that a thread has
 /// found out under a lock may no longer be true when it takes the lock again.
 ///
 /// The clock of one server at a time runs fast, so that it stands for election again and again.
@@ -485,7 +485,7 @@ fn must_remember(cfg: &Config, clerk: &mut TestClerk, rule: &str) {
     );
 }
 
-/// Threads lose the processor between any two steps while servers make snapshots. Then all servers restart
+/// Threads lose the processor at any point while servers make snapshots. Then all servers restart
 /// from their snapshots. Each snapshot must hold the state at the index that it names.
 ///
 /// "The entire current system state is written to a snapshot" (section 7): the state after the last included command.

@@ -60,7 +60,7 @@ fn tally_L0() {
     });
 }
 
-/// The server's threads lose the processor between any two steps, so a race that is rare elsewhere shows.
+/// The server's threads lose the processor at any point, so a race that is rare elsewhere shows.
 #[test]
 fn stalled_handlers_L0() {
     ping_test(Faults::reliable(), |cfg| {

@@ -31,7 +31,7 @@ fn staged_test<F: Fn(&Config, &Stage) + Send + Sync + 'static>(servers: usize, s
     });
 }
 
-/// Threads lose the processor between any two steps, during elections. The state that a thread saw before it
+/// Threads lose the processor at any point, during elections. The state that a thread saw before it
 /// released its lock may have changed when it continues. The rules of figure 2 apply to the state at that
 /// moment.
 #[test]
@@ -526,7 +526,7 @@ fn two_snapshots_2D() {
             let away = cfg.after(cfg.check_one_leader(), 1 + round % 2);
             let names = hold_two_snapshots(cfg, &stage, away);
             stage.calm();
-            // The follower's threads may stall between any two steps while it takes the second snapshot.
+            // The follower's threads may stall at any point while it takes the second snapshot.
             cfg.set_stalls(away, 8, Duration::from_millis(20));
             stage.release(Some(&pattern("snapshot * -> A")), &names);
             cfg.one_retry("all", 3);

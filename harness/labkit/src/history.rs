@@ -201,7 +201,7 @@ impl<M: Recordable> ClerkHistory<M> {
             self.run.write_report(".history.html", || page(&M::default(), history, verdict, &title))?;
         Some(match written {
             Ok(path) => format!("all {count} operations, on another: {}", path.display()),
-            Err(error) => format!("the page with all {count} operations was not written: {error}"),
+            Err(error) => format!("the timeline with all {count} operations was not written: {error}"),
         })
     }
 }

@@ -32,7 +32,7 @@ pub fn walks() -> Result<Option<u32>, String> {
 /// The facts about a failed run of Raft that the search needs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Fault {
-    /// The first wrong step, if the servers' variables show one.
+    /// The first wrong action, if the servers' variables show one.
     pub wrong_step: Option<WrongStep>,
     /// The kind of the failure.
     pub nature: Nature,

@@ -27,7 +27,7 @@ impl Platform {
     /// The note for a user who gives a seed of this platform to another one.
     pub fn difference(&self, seed: u64, here: &Platform) -> Option<String> {
         let remedy = if self.processor != here.processor {
-            "Only the page that came with the failure shows it here".to_owned()
+            "Only the timeline that came with the failure shows it here".to_owned()
         } else if self.rust != here.rust {
             format!(
                 "For the same run: rustup toolchain install {0}, and write `cargo +{0}` for `cargo`",
@@ -61,7 +61,9 @@ mod tests {
         assert_eq!(here.to_string(), "rust-1.99.0-beta.2-x86_64");
         assert_eq!(note("rust-1.99.0-beta.2-x86_64"), "");
         assert!(note("rust-1.85.0-x86_64").ends_with("write `cargo +1.85.0` for `cargo`"));
-        assert!(note("rust-1.85.0-aarch64").ends_with("the page that came with the failure shows it here"));
+        assert!(
+            note("rust-1.85.0-aarch64").ends_with("the timeline that came with the failure shows it here")
+        );
         assert_eq!(Platform::parse("155f6068"), None);
     }
 }

@@ -114,7 +114,7 @@ impl Node {
     /// happens at one in `one_in` of the following places: preemptions of the schedule, wakes and starts of
     /// another thread (for example by releasing a contended lock), [preemption
     /// points](crate::preemption_point), and some releases of a free lock. So a program can lose
-    /// its processor between any two steps, as on a busy machine, and what it has checked before may be out
+    /// its processor at any point, as on a busy machine, and what it has checked before may be out
     /// of date afterwards. With `one_in` 0, stalls end. In real time this does nothing, because such stalls
     /// happen by themselves.
     ///

@@ -9,7 +9,7 @@ pub enum Fault {
     GroupCrash,
     /// A server's machine stands still.
     Freeze,
-    /// The threads of a server stall between any two steps.
+    /// The threads of a server stall at any point.
     Stalls,
     /// A server is cut off from its group. Clients and other groups still reach it.
     Isolation,

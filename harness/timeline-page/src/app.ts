@@ -71,7 +71,7 @@ export class App {
     return new Axis(unfoldedTimes(this.run, this.folds), shortened, this.unit);
   }
 
-  /** Moves to the first wrong step, the focus or the moment of the failure, or to the beginning if there is no failure. */
+  /** Moves to the first wrong action, the focus or the moment of the failure, or to the beginning if there is no failure. */
   private open(): void {
     const { run } = this, failure = run.failure;
     // All servers start before one of them sends a message.

@@ -115,7 +115,7 @@ export interface Run {
   /** The time of each log line in `lines`. */
   lineTimes: number[];
   failure?: { line: FailureLine; moment: Moment; evidence: number[]; core: Operation[] };
-  /** The first wrong step or the stuck link, and the step at which it shows. */
+  /** The first wrong action or the stuck link, and the step at which it shows. */
   diagnosis?: { line: LineOf<"diagnosis">; step: number };
   /** The entries whose commands are known, by `entryKey`. */
   entries: Map<string, Cell>;

@@ -50,7 +50,7 @@ describe("in a browser", { skip }, () => {
     return seen(page);
   }
 
-  test("a failure opens at the first wrong step, with the student's own values and all seven logs in view", async () => {
+  test("a failure opens at the first wrong action, with the student's own values and all seven logs in view", async () => {
     const { page, complaints, close } = await open(longLogs().text);
     await page.setViewportSize({ width: 1366, height: 768 });
     assert.equal((await press(page)).cursor.t, 1000);

@@ -82,7 +82,7 @@ export function longLogs(): Script {
     snapshot: server === 5 ? [390, 39] : [0, 0], log: server === 5 ? tail : [...common, ...tail],
     next_index: [0, 1000, 901, 901, 1001, 1001, 1001], match_index: [0, 999, 900, 0, 0, 1000, 1000],
   }));
-  s.wait(5000).line("phase", { title: "later" }).line("diagnosis", { text: "first wrong step: <img src=x>", wrong_step: true, server: 0, event });
+  s.wait(5000).line("phase", { title: "later" }).line("diagnosis", { text: "first wrong action: <img src=x>", wrong_step: true, server: 0, event });
   return s.also("failure", { text: "no agreement" }).end(false);
 }
 

@@ -104,7 +104,7 @@ impl Command {
             (_, "LAB_WALKS") => "`cargo lab simplify` searches for a story",
             (Watch, "LAB_SEED" | "LAB_RUNS") => "`cargo lab run` has options for it",
             (Watch, "LAB_LOG") => "key `l` shows all that was logged",
-            (Watch, "LAB_TIMELINE") => "this command writes pages of failures",
+            (Watch, "LAB_TIMELINE") => "this command writes timelines of failures",
             (Run, "LAB_SEED") => "use --first-seed, and --seeds 1 for this one alone",
             (Stress, "LAB_SEED") => "this command begins with seed 1; `run --first-seed` begins with another",
             (Replay | Debug | Explain | Simplify | Play, "LAB_SEED") => "the seed is the second argument",
@@ -113,13 +113,13 @@ impl Command {
             (Replay | Debug | Explain, "LAB_RUNS") => "`run --seeds` makes several runs",
             (Replay | Play, "LAB_LOG") | (Replay | Debug | Explain | Play, "LAB_WITHOUT") => return None,
             (_, "LAB_LOG") => "use `replay TEST SEED --log ...`, or cargo test",
-            (Replay | Explain, "LAB_TIMELINE") => "this command always writes the page",
-            (Debug, "LAB_TIMELINE") => "this command writes a page only if it shows another run",
+            (Replay | Explain, "LAB_TIMELINE") => "this command always writes the timeline",
+            (Debug, "LAB_TIMELINE") => "this command writes a timeline only if it shows another run",
             (Run | RunPolicy, "LAB_TIMELINE") => {
-                "this command writes pages of failures, and `replay` of any run"
+                "this command writes timelines of failures, and `replay` of any run"
             }
-            (Simplify, "LAB_TIMELINE") => "this command always writes the page of the simplest run",
-            (Stress, "LAB_TIMELINE") => "`replay` writes the page of a run",
+            (Simplify, "LAB_TIMELINE") => "this command always writes the timeline of the simplest run",
+            (Stress, "LAB_TIMELINE") => "`replay` writes the timeline of a run",
             (_, _) => "only cargo test uses it",
         })
     }

@@ -14,7 +14,7 @@ use crate::tracking::saved_results::run_to_repeat;
 /// Repeats a test run with a seed and records everything
 ///
 /// In virtual time, the same build with the same seed gives exactly the same run. The command prints the
-/// report of the run, and the paths of the report, the event log and the page for a browser.
+/// report of the run, and the paths of the report, the event log and the timeline.
 ///
 /// Exit code: 0 if the run passes, 1 if it fails, 2 if it could not be started, 3 if it was inconclusive.
 #[derive(Debug, clap::Args)]

@@ -154,7 +154,7 @@ impl Recorded {
 
     /// The paths of the files, one per line.
     pub fn places(&self) -> String {
-        let places = [("report", &self.report), ("log", &self.log), ("page", &self.page)];
+        let places = [("report", &self.report), ("log", &self.log), ("view", &self.page)];
         let there = places.iter().filter_map(|(what, path)| Some((what, path.as_ref()?)));
         there.map(|(what, path)| format!("  {what:<8}{}\n", path.display())).collect()
     }

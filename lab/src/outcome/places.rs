@@ -13,7 +13,7 @@ pub(crate) struct LogLine {
     pub(crate) located: Located,
 }
 
-/// The first wrong step, or the link that is stuck.
+/// The first wrong action, or the link that is stuck.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default)]
 pub(crate) struct Diagnosis {

@@ -194,7 +194,7 @@ fn a_saved_story_fails_for_its_mistake_and_passes_only_if_its_moves_were_made() 
         let (tested, its_code) = run(&tree, &mut cargo, "");
         assert!((its_code == Some(0)) == (code == 0) && tested.contains(words), "{tested}");
     };
-    assert_verdict(&story, "", 1, "the story fails because of this step");
+    assert_verdict(&story, "", 1, "the story fails because of this action");
     assert_verdict(&story, "never", 1, "the story cannot be judged");
     // Without its last move, the mistake does not show.
     let (beginning, _) = story.trim_end().rsplit_once('\n').unwrap();

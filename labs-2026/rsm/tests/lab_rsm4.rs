@@ -63,7 +63,7 @@ fn concurrent_RSM4() {
     });
 }
 
-/// Threads lose the processor between any two steps, so a command may be applied before `start` has returned.
+/// Threads lose the processor at any point, so a command may be applied before `start` has returned.
 #[test]
 fn stalled_threads_RSM4() {
     rsm_test(NO_SNAPSHOTS, |cfg| {

@@ -1,4 +1,4 @@
-//! Servers that crash at each step of a move.
+//! Servers that crash at each stage of a move.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};

@@ -195,7 +195,7 @@ impl Finding {
     /// The first line of a report, and the line in the list of causes.
     pub(crate) fn headline(&self) -> Option<String> {
         match self.kind {
-            Kind::WrongStep => Some(format!("first wrong step: {}", self.text)),
+            Kind::WrongStep => Some(format!("first wrong action: {}", self.text)),
             Kind::StuckLink(link) => Some(format!("not {}: {}", link.name(), self.text)),
             Kind::HeldLock => Some(self.text.clone()),
             Kind::Decision | Kind::Cause => None,

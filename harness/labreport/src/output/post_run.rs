@@ -117,7 +117,7 @@ fn write_output(
     let mut written = match eventlog::write(run, report, &stuck.all(), &places) {
         Some(Ok(eventlog::Written { page: None, .. })) => files,
         Some(Ok(eventlog::Written { page: Some(page), log })) => {
-            page_line = format!("what happened, as a page for a browser: {}\n", page.display());
+            page_line = format!("the timeline, for a browser: {}\n", page.display());
             format!("{page_line}{files}event by event: {}\n", log.display())
         }
         Some(Err(error)) => format!("{files}the log of events was not written: {error}\n"),

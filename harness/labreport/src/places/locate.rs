@@ -205,7 +205,7 @@ impl<'a> Execution<'a> {
             _ => "",
         };
         let Some((&(thread, line), _)) = write else {
-            let did = format!("ran in the step that changed {}{unsaved}", variable.name());
+            let did = format!("ran in the action that changed {}{unsaved}", variable.name());
             return Vec::from_iter(self.occasion(step, variable, &handlers).map(|it| (it, did)));
         };
         let is_setter = blame == Blame::Handler || blame == Blame::Lost && variable != Variable::Term;

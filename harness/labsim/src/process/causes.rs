@@ -117,7 +117,7 @@ pub(super) mod tests {
         Failure::invented(test, switches, finding)
     }
 
-    /// Gives a failure a first wrong step as its diagnosis.
+    /// Gives a failure a first wrong action as its diagnosis.
     pub(in crate::process) fn with_root(mut failure: Failure, root: &str) -> Failure {
         let finding = failure.finding_mut();
         finding.explains = Some(std::mem::replace(&mut finding.symptom, root.into()));

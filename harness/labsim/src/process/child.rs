@@ -442,7 +442,9 @@ fn why(status: ExitStatus, late: bool, output: &str, wall_max: Duration) -> Stri
             ),
         }
     };
-    format!("{why}\nWhat was recorded of the run was lost with its process: there is no report, and no page.")
+    format!(
+        "{why}\nWhat was recorded of the run was lost with its process: there is no report, and no timeline."
+    )
 }
 
 #[cfg(test)]

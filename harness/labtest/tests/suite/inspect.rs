@@ -48,7 +48,7 @@ fn assert_reports<F: Fn(&Mutex<u64>) -> u64 + Copy + Send + Sync + 'static>(part
     });
     let report = report.expect("the run fails");
     assert!(report.contains(part) && report.contains("it is wrong"), "{report}");
-    assert_ne!(report.contains("first wrong step"), report.contains("were not used"), "{report}");
+    assert_ne!(report.contains("first wrong action"), report.contains("were not used"), "{report}");
 }
 
 #[test]

@@ -323,7 +323,7 @@ fn the_printed_report_fits_on_a_screen_and_keeps_the_cause() {
     failed.says(&["thread 'sleeper' of node 'server 0': sleeps"]);
     let lines = |failed: &Failed| {
         let report = failed.output.lines().skip_while(|line| !line.contains(" failed after "));
-        report.take_while(|line| !line.starts_with("what happened, as a page")).count()
+        report.take_while(|line| !line.starts_with("the timeline, for a browser")).count()
     };
     assert!(lines(&failed) <= 35, "{}", failed.output);
     assert!(lines(&failed.in_full()) > 35);
@@ -351,7 +351,7 @@ fn a_run_that_is_ended_from_outside_is_reported_too() {
             "\n0       candidate             7     0       0",
             "  server 0 asks for votes in term 7",
             "phases:\n    0.000 s  ask for a vote",
-            "as a page for a browser: ",
+            "the timeline, for a browser: ",
             "to see it again:",
         ]);
         let (_, failure) = failed.log();
@@ -380,7 +380,7 @@ fn bad_with_busy_recorder() {
 #[test]
 fn a_thread_that_outlives_a_run_in_real_time_does_not_cost_its_log() {
     let failed = Failed::new("bad_with_busy_recorder", &[("LAB_TIME", "real")]);
-    failed.says(&["it fails", "as a page for a browser: ", "event by event: "]);
+    failed.says(&["it fails", "the timeline, for a browser: ", "event by event: "]);
 }
 
 /// In real time, everything except an exact replay works in the same way.
@@ -394,7 +394,7 @@ fn a_failure_in_real_time_is_reported_too() {
         "\n0       candidate  ",
         "  server 2 crashes (kill)",
         "\nthe rule's usual causes: docs/rules/one-vote-per-term.md\n",
-        "as a page for a browser: ",
+        "the timeline, for a browser: ",
         "it may not come back",
         "  LAB_TIME=real LAB_SEED=7@",
     ]);
@@ -428,7 +428,7 @@ fn code_that_ends_the_process_is_reported() {
                 "harness/labtest/tests/suite/reports.rs:",
                 "\n1       follower",
             ]);
-            failed.says(&["as a page for a browser: ", "to see it again:"]);
+            failed.says(&["the timeline, for a browser: ", "to see it again:"]);
             if end == "overflow" {
                 failed.says(&["deeper at harness/labtest/tests/suite/reports.rs:", " times)\n"]);
             }
@@ -453,7 +453,7 @@ fn code_that_ends_the_process_in_real_time_is_reported() {
         };
         failed.says(&["bad_end_in_thread: FAILED with seed 7\n", "to see it again"]);
         failed.says(&[says]);
-        let has_page = failed.output.contains("as a page for a browser: ");
+        let has_page = failed.output.contains("the timeline, for a browser: ");
         assert!(has_page != is_lost || end == "panic", "{end}: {}", failed.output);
         assert_eq!(failed.directory.exists(), has_page, "{end}");
     }

@@ -5,7 +5,7 @@ import type { Run } from "../model.ts";
 export const KEYS: [keys: string, meaning: string][] = [
   ["\u2190 \u2192", "one event back or on, of those that the filters show; with Shift ten"],
   ["Home End", "the first and the last event"],
-  ["f", "back to the first view: the first wrong step, the failure, or what led to it"],
+  ["f", "back to the first view: the first wrong action, the failure, or what led to it"],
   ["e E", "the next and the one before of the events that show the failure, in turn"],
   ["c", "follow the selected call: request sent, delivered, reply sent, delivered"],
   ["Esc", "select nothing"],

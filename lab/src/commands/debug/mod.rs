@@ -58,7 +58,7 @@ pub struct Args {
     /// List all earlier changes of a value, named as --print shows it; at the last event that shows the failure
     #[arg(long, value_name = "VALUE")]
     writes: Option<String>,
-    /// Go to this event instead; the page of the run shows the numbers
+    /// Go to this event instead; the timeline of the run shows the numbers
     #[arg(long, value_name = "EVENT")]
     at: Option<u64>,
     /// Look at this server instead of the event's own

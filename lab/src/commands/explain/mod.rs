@@ -23,7 +23,7 @@ use listing::Listing;
 
 /// Shows the lines of your code that led to a failure
 ///
-/// Repeats the run, and shows the first wrong step or the stuck link, with the lines that ran. The values come from
+/// Repeats the run, and shows the first wrong action or the stuck link, with the lines that ran. The values come from
 /// your `inspect`, or else from gdb. See docs/debugging.md.
 ///
 /// Exit code: 0 if the run could be repeated, 2 if not.

@@ -65,7 +65,7 @@ pub struct Args {
     what: Option<String>,
     /// The seed [default: that of the file, or of the test's last failure, or 1]
     seed: Option<Seed>,
-    /// Take over the test after this event; the page of a run shows the numbers
+    /// Take over the test after this event; the timeline of a run shows the numbers
     #[arg(long, value_name = "EVENT", requires = "what")]
     at: Option<u64>,
     /// Begin an exercise: split-vote, lost-entry, figure-7, figure-8, figure-8d or figure-8e

@@ -55,7 +55,7 @@ fn moves(view: &View) -> String {
     (1..).zip(&view.moves).map(line).collect()
 }
 
-/// The first wrong step, or the reason why the variables are not used. It is the line before the end of the event log.
+/// The first wrong action, or why the variables are not used. It is the line before the end of the event log.
 fn diagnosis(log: &str) -> Option<String> {
     let line: serde_json::Value = serde_json::from_str(log.lines().nth_back(1)?).ok()?;
     let text = line["text"].as_str().or(line["fault"].as_str())?;

@@ -37,7 +37,7 @@ use failures::Reports;
 /// Runs tests over many seeds, with progress and a summary
 ///
 /// Shows a line for each test, and a table at the end. If tests fail, it prints one report: that of the
-/// earliest step in the guide, with the command that replays the run and the path of its page for a browser.
+/// earliest step in the guide, with the command that replays the run and the path of its timeline.
 /// The other reports go to a file. It also prints the warnings of runs that passed, and whatever the grader
 /// would refuse or ignore in this tree. If a speed test has passed and no run has failed, it shows your costs
 /// beside those of the reference solution.

@@ -213,7 +213,7 @@ impl App {
                     None => {
                         self.has_result();
                         // This comes next in virtual time.
-                        self.doing = Some("recording the failure, for its story, page and log".into());
+                        self.doing = Some("recording the failure, for its story, timeline and log".into());
                         let (test, FirstFailure { failure, text, .. }) = (&report.test, &report.first);
                         Some(format!("FAILED  {test} with seed {}\n{}", failure.seed, text.trim()))
                     }
@@ -222,7 +222,7 @@ impl App {
                         if story.is_some() {
                             (self.story, self.story_news) = (Some(StoryVerdict::Fails), None);
                         }
-                        let page = recorded.page.as_ref().map(|page| format!("page    {}", page.display()));
+                        let page = recorded.page.as_ref().map(|page| format!("view    {}", page.display()));
                         page.map(|page| story.unwrap_or_default() + &page)
                     }
                 };
@@ -443,7 +443,7 @@ impl App {
                 self.look(previous)
             }
             KeyCode::Char('o') => {
-                self.file(at, "page", |report| report.recorded.as_ref()?.page.clone()).map(Action::Browse)
+                self.file(at, "timeline", |report| report.recorded.as_ref()?.page.clone()).map(Action::Browse)
             }
             KeyCode::Char('s') => {
                 let story = self.report(at).and_then(|report| report.recorded.as_ref()?.story.clone());

@@ -99,7 +99,7 @@ fn on_screen(mut app: App) -> io::Result<ExitCode> {
                 // machine. So show the path too.
                 app.remark = Some(match open::that_detached(&page) {
                     Ok(()) => format!("a browser opens {}", page.display()),
-                    Err(_) => format!("no browser can be started here; the page is {}", page.display()),
+                    Err(_) => format!("no browser can be started here; the timeline is {}", page.display()),
                 });
             }
             Some(Action::Read(log)) => read(&mut screen, &mut app, &log, true),

@@ -29,7 +29,7 @@ pub(crate) struct Line {
     pub(crate) text: String,
 }
 
-const KEYS: &str = "h hint  e explain  r rerun  a all seeds  o page  l log  d gdb  n/p steps  q quit";
+const KEYS: &str = "h hint  e explain  r rerun  a all  o timeline  l log  d gdb  n/p steps  q quit";
 /// For narrow screens.
 const KEYS_SHORT: &str = "h e r a o l d n p q";
 

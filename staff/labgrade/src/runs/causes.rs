@@ -59,7 +59,7 @@ impl Results {
             let (log, why_no_page) = match log {
                 _ if !is_public => (None, None),
                 Ok(log) if pages < PAGES_MAX && packed + log.len() <= PACKED_MAX => (Some(log), None),
-                Ok(_) => (None, Some("the pages before it fill the room that a grade has".to_owned())),
+                Ok(_) => (None, Some("the timelines before it fill the room that a grade has".to_owned())),
                 Err(why) => (None, Some(why)),
             };
             log.iter().for_each(|log| (pages, packed) = (pages + 1, packed + log.len()));

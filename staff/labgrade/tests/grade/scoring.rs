@@ -41,7 +41,7 @@ fn a_rule_fails_its_own_tests_and_costs_a_part_of_the_others() {
             "| a_2A | 0.75 of 1 | passed: 6 of 6 runs passed; they broke terms-never-go-back |",
             "to see it again: cargo lab replay a_2A 1@rust-",
             "to see it again: LAB_WITHOUT=terms-never-go-back cargo lab replay b_2B 1@rust-",
-            "- b_2B, seed 1: cause-2.timeline.html\n- c_3A: no page, because its seed is secret",
+            "- b_2B, seed 1: cause-2.timeline.html\n- c_3A: no timeline, because its seed is secret",
             "Cause 3, rule leader-completeness: costs 1 point",
         ],
     );

@@ -99,7 +99,7 @@ fn lost_snapshot(case: &Case<'_>, server: usize, upto: u64) -> Option<String> {
     Some(if is_torn {
         format!(
             "it crashed while it saved the snapshot up to index {upto}. Its disk then had the shortened \
-             log, but not that snapshot: save both in one step, or the snapshot first."
+             log, but not that snapshot: save both atomically, or the snapshot first."
         )
     } else {
         format!(

@@ -59,7 +59,7 @@ fn deposed_during_call(case: &Case<'_>) -> Option<Finding> {
             seconds(reply_event.at)
         ),
         (false, true) => format!(
-            "a higher term reached it at {}, just before the call. A leader steps down in the same step in \
+            "a higher term reached it at {}, just before the call. A leader steps down at the same moment at \
              which it adopts a term, and {lock}.",
             seconds(reply_event.at)
         ),

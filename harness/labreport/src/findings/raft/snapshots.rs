@@ -90,7 +90,7 @@ fn lost_by_snapshot(case: &Case<'_>) -> Option<Finding> {
     case.history.events.iter().any(ends_here).then(|| {
         Finding::cause(format!(
             "entry {index} is the last one in its snapshot, and it has restarted since. Save the snapshot, \
-             its last index and term, and the log after it in one step, and read them back in `new`."
+             its last index and term, and the log after it together, and read them back in `new`."
         ))
     })
 }
@@ -159,7 +159,7 @@ fn snapshot_mislabelled(case: &Case<'_>) -> Option<Finding> {
         (false, false) => return None,
     };
     Some(Finding::cause(format!(
-        "{fact}: keep a snapshot's data and index together, and read both in one step"
+        "{fact}: keep a snapshot's data and index together, and read both under one lock"
     )))
 }
 

@@ -28,13 +28,13 @@ pub(super) fn render(view: &StudentView) -> String {
     // Writing to a string cannot fail.
     let _ = write!(page, "<title>{title}</title>\n<h1>{title}</h1>\n<pre>{summary}</pre>\n");
     if !view.pages.is_empty() {
-        page += "<p>These pages show what happened:\n<ul>\n";
+        page += "<p>These timelines show what happened:\n<ul>\n";
         for Page { file, title, log } in &view.pages {
             let _ = match log {
                 Ok(_) => {
                     writeln!(page, "<li><a href=\"{}\">{}</a>: {}", link(file), escaped(file), escaped(title))
                 }
-                Err(why) => writeln!(page, "<li>{}: no page, because {}", escaped(title), escaped(why)),
+                Err(why) => writeln!(page, "<li>{}: no timeline, because {}", escaped(title), escaped(why)),
             };
         }
         page += "</ul>\n";

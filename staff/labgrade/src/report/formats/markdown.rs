@@ -11,7 +11,7 @@ pub(super) fn render(view: &StudentView) -> String {
     }
     for Page { file, title, log } in &view.pages {
         // No link, because hosts show this text away from its folder.
-        let page = log.as_ref().map_or_else(|why| format!("no page, because {why}"), |_| file.clone());
+        let page = log.as_ref().map_or_else(|why| format!("no timeline, because {why}"), |_| file.clone());
         text += &format!("- {}: {}\n", plain(title), plain(&page));
     }
     if !view.rows.is_empty() {
