@@ -30,7 +30,7 @@ bench_stores: ## writes per second of the store of lab 3 beside etcd, in one run
 bench_first_result: ## time from `cargo install` to a new student's first result, compared with an earlier release: some minutes
 	lab/benches/first_result $(COMMIT)
 
-bench_localization: ## HALF=development, held-out or fresh: how often a report's first place is a known bug's code; HALF=correct or correct-services: correct solutions have no wrong step
+bench_localization: ## HALF=development, held-out or fresh: how often a report's first place is a known bug's code; HALF=correct or correct-services: correct solutions have no wrong action
 	staff/mutants/localization $(or $(HALF),development)
 
 bench_stories: ## HALF=development, held-out or fresh: how often a bug gets a story, how short and how soon; HALF=correct: correct solutions get none

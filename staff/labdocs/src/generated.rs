@@ -9,7 +9,7 @@ use lab::course::syllabus::Syllabus;
 
 use crate::counts::Counts;
 use crate::workspace::{files, root};
-use crate::{courses, rules, steps};
+use crate::{courses, rules, steps, test_tables};
 
 /// The pages whose generated parts are out of date, each with its right text.
 ///
@@ -28,6 +28,8 @@ pub fn stale() -> Result<Vec<(PathBuf, String)>, String> {
                 text = steps::renewed(&path, &text, lab, language)?.unwrap_or(text);
             } else if path == rules::path(language) {
                 text = rules::renewed(&text, language).map_err(at)?;
+            } else if path == test_tables::path(language) {
+                text = test_tables::renewed(&text, language).map_err(at)?;
             }
         }
         for syllabus in Syllabus::all() {

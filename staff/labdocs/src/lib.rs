@@ -1,8 +1,8 @@
 //! Checks that the documentation matches the code.
 //!
-//! The examples of `docs/rust-for-this-lab.md` are this crate's documentation tests. They share the `ping`
-//! service below. The tests in `tests/` check links, the names of tests and files, commands, tables, and the
-//! Chinese edition. The program `check-docs` runs the commands in the documentation.
+//! The examples of `docs/rust-for-this-lab.md` and `docs/more-rust.md` are this crate's documentation tests. The
+//! tests in `tests/` check links, the names of tests and files, commands, tables, and the Chinese edition. The program
+//! `check-docs` runs the commands in the documentation.
 //!
 //! | module | purpose |
 //! |---|---|
@@ -14,6 +14,7 @@
 //! | [`markdown`] | parses pages: headings, links, code, tables |
 //! | [`site`] | adds links for the website, and checks all links in it |
 //! | [`steps`] | generates parts of the guides from the labs' `steps` |
+//! | [`test_tables`] | generates the tables of all tests from the same files |
 //! | [`workspace`] | lists the files, tests and packages that a page may name |
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
@@ -26,36 +27,16 @@ pub mod mit_tests;
 mod rules;
 pub mod site;
 pub mod steps;
+pub mod test_tables;
 pub mod workspace;
-
-use serde::{Deserialize, Serialize};
 
 #[doc = include_str!("../../../docs/rust-for-this-lab.md")]
 #[cfg(doctest)]
 pub struct RustForThisLab;
 
-labrpc::service! {
-    /// A service with one call, for examples about calls.
-    pub service "ping" {
-        trait PingService; client PingClient;
-        /// Answers with the callee's term.
-        rpc ping(PingArgs) -> PingReply;
-    }
-}
-
-/// The arguments of a call.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct PingArgs {
-    /// The caller's term.
-    pub term: u64,
-}
-
-/// The reply to a call.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct PingReply {
-    /// The callee's term.
-    pub term: u64,
-}
+#[doc = include_str!("../../../docs/more-rust.md")]
+#[cfg(doctest)]
+pub struct MoreRust;
 
 /// Replaces each number in a text by `#`.
 pub fn masked(text: &str) -> String {

@@ -12,6 +12,8 @@ pub struct Page {
     pub path: PathBuf,
     /// The level and text of each heading.
     pub headings: Vec<(usize, String)>,
+    /// The names in `<a id="NAME">`, which keep old addresses working.
+    ids: Vec<String>,
     /// The targets of links and images.
     pub links: Vec<String>,
     /// The inline code in the text.
@@ -54,6 +56,10 @@ impl Page {
                 Event::Start(Tag::Link { dest_url, .. } | Tag::Image { dest_url, .. }) => {
                     page.links.push(dest_url.into_string());
                 }
+                Event::InlineHtml(html) => {
+                    let id = html.strip_prefix("<a id=\"").and_then(|rest| rest.strip_suffix("\">"));
+                    page.ids.extend(id.map(String::from));
+                }
                 Event::Start(Tag::TableRow) => page.rows.push(Vec::new()),
                 // Keep the cell as it is written, with its Markdown. Cells of a table's head belong to no
                 // row.
@@ -85,7 +91,7 @@ impl Page {
         page
     }
 
-    /// The anchors that links may use after a `#`. They are made from the headings in the same way as by
+    /// The anchors that links may use after a `#`. Those of the headings are made in the same way as by
     /// GitHub and mdBook.
     pub fn anchors(&self) -> Vec<String> {
         let mut anchors: Vec<String> = Vec::new();
@@ -96,6 +102,7 @@ impl Page {
             let before = anchors.iter().filter(|&it| *it == anchor).count();
             anchors.push(if before == 0 { anchor } else { format!("{anchor}-{before}") });
         }
+        anchors.extend(self.ids.iter().cloned());
         anchors
     }
 

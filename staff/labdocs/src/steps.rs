@@ -1,11 +1,11 @@
-//! Generates the parts "Step by step" and "Check your work" of the guides, and their tables of tests, from
-//! the `steps` of each lab.
+//! Generates the parts "Step by step" and "Check your work" of the guides from the `steps` of each lab.
 
 use std::path::{Path, PathBuf};
 
-use lab::course::labs::{Lab, own_rules};
+use lab::course::labs::Lab;
 use lab::course::steps::{LabSteps, Language};
 
+use crate::test_tables;
 use crate::workspace::{self, root};
 
 /// The comments before and after each generated part of a guide.
@@ -43,9 +43,11 @@ pub fn renewed(path: &Path, text: &str, lab: Lab, language: Language) -> Result<
         return Ok(None);
     };
     let (mut renewed, mut rest) = (String::new(), text);
-    for part in
-        [step_by_step(&steps, language), table_of_tests(&steps, language), check_your_work(&steps, language)]
-    {
+    for part in [
+        step_by_step(&steps, language),
+        test_tables::pointer(lab, language),
+        check_your_work(&steps, language),
+    ] {
         let found =
             rest.split_once(MARKS[0]).and_then(|(before, rest)| Some((before, rest.split_once(MARKS[1])?.1)));
         let (before, after) =
@@ -100,20 +102,6 @@ fn where_it_stands(place: &str, language: Language) -> String {
         (Language::Chinese, Some((_, number))) => format!("（图 {number}）"),
         _ => format!("({place})"),
     }
-}
-
-fn table_of_tests(lab: &LabSteps, language: Language) -> String {
-    let (header, own, comma) = match language {
-        Language::Chinese => ("测试 | 做什么 | 如果失败", "。专属规则：", CHINESE.comma),
-        Language::English => ("test | what happens | if it fails", ". Own rule: ", ENGLISH.comma),
-    };
-    let rows = lab.tests.iter().map(|test| {
-        let [story, causes] = test.cells(language);
-        let rules = Vec::from_iter(own_rules(&test.name).iter().map(|rule| format!("`{rule}`")));
-        let own = if rules.is_empty() { "" } else { own };
-        format!("| `{}` | {story}{own}{} | {causes} |\n", test.name, rules.join(comma))
-    });
-    format!("| {header} |\n|---|---|---|\n{}\n", String::from_iter(rows))
 }
 
 fn check_your_work(lab: &LabSteps, language: Language) -> String {

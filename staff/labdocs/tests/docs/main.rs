@@ -1,11 +1,13 @@
 //! Checks the documentation. Each failure says what is wrong and where.
 #![forbid(unsafe_code)]
 
+mod addresses;
 mod commands;
 mod conformance;
 mod demands;
 mod editions;
 mod guides;
+mod length;
 mod links;
 mod names;
 mod quoted;

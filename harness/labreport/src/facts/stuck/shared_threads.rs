@@ -14,7 +14,7 @@ pub(super) fn cause(wakes: &[ForeignWake]) -> Option<String> {
         Some(format!(
             "{} has woken thread `{}` of {} without the network: {}. Servers must not share threads, because a \
              thread stalls and crashes with the server that started it. If you keep a runtime or a thread pool in a \
-             static, create one for each server in `new` instead (\"Async with tokio\" in docs/rust-for-this-lab.md).",
+             static, create one for each server in `new` instead (\"Async with tokio\" in docs/more-rust.md).",
             waker.node,
             woken.name,
             woken.node,

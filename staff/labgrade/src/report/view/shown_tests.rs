@@ -234,8 +234,7 @@ impl<'a> ShownTests<'a> {
         };
         let built_with = &self.results.built_with;
         if failed(true).is_some() && !built_with.is_empty() {
-            remarks
-                .push(format!("To replay a seed, you need {built_with}: see \"Seeds\" in docs/running.md"));
+            remarks.push(format!("To replay a seed, you need {built_with}: see docs/seeds.md"));
         }
         remarks.extend(failed(false).map(|test| {
             let command = format!("cargo lab run {} --seeds 200", self.name(test));

@@ -1,0 +1,60 @@
+//! Generates the tables of `docs/tests.md` from the `steps` of each lab.
+
+use std::path::PathBuf;
+
+use lab::course::labs::{Lab, own_rules};
+use lab::course::steps::{LabSteps, Language};
+
+use crate::workspace::root;
+
+/// The comment after which the page is generated.
+const MARK: &str = "<!-- The rest is made from the labs' `steps` by `make generate`: change it there. -->";
+
+/// The path of the page in a language.
+pub fn path(language: Language) -> PathBuf {
+    root().join(if language == Language::Chinese { "docs/zh/tests.md" } else { "docs/tests.md" })
+}
+
+/// The sentence that leads from a lab's guide to its table.
+pub(crate) fn pointer(lab: Lab, language: Language) -> String {
+    let anchor = heading(lab, language).to_lowercase().replace(' ', "-");
+    match language {
+        Language::Chinese => format!("每个测试做什么、失败时该查哪里，见[测试一览](tests.md#{anchor})。\n\n"),
+        Language::English => {
+            format!("[Tests by name](tests.md#{anchor}) says what each test does, and why it may fail.\n\n")
+        }
+    }
+}
+
+/// The page with its tables generated again. The marks around each table keep it out of trees that lack its lab.
+pub(crate) fn renewed(text: &str, language: Language) -> Result<String, String> {
+    let (intro, _) = text.split_once(MARK).ok_or(format!("the mark {MARK} is missing"))?;
+    let mut page = format!("{intro}{MARK}\n");
+    for lab in Lab::all() {
+        let Some(steps) = LabSteps::read(&root(), lab).map_err(|error| error.to_string())? else { continue };
+        let (heading, table) = (heading(lab, language), table(&steps, language));
+        let guide = if language == Language::Chinese { "指南：" } else { "Guide: " };
+        let guide = format!("{guide}[{}]({})", steps.title(language), lab.guide());
+        page += &format!("\n<!-- only lab {lab} -->\n\n## {heading}\n\n{guide}\n\n{table}");
+    }
+    Ok(page + "\n<!-- end of lab -->\n")
+}
+
+fn heading(lab: Lab, language: Language) -> String {
+    if language == Language::Chinese { format!("实验 {lab}") } else { format!("Lab {lab}") }
+}
+
+fn table(lab: &LabSteps, language: Language) -> String {
+    let (header, checks, comma) = match language {
+        Language::Chinese => ("测试 | 做什么 | 如果失败", "。检查：", "、"),
+        Language::English => ("test | what happens | if it fails", ". Checks: ", ", "),
+    };
+    let rows = lab.tests.iter().map(|test| {
+        let [story, causes] = test.cells(language);
+        let rules = own_rules(&test.name);
+        let rules = Vec::from_iter(rules.iter().map(|rule| format!("[{rule}](rules/{rule}.md)")));
+        let checks = if rules.is_empty() { "" } else { checks };
+        format!("| `{}` | {story}{checks}{} | {causes} |\n", test.name, rules.join(comma))
+    });
+    format!("| {header} |\n|---|---|---|\n{}", String::from_iter(rows))
+}
