@@ -3,6 +3,7 @@
 
 mod names;
 mod request;
+mod spelling;
 mod translate;
 
 use std::collections::HashSet;
@@ -11,7 +12,10 @@ use std::{fmt, fs, io};
 
 pub use names::{Meaning, MitTest, Resolver, mit_tests, not_released};
 pub use request::Request;
+pub use spelling::respelled;
 pub use translate::translate;
+
+use spelling::{in_our_words, plain};
 
 /// `cargo test` at the root sets this variable for the suites that it starts, and itself reports a filter that matches
 /// no test.
@@ -226,8 +230,7 @@ pub fn miswritten<'a>(filter: &'a str, tests: &[&'a str]) -> Option<(&'a str, &'
 
 /// The test that the user may have meant by a filter that matches none.
 pub fn nearest<'a>(filter: &str, tests: &[&'a str]) -> Option<&'a str> {
-    let plain = |name: &str| name.to_lowercase().replace(['_', '-'], "");
-    let word = plain(last(filter));
+    let word = in_our_words(last(filter));
     if let Some(test) = tests.iter().find(|test| plain(test).contains(&word)) {
         return Some(test);
     }

@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 
 use crate::names::{Meaning, Resolver, not_released, parts};
 use crate::request::WITH_VALUE;
-use crate::{Sources, declared, is_lab, lab_of, members};
+use crate::{Sources, declared, is_lab, lab_of, members, respelled};
 
-/// Replaces each name of a lab or of one of MIT's tests by filters that select those tests in the tree at
-/// `root`. A second translation changes nothing. Returns an error for the user if the tree lacks what a
-/// filter names.
+/// Replaces each name of a lab, or of one of MIT's or talent-plan's tests, by filters that select those tests
+/// in the tree at `root`. A second translation changes nothing. Returns an error for the user if the tree
+/// lacks what a filter names.
 pub fn translate(root: &Path, arguments: &[String]) -> Result<Vec<String>, String> {
     let unreadable = |error| format!("the tree's Cargo.toml or .course cannot be read: {error}");
     let crates = members(root).map_err(unreadable)?.into_iter().filter(|member| is_lab(root, member));
@@ -43,7 +43,7 @@ impl Tree {
     /// At least one filter, or an error.
     fn filters(&self, word: &str) -> Result<Vec<String>, String> {
         let (filters, lab): (Vec<String>, _) = match self.resolver.meaning(word) {
-            Meaning::Part => return Ok(vec![word.to_owned()]),
+            Meaning::Part => return Ok(vec![self.respelled(word).unwrap_or_else(|| word.to_owned())]),
             Meaning::Labs(labs) => {
                 let is_wanted =
                     |lab: &&&str| self.crate_of(lab).is_some_and(|it| labs.len() == 1 || self.is_due(it));
@@ -59,6 +59,17 @@ impl Tree {
             Some(lab) => Err(not_released(word, lab)),
             None => Err(format!("there is no lab `{word}` in this tree; `cargo lab status` lists its labs")),
         }
+    }
+
+    /// The full name of the test that `word` spells in another way.
+    fn respelled(&self, word: &str) -> Option<String> {
+        let (_, lab) = word.rsplit_once('_')?;
+        let sources = Sources::read(self.crate_of(&lab.to_ascii_uppercase())?);
+        // The word may be a part of our names, or the name of a student's own test.
+        if sources.mentions(word) {
+            return None;
+        }
+        respelled(word, &Vec::from_iter(sources.of_suite())).map(str::to_owned)
     }
 
     fn crate_of(&self, lab: &str) -> Option<&PathBuf> {

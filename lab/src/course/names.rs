@@ -9,6 +9,7 @@ use labindex::{COURSE_FILE, CourseFile, Meaning, Resolver};
 
 use super::labs::Lab;
 use super::syllabus::Syllabus;
+use super::test_names;
 
 /// A name, and the labs that it stands for.
 type Name = (String, Vec<Lab>);
@@ -27,16 +28,30 @@ pub(crate) enum Filter {
     Labs(Vec<Lab>),
     /// By their names without modules.
     Tests(Vec<&'static str>),
+    /// One test, by its name with modules.
+    Test(String),
     /// A part of their names, in lower case.
     Part(String),
 }
 
 impl Filter {
+    /// The tests that have `word` in their names, or else the test that talent-plan calls so.
+    fn of_part(root: &Path, word: &str) -> Filter {
+        let part = Filter::Part(word.to_lowercase());
+        let Some(lab) = Lab::of_test(&word.to_uppercase()) else { return part };
+        let tests = test_names::tests(root, lab.package());
+        if tests.iter().any(|test| part.selects(test)) {
+            return part;
+        }
+        labindex::respelled(word, &tests).map_or(part, |test| Filter::Test(test.to_owned()))
+    }
+
     /// Whether it selects the test with this full name.
     pub(crate) fn selects(&self, test: &str) -> bool {
         match self {
             Filter::Labs(labs) => labs.iter().any(|lab| lab.has(test)),
             Filter::Tests(tests) => tests.iter().any(|it| test.rsplit("::").next() == Some(it)),
+            Filter::Test(name) => test == name,
             Filter::Part(part) => test.to_lowercase().contains(part),
         }
     }
@@ -140,7 +155,7 @@ impl Names {
     /// The tests that a word selects in the tree at `root`. Returns an error if the tree lacks their lab.
     pub(crate) fn filter(&self, root: &Path, word: &str) -> Result<Filter, String> {
         match self.resolver.meaning(word) {
-            Meaning::Part if word.parse::<Lab>().is_err() => Ok(Filter::Part(word.to_lowercase())),
+            Meaning::Part if word.parse::<Lab>().is_err() => Ok(Filter::of_part(root, word)),
             Meaning::Part | Meaning::Labs(_) => self.labs_in(root, word).map(Filter::Labs),
             Meaning::Tests(tests) => match Lab::of_test(tests[0]).filter(|lab| !lab.package().is_in(root)) {
                 Some(lab) => Err(labindex::not_released(word, lab.name())),
@@ -240,6 +255,47 @@ mod tests {
         assert_eq!(["wc", "TestRejoin"].map(|it| present.tests(it)), [["word_count_MR1"], ["rejoin_2B"]]);
         assert!(["tests", "test", "indexer", "rejoin"].iter().all(|it| present.tests(it).is_empty()));
         assert!(Names::of(Syllabus::DEFAULT).tests("TestBasic4A").is_empty());
+    }
+
+    /// The filters that `cargo test` makes of these words in the tree at `root`.
+    fn translated(root: &Path, words: &[&str]) -> Vec<String> {
+        labindex::translate(root, &Vec::from_iter(words.iter().map(|word| word.to_string()))).unwrap()
+    }
+
+    #[test]
+    fn each_of_talent_plans_tests_means_its_twin_alone() {
+        let (root, names) = (Path::new(".."), Names::of(Syllabus::DEFAULT));
+        let lines = include_str!("talent-plan.txt").lines().filter(|line| !line.starts_with('#'));
+        let words = Vec::from_iter(lines.flat_map(str::split_whitespace));
+        assert_eq!(words.len(), 2 * 44);
+        for pair in words.chunks(2) {
+            let (theirs, twin) = (pair[0], pair[1]);
+            assert_eq!(names.filter(root, theirs), Ok(Filter::Test(twin.to_owned())));
+            // `make test_NAME` passes the name without `test_`.
+            assert_eq!(translated(root, &[theirs, &theirs["test_".len()..]]), [twin; 2]);
+        }
+    }
+
+    #[test]
+    fn another_spelling_never_replaces_a_match_and_never_guesses() {
+        let place = tempfile::tempdir().unwrap();
+        let (root, names) = (place.path(), Names::of(Syllabus::DEFAULT));
+        let put = |name, text| crate::stand_in::put(root, name, text);
+        put("Cargo.toml", "members = ['raft']");
+        put("raft/lab.toml", "number = 2\nparts = ['2A', '2B']");
+        put("raft/src/lib.rs", "#[test]\nfn test_agree_2b() {}");
+        put("raft/tests/suite.rs", "");
+        put("raft/tests/lab.rs", "fn agree_2B()\nfn fail_agree_2B()\nfn a_bc_2A()\nfn ab_c_2A()");
+        assert_eq!(names.filter(root, "agree_2b"), Ok(Filter::Part("agree_2b".into())));
+        // If a second translation changed anything, a suite would restart for ever.
+        let matches = ["test_agree_2b", "agree_2B", "lab::fail_agree_2B"];
+        assert_eq!(translated(root, &matches), matches);
+        for word in
+            ["test_abc_2a", "test_fail_agree_2a", "test_fail_2b", "TestFailAgree2B", "x::fail_agree_2b"]
+        {
+            assert_eq!(translated(root, &[word]), [word]);
+            assert_eq!(names.filter(root, word), Ok(Filter::Part(word.to_lowercase())));
+        }
     }
 
     #[test]

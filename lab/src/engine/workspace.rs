@@ -262,11 +262,13 @@ fn no_such_test(filter: &str, tests: &[String], names: &Names) -> String {
         return format!("this tree has no tests of lab {}", labs[0]);
     }
     let has_tests = |lab: &Lab| tests.iter().any(|test| lab.has(test));
-    if let Some(lab) = names.syllabus().labs().find(|lab| lab.has(filter) && !has_tests(lab)) {
+    if let Some(lab) = names.syllabus().labs().find(|lab| lab.has(&filter.to_uppercase()) && !has_tests(lab))
+    {
         return labindex::not_released(filter, lab.name());
     }
     let said = format!("no test has {filter:?} in its name");
-    let likeness = |test: &String| strsim::jaro_winkler(filter, short_name(test));
+    let bare = filter.strip_prefix("test_").unwrap_or(filter);
+    let likeness = |test: &String| strsim::jaro_winkler(bare, short_name(test));
     let of_mit = labindex::mit_tests(names.syllabus().name());
     let of_mit = of_mit.filter(|mit| tests.iter().any(|test| short_name(test) == mit.twin));
     let of_mit = Vec::from_iter(of_mit.map(|mit| format!("Test{}", mit.name)));
@@ -292,6 +294,8 @@ mod tests {
         for (filter, hint) in [
             ("3a", "this tree has no tests of lab 3A"),
             ("basic_agre_2B", "no test has \"basic_agre_2B\" in its name; did you mean basic_agree_2B?"),
+            ("test_figure_8", "did you mean figure8_2C?"),
+            ("test_basic_3a", "`test_basic_3a` is not released yet"),
             ("zzz", "A filter is a lab (2B, 2C) or a part of a test's name"),
         ] {
             let said = no_such_test(filter, &names, &Names::of(Syllabus::DEFAULT));

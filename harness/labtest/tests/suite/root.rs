@@ -83,6 +83,7 @@ fn tree(name: &str) -> Place {
         "labindex/src/mit-2026.txt",
         "labindex/src/names.rs",
         "labindex/src/request.rs",
+        "labindex/src/spelling.rs",
         "labindex/src/translate.rs",
         "root-tests/Cargo.toml",
         "root-tests/src/profile.rs",
@@ -258,5 +259,6 @@ fn the_nearest_test_is_one_that_could_be_meant() {
     assert_eq!(nearest("BasicAgree"), Some("basic_agree_2B"));
     assert_eq!(nearest("basik_agre"), Some("basic_agree_2B"));
     assert_eq!(nearest("lab_2c::figure9_2C"), Some("figure8_2C"));
+    assert_eq!(nearest("test_figure_8"), Some("figure8_2C"));
     assert_eq!(nearest("nonsense"), None);
 }
