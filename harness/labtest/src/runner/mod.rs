@@ -4,6 +4,7 @@
 mod filter;
 #[cfg(unix)]
 mod no_match;
+mod rust_log;
 mod single_run;
 
 use std::cell::Cell;
@@ -125,6 +126,7 @@ type Body = Box<dyn FnOnce(&Run) + Send>;
 /// This function is not generic, so it is compiled once and not again for each test.
 fn run_body_of(name: TestName, seeds: u32, review: Option<Review>, probes: Vec<Probe>, body: Body) {
     filter::restart_if_translated();
+    rust_log::note_if_set();
     let (is_probed, is_required) = (!probes.is_empty(), probe::is_required(&probes));
     let body = Box::new(move |run: &Run| {
         if is_probed {
