@@ -42,8 +42,22 @@ test: ## all labs with 4 seeds, the libraries, the harness, and one graded submi
 test_all: ## every test of every crate, with all seeds: also the commands, the grader, the real processes and the documentation
 	@CARGO="$(CARGO)" bash .ci/test --all
 
-test_%: ## the suite of one lab, as in `make test_2b`
-	$(CARGO) test $(shell echo $* | tr a-z A-Z)
+# $(call test_of,NAME) runs a lab or a test. A lab such as 2b gets capitals, so that its suite need not start again.
+test_of = $(CARGO) test $(shell echo $(1) | sed '/^[0-9]/y/abcde/ABCDE/')$(if $(LAB_LOG), -- --nocapture,$(log_note))
+log_note = $(if $(LOG_LEVEL),$(info note: the tests ignore LOG_LEVEL; for log lines, set LAB_LOG=debug))
+
+test_%: ## one lab or one test, as in `make test_2b` or `make test_rejoin_2b`
+	$(call test_of,$*)
+
+# The targets of PingCAP's talent-plan: see docs/talent-plan.md.
+cargo_test_%:
+	$(call test_of,$*)
+
+test_others: ## the tests of labrpc and labcodec
+	$(CARGO) test --profile tools --package labrpc --package labcodec
+
+test_percolator:
+	@echo 'Percolator is not a lab here; `cargo lab status` lists the labs' >&2; exit 2
 
 seeds: ## N=1000: runs the labs' tests, each with N seeds
 	LAB_RUNS=$(or $(N),1000) $(CARGO) test -- $(addprefix _,$(shell git grep -h '^parts' -- '*/lab.toml' | tr -cs '0-9A-Z' ' '))
@@ -86,7 +100,7 @@ check: lint test_all check_handout ## lints and tests; changes no file. NO_SKIP=
 
 SLOW_CHECKS := audit test_fresh check_packages check_term check_update check_earlier check_steps check_play check_store fuzz_store check_class \
     check_replay check_layout check_targets test_real test_elsewhere check_patches check_docs check_aarch64 check_attacks \
-    lint_peers check_solutions check_releases check_all_mutants
+    check_pictures lint_peers check_solutions check_releases check_all_mutants
 
 # LAB_CONTAINER names the engine for the grader's image here. It must not move the other checks into a container.
 $(filter-out check_replay,$(SLOW_CHECKS)): override export LAB_CONTAINER = no
