@@ -36,13 +36,13 @@ bench_localization: ## HALF=development, held-out or fresh: how often a report's
 bench_stories: ## HALF=development, held-out or fresh: how often a bug gets a story, how short and how soon; HALF=correct: correct solutions get none
 	staff/mutants/stories $(or $(HALF),development)
 
-bench_wrong_code: ## COMMIT=..: time to the first place, CPU time and lines of `cargo test` for nine known bugs, beside an earlier release
+bench_wrong_code: ## time to the first place, CPU time and lines of `cargo test` for nine known bugs; COMMIT=..: beside an earlier release
 	staff/mutants/wrong_code $(COMMIT)
 
 bench_first_failure: ## OTHER=program: time from the build to the first failure in `run` and `watch`, beside another `cargo-lab`; needs Python 3.11
 	lab/benches/first_failure $(if $(OTHER),"$(OTHER)")
 
-bench_edit_and_test: ## ROUNDS=3: `cargo test 2B` in a fresh clone and after eight edits, compared with an earlier release: ten minutes a round
+bench_edit_and_test: ## ROUNDS=3: `cargo test 2B` in a fresh clone and after eight edits, five minutes a round; COMMIT=..: beside an earlier release
 	lab/benches/edit_and_test $(COMMIT)
 
 bench_test: ## `make test` in a fresh clone, compared with `make test_all`; COMMIT=..: with `make test` of an earlier release
