@@ -16,7 +16,7 @@ export function h<K extends keyof HTMLElementTagNameMap>(tag: K, attributes: Att
 
 export function byId<T extends HTMLElement = HTMLElement>(id: string): T {
   const element = document.getElementById(id);
-  if (!element) throw new Error(`the page has no element ${id}`);
+  if (!element) throw new Error(`the document has no element ${id}`);
   return element as T;
 }
 

@@ -193,7 +193,7 @@ export function parse(file: string): Log {
   const head = parsed(file.slice(0, at)) as Record<string, unknown> | undefined;
   if (head?.["schema"] !== "raft-labs-event-log") throw new Error("this is no event log of the Raft labs");
   const notes: string[] = [];
-  if (head["version"] !== 1) notes.push(`The log is of version ${String(head["version"])}; this page was made for version 1.`);
+  if (head["version"] !== 1) notes.push(`The log is of version ${String(head["version"])}; this timeline reads version 1.`);
   const lines: Line[] = [];
   const someAreLarge = LARGE.test(file);
   let unreadable = 0, rounded = false;

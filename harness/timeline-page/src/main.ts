@@ -123,7 +123,7 @@ async function start(): Promise<void> {
     const run = modelOf(parse(await unpack(byId("data").textContent ?? "")));
     new Page(new App(run));
   } catch (error) {
-    byId("head").replaceChildren(h("h1", {}, "This page cannot be shown"), h("p", {}, String(error)));
+    byId("head").replaceChildren(h("h1", {}, "This timeline cannot be shown"), h("p", {}, String(error)));
     throw error;
   }
 }

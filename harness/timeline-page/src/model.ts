@@ -158,6 +158,8 @@ class Builder {
   private readonly byId = new Map<number, Message>();
   private readonly clients = new Set<string>();
   private readonly colours = new Map<string, number>();
+  /** The servers that have accepted a command since their variables were last read. */
+  private readonly unread = new Set<number>();
   private now: Moment = { step: -1, t: 0 };
 
   constructor(log: Log) {
@@ -219,7 +221,7 @@ class Builder {
     const { run, now } = this;
     switch (line.kind) {
       case "start": { const s = this.server(line.server); s?.own.set(now.step, undefined); s?.alive.set(now.step, true); s?.frozen.set(now.step, false); this.closeSpan(s?.dead); this.closeSpan(s?.still); break; }
-      case "crash": { const s = this.server(line.server); s?.alive.set(now.step, false); s?.frozen.set(now.step, false); this.closeSpan(s?.still); s?.dead.push({ from: now.t, to: Infinity, how: line.how ?? "" }); break; }
+      case "crash": this.crash(line); break;
       case "freeze": { const s = this.server(line.server); s?.frozen.set(now.step, true); s?.still.push({ from: now.t, to: Infinity }); break; }
       case "thaw": { const s = this.server(line.server); s?.frozen.set(now.step, false); this.closeSpan(s?.still); break; }
       case "links": run.links.set(now.step, line.groups); break;
@@ -237,7 +239,7 @@ class Builder {
       case "members": this.members(line); break;
       case "ask": run.requests.push({ line, moment: now }); break;
       case "refuse": this.answer(line); break;
-      case "accept": if (line.members) this.answer(line); break;
+      case "accept": this.accept(line); break;
       case "activity": this.activity(line); break;
       case "phase": run.phases.push({ title: line.title, moment: now }); break;
       case "op": { const op: Operation = { line, from: now }; run.operations.set(line.id, op); this.operationsOf(line.client).push(op); break; }
@@ -257,6 +259,24 @@ class Builder {
   private variables({ kind: _, n, server, ...changed }: LineOf<"variables">): void {
     const own = this.server(server)?.own;
     own?.set(this.stepBefore(n), { ...UNSET, ...own.last, ...changed });
+    this.unread.delete(server);
+  }
+
+  private accept(line: LineOf<"accept">): void {
+    if (line.members) this.answer(line);
+    const own = this.server(line.server)?.own.last;
+    if (own && Number(line.index) > Number((own.log.at(-1) ?? own.snapshot)[0])) this.unread.add(line.server);
+  }
+
+  private crash({ server: number, how }: LineOf<"crash">): void {
+    const { now } = this, server = this.server(number);
+    if (!server) return;
+    server.alive.set(now.step, false);
+    server.frozen.set(now.step, false);
+    this.closeSpan(server.still);
+    server.dead.push({ from: now.t, to: Infinity, how: how ?? "" });
+    // After a crash right behind `start`, only the inferred log has the new entry. Figure 8 depends on that entry.
+    if (this.unread.delete(number)) server.own.set(now.step, undefined);
   }
 
   private closeSpan(spans: Span[] | undefined): void {
@@ -265,7 +285,8 @@ class Builder {
   }
 
   private activity({ lane, server, name }: LineOf<"activity">): void {
-    const party = server == null ? lane : this.server(server)?.number;
+    // The log calls a filter for messages a rule. For the reader, a rule is an invariant.
+    const party = server == null ? lane?.replace(/^rule (?=\d+$)/, "filter ") : this.server(server)?.number;
     if (party == null) return;
     const all = this.run.activities.get(party) ?? [];
     this.run.activities.set(party, all);

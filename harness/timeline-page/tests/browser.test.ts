@@ -324,7 +324,7 @@ describe("in a browser", { skip }, () => {
     writeFileSync(file, pageOf(replication().text).replace(/(id="data">)..../, "$1AAAA"));
     const page = await browser.newPage();
     await page.goto(`file://${file}`);
-    await page.getByText("This page cannot be shown").waitFor();
+    await page.getByText("This timeline cannot be shown").waitFor();
     await page.close();
   });
 
@@ -337,7 +337,8 @@ describe("in a browser", { skip }, () => {
     await close();
   });
 
-  test("logs of real runs open, at the failure or before the first message", async () => {
+  // Earlier releases wrote the logs in tests/logs. Do not record them again: stored logs must still open.
+  test("logs of earlier releases open, at the failure or before the first message", async () => {
     for (const name of readdirSync("tests/logs")) {
       const log = gunzipSync(readFileSync(join("tests/logs", name))).toString();
       const { page, complaints, close } = await open(log);

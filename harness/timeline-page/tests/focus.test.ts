@@ -35,6 +35,11 @@ test("an activity lasts until the next one of its lane", () => {
   assert.deepEqual(run.topics, ["lock"]);
 });
 
+test("the lanes of the test's filters are not called rules", () => {
+  const s = new Script(1).line("activity", { lane: "rule 12", name: "drop vote * -> *" });
+  assert.deepEqual(runOf(s.end()).topics, ["filter 12"]);
+});
+
 test("Raft is folded unless it is at fault", () => {
   const folds = (script: Script) => [...firstFolds(runOf(script))];
   assert.deepEqual(folds(lostShard()), ["raft", 0, 1, "repeats", "unrelated"]);

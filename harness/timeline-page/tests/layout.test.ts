@@ -141,6 +141,19 @@ test("variables that have ended give way to the inferred state", () => {
   assert.deepEqual([1, 2].map(step => cellsOf(run, 500, { step, since: step }).rows[0]!.server.term), [7, 8]);
 });
 
+test("a server that crashes right after accepting a command has that entry", () => {
+  const lastAfterCrash = (isReadAgain: boolean) => {
+    const s = new Script(2);
+    s.send(0, 1, "RequestVote", { term: 2 });
+    s.also("variables", { n: s.n + 1, server: 0, log: [[1, 1]] });
+    s.line("accept", { server: 0, index: 2, term: 2, command: "x" }).state(0, { last: 2 });
+    if (isReadAgain) s.also("variables", { n: s.n + 1, server: 0, log: [[3, 2]] });
+    const run = runOf(s.line("crash", { server: 0, life: 0, how: "kill" }).end()), step = run.times.length - 1;
+    return cellsOf(run, 500, { step, since: step }).rows[0]!.server.last;
+  };
+  assert.deepEqual([false, true].map(lastAfterCrash), [2, 3]);
+});
+
 test("a link carries the position, and nothing else is taken from it", () => {
   const filter = everything();
   filter.kinds.delete("heartbeat");

@@ -19,6 +19,7 @@ export const KEYS: [keys: string, meaning: string][] = [
 
 const PICTURES: [what: string, meaning: string][] = [
   ["lane", "a server, a client, or something that the lab follows, such as a shard"],
+  ["filter 1, filter 2", "what the test does with certain messages, for as long as the bar lasts"],
   ["bar with a name", "an activity, such as a task, a held lock or the owner of a shard"],
   ["\u25b8 \u25be", "a group: click its name to fold or unfold it. Folded, it has a stripe for each server"],
   ["crashed, frozen, cut off", "hatched one way, dotted, hatched the other way above and below the lane; of a split network, the parts have letters"],
@@ -30,7 +31,7 @@ const PICTURES: [what: string, meaning: string][] = [
   ["ends in a ring", "it came when the caller no longer waited"],
   ["ticks under a lane", "log lines, red for warnings and errors; \u270e notes made with log::info!(target: \"note\", ...)"],
   ["hatched axis", "a quiet or folded time, drawn shorter than it is; how long it was stands above"],
-  ["red line", "the failure; numbers in red circles are the events that show it, as in the head of the page"],
+  ["red line", "the failure; numbers in red circles are the events that show it, as listed at the top"],
   ["lanes of clients", "an operation each: puts and appends in one colour, gets in another, hatched if it never returned; framed in red, those that contradict each other"],
 ];
 
@@ -58,7 +59,7 @@ export function help(dialog: HTMLDialogElement, { raft, membership }: Run): () =
   dialog.replaceChildren(
     h("p", {}, h("button", { click: () => dialog.close() }, "close")),
     h("h2", {}, "Keys"), table(allKeys, true),
-    h("h2", {}, "Pointer"), h("p", {}, "Click sets the cursor, or selects a message; drag moves; the wheel zooms, with Shift it moves. The strip below the lanes is the whole run. The address of the page always names what is in view: copy it to show somebody else this moment of the same file."),
+    h("h2", {}, "Pointer"), h("p", {}, "Click sets the cursor, or selects a message; drag moves; the wheel zooms, with Shift it moves. The strip below the lanes is the whole run. The address in the browser always names what is in view: copy it to show somebody else this moment of the same file."),
     h("h2", {}, "Pictures"), table(pictures, false),
   );
   return () => { if (dialog.open) dialog.close(); else dialog.showModal(); };
