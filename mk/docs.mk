@@ -26,5 +26,11 @@ check_steps: ## STEPS="2B.3": checks that the tests of each step of lab 2 pass a
 mdbook:
 	@command -v mdbook >/dev/null || { echo 'no mdbook: cargo install mdbook --locked --version 0.5.2' >&2; exit 1; }
 
+picture_logs: ## LOGS="passed": records the logs in docs/runs again, from the last commit; then run `make screenshots`
+	staff/mutants/picture_logs record $(LOGS)
+
+check_pictures: ## LOGS="passed": checks that the last commit still prints the sentences of the logs in docs/runs
+	staff/mutants/picture_logs check $(LOGS)
+
 screenshots: cargo_lab ## CHROMIUM=program: takes the pictures for the documentation
 	cd harness/timeline-page && npm ci --silent --prefer-offline && node build.mjs --tests && node build/pictures.mjs ../../docs/images
