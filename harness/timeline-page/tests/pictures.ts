@@ -1,23 +1,16 @@
-// Makes the pictures of the documentation, from logs of real runs: `make screenshots`.
+// Takes the pictures of the documentation: `make screenshots`.
 //
-// The pictures in docs/log-replication.md show the run that the guide describes, docs/runs/rejoin_2B.ndjson. The others show failures.
-//
-// The logs in tests/logs were written by the labs' own tests, with one of the known bugs each:
-//
-//   vote-never-saved          staff/mutants/41, vote_kept_2C
-//   commit-by-counting        staff/mutants/19, figure8_2C
-//   commit-to-own-last-index  staff/mutants/24, commit_bound_2B
-//   installed-twice           a group that installs a late copy of a shard, late_calls_5A
-//   counted-twice             a coordinator that counts both reports of a task, late_map_report_MR1
-//   passed                    the solution, basic_agree_2B
-//   passed-2015               the solution, add_and_remove_of_2015_2E with seed 1
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+// They show real runs. `make picture_logs` records their logs in docs/runs, and staff/mutants/picture_logs says which
+// test, seed and known bug each log has. A new recording has other times, so positions are found by their events.
+import { execFileSync } from "node:child_process";
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { type Page, chromium } from "playwright-core";
 import type { Timeline } from "../src/hooks.ts";
-import { press, start } from "./player.ts";
+import { type Line, type LineOf, parse } from "../src/log.ts";
+import { ROOT, press, start } from "./player.ts";
 import { pageOf } from "./script.ts";
 
 declare const window: { timeline: Timeline };
@@ -26,12 +19,14 @@ interface Picture {
   name: string;
   log: string;
   dark?: boolean;
-  /** The position in the page's address. */
-  at?: string;
+  /** The position, as it is written in the address. If absent, the picture shows the first view. */
+  at?: (lines: Line[]) => string;
+  /** A selector for the parts that the picture leaves out to stay small. */
+  without?: string;
   /** Prepares the page before the picture is taken. */
   act?: (page: Page) => Promise<void>;
-  /** The last element in the picture, which begins at the top of the page. If absent, the picture shows the whole page. */
-  downTo?: string;
+  /** The last element or row of pixels in the picture, which begins at the top. If absent, it shows everything. */
+  downTo?: string | number;
   /** The only element in the picture. */
   only?: string;
   height?: number;
@@ -48,21 +43,75 @@ async function hover(page: Page, which: (arrow: Timeline["drawn"]["arrows"][numb
   await page.mouse.move(canvas.x + arrow.x, canvas.y + arrow.y);
 }
 
+/** The first line of a kind that meets a condition. */
+function first<K extends Line["kind"]>(lines: Line[], kind: K, meets = (_: LineOf<K>) => true): LineOf<K> {
+  const found = lines.find((line): line is LineOf<K> => line.kind === kind && meets(line as LineOf<K>));
+  if (!found) throw new Error(`the run has no such "${kind}": record it with another seed`);
+  return found;
+}
+
+/** Puts the cursor on an event, and shows the time between `from` and `to`, in microseconds. */
+const view = (cursor: Line, from: number, to: number): string => `#n=${cursor.n}&from=${from}&to=${to}`;
+
+/** From the first election to the second vote of term 2. */
+function bothVotes(lines: Line[]): string {
+  const failure = first(lines, "failure");
+  return view(failure, first(lines, "send").t - 20_000, failure.t + 20_000);
+}
+
+/** The leader learns that a follower has the first command. */
+function firstCommit(lines: Line[]): string {
+  const { t } = first(lines, "accept");
+  return view(first(lines, "progress", line => line.match === 1), t - 400, t + 2400);
+}
+
+/** The first leader, which is a follower now, refuses a heartbeat. */
+function refusal(lines: Line[]): Line {
+  const { server } = first(lines, "accept");
+  return first(lines, "send", line => line.from === server && line.success === false);
+}
+
+function conflict(lines: Line[]): string {
+  const refused = refusal(lines);
+  return view(refused, refused.t - 4000, refused.t + 4000);
+}
+
+function repair(lines: Line[]): string {
+  const { n } = refusal(lines);
+  return `#n=${first(lines, "log", line => line.n > n).n}`;
+}
+
+/** From the first change of the members to the refusal of the second. */
+function refusedChange(lines: Line[]): string {
+  const refused = first(lines, "refuse");
+  return `${view(refused, first(lines, "ask").t - 90_000, refused.t + 200_000)}&kinds=vote+append`;
+}
+
+/** From the first put that is undone to the get that shows it. */
+function lostPuts(lines: Line[]): string {
+  const failure = first(lines, "failure"), put = first(lines, "send", line => line.n === failure.evidence?.[0]);
+  return view(failure, put.t - 2000, failure.t + 2000);
+}
+
 const PICTURES: Picture[] = [
-  // The picture in the README has the width that GitHub shows, so that its text is readable there, and is sharp on any screen.
-  { name: "timeline", log: "vote-never-saved", at: "#n=291&from=828000&to=1125000", width: 838, scale: 2, height: 600, downTo: "#overview" },
-  { name: "replicated", log: "rejoin_2B", at: "#n=29&from=599600&to=602400", height: 985 },
-  { name: "conflict", log: "rejoin_2B", at: "#n=227&from=2527000&to=2534500", height: 880 },
-  { name: "repaired", log: "rejoin_2B", at: "#n=233&from=2527000&to=2534500", height: 1000, only: "#logs" },
-  { name: "voted-twice", log: "vote-never-saved", height: 670 },
-  { name: "figure-8", log: "commit-by-counting", height: 1000, downTo: "#overview" },
-  { name: "figure-8-logs", log: "commit-by-counting", height: 1070, only: "#logs" },
-  { name: "own-last-index", log: "commit-to-own-last-index", dark: true, height: 900, downTo: "#overview" },
-  { name: "own-last-index-logs", log: "commit-to-own-last-index", dark: true, height: 1070, only: "#logs" },
-  { name: "service", log: "installed-twice", width: 1300, height: 930 },
-  { name: "members-2015", log: "passed-2015", at: "#n=370&from=600000&to=2450000&kinds=vote+append", height: 864 },
+  // The picture in the README has the width that GitHub shows, so that its text is readable there. It is sharp on any
+  // screen.
   {
-    name: "hover", log: "passed", height: 660,
+    name: "timeline", log: "vote-never-saved", at: bothVotes, width: 838, scale: 2, height: 900,
+    without: "#tools", downTo: 500,
+  },
+  { name: "replicated", log: "rejoin_2B", at: firstCommit, without: "#list", height: 1140 },
+  { name: "conflict", log: "rejoin_2B", at: conflict, without: "#list", height: 990 },
+  { name: "repaired", log: "rejoin_2B", at: repair, height: 920, only: "#logs" },
+  { name: "voted-twice", log: "vote-never-saved", at: bothVotes, height: 900, downTo: "#overview" },
+  { name: "figure-8", log: "commit-by-counting", height: 1000, downTo: "#overview" },
+  { name: "figure-8-logs", log: "commit-by-counting", height: 1230, only: "#logs" },
+  { name: "own-last-index", log: "commit-to-own-last-index", dark: true, height: 1000, downTo: "#overview" },
+  { name: "own-last-index-logs", log: "commit-to-own-last-index", dark: true, height: 1170, only: "#logs" },
+  { name: "service", log: "installed-twice", at: lostPuts, width: 1300, height: 900 },
+  { name: "members-2015", log: "passed-2015", at: refusedChange, height: 886 },
+  {
+    name: "hover", log: "passed", height: 720,
     act: async page => {
       // Go to the moment when one follower has acknowledged the second command.
       for (let i = 0; i < 60 && await page.evaluate(() => Number(window.timeline.servers[0]?.commit ?? 0)) < 2; i++) await page.keyboard.press("ArrowRight");
@@ -73,34 +122,56 @@ const PICTURES: Picture[] = [
 ];
 
 const WIDTH = 1180;
+const DIST = "harness/timeline-page/dist";
 const program = process.env["CHROMIUM"], [target, ...names] = process.argv.slice(2);
 if (!program || !target) throw new Error("usage: CHROMIUM=program node build/pictures.mjs DIRECTORY [NAME...]");
-const folder = mkdtempSync(join(tmpdir(), "pictures-"));
+const isWanted = (name: string): boolean => names.length === 0 || names.includes(name);
+
+/** Notes the files from which a picture was made, so that a test of labdocs sees when one changes. */
+function noteSources(list: string, picture: string, sources: string[]): void {
+  const digest = (file: string) => execFileSync("git", ["hash-object", file], { cwd: ROOT }).toString().trim();
+  const earlier = existsSync(list) ? readFileSync(list, "utf8").trimEnd().split("\n").slice(1) : [];
+  const rows = earlier.filter(row => !row.startsWith(`${picture} `))
+    .concat(sources.map(file => `${picture} ${file} ${digest(file)}`));
+  const title = "# Written by `make screenshots`: a picture, a file from which it was made, and git's digest of it.";
+  writeFileSync(list, [title, ...rows.sort(), ""].join("\n"));
+}
+
+const folder = mkdtempSync(join(tmpdir(), "pictures-")), sourceList = join(target, "sources.txt");
 const browser = await chromium.launch({ executablePath: program, args: ["--no-sandbox", "--disable-lcd-text", "--font-render-hinting=none"] });
 try {
-  for (const { name, log, dark, at, act, downTo, only, height, width = WIDTH, scale = 1 } of PICTURES) {
-    if (names.length > 0 && !names.includes(name)) continue;
+  for (const { name, log, dark, at, without, act, downTo, only, height, width = WIDTH, scale = 1 } of PICTURES) {
+    if (!isWanted(name)) continue;
     const file = join(folder, `${name}.html`);
-    const recorded = log === "rejoin_2B" ? readFileSync(`../../docs/runs/${log}.ndjson`) : gunzipSync(readFileSync(`tests/logs/${log}.ndjson.gz`));
-    writeFileSync(file, pageOf(recorded.toString()));
+    const plain = `docs/runs/${log}.ndjson`, source = existsSync(join(ROOT, plain)) ? plain : `${plain}.gz`;
+    const stored = readFileSync(join(ROOT, source));
+    const recorded = (source === plain ? stored : gunzipSync(stored)).toString();
+    writeFileSync(file, pageOf(recorded));
     const page = await browser.newPage({ viewport: { width, height: height ?? 780 }, deviceScaleFactor: scale, colorScheme: dark ? "dark" : "light" });
-    await page.goto(`file://${file}${at ?? ""}`);
+    await page.goto(`file://${file}${at?.(parse(recorded).lines) ?? ""}`);
     await page.waitForFunction(() => window.timeline !== undefined);
+    if (without) await page.locator(without).evaluateAll(parts => parts.forEach(part => part.style.display = "none"));
     await act?.(page);
     // The next frame shows the change.
     await page.evaluate(() => new Promise(done => requestAnimationFrame(() => requestAnimationFrame(done))));
     const path = join(target, `${name}.png`);
-    const down = downTo === undefined ? undefined : await page.locator(downTo).boundingBox();
+    const down = typeof downTo === "string" ? await page.locator(downTo).boundingBox()
+      : downTo && { y: 0, height: downTo };
     const picture = only !== undefined ? await page.locator(only).screenshot({ path })
       : await page.screenshot(down ? { path, clip: { x: 0, y: 0, width, height: down.y + down.height } } : { path });
     console.log(`${path}: ${Math.ceil(picture.length / 1000)} kB`);
+    noteSources(sourceList, `${name}.png`, [source, `${DIST}/page.html`]);
     await page.close();
   }
-  // Figure 7: server 1 is repaired, and the leader has just gone back for server 6.
-  const player = await start(browser, process.env["CARGO_LAB"]!, "--exercise", "figure-7");
-  await press(player.page, ["d", "append 0 -> 1"], ["d"], ["d"], ["d"], ["d", "append 0 -> 3"], ["d"], ["d", "append 0 -> 2"], ["d"], ["d", "append 0 -> 6"], ["d"]);
-  await player.page.screenshot({ path: join(target, "play.png") });
-  await player.close();
+  if (isWanted("play")) {
+    // Figure 7: server 1 is repaired, and the leader has just gone back for server 6.
+    const player = await start(browser, process.env["CARGO_LAB"]!, "--exercise", "figure-7");
+    await press(player.page, ["d", "append 0 -> 1"], ["d"], ["d"], ["d"]);
+    for (const follower of [3, 2, 6]) await press(player.page, ["d", `append 0 -> ${follower}`], ["d"]);
+    await player.page.screenshot({ path: join(target, "play.png") });
+    noteSources(sourceList, "play.png", [`${DIST}/play.html`]);
+    await player.close();
+  }
 } finally {
   await browser.close();
   rmSync(folder, { recursive: true });

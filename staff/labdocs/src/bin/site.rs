@@ -24,27 +24,24 @@ struct Example {
 
 const EXAMPLES: [Example; 4] = [
     Example {
-        log: "harness/timeline-page/tests/logs/vote-never-saved.ndjson.gz",
+        log: "docs/runs/vote-never-saved.ndjson.gz",
         title: "A vote that was forgotten",
         guides: [
-            "understanding-your-results.html#the-first-failure-a-forgotten-vote",
-            "understanding-your-results.html#第一个失败忘掉的一票",
+            "three-failures.html#the-first-failure-a-forgotten-vote",
+            "three-failures.html#第一个失败忘掉的一票",
         ],
     },
     Example {
-        log: "harness/timeline-page/tests/logs/commit-by-counting.ndjson.gz",
+        log: "docs/runs/commit-by-counting.ndjson.gz",
         title: "Figure 8",
-        guides: [
-            "understanding-your-results.html#the-second-failure-figure-8",
-            "understanding-your-results.html#第二个失败图-8",
-        ],
+        guides: ["three-failures.html#the-second-failure-figure-8", "three-failures.html#第二个失败图-8"],
     },
     Example {
-        log: "harness/timeline-page/tests/logs/commit-to-own-last-index.ndjson.gz",
+        log: "docs/runs/commit-to-own-last-index.ndjson.gz",
         title: "A commit index that runs ahead",
         guides: [
-            "understanding-your-results.html#the-third-failure-a-commit-index-that-runs-ahead",
-            "understanding-your-results.html#第三个失败提交索引超前",
+            "three-failures.html#the-third-failure-a-commit-index-that-runs-ahead",
+            "three-failures.html#第三个失败提交索引超前",
         ],
     },
     Example {
@@ -149,7 +146,7 @@ fn write_page(run: &Example, site: &Path) -> Result<(), Box<dyn Error>> {
     let page = labtest::timeline_page(run.title, &log);
     let [english, chinese] = run.guides;
     let links = format!(
-        "<nav><span>Step through this run with the keys ← and →.</span>\n\
+        "<nav><span>Follow this run with the keys ← and →.</span>\n\
          <a href=\"../{english}\">The guide explains it</a>\n\
          <a href=\"../zh/{chinese}\" lang=\"zh\">中文讲解</a></nav>\n"
     );
