@@ -10,6 +10,7 @@ mod guides;
 mod length;
 mod links;
 mod names;
+mod pictures;
 mod quoted;
 mod replication;
 mod steps;

@@ -35,6 +35,15 @@ fn times_in_the_chapter_occur_in_the_recorded_run() {
 }
 
 #[test]
+fn the_link_to_the_timeline_opens_at_a_time_of_the_chapter() {
+    let chapter = fs::read_to_string(root().join("docs/log-replication.md")).unwrap();
+    let (event, _) = chapter.split_once(".html#n=").and_then(|(_, rest)| rest.split_once('&')).unwrap();
+    let record = record();
+    let is_at = |time: &u64| record.contains(&format!("\"t\":{time},\"n\":{event},"));
+    assert!(times(&chapter).iter().any(is_at), "the chapter does not describe event {event}");
+}
+
+#[test]
 fn times_are_read() {
     assert_eq!(times("At 600.541 ms (12.000 ms), after 1.4 ms and 100 ms."), [600_541, 12_000]);
 }
