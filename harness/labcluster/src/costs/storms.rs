@@ -52,8 +52,8 @@ const REQUESTS_MAX: usize = 4096;
 const SNAPSHOT_RATE: u32 = 2;
 const SNAPSHOT_BURST: u32 = 25;
 
-const SNAPSHOT_WARNING: &str = "a leader keeps sending its snapshot to a follower that does not answer: after a failed \
-                                call, send only heartbeats until one is answered (docs/rules/rpc-budget.md)";
+const SNAPSHOT_WARNING: &str = "a leader keeps sending its snapshot to a follower that does not answer: after a \
+                                snapshot, send only heartbeats until the follower answers (docs/rules/rpc-budget.md)";
 
 /// The links of a run, by their callers.
 #[derive(Default)]
