@@ -135,6 +135,12 @@ fn lines(code: &str) -> Vec<String> {
     bare.filter(|line| !line.is_empty() && !line.starts_with('#')).map(String::from).collect()
 }
 
+/// The code blocks in this language, in the text of a page.
+pub fn blocks<'a>(page: &'a str, language: &str) -> Vec<&'a str> {
+    let head = format!("```{language}\n");
+    page.split(&head).skip(1).filter_map(|rest| Some(rest.split_once("```")?.0)).collect()
+}
+
 /// Whether a line of code is a `cargo` or `make` command.
 pub fn is_command(code: &str) -> bool {
     let words = code.split_whitespace().skip_while(|word| is_assignment(word));

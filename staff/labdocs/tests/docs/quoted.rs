@@ -1,16 +1,11 @@
-//! Checks that tests quoted on a page are equal to those in the suites.
+//! Checks that tests and sample files quoted on a page are equal to the real ones.
 
 use std::fs;
 
+use labdocs::markdown::blocks;
 use labdocs::workspace::{files, root};
 
 use crate::check;
-
-/// The code blocks of a page in this language.
-fn blocks<'a>(page: &'a str, language: &str) -> Vec<&'a str> {
-    let head = format!("```{language}\n");
-    page.split(&head).skip(1).filter_map(|rest| Some(rest.split_once("```")?.0)).collect()
-}
 
 /// The code blocks that occur in no file of Raft's tests with this extension.
 fn made_up(page: &str, language: &str, extension: &str) -> Vec<String> {
@@ -25,6 +20,22 @@ fn quoted_tests_occur_in_the_suites() {
     let page = fs::read_to_string(root().join("docs/staff/how-it-works.md")).unwrap();
     assert!(!blocks(&page, "rust").is_empty() && !blocks(&page, "scenario").is_empty());
     check([made_up(&page, "rust", "rs"), made_up(&page, "scenario", "txt")].concat());
+}
+
+#[test]
+fn the_sample_course_is_shown_as_it_is() {
+    let page = fs::read_to_string(root().join("docs/staff/course-in-an-hour.md")).unwrap();
+    for (language, extension) in [("toml", "toml"), ("csv", "csv"), ("scenario", "txt")] {
+        let paths = files(&root().join("staff/sample-course"), extension);
+        let mut real = Vec::from_iter(paths.iter().map(|path| fs::read_to_string(path).unwrap()));
+        let mut shown = blocks(&page, language);
+        real.sort();
+        shown.sort_unstable();
+        assert_eq!(
+            shown, real,
+            "the page's `{language}` blocks differ from the files in staff/sample-course"
+        );
+    }
 }
 
 #[test]

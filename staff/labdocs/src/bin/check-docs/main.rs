@@ -5,6 +5,9 @@
 //! page shows or promises, if that is the same on every machine. Each command that is not run is listed with
 //! the reason.
 //!
+//! A *walkthrough* is a page that the reader pastes from top to bottom. It gets no files from the check, every line
+//! of its script runs, and each of its `text` blocks must appear in the output.
+//!
 //! | module | purpose |
 //! |---|---|
 //! | [`plan`] | which commands run, and how each must end |
@@ -17,10 +20,10 @@ mod sandbox;
 mod shown;
 
 use std::collections::BTreeSet;
-use std::io;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Instant;
+use std::{fs, io};
 
 use clap::Parser as _;
 use labdocs::markdown::Page;
@@ -30,6 +33,9 @@ use sandbox::Sandbox;
 
 /// Pages on which a reader begins. Their scripts must install `cargo lab` before they use it.
 const FIRST_PAGES: [&str; 2] = ["README.md", "docs/staff/course-in-an-hour.md"];
+
+/// The walkthroughs.
+const WALKTHROUGHS: [&str; 2] = ["docs/staff/course-in-an-hour.md", "docs/staff/oral-check.md"];
 
 /// Runs the commands of the documentation in a clone of the last commit
 ///
@@ -81,6 +87,7 @@ fn check(args: &Args) -> io::Result<Vec<String>> {
     let mut reader = Reader {
         sandbox: Sandbox::open(args.keep.as_deref().unwrap_or(temporary.path()))?,
         passed: BTreeSet::new(),
+        transcript: String::new(),
     };
     let pages = if args.pages.is_empty() { english_pages(&reader.sandbox.clone) } else { args.pages.clone() };
     let mut failed = Vec::new();
@@ -108,6 +115,8 @@ struct Reader {
     sandbox: Sandbox,
     /// The commands that have passed at the top of the clone. A mere mention does not run them again.
     passed: BTreeSet<String>,
+    /// The output of the present page's commands.
+    transcript: String,
 }
 
 impl Reader {
@@ -127,13 +136,26 @@ impl Reader {
         } else {
             self.sandbox.install()?;
         }
-        let mut wrong = self.types_script(&script) + self.changed_files();
+        let is_walkthrough = WALKTHROUGHS.contains(&name);
+        if !is_walkthrough {
+            self.sandbox.add_assumed_files()?;
+        }
+        self.transcript.clear();
+        let mut wrong = self.types_script(&script, is_walkthrough) + self.changed_files();
+        if is_walkthrough {
+            let text = fs::read_to_string(&page.path)?;
+            let compare = || shown::in_transcript(&text, &self.transcript);
+            wrong += usize::from(!report("the output that the page shows", compare));
+        }
         // The script's files would be in the way of a command that creates the same.
         self.sandbox.reset()?;
+        self.sandbox.add_assumed_files()?;
         self.sandbox.install()?;
         let top = self.sandbox.clone.clone();
         for command in &mentioned {
-            wrong += usize::from(!self.passed.contains(command) && !self.types(command, &top));
+            if !self.passed.contains(command) && !skips(command) {
+                wrong += usize::from(!self.types(command, &top));
+            }
         }
         wrong += self.changed_files();
         for (_, what, check) in shown::CLAIMS.iter().filter(|(page, ..)| *page == name) {
@@ -143,7 +165,7 @@ impl Reader {
     }
 
     /// Runs the lines of a script in order. Returns the number of mistakes.
-    fn types_script(&mut self, script: &[String]) -> usize {
+    fn types_script(&mut self, script: &[String], is_walkthrough: bool) -> usize {
         let mut wrong = 0;
         let (mut directory, mut before) = (self.sandbox.clone.clone(), self.sandbox.clone.clone());
         for line in script {
@@ -152,11 +174,13 @@ impl Reader {
                 directory.pop();
             }
             let Some(to) = line.strip_prefix("cd ").filter(|to| !to.contains(' ')) else {
-                wrong += usize::from(!self.types(line, &directory));
+                if is_walkthrough || !skips(line) {
+                    wrong += usize::from(!self.types(line, &directory));
+                }
                 continue;
             };
             let to = if to == "-" { before.clone() } else { directory.join(to) };
-            let enter = || self.sandbox.enter(&to).map(|it| before = std::mem::replace(&mut directory, it));
+            let enter = || self.sandbox.enter(&to).map(|new| before = std::mem::replace(&mut directory, new));
             if !report(line, enter) {
                 println!("  left out  the rest of the script, which would run in the wrong directory");
                 return wrong + 1;
@@ -171,12 +195,8 @@ impl Reader {
             .map_or_else(|why| usize::from(!report("git status", || Err(why))), |()| 0)
     }
 
-    /// Runs a command of a page, unless it is left out. Returns whether it did what the page says.
+    /// Runs a command of a page. Returns whether it did what the page says.
     fn types(&mut self, written: &str, directory: &Path) -> bool {
-        if let Some(why) = plan::left_out(written) {
-            println!("  left out  {written}  ({why})");
-            return true;
-        }
         let in_clone = directory == self.sandbox.clone;
         let mut command = plan::as_run(written, &self.sandbox.clone);
         if in_clone && command.starts_with("cargo lab new ") && !command.contains('/') {
@@ -186,6 +206,7 @@ impl Reader {
         let ending = plan::ending(&command, in_clone);
         let is_right = report(&command, || {
             let output = self.sandbox.expect(directory, &command, ending)?;
+            self.transcript += &output;
             if in_clone { shown::as_promised(&command, &output) } else { Ok(()) }
         });
         if is_right && in_clone {
@@ -193,6 +214,11 @@ impl Reader {
         }
         is_right
     }
+}
+
+/// Whether a command is left out. If so, prints the reason.
+fn skips(command: &str) -> bool {
+    plan::left_out(command).inspect(|why| println!("  left out  {command}  ({why})")).is_some()
 }
 
 /// Makes a check, and prints the time that it took or the mistake. Returns whether it passed.

@@ -4,7 +4,8 @@ use std::path::Path;
 
 use labdocs::markdown::{is_assignment, is_command};
 
-/// Commands that are not run: the words with which they begin, and the reason. A `*` stands for any ending.
+/// Commands that run only in the script of a walkthrough: the words with which they begin, and the reason. A `*`
+/// stands for any ending.
 const LEFT_OUT: &[(&str, &str)] = &[
     ("make mutants", "takes hours"),
     ("cargo lab mutants", "builds and tests known bugs, as `make check_mutants` does"),
@@ -36,11 +37,14 @@ const LEFT_OUT: &[(&str, &str)] = &[
     ("cargo clean", "throws away what was built"),
     ("cargo add", "changes a file of the course"),
     ("cargo lab serve --peers", "needs three machines"),
-    ("cargo lab handout --release", "needs a course, which `make check_term` sets up"),
+    ("cargo lab handout --release", "needs a course, which course-in-an-hour.md sets up"),
     ("cargo lab update", "needs a student's tree, which `make check_term` makes"),
     ("cargo lab merge", "needs parts of a class from several machines"),
-    ("cargo lab policy check", "builds and grades the solution with all seeds of a course"),
-    ("cargo lab batch", "needs a class, which `make check_class` makes"),
+    (
+        "cargo lab policy check",
+        "takes long with a real policy; course-in-an-hour.md runs it with a small one",
+    ),
+    ("cargo lab batch", "needs a class, which course-in-an-hour.md makes"),
 ];
 
 /// Names of commands in the text, without the arguments that they would need to run.
@@ -116,6 +120,9 @@ pub(crate) fn ending(command: &str, in_clone: bool) -> Ending {
         ["cargo", "lab", "watch", ..] => {
             Ending::Interrupted(if in_clone { "all steps are done" } else { TODO })
         }
+        // Without a terminal, a file is only run.
+        ["cargo", "lab", "play", file] if file.ends_with(".txt") => Ending::Succeeds,
+        ["cargo", "lab", "simplify", _test, _seed, "--save", _name] => Ending::Fails("Saved as "),
         ["cargo", "lab", "play", ..] => Ending::Interrupted("Play in a browser"),
         ["cargo", "lab", "serve"] => Ending::Interrupted(" leads term "),
         ["cargo", "test", ..] | ["cargo", "lab", "run" | "mapreduce", ..] if !in_clone => Ending::Fails(TODO),

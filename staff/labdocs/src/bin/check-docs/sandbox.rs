@@ -66,8 +66,7 @@ impl Sandbox {
         self.directory.join(OWN).join(name)
     }
 
-    /// Removes what earlier pages have made, except builds. Then creates the submissions and the policies that the
-    /// pages assume.
+    /// Removes what earlier pages have made, except builds.
     pub(crate) fn reset(&self) -> io::Result<()> {
         for entry in fs::read_dir(&self.directory)? {
             let path = entry?.path();
@@ -76,8 +75,14 @@ impl Sandbox {
             }
         }
         self.prepare(
-            "git reset --quiet --hard && git clean --quiet -ffdx --exclude=/target && rm -rf target/lab-serve \
-             && git archive --format=zip -o ../alice.zip HEAD raft/src kvraft/src \
+            "git reset --quiet --hard && git clean --quiet -ffdx --exclude=/target && rm -rf target/lab-serve",
+        )
+    }
+
+    /// Creates the submissions and the policies that the pages for look-up assume.
+    pub(crate) fn add_assumed_files(&self) -> io::Result<()> {
+        self.prepare(
+            "git archive --format=zip -o ../alice.zip HEAD raft/src kvraft/src \
              && mkdir submissions && cp ../alice.zip submissions && cp ../alice.zip submissions/bob.zip",
         )?;
         let page = fs::read_to_string(self.clone.join("docs/staff/grading.md"))?;
@@ -133,17 +138,20 @@ impl Sandbox {
     fn shell(&self, directory: &Path, command: &str) -> io::Result<Command> {
         // Cargo looks for its commands in its own home first, unless that has a place in the path.
         let home = env::var_os("CARGO_HOME").map(PathBuf::from);
-        let home = home.or_else(|| env::var_os("HOME").map(|it| Path::new(&it).join(".cargo")));
+        let home = home.or_else(|| env::var_os("HOME").map(|user| Path::new(&user).join(".cargo")));
         let usual = env::var_os("PATH").unwrap_or_default();
         let path =
             [self.own("installed/bin"), self.own("missing")].into_iter().chain(env::split_paths(&usual));
-        let path = env::join_paths(path.chain(home.map(|it| it.join("bin")))).map_err(io::Error::other)?;
+        let path =
+            env::join_paths(path.chain(home.map(|home| home.join("bin")))).map_err(io::Error::other)?;
         // Two trees with the same packages must not share a build directory.
         let target =
             if directory.starts_with(&self.clone) { self.clone.join("target") } else { self.own("starter") };
         let mut shell = Command::new("sh");
         shell.args(["-c", command]).current_dir(directory).env("PATH", path).env("CARGO_TARGET_DIR", target);
         shell.env("CARGO_INSTALL_ROOT", self.own("installed"));
+        // `make` sets this for every check, but a reader's commands follow the `course.toml` that a page writes.
+        shell.env_remove("NO_COURSE_FILE");
         Ok(shell)
     }
 }
@@ -180,7 +188,7 @@ fn run(mut command: Command, ending: Ending) -> io::Result<(Option<ExitStatus>, 
         return Ok((status, output()?));
     };
     let mut child = command.process_group(0).spawn()?;
-    let status = wait(&mut child, COMMAND_MAX, || output().is_ok_and(|it| it.contains(text)))?;
+    let status = wait(&mut child, COMMAND_MAX, || output().is_ok_and(|all| all.contains(text)))?;
     if status.is_none() {
         let group = Pid::from_child(&child);
         // Not the signal of Ctrl-C, which commands ignore if a script has started the check in the background.

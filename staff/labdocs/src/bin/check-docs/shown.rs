@@ -3,6 +3,7 @@
 use std::fs;
 
 use lab::course::labs::Lab;
+use labdocs::markdown::{Page, blocks};
 use labdocs::masked;
 use labdocs::workspace::lab_tests;
 
@@ -13,9 +14,10 @@ use crate::sandbox::Sandbox;
 type Check = fn(&Sandbox) -> Result<(), String>;
 
 /// Claims about commands that the pages do not give: the page, the claim, and its check.
-pub(crate) const CLAIMS: [(&str, &str, Check); 2] = [
+pub(crate) const CLAIMS: [(&str, &str, Check); 3] = [
     ("docs/troubleshooting.md", "the messages for misspelt names", misspelt),
     ("docs/debugging.md", "the failure that the page shows", mistake),
+    ("docs/staff/policy.md", "the hidden test in Rust", hidden_test),
 ];
 
 /// Checks the output of a command that succeeded with the solution.
@@ -35,6 +37,23 @@ pub(crate) fn as_promised(command: &str, output: &str) -> Result<(), String> {
     };
     let missing = promised.iter().find(|text| !output.contains(**text));
     missing.map_or(Ok(()), |text| Err(format!("its output lacks {text:?}:\n{output}")))
+}
+
+/// Each `text` block of a walkthrough must be in the output of its commands, as whole lines. A line `..` stands for
+/// any number of lines.
+pub(crate) fn in_transcript(page: &str, transcript: &str) -> Result<(), String> {
+    let printed = Vec::from_iter(transcript.lines().map(str::trim_end));
+    for block in blocks(page, "text") {
+        let shown = Vec::from_iter(block.lines());
+        let mut rest = &printed[..];
+        for part in shown.split(|line| line.trim() == "..").filter(|part| !part.is_empty()) {
+            let Some(at) = rest.windows(part.len()).position(|lines| lines == part) else {
+                return Err(format!("the page shows:\n{block}but its commands print:\n{transcript}"));
+            };
+            rest = &rest[at + part.len()..];
+        }
+    }
+    Ok(())
 }
 
 /// The number of passed tests according to the summaries of `cargo test`.
@@ -79,6 +98,20 @@ fn mistake(sandbox: &Sandbox) -> Result<(), String> {
     if is_same { Ok(()) } else { Err(format!("with known bug 24, `{stress}` prints:\n{output}")) }
 }
 
+/// The page on policies shows a hidden test in Rust, and the commands that add it to the suite. The grader must find
+/// that test, and the solution must pass it.
+fn hidden_test(sandbox: &Sandbox) -> Result<(), String> {
+    const POLICY: &str = "labs = ['2A']\nonly = ['nine_servers_2A']\nhidden = 'hidden'\nseeds.derived = 0\n";
+    let path = sandbox.clone.join("docs/staff/policy.md");
+    let page = fs::read_to_string(&path).map_err(|error| error.to_string())?;
+    let test = *blocks(&page, "rust").first().ok_or("the page shows no test")?;
+    sandbox.run(&Page::parse(&path, &page).script().join(" && "))?;
+    for (name, text) in [("course/hidden/raft/tests/ours.rs", test), ("course/policy.toml", POLICY)] {
+        fs::write(sandbox.clone.join(name), text).map_err(|error| format!("{name}: {error}"))?;
+    }
+    sandbox.run("cargo lab policy check course/policy.toml").map(drop)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -91,6 +124,19 @@ mod tests {
         assert!(as_promised("cargo test 2A", output).is_err());
         assert!(as_promised("cargo lab doctor", "lacking").is_err());
         assert_eq!(as_promised("cargo lab doctor", "x\nAll that the labs need is there.\n"), Ok(()));
+    }
+
+    #[test]
+    fn shown_output_must_be_printed_in_whole_lines_and_in_order() {
+        let is_printed = |block: &str| {
+            in_transcript(&format!("```text\n{block}\n```\n"), "amy,30\r\nbob,0\ncai,26\n").is_ok()
+        };
+        for block in ["amy,30\nbob,0", "amy,30\n..\ncai,26", "..\ncai,26\n.."] {
+            assert!(is_printed(block), "{block}");
+        }
+        for block in ["amy,3", "amy,29", "amy,30\ncai,26", "cai,26\n..\namy,30"] {
+            assert!(!is_printed(block), "{block}");
+        }
     }
 
     #[test]
