@@ -40,14 +40,17 @@ pub(crate) fn as_promised(command: &str, output: &str) -> Result<(), String> {
 }
 
 /// Each `text` block of a walkthrough must be in the output of its commands, as whole lines. A line `..` stands for
-/// any number of lines.
+/// any number of lines, and `..` at the end of a line for the rest of it.
 pub(crate) fn in_transcript(page: &str, transcript: &str) -> Result<(), String> {
     let printed = Vec::from_iter(transcript.lines().map(str::trim_end));
+    let fits = |(line, shown): (&&str, &&str)| {
+        shown.strip_suffix(" ..").map_or(line == shown, |beginning| line.starts_with(beginning))
+    };
     for block in blocks(page, "text") {
         let shown = Vec::from_iter(block.lines());
         let mut rest = &printed[..];
         for part in shown.split(|line| line.trim() == "..").filter(|part| !part.is_empty()) {
-            let Some(at) = rest.windows(part.len()).position(|lines| lines == part) else {
+            let Some(at) = rest.windows(part.len()).position(|lines| lines.iter().zip(part).all(fits)) else {
                 return Err(format!("the page shows:\n{block}but its commands print:\n{transcript}"));
             };
             rest = &rest[at + part.len()..];
@@ -131,10 +134,10 @@ mod tests {
         let is_printed = |block: &str| {
             in_transcript(&format!("```text\n{block}\n```\n"), "amy,30\r\nbob,0\ncai,26\n").is_ok()
         };
-        for block in ["amy,30\nbob,0", "amy,30\n..\ncai,26", "..\ncai,26\n.."] {
+        for block in ["amy,30\nbob,0", "amy,30\n..\ncai,26", "..\ncai,26\n..", "amy, ..\nbob,0"] {
             assert!(is_printed(block), "{block}");
         }
-        for block in ["amy,3", "amy,29", "amy,30\ncai,26", "cai,26\n..\namy,30"] {
+        for block in ["amy,3", "amy,29", "amy,2 ..", "amy,30\ncai,26", "cai,26\n..\namy,30"] {
             assert!(!is_printed(block), "{block}");
         }
     }
