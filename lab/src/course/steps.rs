@@ -20,7 +20,7 @@ pub struct LabSteps {
     /// Closing questions. Trees of earlier releases have none.
     #[serde(default)]
     check: Both<Vec<String>>,
-    /// In the order of the guide's table. Trees of earlier releases have none.
+    /// In the order of their table in `docs/tests.md`. Trees of earlier releases have none.
     #[serde(rename = "test", default)]
     pub tests: Vec<Description>,
 }
@@ -39,7 +39,7 @@ pub struct Description {
 }
 
 impl Description {
-    /// Two cells of the guide's table: what the test does, and the usual causes of its failure.
+    /// Two cells of that table: what the test does, and the usual causes of its failure.
     pub fn cells(&self, language: Language) -> &[String; 2] {
         if language == Language::Chinese { &self.zh } else { &self.en }
     }

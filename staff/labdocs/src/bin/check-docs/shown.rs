@@ -16,7 +16,7 @@ type Check = fn(&Sandbox) -> Result<(), String>;
 /// Claims about commands that the pages do not give: the page, the claim, and its check.
 pub(crate) const CLAIMS: [(&str, &str, Check); 3] = [
     ("docs/troubleshooting.md", "the messages for misspelt names", misspelt),
-    ("docs/debugging.md", "the failure that the page shows", mistake),
+    ("docs/seeds.md", "the failure that the page shows", mistake),
     ("docs/staff/policy.md", "the hidden test in Rust", hidden_test),
 ];
 
@@ -86,12 +86,12 @@ fn misspelt(sandbox: &Sandbox) -> Result<(), String> {
     if warns { Ok(()) } else { Err(format!("there is no warning about LAB_SEDE:\n{output}")) }
 }
 
-/// The guide to debugging shows the failure of a commit index that runs ahead. With that bug in the solution,
+/// The page on seeds shows the failure of a commit index that runs ahead. With that bug in the solution,
 /// `cargo lab stress` must print the same text. Only the numbers may differ, because they depend on the
 /// build.
 fn mistake(sandbox: &Sandbox) -> Result<(), String> {
     let page =
-        fs::read_to_string(sandbox.clone.join("docs/debugging.md")).map_err(|error| error.to_string())?;
+        fs::read_to_string(sandbox.clone.join("docs/seeds.md")).map_err(|error| error.to_string())?;
     let (_, rest) = page.split_once("```text\nFAILED  ").ok_or("the page shows no failure")?;
     let (shown, _) = rest.split_once("```").ok_or("a block has no end")?;
     sandbox.run("cargo lab mutants --print 24-commit-to-own-last-index >bug.patch && git apply bug.patch")?;

@@ -6,7 +6,7 @@ use crate::runs::results::Status;
 pub(super) fn render(view: &StudentView) -> String {
     let mut text = format!("# {}\n\n{}\n", plain(&view.assignment), quoted(&view.summary()));
     if !view.pages.is_empty() {
-        text += "\nTimeline pages show what happened, in any browser. If they did not come with this report, ask the \
+        text += "\nTimelines show what happened, in any browser. If they did not come with this report, ask the \
                  staff.\n\n";
     }
     for Page { file, title, log } in &view.pages {
