@@ -154,6 +154,7 @@ fn the_last_lines_of_cargo_test_lead_to_the_line() {
     ]);
     let (output, _) = run(&tree, cargo.args([TEST, "stalled_answers_2B"]), "");
     assert_says_as_guide(&output, "debugging.md", 0..1);
+    assert_says_as_guide(&output, "../README.md", 0..1);
     assert_eq!(output.matches("the full report: ").count(), 1, "{output}");
     let (played, code) = run(&tree, &mut lab(&["play", "--story"]), "");
     assert_eq!(code, Some(1), "{played}");

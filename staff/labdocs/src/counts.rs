@@ -66,7 +66,7 @@ fn of_matrix(matrix: &[Solution]) -> Result<[(&'static str, usize); 7], String> 
     let of_kind = |kind: &'static str| matrix.iter().filter(move |it| it.kind == kind);
     let escaped = of_kind("safety").find(|it| it.test.is_empty());
     if let Some(wrong) = escaped.or(of_kind("correct").find(|it| !it.test.is_empty())) {
-        return Err(format!("the tests misjudge {}, so the README's figures are not true", wrong.name));
+        return Err(format!("the tests misjudge {}, so the manual's figures are not true", wrong.name));
     }
     let bugs = |wanted: fn(&&Solution) -> bool| -> BTreeSet<_> {
         of_kind("safety").filter(wanted).map(|it| it.name.split('@').next()).collect()

@@ -186,7 +186,7 @@ impl Table {
              Which test objects first to each known bug, and after how many seeds. `make mutants` measures \
              it and writes this page, with the whole table in [{table}]({table}).\n\n\
              **{}**\n\n\
-             A bug counts once for each solution that it is planted in; the README counts it only once. It \
+             A bug counts once for each solution that it is planted in; the manual counts it only once. It \
              is killed if a test fails, or prints the warning that the bug's record expects. A warning \
              costs no points. All tests run, including those that [a policy must \
              name](staff/policy.md#points).\n\n\
@@ -241,7 +241,7 @@ impl Table {
              In the table, `cpu_s` is the user and system time of the suite until the first objection, and \
              `labs` says after how many seeds other labs object; for a correct variant, how many tests each \
              lab ran with how many seeds.\n\n\
-             [Finding the faulty code](staff/localization.md) says how often a report names the right \
+             [How good the reports are](staff/localization.md) says how often a report names the right \
              place.\n\n\
              ## Correct variants\n\n\
              | variant | differs in | tests and seeds |\n\

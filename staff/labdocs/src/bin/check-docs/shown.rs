@@ -90,8 +90,7 @@ fn misspelt(sandbox: &Sandbox) -> Result<(), String> {
 /// `cargo lab stress` must print the same text. Only the numbers may differ, because they depend on the
 /// build.
 fn mistake(sandbox: &Sandbox) -> Result<(), String> {
-    let page =
-        fs::read_to_string(sandbox.clone.join("docs/seeds.md")).map_err(|error| error.to_string())?;
+    let page = fs::read_to_string(sandbox.clone.join("docs/seeds.md")).map_err(|error| error.to_string())?;
     let (_, rest) = page.split_once("```text\nFAILED  ").ok_or("the page shows no failure")?;
     let (shown, _) = rest.split_once("```").ok_or("a block has no end")?;
     sandbox.run("cargo lab mutants --print 24-commit-to-own-last-index >bug.patch && git apply bug.patch")?;
