@@ -186,7 +186,8 @@ impl Table {
              Which test objects first to each known bug, and after how many seeds. `make mutants` measures \
              it and writes this page, with the whole table in [{table}]({table}).\n\n\
              **{}**\n\n\
-             A bug counts once for each solution that it is planted in; the manual counts it only once. It \
+             A bug counts once for each solution that it is planted in; [these \
+             figures](staff/localization.md#known-bugs) count it only once. It \
              is killed if a test fails, or prints the warning that the bug's record expects. A warning \
              costs no points. All tests run, including those that [a policy must \
              name](staff/policy.md#points).\n\n\
@@ -244,12 +245,14 @@ impl Table {
              [How good the reports are](staff/localization.md) says how often a report names the right \
              place.\n\n\
              ## Correct variants\n\n\
-             | variant | differs in | tests and seeds |\n\
+             | variant | differs in | labs |\n\
              |---|---|---|\n"
         );
-        correct
-            .iter()
-            .for_each(|it| page += &format!("| {} | {} | {} |\n", it.name, cell(&it.what), it.labs));
+        for variant in correct {
+            let labs = variant.labs.split(", ").map(|extent| extent.split(':').next().unwrap_or(extent));
+            let labs = Vec::from_iter(labs).join(", ");
+            page += &format!("| {} | {} | {labs} |\n", variant.name, cell(&variant.what));
+        }
         page
     }
 }
