@@ -152,9 +152,9 @@ impl Recorded {
         self.story.as_ref().is_some_and(|story| story.is_same)
     }
 
-    /// The paths of the files, one per line.
+    /// The paths of the files, one per line. Scripts find them by their labels, so the timeline stays `page`.
     pub fn places(&self) -> String {
-        let places = [("report", &self.report), ("log", &self.log), ("view", &self.page)];
+        let places = [("report", &self.report), ("log", &self.log), ("page", &self.page)];
         let there = places.iter().filter_map(|(what, path)| Some((what, path.as_ref()?)));
         there.map(|(what, path)| format!("  {what:<8}{}\n", path.display())).collect()
     }

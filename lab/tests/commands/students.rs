@@ -67,11 +67,11 @@ fn a_failure_is_recorded_and_can_be_replayed() {
     assert_says(&said, &["---- b_2B with seed 5 ----", "replay  cargo lab replay b_2B 5@ab12"]);
     let reports = place.path().join("target/lab-reports");
     let page = reports.join("lab.b_2B-seed-5.timeline.html");
-    assert_says(&said, &[&format!("view    {}", page.display())]);
+    assert_says(&said, &[&format!("page    {}", page.display())]);
     assert!(page.is_file() && !reports.join("lab.b_2B-seed-6.ndjson").exists());
 
     let said = output(place.path(), "replay b_2B 7@ab12 --log debug", 1);
-    assert_says(&said, &["logged at Ok(\"debug\")", "index 7 is lost", "report  ", "log     ", "view    "]);
+    assert_says(&said, &["logged at Ok(\"debug\")", "index 7 is lost", "report  ", "log     ", "page    "]);
     assert!(!said.contains("was found with build"), "{said}");
     let report = fs::read_to_string(reports.join("lab.b_2B-seed-7.txt")).unwrap();
     assert!(report.contains("index 7 is lost"), "{report}");

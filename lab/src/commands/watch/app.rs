@@ -222,7 +222,7 @@ impl App {
                         if story.is_some() {
                             (self.story, self.story_news) = (Some(StoryVerdict::Fails), None);
                         }
-                        let page = recorded.page.as_ref().map(|page| format!("view    {}", page.display()));
+                        let page = recorded.page.as_ref().map(|page| format!("page    {}", page.display()));
                         page.map(|page| story.unwrap_or_default() + &page)
                     }
                 };
