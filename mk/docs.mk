@@ -14,7 +14,7 @@ costs: ## writes the reference solution's costs into each lab's costs.toml, for 
 
 steps: generate
 
-recording: ## records `cargo lab watch` for the READMEs: needs tmux, builds the students' tree
+recording: ## records `cargo lab watch` for docs/running.md: needs tmux, builds the students' tree
 	staff/steps/recording
 
 recording_serve: ## records `cargo lab serve` for its page: needs tmux, and port 6379 free

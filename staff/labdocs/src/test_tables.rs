@@ -18,10 +18,11 @@ pub fn path(language: Language) -> PathBuf {
 /// The sentence that leads from a lab's guide to its table.
 pub(crate) fn pointer(lab: Lab, language: Language) -> String {
     let anchor = heading(lab, language).to_lowercase().replace(' ', "-");
+    let table = format!("tests.md#{anchor}");
     match language {
-        Language::Chinese => format!("每个测试做什么、失败时该查哪里，见[测试一览](tests.md#{anchor})。\n\n"),
+        Language::Chinese => format!("每个测试做什么、失败时该查哪里，见[测试一览]({table})。\n\n"),
         Language::English => {
-            format!("[Tests by name](tests.md#{anchor}) says what each test does, and why it may fail.\n\n")
+            format!("[Tests by name]({table}) says what each test does, and why it may fail.\n\n")
         }
     }
 }

@@ -20,7 +20,7 @@ const WAY: [&str; 10] = [
 ];
 const WORDS_MAX: usize = 7_000;
 
-/// What a student of the default course does not read, each by its beginning and its end.
+/// The marks around text that a student of the default course does not see.
 const UNREAD: [(&str, &str); 4] = [
     ("<!-- only course 2026 -->", "<!-- end of course -->"),
     ("<!--", "-->"),

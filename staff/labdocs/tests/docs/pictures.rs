@@ -5,6 +5,7 @@
 use std::fs;
 use std::process::Command;
 
+use labdocs::markdown::blocks;
 use labdocs::workspace::{files, root};
 
 use crate::check;
@@ -32,8 +33,7 @@ fn stale_pictures(pictures: &[&str], sources: &str) -> Vec<String> {
 
 /// The messages in the `text` blocks of a page. An indented line continues the message above it.
 fn quotations(page: &str) -> Vec<String> {
-    let blocks = page.split("```text\n").skip(1).filter_map(|rest| Some(rest.split_once("```")?.0));
-    blocks.collect::<String>().replace("\n  ", " ").lines().map(String::from).collect()
+    blocks(page, "text").concat().replace("\n  ", " ").lines().map(String::from).collect()
 }
 
 /// The quotations that are not the whole first line of a text in the log.
