@@ -66,22 +66,28 @@ fn a_call_ends_while_its_handler_runs_and_the_reply_is_never_delivered() {
 
 #[test]
 fn a_call_ends_while_a_message_is_on_its_way() {
-    for (kind, handlers) in [(Kind::Request, 0), (Kind::Reply, 1)] {
-        for end in ENDS {
-            let world = World::new();
-            let recorder = Recorder::on(&world.network);
-            world.network.intercept(move |envelope| match envelope.kind {
-                its if its == kind => Fate::Delay(MOMENT),
-                _ => Fate::Deliver,
-            });
-            let reply = world.calls.next(&Number(0));
-            until(|| recorder.steps().contains(&(kind, Step::Delayed(MOMENT))));
-            end.happens(&world);
-            assert_eq!(reply.wait(), Err(RpcError::Lost));
-            assert_eq!(recorder.until_ends(1 + handlers)[handlers].step, end.of_message());
-            assert_eq!(world.started(), handlers);
+    let check = |kind: Kind, handlers: usize, end: End| {
+        let world = World::new();
+        let recorder = Recorder::on(&world.network);
+        // The end must happen during the delay, on a busy machine too.
+        world.network.intercept(move |envelope| match envelope.kind {
+            its if its == kind => Fate::Delay(SOON),
+            _ => Fate::Deliver,
+        });
+        let reply = world.calls.next(&Number(0));
+        until(|| recorder.steps().contains(&(kind, Step::Delayed(SOON))));
+        end.happens(&world);
+        assert_eq!(reply.wait(), Err(RpcError::Lost));
+        assert_eq!(recorder.until_ends(1 + handlers)[handlers].step, end.of_message());
+        assert_eq!(world.started(), handlers);
+    };
+    thread::scope(|scope| {
+        for (kind, handlers) in [(Kind::Request, 0), (Kind::Reply, 1)] {
+            for end in ENDS {
+                scope.spawn(move || check(kind, handlers, end));
+            }
         }
-    }
+    });
 }
 
 /// Deletes servers at any moment of many calls. Once `delete_server` has returned, no call resolves with a

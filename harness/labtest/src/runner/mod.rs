@@ -394,15 +394,24 @@ pub(crate) mod tests {
     #[test]
     fn the_time_limit_ends_a_body_that_waits() {
         let limits = Limits { test: Duration::from_millis(50), ..LIMITS };
-        let parts = ["has not ended within 50ms of its clock", "in phase \"wait\""];
-        assert_fails(limits, &parts, |run| {
-            run.phase("wait");
-            run.sleep(NEVER);
-        });
         // A body that waits without the harness is abandoned.
-        assert_fails(limits, &parts, |run| {
-            run.phase("wait");
-            thread::park_timeout(NEVER);
+        let waits: [fn(&Run); 2] = [|run| run.sleep(NEVER), |_| thread::park_timeout(NEVER)];
+        alone(|| {
+            for wait in waits {
+                let body = move |run: &Run| {
+                    run.phase("wait");
+                    wait(run);
+                };
+                for (time, outcome) in outcomes(limits, body) {
+                    let report = outcome.expect_err("the run passed");
+                    assert!(
+                        report.contains("has not ended within 50ms of its clock"),
+                        "{time} time: {report}"
+                    );
+                    // In real time, the limit can pass before a busy machine has started the body.
+                    assert!(time == "real" || report.contains("in phase \"wait\""), "{report}");
+                }
+            }
         });
     }
 
