@@ -147,13 +147,21 @@ impl Sandbox {
         // Two trees with the same packages must not share a build directory.
         let target =
             if directory.starts_with(&self.clone) { self.clone.join("target") } else { self.own("starter") };
-        let mut shell = Command::new("sh");
-        shell.args(["-c", command]).current_dir(directory).env("PATH", path).env("CARGO_TARGET_DIR", target);
+        let mut shell = sh(command);
+        shell.current_dir(directory).env("PATH", path).env("CARGO_TARGET_DIR", target);
         shell.env("CARGO_INSTALL_ROOT", self.own("installed"));
         // `make` sets this for every check, but a reader's commands follow the `course.toml` that a page writes.
         shell.env_remove("NO_COURSE_FILE");
         Ok(shell)
     }
+}
+
+/// A shell that ends only after its command. Without the trap, SIGTERM would end the shell at once, while the
+/// command still writes its last files.
+fn sh(command: &str) -> Command {
+    let mut shell = Command::new("sh");
+    shell.args(["-c", &format!("trap : TERM; {command}")]);
+    shell
 }
 
 fn expect(command: Command, ending: Ending) -> Result<String, String> {
@@ -229,10 +237,16 @@ mod tests {
             ("echo ready; exec sleep 1000", Ending::Interrupted("ready"), true),
             ("echo other", Ending::Interrupted("ready"), false),
         ] {
-            let mut shell = Command::new("sh");
-            shell.args(["-c", script]);
-            assert_eq!(expect(shell, ending).is_ok(), passes, "{script}");
+            assert_eq!(expect(sh(script), ending).is_ok(), passes, "{script}");
         }
+    }
+
+    #[test]
+    fn an_interrupted_command_has_ended_before_the_next_begins() {
+        let script =
+            "sh -c 'trap \"sleep 1; echo saved; exit\" TERM; echo ready; while :; do sleep 1; done'; true";
+        let output = expect(sh(script), Ending::Interrupted("ready")).unwrap();
+        assert!(output.contains("saved"), "{output}");
     }
 
     #[test]
