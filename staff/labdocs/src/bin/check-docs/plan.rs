@@ -117,9 +117,8 @@ pub(crate) enum Ending {
 pub(crate) fn ending(command: &str, in_clone: bool) -> Ending {
     const TODO: &str = "not yet implemented: ";
     match command.split(' ').collect::<Vec<_>>()[..] {
-        ["cargo", "lab", "watch", ..] => {
-            Ending::Interrupted(if in_clone { "all steps are done" } else { TODO })
-        }
+        // With the solution, until the first lab is done. It would go on through all later ones.
+        ["cargo", "lab", "watch", ..] => Ending::Interrupted(if in_clone { "\ndone    " } else { TODO }),
         // Without a terminal, a file is only run.
         ["cargo", "lab", "play", file] if file.ends_with(".txt") => Ending::Succeeds,
         ["cargo", "lab", "simplify", _test, _seed, "--save", _name] => Ending::Fails("Saved as "),

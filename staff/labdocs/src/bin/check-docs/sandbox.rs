@@ -75,7 +75,8 @@ impl Sandbox {
             }
         }
         self.prepare(
-            "git reset --quiet --hard && git clean --quiet -ffdx --exclude=/target && rm -rf target/lab-serve",
+            "git reset --quiet --hard && git clean --quiet -ffdx --exclude=/target \
+             && rm -rf target/lab-serve target/lab-reports/progress.json",
         )
     }
 
