@@ -100,7 +100,7 @@ check: lint test_all check_handout ## lints and tests; changes no file. NO_SKIP=
 
 SLOW_CHECKS := audit test_fresh check_packages check_term check_update check_earlier check_steps check_play check_store fuzz_store check_class \
     check_replay check_layout check_targets test_real test_elsewhere check_patches check_docs check_aarch64 check_attacks \
-    check_pictures lint_peers check_solutions check_releases check_all_mutants
+    check_pictures site lint_peers check_solutions check_releases check_all_mutants
 
 # LAB_CONTAINER names the engine for the grader's image here. It must not move the other checks into a container.
 $(filter-out check_replay,$(SLOW_CHECKS)): override export LAB_CONTAINER = no

@@ -29,7 +29,7 @@ jobs:
       - run: |
           micromamba create --yes --prefix "$RUNNER_TEMP/redis" --channel conda-forge redis-server=7.0
           echo "$RUNNER_TEMP/redis/bin" >> "$GITHUB_PATH"
-      - run: cargo install --locked cargo-audit cargo-fuzz
+      - run: cargo install --locked cargo-audit cargo-fuzz mdbook@0.5.2
       # The emulator needs Debian and root. The job `aarch64` has a real processor instead.
       - run: make check_release WITHOUT=check_aarch64 | tee "$GITHUB_STEP_SUMMARY"
         # With `pipefail`.

@@ -81,6 +81,8 @@ fn build() -> Result<Vec<String>, Box<dyn Error>> {
     copy(&root().join("docs"), &source)?;
     for page in files(&source, "md") {
         let text = with_site_text(&fs::read_to_string(&page)?);
+        // mdbook calls the first page `index.html`, but does not follow that in links to its sections.
+        let text = text.replace("](README.md#", "](index.md#");
         fs::write(&page, with_other_edition(&text, page.strip_prefix(&source)?))?;
     }
     // Build the English edition first. Its build empties the directory, and the Chinese edition goes inside
