@@ -438,8 +438,8 @@ mod tests {
         raft.kill();
     }
 
-    /// The test sends the message itself, in a far later term. On a busy machine it travels for longer than an
-    /// election timeout, so a real leader's term would be over when it arrives.
+    /// The test sends the message itself, in a far later term. On a busy machine it may travel for longer than
+    /// an election timeout, and a real leader's term could be over when it arrives.
     #[test]
     fn the_largest_snapshot_reaches_a_follower() {
         let cluster = Cluster::start(2);

@@ -117,8 +117,10 @@ pub(crate) enum Ending {
 pub(crate) fn ending(command: &str, in_clone: bool) -> Ending {
     const TODO: &str = "not yet implemented: ";
     match command.split(' ').collect::<Vec<_>>()[..] {
-        // With the solution, until the first lab is done. It would go on through all later ones.
-        ["cargo", "lab", "watch", ..] => Ending::Interrupted(if in_clone { "\ndone    " } else { TODO }),
+        ["cargo", "lab", "watch", ..] if !in_clone => Ending::Interrupted(TODO),
+        ["cargo", "lab", "watch"] => Ending::Interrupted("all steps are done"),
+        // It skips the labs before the chosen one, so not all steps get done.
+        ["cargo", "lab", "watch", ..] => Ending::Interrupted("\ndone    "),
         // Without a terminal, a file is only run.
         ["cargo", "lab", "play", file] if file.ends_with(".txt") => Ending::Succeeds,
         ["cargo", "lab", "simplify", _test, _seed, "--save", _name] => Ending::Fails("Saved as "),
