@@ -42,11 +42,18 @@ check_page: cargo_lab ## checks that the pages are built from their sources, and
 check_play: ## checks scenarios that were played, on other solutions, on a wrong one, on the starter files and on one that spins
 	staff/played/check
 
+BROWSER_TEST := -p linearizability -p labtest --test browser
+DEBUGGER_TEST := --profile tools -p raft-labs -p labgrade --test gdb
+
 check_browser: ## CHROMIUM=program: opens the page of a large history in a browser
-	CHROMIUM="$(CHROMIUM)" $(CARGO) test -p linearizability -p labtest --test browser
+	CHROMIUM="$(CHROMIUM)" $(CARGO) test $(BROWSER_TEST)
 
 check_debugger: ## runs `cargo lab explain` and `debug` with a real gdb on the example of docs/debugging.md
-	$(CARGO) test --profile tools -p raft-labs -p labgrade --test gdb
+	$(CARGO) test $(DEBUGGER_TEST)
+
+build_checks: cargo_lab ## builds the programs of `check_page`, `check_browser` and `check_debugger`, and runs nothing
+	$(CARGO) test --no-run $(BROWSER_TEST)
+	$(CARGO) test --no-run $(DEBUGGER_TEST)
 
 check_attacks: ## hostile submissions, each of which must get the right verdict, and equal runs at home and in each jail: some minutes
 	staff/labgrade/check_attacks
