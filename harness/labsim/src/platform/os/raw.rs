@@ -140,7 +140,8 @@ pub(crate) fn block_signals() {
 pub(crate) fn cpu_of(thread: i32) -> Duration {
     /// The kernel's encoding of the CPU clock of a thread, as counted by the scheduler.
     const OF_THREAD: i32 = 4 | 2;
-    clock((!thread << 3) | OF_THREAD)
+    // For the kernel, 0 means the calling thread.
+    if thread == 0 { Duration::ZERO } else { clock((!thread << 3) | OF_THREAD) }
 }
 
 /// CPU time of all threads of this process.

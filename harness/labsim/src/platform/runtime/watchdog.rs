@@ -47,14 +47,32 @@ static EVEN_IN_OBSERVER: AtomicBool = AtomicBool::new(false);
 static SHOWN: AtomicU32 = AtomicU32::new(0);
 static STACK: Mutex<Option<Backtrace>> = Mutex::new(None);
 
+/// The turn of the running thread, as the watchdog first saw it.
+#[derive(Default)]
+struct Turn {
+    progress: u64,
+    runner: i32,
+    cpu: Duration,
+}
+
+impl Turn {
+    /// The CPU time of the current turn, given the clock `cpu` of the kernel thread `runner`. On a busy
+    /// machine, the runner may change long after the progress, and the clocks of two threads are unrelated.
+    fn cpu_used(&mut self, progress: u64, runner: i32, cpu: Duration) -> Duration {
+        if (progress, runner) != (self.progress, self.runner) {
+            *self = Turn { progress, runner, cpu };
+        }
+        cpu.saturating_sub(self.cpu)
+    }
+}
+
 /// Waits for the end of the run. `busy_max` is CPU time, so a thread is not blamed if the machine gives it
 /// none.
 pub(crate) fn watch(runtime: &'static Runtime, options: &Options) -> Watch {
     let Options { wall_max, cpu_max, busy_max, still_max, .. } = *options;
     install();
     let start = Instant::now();
-    let mut progress = 0;
-    let mut cpu_at_progress = Duration::ZERO;
+    let mut turn = Turn::default();
     let mut last_cpu = Duration::ZERO;
     let mut still = 0;
     loop {
@@ -62,12 +80,11 @@ pub(crate) fn watch(runtime: &'static Runtime, options: &Options) -> Watch {
         if runtime.over.load(Ordering::Acquire) != 0 {
             return Watch::Over;
         }
-        let now = runtime.progress.load(Ordering::Relaxed);
+        let progress = runtime.progress.load(Ordering::Relaxed);
+        let runner = runtime.runner.load(Ordering::Relaxed);
         // Only the CPU time of the running thread counts, and not that of other threads in the process.
-        let cpu = raw::cpu_of(runtime.runner.load(Ordering::Relaxed));
-        if now != progress {
-            (progress, cpu_at_progress) = (now, cpu);
-        } else if cpu.saturating_sub(cpu_at_progress) > busy_max {
+        let cpu = raw::cpu_of(runner);
+        if turn.cpu_used(progress, runner, cpu) > busy_max {
             let (thread, stack) = interrupt(runtime);
             return Watch::Busy(thread, stack);
         }
@@ -191,4 +208,33 @@ pub(crate) fn stop_here(thread: &Thread) -> ! {
     }
     raw::futex_post(&SHOWN);
     raw::park_forever()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SECOND: Duration = Duration::from_secs(1);
+
+    /// Regression test: the watchdog read its own clock, and reported a busy loop.
+    #[test]
+    fn a_run_that_has_not_started_has_used_no_cpu_time() {
+        assert_eq!(Turn::default().cpu_used(0, 0, raw::cpu_of(0)), Duration::ZERO);
+    }
+
+    #[test]
+    fn a_turn_lasts_until_there_is_progress() {
+        let mut turn = Turn::default();
+        assert_eq!(turn.cpu_used(1, 100, SECOND), Duration::ZERO);
+        assert_eq!(turn.cpu_used(1, 100, 7 * SECOND), 6 * SECOND);
+        assert_eq!(turn.cpu_used(2, 100, 8 * SECOND), Duration::ZERO);
+    }
+
+    #[test]
+    fn a_new_runner_is_not_charged_for_its_earlier_turns() {
+        let mut turn = Turn::default();
+        turn.cpu_used(1, 100, SECOND);
+        assert_eq!(turn.cpu_used(1, 101, 9 * SECOND), Duration::ZERO);
+        assert_eq!(turn.cpu_used(1, 101, 10 * SECOND), SECOND);
+    }
 }
