@@ -191,6 +191,11 @@ impl Config {
         now
     }
 
+    /// The group that answered the last write to `key`.
+    pub(crate) fn last_writer(&self, key: &str) -> Option<u64> {
+        self.owners.last_writer(key)
+    }
+
     // Servers and their network.
 
     /// Shuts down all servers of a group.

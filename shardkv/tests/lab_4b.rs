@@ -337,7 +337,16 @@ fn unaffected_shards_4B() {
         let config = cfg.join(&[101]);
         cfg.sleep_ms(1000);
         let keys = keys_of(&config, 101);
-        keys.iter().for_each(|key| clerk.put(key, "101"));
+        // If its queries are lost, group 100 still serves these keys. It must hand them over before it goes
+        // down.
+        let until = cfg.elapsed() + Duration::from_secs(5);
+        for key in &keys {
+            clerk.put(key, "101");
+            while cfg.last_writer(key) != Some(101) && cfg.elapsed() < until {
+                cfg.sleep_ms(100);
+                clerk.put(key, "101");
+            }
+        }
         cfg.phase("group 100 is down for good and leaves: group 101 still serves its own shards");
         cfg.shut_down(100);
         cfg.leave(&[100]);

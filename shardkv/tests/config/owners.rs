@@ -111,6 +111,11 @@ impl Owners {
         })
     }
 
+    /// The group that answered the last write to `key`.
+    pub(super) fn last_writer(&self, key: &str) -> Option<u64> {
+        observe(|| self.0.lock().all.iter().rfind(|write| write.key == key)?.by)
+    }
+
     /// Finds a text that was written to `key` once but is in `value` several times. Returns the text and its
     /// count.
     pub(super) fn repeated(&self, key: &str, value: &str) -> Option<(String, usize)> {
