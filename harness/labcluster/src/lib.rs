@@ -23,6 +23,7 @@ pub mod cluster;
 mod compat;
 mod costs;
 pub mod events;
+pub mod limit;
 pub mod name;
 pub mod oracles;
 pub mod rule;

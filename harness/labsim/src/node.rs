@@ -40,6 +40,29 @@ where
     node.spawn(name, f)
 }
 
+/// The [time](crate::now) at which all [stalls](Node::set_stalls) so far are over, on all nodes. It is in the future
+/// while a thread stalls, and zero if none has.
+pub fn last_stall_end() -> Duration {
+    platform::last_stall_end()
+}
+
+/// Lets no further [stall](Node::set_stalls) take time, on any node, until the result is dropped.
+pub fn suspend_stalls() -> StallsSuspended {
+    platform::add_stall_suspensions(1);
+    StallsSuspended(())
+}
+
+/// The guard of [`suspend_stalls`].
+#[derive(Debug)]
+#[must_use]
+pub struct StallsSuspended(());
+
+impl Drop for StallsSuspended {
+    fn drop(&mut self) {
+        platform::add_stall_suspensions(-1);
+    }
+}
+
 impl Node {
     /// A new node without threads. It belongs to the current run. In real time, a node is only a name, and
     /// the operations below do nothing.

@@ -13,6 +13,7 @@
 //! | type | what it is |
 //! |---|---|
 //! | [`Run`] | one run of one test: clock, random streams, phases, interruptible waits, the first failure |
+//! | [`Limit`], [`Demand`] | what a guide allows a solution, and the clock by which [`Run::must`] demands it |
 //! | [`Cluster`] | servers on a simulated network that can be crashed, restarted, disconnected and connected |
 //! | [`FreshCluster`] | a second cluster in the same process, with empty disks, which must start with an empty state |
 //! | [`Probe`] | how a lab stores and reads one value, for the check that its machines share no state |
@@ -89,6 +90,7 @@ pub use cluster::{
     Applied, Applier, Cluster, FreshCluster, Node, NodeContext, Question, ServiceSnapshot, Shadow,
 };
 pub use compat::*;
+pub use labcluster::limit::{Limit, LimitTable};
 pub use labrecord::is_in_harness;
 pub use labreport::places::last_handler;
 pub use labreport::{is_check, timeline_page};
@@ -121,7 +123,7 @@ pub use oracles::{RULES, rules};
 pub use probe::{Probe, ProbeCluster, ProbeServer};
 pub use rule::{Judged, Rule, Violation};
 pub use run::threads::shielded;
-pub use run::{ClientHost, Incarnation, RepliesSoFar, Run, Speed, Subject, Task, panic_message};
+pub use run::{ClientHost, Demand, Incarnation, RepliesSoFar, Run, Speed, Subject, Task, panic_message};
 pub use runner::{
     DEFAULT_SEEDS, objection, run, run_named, run_probed, run_reviewed, run_seeds, skips_optional,
 };

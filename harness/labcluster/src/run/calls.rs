@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use super::incarnation::{Busy, Call, SLOW, SlowCall};
 use super::{Incarnation, Run, threads};
+use crate::limit::Limit;
 use crate::text;
 
 /// How long the threads of a killed server may take to end: a call to a server that cannot be reached takes up to 7 s.
@@ -126,6 +127,7 @@ impl Drop for CallMade<'_> {
             let took = now.saturating_sub(since);
             // In real time, a call may be slow because the machine is busy.
             if took >= SLOW && labsim::is_simulated() && !self.incarnation.stalls() {
+                self.run.note_time(Limit::CALL, took);
                 lives.slow.push(SlowCall { what, server, since, took });
                 let old = lives.slow.len().saturating_sub(SLOW_KEPT);
                 lives.slow.drain(..old);

@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::Run;
 use crate::costs::stages::Stages;
 use crate::events::{Event, Life};
+use crate::limit::Limit;
 
 /// The latency, the stages and the traffic of some commands.
 pub struct Speed<'a> {
@@ -72,16 +73,24 @@ impl Run {
     /// clerk works meanwhile. Fails if they take more than `limit` each on average, and names the slowest stage.
     /// Reports their costs to `cargo lab run`.
     #[track_caller]
-    pub fn check_speed(&self, operations: usize, limit: Duration, mut operation: impl FnMut(usize)) {
+    pub fn check_latency(&self, operations: usize, limit: Limit, mut operation: impl FnMut(usize)) {
         let mut speed = Speed::new(self);
         for number in 0..operations {
             speed.measure(|| operation(number));
             // Fail early: a slow service would use up the time of the whole test, and the report would not say why.
-            if speed.took > limit * operations as u32 {
-                self.fail(too_slow(&speed, limit));
+            if speed.took > limit.duration() * operations as u32 {
+                self.fail(too_slow(&speed, limit.duration()));
             }
         }
+        self.note_time(limit, speed.latency());
         speed.report("latency of an operation");
+    }
+
+    /// Like [`check_latency`](Run::check_latency), for a limit that is not declared.
+    #[track_caller]
+    pub fn check_speed(&self, operations: usize, limit: Duration, operation: impl FnMut(usize)) {
+        let limit = Limit::time("speed", limit, ["an operation, on average", "一次操作的平均用时"]);
+        self.check_latency(operations, limit, operation);
     }
 
     /// Reports a cost for the table of `cargo lab run`. Does nothing in real time, where it depends on the machine.

@@ -33,6 +33,7 @@ impl Observer for Tap {
 
     fn observe_rule(&self, id: RuleId, name: Option<&str>) {
         labsim::observe(|| {
+            self.run.note_fault();
             let mut lanes = self.lanes.lock();
             if !lanes.contains(&None) {
                 lanes.push(None);

@@ -119,6 +119,12 @@ pub(crate) fn set_node_clock_stopped(_node: u32, _is_stopped: bool) {}
 
 pub(crate) fn set_node_stalls(_node: u32, _one_in: u32, _max: Duration) {}
 
+pub(crate) fn last_stall_end() -> Duration {
+    Duration::ZERO
+}
+
+pub(crate) fn add_stall_suspensions(_change: i32) {}
+
 pub(crate) fn set_node_late_timeouts(_node: u32, _max: Duration) {}
 
 pub(crate) fn plan_node_stall(_node: u32, _nth: u32, _duration: Duration) {}

@@ -147,6 +147,10 @@ pub(crate) struct Scheduler {
     pub(crate) trace: Trace,
     pub(crate) switches: u64,
     pub(crate) preemptions: u64,
+    /// The time at which all random stalls so far are over.
+    pub(crate) last_stall_end: Nanos,
+    /// While this is above 0, a random stall takes no time.
+    pub(crate) stall_suspensions: u32,
     threads: Vec<Slot>,
     nodes: Vec<NodeSlot>,
     /// invariant: exactly the threads in state `Runnable`, except the running one
@@ -180,6 +184,8 @@ impl Scheduler {
             trace: Trace::new(record),
             switches: 0,
             preemptions: 0,
+            last_stall_end: 0,
+            stall_suspensions: 0,
             threads: Vec::new(),
             nodes: vec![outside],
             runnable: Vec::new(),
@@ -313,8 +319,12 @@ impl Scheduler {
 
     /// Takes the processor from the running thread, for up to `max`. A crash takes effect afterwards.
     pub(crate) fn stall(&mut self, me: ThreadId, max: Nanos) {
-        let deadline = Some(self.now.saturating_add(1 + self.rng.below(max)));
-        self.block(me, Waiting { deadline, stalled: true, ..Waiting::default() }, false);
+        let mut end = self.now.saturating_add(1);
+        if self.stall_suspensions == 0 {
+            end = end.saturating_add(self.rng.below(max));
+            self.last_stall_end = self.last_stall_end.max(end);
+        }
+        self.block(me, Waiting { deadline: Some(end), stalled: true, ..Waiting::default() }, false);
     }
 
     /// Counts a release of a lock by the running thread, and stalls it if that was planned. Returns whether it stalls.

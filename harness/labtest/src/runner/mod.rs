@@ -22,6 +22,7 @@ use labreport::{Report, logger};
 use labsim::Schedule;
 use parking_lot::Mutex;
 
+use crate::Limit;
 use crate::name::TestName;
 use crate::oracles;
 use crate::oracles::evidence::{self, Review};
@@ -30,9 +31,8 @@ use crate::run::{Limits, Run, TimelineSetting, install_hook, timeline_setting};
 pub use filter::skips_optional;
 use single_run::run_once;
 
-/// The limits of the labs for one test and for one call. The limit for a call is so long that a thread that still holds
-/// a lock by then will never release it.
-pub(crate) const LIMITS: Limits = Limits { test: Duration::from_secs(120), call: Duration::from_secs(10) };
+/// The limits of the labs for one test and for one call.
+pub(crate) const LIMITS: Limits = Limits { test: Limit::TEST.duration(), call: Limit::CALL.duration() };
 
 /// The limit of one run in real time, unless `LAB_TIMEOUT` sets another. It is longer than the lab's own limit, so that
 /// the latter is exceeded first in real time.

@@ -70,6 +70,7 @@ fn run_body(run: &Run, body: impl FnOnce(&Run)) {
     }
     let result = panic::catch_unwind(AssertUnwindSafe(|| {
         body(run);
+        run.report_margins();
         run.warn_of_stuck_handlers();
         let overdue = run.overdue_threads();
         if !overdue.is_empty() {

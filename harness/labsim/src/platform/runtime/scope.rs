@@ -207,6 +207,17 @@ pub(crate) fn set_node_stalls(node: u32, one_in: u32, max: Duration) {
     }
 }
 
+pub(crate) fn last_stall_end() -> Duration {
+    Inside::enter().map_or(Duration::ZERO, |inside| Duration::from_nanos(inside.scheduler().last_stall_end))
+}
+
+pub(crate) fn add_stall_suspensions(change: i32) {
+    if let Some(inside) = Inside::enter() {
+        let suspensions = inside.scheduler().stall_suspensions.saturating_add_signed(change);
+        inside.scheduler().stall_suspensions = suspensions;
+    }
+}
+
 pub(crate) fn set_node_late_timeouts(node: u32, max: Duration) {
     if let Some(inside) = Inside::enter() {
         inside.watch_unlocks();
