@@ -4,6 +4,10 @@ pairs: ## TEST=mixed_faults_3B N=50: how often each pair of faults and operation
 	@LAB_LOG=labtest::pairs=trace LAB_RUNS=$(or $(N),50) $(CARGO) test --quiet $(or $(TEST),mixed_faults_3B) -- --nocapture 2>&1 | \
 	    awk -F'|' '/labtest::pairs/ { met[$$2] += $$3 } END { for (pair in met) print met[pair], pair }' | sort -n | grep .
 
+margins: ## SOLUTIONS="plain+copies-log" DRAW=30 N=3 LABS="2A 3A" TESTS=count TIGHTEST=1000: how close correct solutions come to failing
+	$(RUN) labgrade -- mutants --margins $(SOLUTIONS) $(addprefix --draw ,$(DRAW)) $(addprefix --seeds ,$(N)) \
+	    $(addprefix --lab ,$(LABS)) $(addprefix --test ,$(TESTS)) $(addprefix --tightest ,$(TIGHTEST))
+
 measure_page: ## CHROMIUM=program PAGES="/a.html /b.html": measures how long pages take to open and to move
 	cd harness/timeline-page && npm ci --silent --prefer-offline && node build.mjs --tests && node build/measure.mjs $(PAGES)
 

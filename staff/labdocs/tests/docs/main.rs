@@ -26,6 +26,7 @@ fn pages() -> Vec<Page> {
         "README.zh-CN.md",
         "ARCHITECTURE.md",
         "CONTRIBUTING.md",
+        "staff/habits/README.md",
         "staff/handout/README.md",
         "staff/mutants/README.md",
         "staff/solutions/README.md",

@@ -16,9 +16,10 @@ use crate::support::tree::Tree;
 
 /// Files that a build must not see, even in a course that is built from all its files: other solutions, the
 /// staff's documents, and settings for tools.
-const NOT_NEEDED: [&str; 12] = [
+const NOT_NEEDED: [&str; 13] = [
     "staff/mutants/",
     "staff/solutions/",
+    "staff/habits/",
     "staff/handout/",
     "staff/steps/",
     // The directories of earlier releases, from before there was a folder for the staff.
@@ -234,6 +235,7 @@ mod tests {
             ("staff/handout/raft/src/lib.rs", "starter"),
             ("docs/staff/threats.md", "staff"),
             ("staff/mutants/1.patch", "bug"),
+            ("staff/habits/prints.txt", "lines of a solution"),
             ("staff/solutions/plain/raft/src/lib.rs", "another solution"),
             ("target/debug/x", "built"),
         ] {

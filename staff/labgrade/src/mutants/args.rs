@@ -2,6 +2,10 @@
 
 use std::path::PathBuf;
 
+use lab::course::labs::Lab;
+
+use super::combiner::DRAWN;
+
 /// Runs the suites on solutions with one known bug each, and on correct ones
 ///
 /// Prints the kill matrix: for each mutant, the first test or rule that detects it, after how many seeds and
@@ -21,12 +25,14 @@ use std::path::PathBuf;
   cargo lab mutants --correct            correct solutions, 1000 seeds each: nobody may object
   cargo lab mutants --without commit-rule   who else would have noticed?
   cargo lab mutants --print 24 | git apply   put a bug into the solution
+  cargo lab mutants --margins --draw 30  how close do 30 combinations of habits come to failing?
   cargo lab mutants --known              what is new, and the page of all")]
 pub(crate) struct Args {
-    /// Only mutants and variants whose names contain one of these texts
+    /// Only mutants and variants whose names contain one of these texts. With --margins, whole names: of
+    /// variants, habits, or combinations such as plain+copies-log and draw-7
     pub(super) filter: Vec<String>,
     /// Number of seeds for each test, after which a mutant counts as a survivor, or a correct variant as
-    /// acquitted [default: 100, with --correct 1000]
+    /// acquitted [default: 100, with --correct 1000, with --margins 3]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub(super) seeds: Option<u32>,
     /// Maximum number of seeds for mutants without a safety bug, and in other labs that must find the bug too
@@ -46,7 +52,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "N", default_value_t = 3)]
     pub(super) control: u32,
     /// Number of seeds for the correct variants in labs 3 and 4, whose tests take many times as long [default:
-    /// as in lab 2, but at most 5]
+    /// as in lab 2, but at most 5 without --margins]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub(super) kv_seeds: Option<u32>,
     /// Continue after the first failure, until every test has failed or used up its seeds
@@ -65,7 +71,27 @@ pub(crate) struct Args {
     /// With --correct: also try the solution of this commit; may be repeated
     #[arg(long, value_name = "COMMIT", requires = "correct")]
     pub(super) release: Vec<String>,
-    /// Print the patch of this mutant (by name or number) or correct variant, for `git apply`, and run nothing
+    /// List how close correct solutions come to failing: each test's worst share of a limit, how often it reaches
+    /// its situation, and every accusation. A solution runs in each of its labs that builds on a crate that it changes
+    #[arg(long, conflicts_with_all = [
+        "correct", "print", "check", "simplify", "sample", "without", "markdown", "jobs", "changed_labs", "release",
+    ])]
+    pub(super) margins: bool,
+    /// With --margins: try this number of drawn combinations of variants and habits
+    #[arg(long, value_name = "N", requires = "margins", value_parser = clap::value_parser!(u16).range(1..=1000))]
+    draw: Option<u16>,
+    /// The seed of the first drawn combination
+    #[arg(long, value_name = "SEED", requires = "draw", default_value_t = 1)]
+    first_draw: u32,
+    /// With --margins: run only this lab; may be repeated
+    #[arg(long, value_name = "LAB", requires = "margins")]
+    pub(super) lab: Vec<Lab>,
+    /// With --margins: then run the ten tests with the least margin with this number of seeds, each on its worst
+    /// solution
+    #[arg(long, value_name = "N", requires = "margins", value_parser = clap::value_parser!(u32).range(1..))]
+    pub(super) tightest: Option<u32>,
+    /// Print the patch of this mutant (by name or number) or of this correct variant, habit or combination, for
+    /// `git apply`, and run nothing
     #[arg(long, value_name = "MUTANT", conflicts_with_all = ["filter", "correct", "sample", "check"])]
     pub(super) print: Option<String>,
     /// Check that every patch applies and compiles, and run nothing
@@ -104,4 +130,17 @@ pub(crate) struct Args {
     /// keep their lines
     #[arg(long, value_name = "FILE")]
     pub(super) markdown: Option<PathBuf>,
+}
+
+impl Args {
+    /// Whether the filter admits this name.
+    pub(super) fn asks_for(&self, name: &str) -> bool {
+        self.filter.is_empty() || self.filter.iter().any(|part| name.contains(part))
+    }
+
+    /// The names of the drawn combinations.
+    pub(super) fn drawn(&self) -> Vec<String> {
+        let seeds = (u64::from(self.first_draw)..).take(self.draw.map_or(0, usize::from));
+        seeds.map(|seed| format!("{DRAWN}{seed}")).collect()
+    }
 }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use lab::course::labs::Lab;
+use lab::course::labs::{Lab, Package};
 use lab::starter::student_files::{is_shared_with_solution, is_student_file, student_dirs};
 use lab::starter::tokio;
 use serde::{Deserialize, Serialize};
@@ -75,7 +75,7 @@ pub(crate) struct Variant {
 }
 
 /// The fields of a header by name, each with its line number.
-struct Header<'a> {
+pub(super) struct Header<'a> {
     fields: BTreeMap<&'a str, (usize, String)>,
     /// The number of the line after the header.
     end: usize,
@@ -84,7 +84,7 @@ struct Header<'a> {
 impl<'a> Header<'a> {
     /// Reads lines such as `Name: value`. A line that begins with a space continues the value. `first` is the
     /// number of the first line, and `names` are the permitted names.
-    fn read(text: &'a str, first: usize, names: &[&str]) -> Result<Header<'a>, String> {
+    pub(super) fn read(text: &'a str, first: usize, names: &[&str]) -> Result<Header<'a>, String> {
         let mut fields: BTreeMap<&str, (usize, String)> = BTreeMap::new();
         let mut current = None;
         for (number, line) in (first..).zip(text.lines()) {
@@ -111,7 +111,7 @@ impl<'a> Header<'a> {
         Ok(Header { fields, end: first + text.lines().count() })
     }
 
-    fn take<T>(&mut self, name: &str, parse: fn(&str) -> Result<T, String>) -> Result<T, String> {
+    pub(super) fn take<T>(&mut self, name: &str, parse: fn(&str) -> Result<T, String>) -> Result<T, String> {
         let missing = format!(":{}: the header ends, but there was no `{name}:`", self.end);
         self.optional(name, parse)?.ok_or(missing)
     }
@@ -125,7 +125,7 @@ impl<'a> Header<'a> {
     }
 }
 
-fn text_of(value: &str) -> Result<String, String> {
+pub(super) fn text_of(value: &str) -> Result<String, String> {
     Ok(value.to_owned())
 }
 
@@ -355,14 +355,36 @@ fn recorded(text: &str, solution: &Tree, variants: &[Variant]) -> Vec<Result<Mut
 }
 
 impl Variant {
-    /// Removes the labs of crates whose sources are the same as in the reference solution, unless none would
-    /// be left.
+    /// A solution without a file of its own.
+    pub(super) fn new(name: &str, differs_in: String, labs: Vec<Lab>, tree: Tree) -> Variant {
+        Variant {
+            name: name.to_owned(),
+            differs_in,
+            labs,
+            mutants: false,
+            except: Vec::new(),
+            diff: None,
+            tree,
+        }
+    }
+
+    pub(super) fn packages(&self) -> BTreeSet<Package> {
+        self.labs.iter().map(|lab| lab.package()).collect()
+    }
+
+    /// Removes the labs of crates whose sources are the same as in `solution`, unless none would be left.
     pub(super) fn keep_changed_labs(&mut self, solution: &Tree) {
-        let is_changed = |lab: &Lab| {
-            let mut same = self.tree.clone();
-            same.replace(lab.package().sources(), solution);
-            same != self.tree
-        };
+        self.keep_labs(solution, |package| vec![package]);
+    }
+
+    /// Like [`keep_changed_labs`](Self::keep_changed_labs), but also keeps the labs that build on a changed crate.
+    pub(super) fn keep_affected_labs(&mut self, solution: &Tree) {
+        self.keep_labs(solution, |package| package.builds_on().chain([package]).collect());
+    }
+
+    fn keep_labs(&mut self, solution: &Tree, compared: fn(Package) -> Vec<Package>) {
+        let differs = |package: Package| self.tree.differs_under(package.sources(), solution);
+        let is_changed = |lab: &Lab| compared(lab.package()).into_iter().any(differs);
         let changed: Vec<Lab> = self.labs.iter().copied().filter(is_changed).collect();
         if !changed.is_empty() {
             self.labs = changed;
@@ -374,15 +396,7 @@ impl Variant {
         let mut labs = all_graded(&tree);
         labs.extend(Lab::all().filter(|lab| has_begun(&tree, *lab)));
         labs.sort();
-        Variant {
-            name: name.to_owned(),
-            differs_in: String::new(),
-            labs,
-            mutants: false,
-            except: Vec::new(),
-            diff: None,
-            tree,
-        }
+        Variant::new(name, String::new(), labs, tree)
     }
 
     /// The solution of a commit in the repository at `root`, with today's tests of the labs that it had.
@@ -485,11 +499,11 @@ fn starter_file(root: &Path, name: &str) -> Option<Vec<u8>> {
     fs::read(root.join(directory).join(name)).ok()
 }
 
-fn stem(path: &Path) -> String {
+pub(super) fn stem(path: &Path) -> String {
     path.file_stem().unwrap_or_default().to_string_lossy().into_owned()
 }
 
-fn entries(directory: &Path) -> io::Result<Vec<PathBuf>> {
+pub(super) fn entries(directory: &Path) -> io::Result<Vec<PathBuf>> {
     let entries = fs::read_dir(directory).map_err(|error| naming(directory, error))?;
     let mut paths = entries.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>()?;
     paths.sort();

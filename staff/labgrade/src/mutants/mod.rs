@@ -2,7 +2,10 @@
 
 mod args;
 pub(crate) mod catalogue;
+mod combiner;
 mod exercised;
+mod habit;
+mod margins;
 mod records;
 mod scratch_build;
 mod shrink_survey;
@@ -21,6 +24,7 @@ use lab::system::files::write_whole;
 use crate::support::tree::{Tree, fingerprint};
 pub(crate) use args::Args;
 use catalogue::{Catalogue, Mutant, SolutionKind, Variant};
+use combiner::Combiner;
 use scratch_build::{Bench, REFERENCE, Solution};
 use table::{Line, Table};
 
@@ -28,18 +32,25 @@ use table::{Line, Table};
 pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let root = Workspace::find()?.root().to_owned();
     let mut reference = Tree::of_workspace(&root)?;
-    reference
-        .files
-        .retain(|name, _| !name.starts_with("staff/mutants/") && !name.starts_with("staff/solutions/"));
+    let catalogued = ["staff/mutants/", "staff/solutions/", "staff/habits/"];
+    reference.files.retain(|name, _| !catalogued.iter().any(|directory| name.starts_with(directory)));
     let mut catalogue = Catalogue::read(&root, &reference)?;
+    let combiner = Combiner::read(&root, &reference, &catalogue.variants)?;
     if let Some(asked) = &args.print {
-        let diff = catalogue
-            .diff_of(asked)
-            .ok_or_else(|| io::Error::other(format!("there is no mutant {asked:?}")))?;
-        print!("{diff}");
+        match catalogue.diff_of(asked) {
+            Some(diff) => print!("{diff}"),
+            None => {
+                let unknown = |error| io::Error::other(format!("there is no mutant {asked:?}, and {error}"));
+                let solution = combiner.named(asked).map_err(unknown)?;
+                print!("{}\n{}", solution.differs_in, reference.diff(&solution.tree));
+            }
+        }
         return Ok(ExitCode::SUCCESS);
     }
     let bench = Bench::set_up(args, root, reference)?;
+    if args.margins {
+        return margins::run(&bench, &combiner, args);
+    }
     let unfit = if args.check { Vec::new() } else { catalogue.spread() };
     let variants = catalogue.variants.clone();
     catalogue.variants.insert(0, Variant::reference(REFERENCE, bench.reference.clone()));
@@ -52,6 +63,10 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     if !args.correct || args.changed_labs {
         let variants = catalogue.variants.iter_mut().filter(|variant| variant.name != REFERENCE);
         variants.for_each(|variant| variant.keep_changed_labs(&bench.reference));
+    }
+    if args.check {
+        let habits = combiner.single_habits()?.into_iter();
+        catalogue.variants.extend(habits.filter(|habit| args.asks_for(&habit.name)));
     }
     let mutants = catalogue.mutants.into_iter();
     let mutants = mutants.map(|mutant| Solution::mutant(mutant, &bench.reference, &variants));
@@ -75,10 +90,9 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
 
 /// Keeps only the mutants and variants that the command line asks for.
 fn select(catalogue: &mut Catalogue, args: &Args) {
-    let asked = |name: &str| args.filter.is_empty() || args.filter.iter().any(|part| name.contains(part));
-    catalogue.mutants.retain(|mutant| !args.correct && asked(&mutant.id));
+    catalogue.mutants.retain(|mutant| !args.correct && args.asks_for(&mutant.id));
     let wanted = args.correct || args.check || args.control > 0;
-    catalogue.variants.retain(|variant| wanted && asked(&variant.name));
+    catalogue.variants.retain(|variant| wanted && args.asks_for(&variant.name));
     if let Some(count) = args.sample {
         // Take the mutants of the reference solution, which build fastest.
         catalogue.variants.truncate(1);

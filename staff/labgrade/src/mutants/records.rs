@@ -15,8 +15,6 @@
 
 use std::collections::BTreeMap;
 
-use diffy::DiffOptions;
-
 use crate::support::tree::Tree;
 
 /// A mutant in a file of records.
@@ -89,6 +87,17 @@ impl<'a> Record<'a> {
         Ok(())
     }
 
+    /// The text after each `In:`.
+    pub(super) fn files(&self) -> impl Iterator<Item = &'a str> {
+        self.changes.iter().map(|change| change.file)
+    }
+
+    /// Keeps the changes for which `file_of` returns a file, and moves them to that file.
+    pub(super) fn filter_map_files(self, file_of: impl Fn(&'a str) -> Option<&'a str>) -> Record<'a> {
+        let moved = |change: Change<'a>| Some(Change { file: file_of(change.file)?, ..change });
+        Record { changes: self.changes.into_iter().filter_map(moved).collect(), ..self }
+    }
+
     /// The patch for `tree` that has the same effect.
     pub(super) fn diff(&self, tree: &Tree) -> Result<String, String> {
         // The start of each change, by file. All positions refer to the unchanged file.
@@ -106,7 +115,7 @@ impl<'a> Record<'a> {
                 }
             }
         }
-        let mut diff = String::new();
+        let (mut old, mut new) = (Tree::default(), Tree::default());
         for (file, mut changes) in places {
             changes.sort_by_key(|(at, _)| *at);
             let before = text_of(tree, changes[0].1)?;
@@ -114,11 +123,10 @@ impl<'a> Record<'a> {
             for (at, change) in changes.into_iter().rev() {
                 after.replace_range(at..at + change.found.len(), &change.becomes);
             }
-            let mut options = DiffOptions::new();
-            options.set_original_filename(format!("a/{file}")).set_modified_filename(format!("b/{file}"));
-            diff.push_str(&options.create_patch(before, &after).to_string());
+            old.files.insert(file.to_owned(), before.as_bytes().into());
+            new.files.insert(file.to_owned(), after.as_bytes().into());
         }
-        Ok(diff)
+        Ok(old.diff(&new))
     }
 }
 

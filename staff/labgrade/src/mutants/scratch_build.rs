@@ -92,9 +92,9 @@ pub(super) struct Bench<'a> {
     /// The directory with the result of each solution. The files about all of them have the same name with an
     /// extension. A matrix without a rule has its own name, so that it does not replace the complete one.
     pub(super) results: PathBuf,
-    /// The sources of the workspace, without `staff/mutants` and `staff/solutions`.
+    /// The sources of the workspace, without the known bugs, variants and habits.
     pub(super) reference: Tree,
-    compiler: String,
+    pub(super) compiler: String,
     options: RunOptions,
     /// Keeps other commands out of the directory, because they would build each other's mutants.
     _lock: File,

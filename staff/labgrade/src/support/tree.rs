@@ -1,12 +1,13 @@
 //! The sources of a workspace, in memory: read, patched, and written to a scratch copy.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
 
+use diffy::DiffOptions;
 use diffy::patch_set::{FileOperation, ParseOptions, PatchSet};
 pub(crate) use lab::system::files::fingerprint;
 
@@ -93,6 +94,33 @@ impl Tree {
         self.files.retain(|name, _| !name.starts_with(&prefix));
         let theirs = other.files.iter().filter(|(name, _)| name.starts_with(&prefix));
         self.files.extend(theirs.map(|(name, contents)| (name.clone(), contents.clone())));
+    }
+
+    /// Whether the files under `directory` are not the same as in `other`.
+    pub(crate) fn differs_under(&self, directory: &str, other: &Tree) -> bool {
+        let prefix = format!("{directory}/");
+        let [ours, theirs] =
+            [self, other].map(|tree| tree.files.iter().filter(|(name, _)| name.starts_with(&prefix)));
+        ours.ne(theirs)
+    }
+
+    /// The unified diff that turns this tree into `other`. The files that differ must be text.
+    pub(crate) fn diff(&self, other: &Tree) -> String {
+        let mut diff = String::new();
+        for name in BTreeSet::from_iter(self.files.keys().chain(other.files.keys())) {
+            if self.files.get(name) == other.files.get(name) {
+                continue;
+            }
+            let [(from, before), (to, after)] =
+                [("a", self), ("b", other)].map(|(side, tree)| match tree.files.get(name) {
+                    Some(bytes) => (format!("{side}/{name}"), String::from_utf8_lossy(bytes)),
+                    None => ("/dev/null".to_owned(), "".into()),
+                });
+            let mut options = DiffOptions::new();
+            options.set_original_filename(from).set_modified_filename(to);
+            diff += &options.create_patch(&before, &after).to_string();
+        }
+        diff
     }
 
     /// Applies a unified diff of one or several files, whose paths have one additional part at the start, as
@@ -218,6 +246,14 @@ pub(crate) mod tests {
 +deux
  three
 ";
+
+    #[test]
+    fn a_diff_turns_one_tree_into_another() {
+        let mut before = tree(&[("changed", "a\n"), ("old", "b\n"), ("same", "c\n")]);
+        let after = tree(&[("changed", "d\n"), ("new", "e\n"), ("same", "c\n")]);
+        before.apply(&before.diff(&after)).unwrap();
+        assert_eq!(before, after);
+    }
 
     #[test]
     fn a_patch_changes_creates_and_deletes() {

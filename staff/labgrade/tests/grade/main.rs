@@ -3,6 +3,7 @@
 mod adjustments;
 mod batch;
 mod course;
+mod margins;
 mod mutants;
 mod one;
 #[allow(dead_code)]

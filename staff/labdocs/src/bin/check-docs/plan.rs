@@ -14,6 +14,7 @@ const LEFT_OUT: &[(&str, &str)] = &[
     ("make test_all", "is a check of its own"),
     ("make bench*", "measures"),
     ("cargo bench", "measures"),
+    ("make margins", "measures"),
     ("make calibrate", "measures"),
     ("make measure_page", "needs Node.js and a browser"),
     ("make screenshots", "needs Node.js and a browser"),

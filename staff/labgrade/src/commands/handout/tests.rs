@@ -55,7 +55,8 @@ fn leaked(tree: &Tree, course: &Tree) -> Vec<String> {
     let of_files = |is_one: &dyn Fn(&str) -> bool| -> BTreeSet<String> {
         course.files.iter().filter(|(name, _)| is_one(name)).flat_map(|(_, text)| passages(text)).collect()
     };
-    let others = ["staff/steps/", "staff/mutants/", "staff/solutions/", "staff/handout/examples/"];
+    let others =
+        ["staff/steps/", "staff/mutants/", "staff/solutions/", "staff/habits/", "staff/handout/examples/"];
     let solutions = of_files(&|name| {
         is_student_file(name) || name.ends_with(".rs") && others.iter().any(|it| name.starts_with(it))
     });

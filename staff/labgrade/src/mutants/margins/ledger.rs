@@ -1,0 +1,85 @@
+//! [`Ledger`]: the stored runs of one suite on one solution.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::{fs, io};
+
+use lab::outcome::run::FinishedRun;
+use lab::outcome::verdict::TestVerdict;
+use lab::outcome::warnings::WarningKind;
+use lab::system::files::write_whole;
+use serde::{Deserialize, Serialize};
+
+#[derive(Default, Serialize, Deserialize)]
+pub(super) struct Ledger {
+    /// A fingerprint of the sources and the settings.
+    pub(super) key: u64,
+    /// Every test of the suite, by its full name. Empty before the first build.
+    pub(super) tests: BTreeMap<String, RunsBySeed>,
+}
+
+pub(super) type RunsBySeed = BTreeMap<u64, MeasuredRun>;
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct MeasuredRun {
+    pub(super) ending: Ending,
+    /// The worst share of each limit that the run met, in percent.
+    pub(super) shares: BTreeMap<String, f64>,
+    /// Whether the run was made with earlier sources.
+    pub(super) is_earlier: bool,
+}
+
+/// The result of a run, with the harness's reason.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Ending {
+    Exercised,
+    /// It passed, but was skipped or did not reach the test's situation.
+    NotExercised(String),
+    Accused(String),
+    Inconclusive(String),
+}
+
+impl MeasuredRun {
+    pub(super) fn of(seed: u64, run: &FinishedRun) -> MeasuredRun {
+        let missed = run.warnings.iter().find(|warning| warning.kind != WarningKind::Suspicious);
+        let ending = match (TestVerdict::of(seed, run), missed) {
+            (TestVerdict::Passed, None) => Ending::Exercised,
+            (TestVerdict::Passed, Some(warning)) => Ending::NotExercised(warning.text.clone()),
+            (TestVerdict::Failed(failure), _) => Ending::Accused(failure.headline),
+            (TestVerdict::Unknown(why), _) => Ending::Inconclusive(why),
+        };
+        let shares = run.measurements.iter().filter_map(|measurement| {
+            Some((measurement.name.strip_prefix("limit ")?.to_owned(), measurement.value()))
+        });
+        MeasuredRun { ending, shares: shares.collect(), is_earlier: false }
+    }
+
+    pub(super) fn has_passed(&self) -> bool {
+        matches!(self.ending, Ending::Exercised | Ending::NotExercised(_))
+    }
+}
+
+impl Ledger {
+    /// Reads the runs that need not be repeated with the sources of `key`. With `accepts_earlier`, these include the
+    /// exercised runs of other sources. A file that cannot be read counts as empty.
+    pub(super) fn read(path: &Path, key: u64, accepts_earlier: bool) -> Ledger {
+        let stored = fs::read(path).ok().and_then(|bytes| serde_json::from_slice::<Ledger>(&bytes).ok());
+        let mut ledger = stored.filter(|ledger| ledger.key == key || accepts_earlier).unwrap_or_default();
+        for runs in ledger.tests.values_mut() {
+            runs.retain(|_, run| {
+                run.is_earlier |= ledger.key != key;
+                match run.ending {
+                    Ending::Exercised => !run.is_earlier || accepts_earlier,
+                    Ending::NotExercised(_) | Ending::Accused(_) => !run.is_earlier,
+                    Ending::Inconclusive(_) => false,
+                }
+            });
+        }
+        Ledger { key, ..ledger }
+    }
+
+    pub(super) fn write(&self, path: &Path) -> io::Result<()> {
+        write_whole(path, serde_json::to_string(self)?)
+    }
+}
