@@ -91,7 +91,7 @@ starter: ## DIR=../my-raft: a tree for a student to work in, without the solutio
 	@echo "Building the command that makes the tree, which takes some minutes the first time:"
 	@$(CARGO) run -p labgrade -- handout --out "$(DIR)"
 
-check: lint test_all check_handout ## lints and tests; changes no file. NO_SKIP=1: fails if a check lacks a program
+check: lint test_interface test_all check_handout ## lints and tests; changes no file. NO_SKIP=1: fails if a check lacks a program
 	LAB_TIME=real $(CARGO) test --quiet basic_agree
 	$(CARGO) test --quiet --package raft 3A 2>&1 | grep 'no test of the crate raft matches'
 	$(call with,npm,check_page)

@@ -21,7 +21,7 @@ check_all_mutants: ## checks that the tests kill every safety mutant and pass ev
 	$(RUN) labgrade -- mutants --above 0 --turns 0
 
 # The releases whose solutions must keep passing, and the variants that are least like our solution.
-RELEASES := fcb3217 d803b68 927c4da 1f7e7de8 4cc846af 61848d97 9588eb5b
+RELEASES := fcb3217 d803b68 927c4da 1f7e7de8 4cc846af 61848d97 9588eb5b ab5b24e4
 UNLIKE := event-loop files-of-one-attempt one-call one-thread plain pre-vote retries-at-once threads-per-peer tokio
 IN_CLONE = $(shell for commit in $(RELEASES); do git cat-file -e $$commit 2>/dev/null && echo $$commit; done)
 
@@ -93,18 +93,24 @@ check_targets: ## type-checks the workspace for macOS and Windows, and the tests
 audit: ## looks up the dependencies in RustSec's advisories; needs cargo-audit and the internet
 	$(CARGO) audit
 
-lint: ## the checks that run no test: formatting, clippy, rustdoc, workflows, shell scripts, Python
+lint: ## the checks that run no test: formatting, clippy, rustdoc, the public interface, workflows, shell scripts, Python
 	$(CARGO) fmt --all -- --check
 	$(CARGO) fmt --manifest-path staff/peers/Cargo.toml -- --check
 	$(CARGO) fmt --manifest-path staff/stores/Cargo.toml -- --check
 	$(CARGO) fmt --manifest-path staff/stores/fuzz/Cargo.toml -- --check
 	$(CARGO) clippy --workspace --all-targets --quiet -- -D warnings
 	$(CARGO) clippy --workspace --test browser --test gdb --quiet -- -D warnings
-	RUSTDOCFLAGS='-D warnings' $(CARGO) doc --workspace --no-deps --quiet
+	@$(MAKE) --no-print-directory check_interface
 	$(call with,actionlint,check_workflows)
 	$(call with,shellcheck,lint_shell)
 	$(call with,ruff,lint_python)
 	$(call with,mypy,type_check_python)
+
+check_interface: ## checks that the library crates offer all that the last release did, and runs rustdoc's lints
+	CARGO="$(CARGO)" staff/interface/check_interface
+
+test_interface: ## tries that check on breaking changes, harmless ones and damaged input
+	CARGO="$(CARGO)" python3 staff/interface/test_interface.py
 
 lint_peers: ## clippy for the benchmark beside other Raft libraries, which it builds first
 	$(CARGO) clippy --manifest-path staff/peers/Cargo.toml --target-dir target/peers --quiet -- -D warnings
