@@ -1,4 +1,4 @@
-//! [`Timer`]: one thread that handles events when they are due.
+//! [`EventQueue`]: the timer of the network, with one thread that handles events when they are due.
 
 use std::cmp::Ordering;
 use std::collections::BinaryHeap;
@@ -11,7 +11,7 @@ use parking_lot::{Condvar, Mutex};
 
 /// Events in the order of their due times. Events with the same time keep the order in which they were
 /// scheduled.
-pub(crate) struct Timer<E> {
+pub(crate) struct EventQueue<E> {
     state: Mutex<State<E>>,
     wake: Condvar,
 }
@@ -32,11 +32,11 @@ struct Entry<E> {
     event: Box<E>,
 }
 
-impl<E: Send + 'static> Timer<E> {
+impl<E: Send + 'static> EventQueue<E> {
     pub(crate) fn new() -> Self {
         let state =
             State { queue: BinaryHeap::new(), scheduled: 0, thread: None, asleep: false, ended: false };
-        Timer { state: Mutex::new(state), wake: Condvar::new() }
+        EventQueue { state: Mutex::new(state), wake: Condvar::new() }
     }
 
     /// Starts the thread, which calls `fire` with each event when it is due. Does nothing if the thread is
@@ -162,9 +162,9 @@ mod tests {
     const MOMENT: Duration = Duration::from_millis(20);
     const LONG: Duration = Duration::from_secs(3600);
 
-    fn timer() -> (Arc<Timer<u32>>, mpsc::Receiver<u32>) {
+    fn timer() -> (Arc<EventQueue<u32>>, mpsc::Receiver<u32>) {
         let (sender, receiver) = mpsc::channel();
-        let timer = Arc::new(Timer::new());
+        let timer = Arc::new(EventQueue::new());
         timer.start(move |event| sender.send(event).unwrap());
         (timer, receiver)
     }
@@ -208,7 +208,7 @@ mod tests {
     #[test]
     fn a_panic_stops_nothing() {
         let (sender, happened) = mpsc::channel();
-        let timer = Arc::new(Timer::new());
+        let timer = Arc::new(EventQueue::new());
         timer.start(move |event| if event == 1 { panic!("on purpose") } else { sender.send(event).unwrap() });
         timer.schedule(Instant::now(), 1).unwrap();
         timer.schedule(Instant::now() + MOMENT, 2).unwrap();

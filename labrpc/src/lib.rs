@@ -82,7 +82,7 @@
 //! block. A node starts as many threads as it needs, up to 4,096, and reuses them. If all of them are
 //! blocked, further calls wait, and an error is logged with the name of the oldest handler. `async` handlers
 //! are polled on these threads too, and need no thread while they wait. The network itself has one thread,
-//! for everything that takes time.
+//! for everything that takes time. The futures of a node can sleep with a [`Timer`].
 //!
 //! # Observing messages
 //!
@@ -104,6 +104,7 @@ mod compat;
 mod debugger;
 mod draws;
 mod error;
+mod event_queue;
 mod faults;
 mod fields;
 mod local;
@@ -139,6 +140,7 @@ pub use pool::{Spawn, Threads};
 pub use raw::RawCall;
 pub use rules::{MessageRules, Priority, RuleId};
 pub use service::{Server, Service};
+pub use timer::{Sleep, Timer};
 
 /// Runs the examples of the README as tests.
 #[cfg(doctest)]

@@ -7,6 +7,7 @@ use labcodec::Limits;
 use parking_lot::Mutex;
 
 use crate::client::{Client, Port};
+use crate::event_queue::EventQueue;
 use crate::faults::{Faults, MessageFault};
 use crate::observe::{Counts, Envelope, Fate, MessageId, Observer};
 use crate::options::NetworkOptions;
@@ -14,7 +15,6 @@ use crate::pool::Spawn;
 use crate::rules::{MessageRules, Priority, SCRIPT};
 use crate::service::{Instance, Server};
 use crate::state::State;
-use crate::timer::Timer;
 use crate::transit::Core;
 
 /// A simulated network. Its functions do not block, except that dropping it waits for its one thread.
@@ -38,7 +38,7 @@ impl Network {
                 limits: Limits::new().max_bytes(options.max_message_bytes),
                 options,
                 state: Mutex::new(State::new()),
-                timer: Arc::new(Timer::new()),
+                timer: Arc::new(EventQueue::new()),
             }),
         }
     }

@@ -26,6 +26,7 @@ use parking_lot::Mutex;
 
 use crate::draws::Draws;
 use crate::error::{Outcome, Result, RpcError};
+use crate::event_queue::EventQueue;
 use crate::faults::{DELAY_MAX, Faults, MessageFault, Notice};
 use crate::mailbox::Mailbox;
 use crate::message::Method;
@@ -39,7 +40,6 @@ use crate::rules::{Owner, Stack};
 use crate::service::{Handler, Instance, ReplyFuture};
 use crate::state::{FaultFilter, State};
 use crate::task::Task;
-use crate::timer::Timer;
 
 /// The minimum time until the network fails a call. A caller that repeats each failed call at once then makes 50
 /// calls a second, and not thousands.
@@ -54,7 +54,7 @@ pub(crate) struct Core {
     pub(crate) options: NetworkOptions,
     pub(crate) limits: Limits,
     pub(crate) state: Mutex<State>,
-    pub(crate) timer: Arc<Timer<Due>>,
+    pub(crate) timer: Arc<EventQueue<Due>>,
 }
 
 /// An event of the timer.

@@ -4,7 +4,7 @@
 //! compiled while other crates still are.
 //!
 //! Suites use `labtest` and `labkit`, which re-export what suites need of this crate. The rest is public for the
-//! harness alone, and may change in any release. Log lines name `labtest`, because users filter them by that name.
+//! harness alone. Log lines name `labtest`, because users filter them by that name.
 //!
 //! The folders are layers. Each uses only those below it, and the files beside the folders:
 //!

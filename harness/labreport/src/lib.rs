@@ -12,7 +12,7 @@
 //! The first parts of a [`Report`] are made during the run, while the servers can still answer; the rest is made when
 //! the run is over. The short form fits on one screen, and is printed if the full one goes to a file.
 //!
-//! The public items are for `labtest` alone, and may change in any release.
+//! The public items are for `labtest` alone.
 #![forbid(unsafe_code)]
 
 mod facts;

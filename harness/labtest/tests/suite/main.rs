@@ -10,5 +10,6 @@ mod reports;
 mod review;
 mod root;
 mod servers;
+mod timer;
 mod virtual_time;
 mod voter;

@@ -10,11 +10,14 @@ use crate::facts::backtrace;
 /// Names the first place at which the solution has woken a thread of another server.
 pub(super) fn cause(wakes: &[ForeignWake]) -> Option<String> {
     wakes.iter().find_map(|ForeignWake { waker, woken }| {
-        let place = backtrace::caller_of_libraries(waker).filter(|frame| backtrace::is_of_solution(frame))?;
+        // The network rightly wakes the threads of other servers, but a timer is the solution's own.
+        let mut callers = waker.stack.iter().filter(|frame| !frame.contains("/labrpc/src/timer.rs"));
+        let place = callers.find(|frame| backtrace::is_local(frame)).filter(|frame| backtrace::is_of_solution(frame))?;
         Some(format!(
             "{} has woken thread `{}` of {} without the network: {}. Servers must not share threads, because a \
-             thread stalls and crashes with the server that started it. If you keep a runtime or a thread pool in a \
-             static, create one for each server in `new` instead (\"Async with tokio\" in docs/more-rust.md).",
+             thread stalls and crashes with the server that started it. If you keep a runtime, a thread pool or a \
+             timer in a static, as `futures-timer` does, create one for each server in `new` instead. Futures can \
+             sleep with a `labrpc::Timer` (docs/more-rust.md).",
             waker.node,
             woken.name,
             woken.node,
@@ -37,6 +40,12 @@ mod tests {
             ..ThreadDump::default()
         };
         ForeignWake { waker: thread("server 1"), woken: thread("server 0") }
+    }
+
+    #[test]
+    fn a_shared_timer_is_named_at_its_caller_with_the_remedy() {
+        let said = cause(&[wake("labrpc/src/timer.rs")]).unwrap();
+        assert!(said.contains("lib.rs:3:4") && said.contains("`labrpc::Timer`"), "{said}");
     }
 
     #[test]
