@@ -156,7 +156,7 @@ impl<M: Recordable> Clerk<M> {
     }
 
     /// Runs `operation`, which executes `input` with the student's clerk, and records it with its answer.
-    /// Fails the run if it takes [`PATIENCE`] or longer.
+    /// Fails the run if it has not returned within [`PATIENCE`] after the test's last fault.
     #[track_caller]
     pub fn execute(&self, input: &M::Input, operation: impl FnOnce() -> Answer<M>) -> Answer<M> {
         self.execute_boxed(input, Box::new(operation))

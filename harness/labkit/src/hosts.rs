@@ -68,6 +68,7 @@ impl Hosts {
 
     /// Calls `servers` once for each existing clerk, and lets the clerk reach those servers and no others.
     pub(crate) fn set_reach<'a>(&self, servers: impl Fn() -> &'a [usize]) {
+        self.run.note_fault();
         let all: Vec<Arc<Links>> = no_preempt(|| self.links.lock().values().cloned().collect());
         all.iter().for_each(|links| links.set_reach(&self.network, servers()));
     }

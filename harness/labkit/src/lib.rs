@@ -38,6 +38,7 @@
 //! | give a clerk a machine and connections | [`Host`] |
 //! | record and supervise the operations of clerks | [`Clerks`]; or its parts [`ClerkHistory`], [`Watchdog`] and [`RecentCalls`] |
 //! | drop, delay, hold and release single messages | [`MessageControl`]; or its part [`HeldMessages`] |
+//! | demand a result within a limit that the guide states | [`limits`], [`Testbed::finishes`], [`labtest::Run::must`] |
 //! | keep clerks busy during faults | [`Round`]; or its part [`Workers`] |
 //! | give a store random mixes of faults and operations | [`mixed_faults`] |
 //! | test a store with get, put and append | [`kv`] |
@@ -56,6 +57,7 @@ mod compat;
 mod history;
 mod hosts;
 pub mod kv;
+pub mod limits;
 mod load;
 mod log_sizes;
 mod message_control;

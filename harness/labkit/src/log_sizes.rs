@@ -1,11 +1,9 @@
 //! The sizes of logs and snapshots on the servers' disks.
 
-use labtest::{Node, Violation, rules};
+use labtest::{Limit, Node, Violation, rules};
 
+use crate::limits::RAFT_STATE;
 use crate::testbed::Testbed;
-
-/// Limit for the Raft state on disk, as a multiple of the size at which the service should make a snapshot.
-const STATE_FACTOR: usize = 8;
 
 impl<N: Node> Testbed<N> {
     /// Size of the newest snapshot on a server's disk, in bytes, or 0 without a snapshot.
@@ -22,9 +20,17 @@ impl<N: Node> Testbed<N> {
     /// Fails if a snapshot has more than `max` bytes. `state` tells the student what a snapshot must contain.
     #[track_caller]
     pub fn check_snapshots_within(&self, max: usize, state: &str) {
+        self.check_snapshots(
+            Limit::count("snapshot", max as u64, ["bytes of a snapshot", "快照的字节数"]),
+            state,
+        );
+    }
+
+    #[track_caller]
+    pub(crate) fn check_snapshots(&self, max: Limit, state: &str) {
         for server in self.all() {
             let size = self.snapshot_size(server);
-            self.check_under(&rules::LOG_TRIMMED, size <= max, || {
+            self.check_under(&rules::LOG_TRIMMED, self.is_within(max, size as u64), || {
                 format!(
                     "the snapshot of server {server} has {size} bytes, more than {max}: it must contain only \
                      {state}"
@@ -33,7 +39,7 @@ impl<N: Node> Testbed<N> {
         }
     }
 
-    /// Fails if one of these servers has more Raft state than 8 times `max_raft_state`, or has made a snapshot
+    /// Fails if one of these servers has more Raft state than [`RAFT_STATE`] allows, or has made a snapshot
     /// although `max_raft_state` is `None`.
     #[track_caller]
     pub fn check_logs_trimmed(
@@ -51,6 +57,9 @@ impl<N: Node> Testbed<N> {
         let groups = self.cluster().groups();
         let (disk, group) = (self.cluster().disk(server), groups.id_of(server));
         let (state, snapshot) = (disk.state_size(), disk.snapshot_size());
+        if max_raft_state.is_some_and(|max| self.is_within(RAFT_STATE.times(max as u64), state as u64)) {
+            return;
+        }
         let has_snapshot = |other: &usize| *other != server && self.snapshot_size(*other) > 0;
         let others: Vec<usize> = groups.members(group).filter(has_snapshot).collect();
         let leader = || self.cluster().leader(group).filter(|leader| others.contains(leader));
@@ -77,7 +86,7 @@ fn size_objection(
                  `None`"
             )
         }),
-        Some(max) => (state > STATE_FACTOR * max).then(|| {
+        Some(max) => (state as u64 > RAFT_STATE.times(max as u64).amount()).then(|| {
             let found = match others.first() {
                 _ if snapshot > 0 => format!("Its snapshot has {snapshot} bytes"),
                 None => "No server of its group has a snapshot".to_owned(),
@@ -87,7 +96,7 @@ fn size_objection(
                 },
             };
             format!(
-                "the Raft state of server {server} has {state} bytes on disk, more than {STATE_FACTOR} times \
+                "the Raft state of server {server} has {state} bytes on disk, more than {RAFT_STATE} times \
                  `max_raft_state` ({max}). {found}. Every server must replace its log with a snapshot at that \
                  limit (section 7)"
             )

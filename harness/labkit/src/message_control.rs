@@ -12,11 +12,9 @@ use parking_lot::Mutex;
 
 use crate::clerks::Clerks;
 use crate::history::Recordable;
+use crate::limits::MESSAGE;
 use crate::network::SharedNetwork;
 use crate::testbed::Testbed;
-
-/// Time limit for a message that a test waits for. The message normally comes long before.
-const MESSAGE_LIMIT: Duration = Duration::from_secs(10);
 
 /// The messages that the test's [script](labrpc::Network::script) holds, by [`Fate::Hold`] or [`Fate::Keep`].
 #[derive(Clone)]
@@ -138,20 +136,35 @@ impl MessageControl {
         no_preempt(|| self.used.lock().clear());
     }
 
-    /// Waits until every rule for a [next](MessageControl::next) message was used. If that takes 10 s, fails
-    /// and says that `what` has not happened. In real time it only prints a warning, because a loaded machine
+    /// Demands that every rule for a [next](MessageControl::next) message is used within [`MESSAGE`]. Otherwise
+    /// fails, and says that `what` has not happened. In real time it only prints a warning, because a loaded machine
     /// may have caused an election.
     #[track_caller]
     pub fn wait(&self, what: &str) {
-        let done =
-            || no_preempt(|| self.used.lock().iter().all(|it| it.load(Ordering::SeqCst))).then_some(());
-        if self.run.wait_until(MESSAGE_LIMIT, done).is_none() {
-            let (limit, why) = (MESSAGE_LIMIT.as_secs(), (self.why_unanswered)());
+        if !self.run.demand(MESSAGE).wait(&mut || self.are_all_used()) {
+            let why = (self.why_unanswered)();
             self.run.fail_if_virtual(
                 &rules::CLERKS_ANSWERED,
-                format!("{what} has not happened within {limit} s{why}"),
+                format!("{what} has not happened within {MESSAGE}{why}"),
             );
         }
+    }
+
+    /// Like [`wait`](MessageControl::wait), for messages that a correct solution need not send. Returns whether they
+    /// came. If not, the run counts as not exercised, with the text `missed`.
+    #[must_use]
+    pub fn prepare(&self, missed: &str) -> bool {
+        self.run.prepare(MESSAGE.duration(), missed, || self.are_all_used().then_some(())).is_some()
+    }
+
+    /// Like [`prepare`](MessageControl::prepare), for one of several rounds: it notes nothing.
+    #[must_use]
+    pub fn comes_within(&self, patience: Duration) -> bool {
+        self.run.wait_until(patience, || self.are_all_used().then_some(())).is_some()
+    }
+
+    fn are_all_used(&self) -> bool {
+        no_preempt(|| self.used.lock().iter().all(|is_used| is_used.load(Ordering::SeqCst)))
     }
 
     /// Delivers all held messages, oldest first, and returns their number.

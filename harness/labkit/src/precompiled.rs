@@ -6,7 +6,7 @@
 
 use std::hint::black_box;
 
-use labswarm::{Swarm, ask_each_replica};
+use labswarm::{Swarm, ask_each_replica, make_leader};
 use linearizability::models::KvStore;
 
 use crate::versioned::TestClerks;
@@ -29,6 +29,7 @@ pub fn instantiate() {
     keep!(Clerk<KvStore>: clients, execute_boxed);
     keep!(MessageControl: new::<KvStore>);
     keep!(TestClerks: new::<AnyServer>);
+    black_box(make_leader::<AnyServer> as *const ());
     black_box::<fn(Clerk<KvStore>)>(drop);
     black_box::<fn(&Testbed<AnyServer>)>(|testbed| ask_each_replica(testbed, testbed.cluster(), 0, || ()));
 }

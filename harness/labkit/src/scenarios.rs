@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use labtest::{Node, count, rules, servers};
 
-use crate::setup::ELECTION;
+use crate::limits::{AFTER_PARTITION, LATENCY, SERVER_SWITCHES, SNAPSHOT};
 use crate::testbed::Testbed;
 use crate::versioned;
 
@@ -81,12 +81,10 @@ pub fn speed<S: ReplicatedStore>(cfg: &S, mut write: impl FnMut(&mut S::Clerk, u
 
     cfg.phase("operations as fast as possible");
     let turns = cfg.server_switches();
-    cfg.check_speed(SPEED_WRITES, Duration::from_millis(100) / 3, |number| write(&mut clerk, number));
+    cfg.check_latency(SPEED_WRITES, LATENCY, |number| write(&mut clerk, number));
     let turns = cfg.server_switches() - turns;
-    // Without failures, a clerk has no reason to ask another server than the leader. In real time it may
-    // repeat some requests. It may send the leader as many messages as it likes, for example to confirm an
-    // answer.
-    cfg.check(turns <= SPEED_WRITES as u64 / 2, || {
+    // A clerk may send the leader as many messages as it likes, for example to confirm an answer.
+    cfg.check(cfg.is_within(SERVER_SWITCHES, turns), || {
         format!(
             "the clerk changed servers {turns} times in {SPEED_WRITES} operations, although nothing failed: it \
              should remember the leader and ask it first"
@@ -129,11 +127,11 @@ pub fn one_partition<S: ReplicatedStore>(cfg: &S) {
 
     cfg.phase("all servers are connected again, and the requests to the minority complete");
     cfg.connect_all();
-    cfg.sleep(ELECTION);
     for (what, task) in &tasks {
-        cfg.check_under(&rules::CLERKS_ANSWERED, task.is_done_within(Duration::from_secs(3)), || {
+        cfg.check_under(&rules::CLERKS_ANSWERED, cfg.finishes(task, AFTER_PARTITION), || {
             format!(
-                "the {what} in the minority has not returned within 4 s after all servers were connected again{}",
+                "the {what} in the minority has not returned within {AFTER_PARTITION} after all servers were \
+                 connected again{}",
                 cfg.why_unanswered()
             )
         });
@@ -188,7 +186,7 @@ pub fn snapshot_size<S: ReplicatedStore>(cfg: &S, state: &str) {
         let value = (version % 2).to_string();
         clerk.write("x", &value, version);
         clerk.expect("x", &value, version + 1, None);
-        cfg.check_snapshots_within(500, state);
+        cfg.check_snapshots(SNAPSHOT, state);
     }
     cfg.check_logs_trimmed(cfg.all(), cfg.max_raft_state());
 }

@@ -7,17 +7,17 @@ use std::time::Duration;
 
 use labrpc::{Network, NetworkOptions};
 use labtest::events::Cast;
-use labtest::{Cluster, Node, NodeContext, Run, observe, rules, servers};
+use labtest::{Cluster, Limit, Node, NodeContext, Run, Task, observe, rules, servers};
 use parking_lot::Mutex;
 use rand::RngExt;
 use rand::rngs::StdRng;
 
 use crate::hosts::{Host, Hosts};
+use crate::limits::LEADER;
 use crate::network::SharedNetwork;
 use crate::setup::{ELECTION, Setup};
 
-/// How often a test looks for a leader before it gives up, and the pause after each look: 5 s in all.
-const LEADER_POLLS: u32 = 50;
+/// Time between two looks for a leader.
 const LEADER_PAUSE: Duration = ELECTION.checked_div(10).unwrap();
 
 /// Servers on a network, and the machines of their clerks. Clones refer to the same ones.
@@ -116,6 +116,28 @@ impl<N: Node> Testbed<N> {
         self.shared.random.lock().random_range(0..end)
     }
 
+    // Time.
+
+    /// Demands that `task` ends within `limit`, by the clock of a [`Demand`](labtest::Demand). Returns false if it does
+    /// not. The caller then fails the run.
+    #[must_use]
+    pub fn finishes<T>(&self, task: &Task<T>, limit: Limit) -> bool {
+        let demand = self.demand(limit);
+        while !task.is_done_within(demand.next_wait()) {
+            if demand.is_overdue() {
+                return false;
+            }
+        }
+        demand.met();
+        true
+    }
+
+    /// Yields the numbers below `count`, until half the time of the test is over. A solution with long timeouts then
+    /// plays fewer rounds, and does not run out of time.
+    pub fn rounds_in_time(&self, count: usize) -> impl Iterator<Item = usize> {
+        (0..count).take_while(|&round| round == 0 || self.elapsed() < Limit::TEST.duration() / 2)
+    }
+
     // Notes.
 
     /// Records an event that affects servers or links, in the log and next to the history of the clerks.
@@ -184,6 +206,7 @@ impl<N: Node> Testbed<N> {
     /// Opens or cuts the links between a server and the others of its group. Its links to clerks and to other
     /// groups stay as they are.
     pub fn set_group_links(&self, server: usize, open: bool) {
+        self.note_fault();
         let groups = self.cluster.groups();
         for other in groups.members(groups.id_of(server)).filter(|&other| other != server) {
             for (from, to) in [(server, other), (other, server)] {
@@ -201,42 +224,49 @@ impl<N: Node> Testbed<N> {
         self.cluster.leader(self.cluster.groups().id_of(0))
     }
 
-    /// The server that leads the highest term of a group. `None` if there is no leader within about 5 s.
+    /// The server that leads the highest term of a group. `None` if there is no leader within [`LEADER`].
     pub fn wait_for_leader(&self, group: u64) -> Option<usize> {
-        (0..LEADER_POLLS).find_map(|_| {
-            let leader = self.cluster.leader(group);
-            if leader.is_none() {
-                self.sleep(LEADER_PAUSE);
-            }
-            leader
-        })
+        self.demand_leader(group, None)
     }
 
-    /// The server that leads the highest term of the first group. Fails if there is no leader within about
-    /// 5 s. Call it while all servers are connected.
+    fn demand_leader(&self, group: u64, except: Option<usize>) -> Option<usize> {
+        let demand = self.demand(LEADER);
+        loop {
+            if let Some(leader) = self.cluster.leader(group).filter(|&leader| Some(leader) != except) {
+                demand.met();
+                return Some(leader);
+            }
+            if demand.is_overdue() {
+                return None;
+            }
+            self.sleep(LEADER_PAUSE);
+        }
+    }
+
+    /// The server that leads the highest term of the first group. Fails if there is no leader within
+    /// [`LEADER`]. Call it while all servers are connected.
     #[track_caller]
     pub fn leader(&self) -> usize {
         let Some(leader) = self.wait_for_leader(self.cluster.groups().id_of(0)) else {
             self.fail_under(
                 &rules::NO_AGREEMENT,
-                "no leader was elected within about 5 s, although all servers are connected (section 5.2)",
+                format!(
+                    "no leader was elected within {LEADER}, although all servers are connected (section 5.2)"
+                ),
             )
         };
         leader
     }
 
     /// The server that leads in place of `old`, which is cut off from a majority of the first group. Fails if there is
-    /// none within about 5 s. A write that has returned proves no election, because the clerk may be wrong.
+    /// none within [`LEADER`]. A write that has returned proves no election, because the clerk may be wrong.
     #[track_caller]
     pub fn successor_of(&self, old: usize) -> usize {
-        for _ in 0..LEADER_POLLS {
-            match self.leader() {
-                leader if leader == old => self.sleep(LEADER_PAUSE),
-                leader => return leader,
-            }
+        if let Some(leader) = self.demand_leader(self.cluster.groups().id_of(0), Some(old)) {
+            return leader;
         }
         let text =
-            format!("the majority without server {old} elected no leader within about 5 s (section 5.2)");
+            format!("the majority without server {old} elected no leader within {LEADER} (section 5.2)");
         self.fail_under(&rules::NO_AGREEMENT, text)
     }
 
@@ -309,6 +339,7 @@ impl<N: Node> Testbed<N> {
     /// Makes a server's clock run fast by `ppm` parts per million, or slow if `ppm` is negative. Works in
     /// virtual time only.
     pub fn set_drift(&self, server: usize, ppm: i64) {
+        self.note_fault();
         self.cluster.set_drift(server, ppm);
     }
 

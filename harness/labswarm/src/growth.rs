@@ -15,8 +15,8 @@ const BYTES_MIN: usize = 20;
 /// The network keeps the timer of each call for this long.
 const SETTLE: Duration = Duration::from_millis(7200);
 
-/// No operation begins after this time, so that a slow solution stays within the time limit of a test.
-const LAST_OPERATION: Duration = Duration::from_secs(100);
+/// No operation begins after this time, so that a slow solution stays well within the time limit of a test.
+const LAST_OPERATION: Duration = Duration::from_secs(75);
 
 /// Repeats an `operation` that adds nothing to the service's data, and warns if the heap or the snapshots
 /// grow in each of three batches. Only virtual time measures the heap, so real time gets only a note.
@@ -30,7 +30,10 @@ pub fn warn_of_growth<N: Node>(run: &Run, cluster: &Cluster<N>, mut operation: i
         let logs = untrimmed_logs(cluster);
         for _ in 0..batch {
             if run.elapsed() > LAST_OPERATION {
-                return run.not_exercised("the test had no time left to measure the growth of memory");
+                return run.check_relaxed(
+                    &rules::LOG_TRIMMED,
+                    "the test had no time left to measure the growth of memory",
+                );
             }
             operation();
         }

@@ -25,5 +25,5 @@ mod swarm;
 pub use clients::Operation;
 pub use fault::Fault;
 pub use growth::warn_of_growth;
-pub use replicas::ask_each_replica;
+pub use replicas::{ask_each_replica, make_leader};
 pub use swarm::{Moment, Swarm};

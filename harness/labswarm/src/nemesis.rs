@@ -256,6 +256,7 @@ impl<'a, N: Node> Nemesis<'a, N> {
             _ => fault.until != NEVER,
         });
         self.links.rules.release();
+        self.run.note_fault();
         core
     }
 
@@ -295,5 +296,6 @@ impl<'a, N: Node> Nemesis<'a, N> {
     pub(crate) fn heal(&mut self) {
         self.end(|_| true);
         self.links.rules.release();
+        self.run.note_fault();
     }
 }

@@ -49,6 +49,16 @@ pub fn ask_each_replica<N: Node>(run: &Run, cluster: &Cluster<N>, group: u64, mu
     }
 }
 
+/// Arranges elections until `server` leads its group, and returns whether it does. No server restarts. It must be
+/// connected to a majority.
+#[must_use]
+pub fn make_leader<N: Node>(run: &Run, cluster: &Cluster<N>, group: u64, server: usize) -> bool {
+    (0..ELECTIONS).any(|_| {
+        run.sleep(CATCH_UP);
+        elect(run, cluster, group, server)
+    })
+}
+
 /// Loses the requests of the group's other servers to each other and to `server`, until that one leads.
 pub(crate) fn elect<N: Node>(run: &Run, cluster: &Cluster<N>, group: u64, server: usize) -> bool {
     let members = Vec::from_iter(cluster.groups().members(group));
