@@ -4,7 +4,7 @@ use labnode::membership::MemberChange::{Add, Remove};
 use labnode::membership::Refused::{InProgress, Invalid, NotLeader, NotReady};
 use labtest::{Violation, rules};
 
-use crate::config::{ELECTIONS, HEARTBEATS, members_test};
+use crate::config::{ELECTIONS, members_test};
 
 #[test]
 fn first_members_2E() {
@@ -110,7 +110,9 @@ fn new_majority_needed_2E() {
         let index = cfg.begin_change(0, Add(3));
         cfg.check_members(&[0], &[0, 1, 2, 3], "it has just appended this configuration");
         cfg.check_not_committed(index, "only servers 0 and 1 of the members {0, 1, 2, 3} have it");
-        cfg.check_members(&[1], &[0, 1, 2, 3], "this configuration is in its log");
+        if cfg.wait_acknowledged(0, 1, index) {
+            cfg.check_members(&[1], &[0, 1, 2, 3], "this configuration is in its log");
+        }
         cfg.phase("connect server 3, which does not know yet that it is a member");
         cfg.partition(&[&[0, 1, 3]]);
         cfg.agree("by three of four");
@@ -163,9 +165,11 @@ fn uncommitted_change_counts_2E() {
         cfg.phase("remove server 3; the followers get the entry, but never hear of its commit");
         cfg.crash(&[3]);
         cfg.links.lose_replies_to(0);
-        cfg.begin_change(0, Remove(3));
-        cfg.poll(HEARTBEATS, || (cfg.members(1).len() == 3 && cfg.members(2).len() == 3).then_some(()));
-        cfg.check_members(&[1, 2], &[0, 1, 2], "the leader has sent it this configuration");
+        let index = cfg.begin_change(0, Remove(3));
+        if !(cfg.wait_acknowledged(0, 1, index) && cfg.wait_acknowledged(0, 2, index)) {
+            return cfg.end_early();
+        }
+        cfg.check_members(&[1, 2], &[0, 1, 2], "it has acknowledged this configuration");
         cfg.phase("crash the leader: servers 1 and 2 are a majority only of the new configuration");
         cfg.crash(&[0]);
         cfg.agree("by two of three");

@@ -4,7 +4,9 @@
 
 mod adapter;
 mod agreement;
+pub(crate) mod limits;
 mod links;
+mod preparations;
 mod requests;
 mod tenure;
 

@@ -52,8 +52,9 @@ fn two_leaders_change(cfg: &Config, (first, left): Side<'_>, (second, right): Si
 
     cfg.phase(format!("server 0 appends {first:?}, but reaches no other old member"));
     cfg.partition(&[left, &[right, &[bystander]].concat()]);
-    cfg.begin_change(0, first);
-    cfg.sleep(HEARTBEATS / 2);
+    if !cfg.begin_saved_change(0, first) {
+        return cfg.end_early();
+    }
 
     cfg.phase(format!("server 1 is elected without that entry, and then loses server {bystander}"));
     cfg.elect(1);

@@ -2,7 +2,7 @@
 
 use labnode::membership::MemberChange::{Add, Remove};
 
-use crate::config::{ELECTIONS, HEARTBEATS, members_test};
+use crate::config::{ELECTIONS, members_test};
 
 #[test]
 fn truncated_change_2E() {
@@ -11,9 +11,10 @@ fn truncated_change_2E() {
         cfg.change(Add(4));
         cfg.phase("only server 1 gets the addition of server 5");
         cfg.partition(&[&[0, 1], &[2, 3, 4]]);
-        cfg.begin_change(0, Add(5));
+        let index = cfg.begin_change(0, Add(5));
+        let holders: &[usize] = if cfg.wait_acknowledged(0, 1, index) { &[0, 1] } else { &[0] };
         cfg.agree_among(&[2, 3, 4], "in its place");
-        cfg.check_members(&[0, 1], &[0, 1, 2, 3, 4, 5], "this configuration is in its log");
+        cfg.check_members(holders, &[0, 1, 2, 3, 4, 5], "this configuration is in its log");
         cfg.phase("connect them: a later leader deletes that entry");
         cfg.heal();
         cfg.agree("last");
@@ -28,8 +29,10 @@ fn restart_during_change_2E() {
         cfg.change(Add(3));
         cfg.phase("only server 1 gets the addition of server 4, and all restart");
         cfg.partition(&[&[0, 1]]);
-        cfg.begin_change(0, Add(4));
-        cfg.sleep(HEARTBEATS);
+        let index = cfg.begin_change(0, Add(4));
+        if !cfg.wait_acknowledged(0, 1, index) {
+            return cfg.end_early();
+        }
         cfg.restart(&[0, 1, 2, 3, 4]);
         cfg.check_members(
             &[1],
@@ -51,6 +54,7 @@ fn members_in_own_snapshot_2E() {
         for command in ["after the changes", "after the first snapshot"] {
             cfg.agree(command);
             [0, 1, 3].into_iter().for_each(|server| cfg.snapshot(server));
+            [0, 1, 3].into_iter().for_each(|server| cfg.expect_snapshot(server));
             cfg.restart(&[0, 1, 3]);
             cfg.check_members(&[0, 1, 3], &[0, 1, 3], "this is the configuration of its snapshot");
         }
@@ -71,6 +75,7 @@ fn members_in_leaders_snapshot_2E() {
         cfg.phase("server 2 learns of both changes only from a snapshot");
         cfg.restart(&[2]);
         cfg.agree("with server 2");
+        cfg.expect_snapshot(2);
         cfg.phase("it still knows them after a restart");
         cfg.restart(&[2]);
         cfg.check_members(
@@ -95,9 +100,8 @@ fn change_behind_snapshot_2E() {
         cfg.snapshot(0);
         cfg.restart(&[1]);
         cfg.partition(&[&[0, 1], &[2, 3, 4]]);
-        if cfg.poll(ELECTIONS, || cfg.last_applied(1).filter(|&index| index > 1)).is_none() {
-            cfg.not_exercised("server 0 stepped down before it had sent server 1 its snapshot");
-        }
+        let missed = "server 0 stepped down before it had sent server 1 its snapshot";
+        let _ = cfg.prepare(ELECTIONS, missed, || cfg.last_applied(1).filter(|&index| index > 1));
         cfg.phase("a later leader deletes the change, and both fall back to their snapshots");
         cfg.agree_among(&[2, 3, 4], "in its place");
         cfg.heal();

@@ -3,7 +3,8 @@
 use labnode::membership::MemberChange::{Add, Remove};
 use labtest::{Violation, rules};
 
-use crate::config::{Config, ELECTIONS, HEARTBEATS, members_test};
+use crate::config::limits::STEP_DOWN;
+use crate::config::{Config, ELECTIONS, members_test};
 
 #[test]
 fn remove_leader_2E() {
@@ -11,14 +12,16 @@ fn remove_leader_2E() {
         cfg.begin();
         cfg.phase("the leader removes itself, and steps down after the commit");
         cfg.change(Remove(0));
-        let resigned = cfg.poll(HEARTBEATS, || cfg.leads(0).is_none().then_some(()));
-        cfg.check_under(&rules::LEADER_RESIGNS, resigned.is_some(), || {
-            Violation::new("server 0 still leads, although its own removal is committed").server(0)
-        });
+        cfg.check_steps_down(0, "its own removal is committed");
         cfg.agree_among(&[1, 2], "by the others");
-        cfg.links.take_callers();
-        cfg.sleep(ELECTIONS);
-        cfg.check_under(&rules::NO_DISRUPTION, !cfg.links.take_callers().contains(&0), || {
+        let calls_within = |time| {
+            cfg.links.take_callers();
+            cfg.sleep(time);
+            cfg.links.take_callers().contains(&0)
+        };
+        // Its last calls as a leader are part of stepping down.
+        let keeps_calling = calls_within(STEP_DOWN.duration()) && calls_within(ELECTIONS);
+        cfg.check_under(&rules::NO_DISRUPTION, !keeps_calling, || {
             Violation::new("server 0 still makes calls, although it knows that its removal is committed")
                 .server(0)
         });
@@ -33,6 +36,9 @@ fn leaving_leader_does_not_count_2E() {
         cfg.partition(&[&[0, 1]]);
         let index = cfg.begin_change(0, Remove(0));
         cfg.check_not_committed(index, "server 2 does not have it, and the members are {1, 2}");
+        if !cfg.wait_acknowledged(0, 1, index) {
+            return cfg.end_early();
+        }
         cfg.phase("it stands after a restart, but its own vote does not count");
         cfg.restart(&[0, 1]);
         let leader = cfg.poll(ELECTIONS, || cfg.leads(0).or(cfg.leads(1)));
@@ -53,8 +59,9 @@ fn remove_leader_of_two_2E() {
         cfg.begin();
         cfg.phase("the leader appends its own removal, but server 1 does not get it");
         cfg.partition(&[]);
-        cfg.begin_change(0, Remove(0));
-        cfg.sleep(HEARTBEATS);
+        if !cfg.begin_saved_change(0, Remove(0)) {
+            return cfg.end_early();
+        }
         cfg.phase(
             "after a restart only server 0 can win, because server 1 needs its vote and has the shorter log",
         );
@@ -86,12 +93,14 @@ fn removed_server_runs_on_2E() {
         cfg.phase("remove server 3 while it is cut off, so that it never learns of it");
         cfg.partition(&[&[0, 1, 2]]);
         let leader = cfg.change(Remove(3));
-        // A leader may send to a removed server until it has committed the removal. Those calls must have ended.
+        // The term of server 3 rises meanwhile.
         cfg.sleep(ELECTIONS);
         cfg.phase("connect server 3: its vote requests change nothing");
+        cfg.links.take_callers();
         check_stays_leader(cfg, leader, &rules::NO_DISRUPTION, "the removed server 3 was connected", || {
             cfg.heal()
         });
+        cfg.reached(cfg.links.take_callers().contains(&3), "the removed server asked for no vote");
         cfg.phase("add it again, although its term is higher");
         cfg.begin_change(leader, Add(3));
         cfg.agree("last");
@@ -106,14 +115,7 @@ fn leader_without_majority_2E() {
         cfg.crash(&[4]);
         cfg.links.cut(0, 2);
         cfg.links.cut(0, 3);
-        let term = cfg.leads(0);
-        let resigned = cfg.poll(ELECTIONS, || (cfg.leads(0) != term).then_some(()));
-        cfg.check_under(&rules::LEADER_RESIGNS, resigned.is_some(), || {
-            Violation::new(
-                "server 0 still leads, although only server 1 of its four followers has answered it for 3 s",
-            )
-            .server(0)
-        });
+        cfg.check_steps_down(0, "only server 1 of its four followers answers it");
         cfg.agree_among(&[1, 2, 3], "by the connected majority");
     });
 }

@@ -1,5 +1,7 @@
 //! The harness of lab 0: a server that can crash, and clients whose answers are all checked.
 
+mod limits;
+
 use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::sync::Arc;
@@ -7,15 +9,16 @@ use std::time::Duration;
 
 use labrpc::{Faults, Network, NetworkOptions};
 use labtest::events::{Actor, Cast, Content, Endpoint};
-use labtest::{ClientHost, Cluster, Node, NodeContext, Probe, ProbeServer, Run, Task, TestName, no_preempt};
+use labtest::{
+    ClientHost, Cluster, Node, NodeContext, Probe, ProbeServer, Run, Task, TestName, Violation, no_preempt,
+};
 use parking_lot::Mutex;
 use ping::{PingClient, PingServer, PingService, Pinger, TallyReply};
 
+use limits::CLIENT;
+
 /// Index of the only server.
 const SERVER: usize = 0;
-
-/// Time limit for the clients of a test, which normally need a fraction of a second.
-const PATIENCE: Duration = Duration::from_secs(5);
 
 /// A server under test and its network. Clones refer to the same ones.
 #[derive(Clone)]
@@ -135,14 +138,21 @@ impl Config {
         Beside { name: name.to_owned(), task: self.run.spawn(name, move || f(&mut client)) }
     }
 
-    /// Waits until these clients are done. Fails the test if one takes longer than `PATIENCE`.
+    /// Waits until these clients are done. Fails the test if one takes longer than [`CLIENT`].
     #[track_caller]
     pub(crate) fn join(&self, clients: impl IntoIterator<Item = Beside>) {
         for Beside { name, task } in clients {
-            self.check(task.is_done_within(PATIENCE), || {
-                format!("{name} has waited {} s for an answer of the server", PATIENCE.as_secs())
-            });
+            self.must(
+                CLIENT,
+                || task.is_done_within(Duration::ZERO).then_some(()),
+                || Violation::new(format!("{name} has waited {CLIENT} for an answer of the server")),
+            );
         }
+    }
+
+    /// Number of calls that clients have made.
+    pub(crate) fn calls(&self) -> u64 {
+        self.cluster.network().total().calls
     }
 
     /// Crashes the server and restarts it from its disk.

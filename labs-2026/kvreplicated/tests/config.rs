@@ -4,6 +4,7 @@
 //! All answers to clerks are recorded, and judged when the run is over.
 
 mod adapter;
+mod limits;
 mod probe;
 
 use std::ops::Deref;

@@ -1,12 +1,8 @@
 //! Lab KV4: the store with versions on several servers, without snapshots.
 
-use std::time::Duration;
-
 use kvsingle::{MAX_KEY_BYTES, MAX_VALUE_BYTES};
 use labkit::scenarios::{ReplicatedStore, one_partition};
 use labkit::versioned::scenarios;
-use labkit::{ELECTION, End};
-use labrpc::{Fate, Kind};
 
 use crate::config::{NO_SNAPSHOTS, Net, kv_test};
 use crate::load::{self, Load};
@@ -67,30 +63,14 @@ fn unreliable_KV4() {
     kv_test(5, Net::Unreliable, NO_SNAPSHOTS, |cfg| Load::of(5).run(cfg));
 }
 
-/// A leader is deposed after it has passed a put on, and answers that it does not lead. The next leader commits the
-/// put, so its repetition is refused. No message of the clerk is lost.
+/// A put takes effect although its server has answered that it does not lead.
 #[test]
 fn deposed_leader_KV4() {
     kv_test(3, Net::Near, NO_SNAPSHOTS, |cfg| {
-        let (mut clerk, control) = (cfg.clerk(), cfg.control_messages());
+        let mut clerk = cfg.clerk();
         clerk.write("k", "old", 0);
         let leader = cfg.leader();
-        let (follower, outsider) = ((leader + 1) % 3, (leader + 2) % 3);
-        cfg.phase(format!("server {outsider} is cut off, and its term rises"));
-        cfg.partition(&[&[leader, follower], &[outsider]]);
-        cfg.sleep(2 * ELECTION);
-
-        cfg.phase(format!("server {follower} receives a put, but the leader does not learn that"));
-        control.all(Kind::Reply, End::Server(follower), End::Server(leader), Fate::Hold);
-        let put = cfg.spawn("put", move || clerk.write("k", "new", 1));
-        cfg.sleep(Duration::from_millis(20));
-
-        cfg.phase(format!("server {outsider} returns, and its term deposes the leader"));
-        cfg.connect_all();
-        cfg.sleep(ELECTION / 4);
-        control.calm();
-        control.release();
-        put.join();
+        scenarios::deposed_leader(cfg, [leader, (leader + 1) % 3, (leader + 2) % 3], clerk, "k");
         cfg.clerk().check("k", "new", 2);
     });
 }

@@ -49,6 +49,9 @@ impl Load {
             tally.check(&mut cfg.clerk());
             cfg.check_logs_trimmed(cfg.all(), cfg.max_raft_state());
         }
+        if cfg.max_raft_state().is_some() {
+            cfg.reached(cfg.all().any(|server| cfg.snapshot_size(server) > 0), "no server made a snapshot");
+        }
     }
 }
 

@@ -44,11 +44,14 @@ fn advice_5A() {
         keys.check(&mut clerk);
         cfg.reconnect(first);
         cfg.sleep_ms(1000);
+        keys.check(&mut clerk);
         let leader = cfg.leader(1);
+        let term = || cfg.cluster().state(leader).map(|state| state.term);
+        let before = term();
         let strays =
             requests_to(cfg, move |server| server != leader, || (0..20).for_each(|_| keys.check(&mut clerk)));
         cfg.warn_if(
-            strays > 10,
+            cfg.reached(term() == before, "the leader changed while requests were counted") && strays > 10,
             "a clerk keeps asking followers: ask one server at a time, and remember the leader",
         );
 

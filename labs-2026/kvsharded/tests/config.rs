@@ -7,6 +7,7 @@
 
 mod adapter;
 mod controller;
+pub(crate) mod limits;
 mod message_control;
 mod probe;
 mod published;
@@ -18,6 +19,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kvsharded::{Config as Configuration, Gid};
+use labkit::limits::LEADER;
 use labkit::versioned::{self, TestClerk, TestClerks};
 use labkit::{Actor, Cast, Endpoint, Groups, Partitioning, Setup, Testbed};
 pub(crate) use labkit::{AnyServer as Server, NO_SNAPSHOTS, Net};
@@ -258,11 +260,11 @@ impl Config {
         members(gid).for_each(|server| self.cluster().crash(server));
     }
 
-    /// The server that leads a group. Fails if there is no leader within about 5 s.
+    /// The server that leads a group. Fails if there is no leader within [`LEADER`].
     #[track_caller]
     pub(crate) fn leader(&self, gid: Gid) -> usize {
         let Some(leader) = self.wait_for_leader(gid) else {
-            self.fail_under(&rules::NO_AGREEMENT, format!("group {gid} elected no leader within about 5 s"))
+            self.fail_under(&rules::NO_AGREEMENT, format!("group {gid} elected no leader within {LEADER}"))
         };
         leader
     }

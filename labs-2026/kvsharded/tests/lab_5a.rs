@@ -1,12 +1,11 @@
 //! Lab 5A: one controller at a time moves shards between groups, and never fails.
 
-use std::time::Duration;
-
 use kvsharded::{Config as Configuration, Gid, SHARDS};
 use labkit::Workers;
 use labkit::versioned::TestClerk;
 use labtest::{rules, thousands};
 
+use crate::config::limits::{GETS_IN_MOVES, GETS_IN_OUTAGE, SHARD_DELETED, SNAPSHOT_GROWTH};
 use crate::config::{Config, NO_SNAPSHOTS, Net, SNAPSHOTS, empty_test, members, sharded_test};
 use crate::load::{Keys, Writers};
 
@@ -56,8 +55,6 @@ fn delete_basic_5A() {
     /// Writes to a group until each of its servers has made a new snapshot. Returns the size of the largest.
     #[track_caller]
     fn fresh_snapshot(cfg: &Config, clerk: &mut TestClerk, gid: Gid) -> usize {
-        // Followers have applied everything after this pause, so that their next snapshots include it.
-        cfg.sleep_ms(500);
         let shard =
             cfg.latest().shards.iter().position(|&owner| owner == gid).expect("the group has a shard");
         let snapshot = |server| cfg.cluster().disk(server).snapshot();
@@ -71,10 +68,18 @@ fn delete_basic_5A() {
     sharded_test(Net::Near, 2, Some(LIMIT), |cfg| {
         let mut clerk = cfg.clerk();
         let keys = Keys::sixty(&mut clerk, 1000);
+        // A snapshot that was under way may lack the last keys, so the second one counts.
+        fresh_snapshot(cfg, &mut clerk, 1);
         let before = fresh_snapshot(cfg, &mut clerk, 1);
         cfg.join(2);
-        let (old, new) = (fresh_snapshot(cfg, &mut clerk, 1), fresh_snapshot(cfg, &mut clerk, 2));
-        cfg.check_under(&rules::GIVEN_AWAY_DELETED, old + new <= before + LIMIT, || {
+        // A follower may make a snapshot just before it applies the delete, so one look proves nothing.
+        let (mut old, mut new) = (0, 0);
+        let is_deleted = cfg.demand(SHARD_DELETED).wait(&mut || {
+            cfg.sleep_ms(500);
+            (old, new) = (fresh_snapshot(cfg, &mut clerk, 1), fresh_snapshot(cfg, &mut clerk, 2));
+            cfg.is_within(SNAPSHOT_GROWTH, (old + new).saturating_sub(before) as u64)
+        });
+        cfg.check_under(&rules::GIVEN_AWAY_DELETED, is_deleted, || {
             let [before, old, new] = [before, old, new].map(|bytes| thousands(bytes as u64));
             format!(
                 "group 1 had a snapshot of {before} bytes, and gave half of its shards to group 2. Now their \
@@ -172,8 +177,8 @@ fn progress_shutdown_5A() {
         let keys = keys.select(|shard| owners[shard] >= 4);
         let count = keys.len();
         let reader = cfg.spawn("reader", move |_| keys.check(&mut clerk));
-        cfg.check_under(&rules::SHARDS_SERVED, reader.is_done_within(Duration::from_secs(2)), || {
-            format!("one clerk has not read {count} keys within 2 s, although their groups are running")
+        cfg.check_under(&rules::SHARDS_SERVED, cfg.finishes(&reader, GETS_IN_OUTAGE), || {
+            format!("one clerk has not read {count} keys within {GETS_IN_OUTAGE}, although their groups run")
         });
     });
 }
@@ -198,20 +203,24 @@ fn progress_join_5A() {
                 clone.sleep_ms(BETWEEN_CHANGES_MS);
             }
         });
-        let (start, mut gets) = (cfg.elapsed(), 0);
-        while cfg.elapsed() < start + Duration::from_secs(4) {
+        let (demand, first, mut gets) = (cfg.demand(GETS_IN_MOVES), cfg.latest().num, 0);
+        while gets < GETS {
+            cfg.check_under(&rules::SHARDS_SERVED, !demand.is_overdue(), || {
+                format!(
+                    "only {gets} gets of shards that did not move were answered in {GETS_IN_MOVES}, expected \
+                     {GETS} or more"
+                )
+            });
             staying.check(&mut clerk);
             gets += staying.len();
-            // A fast solution would only burn processor time from here on.
-            if gets >= GETS {
-                cfg.sleep_ms(100);
-            }
         }
-        cfg.check_under(&rules::SHARDS_SERVED, gets >= GETS, || {
-            format!(
-                "only {gets} gets of shards that did not move were answered in 4 s, expected {GETS} or more"
-            )
-        });
+        demand.met();
+        while !demand.is_overdue() {
+            // Without the pause, a fast solution would only burn processor time.
+            cfg.sleep_ms(100);
+            staying.check(&mut clerk);
+        }
+        cfg.reached(cfg.latest().num > first, "no change ended while the clerk was reading");
         changes.finish();
         keys.check(&mut clerk);
     });

@@ -1,10 +1,9 @@
 //! Lab 5B: a change waits for groups that are down, and a new controller finishes what a dead one has begun.
 
-use std::time::Duration;
-
 use kvsharded::{Config as Configuration, SHARDS};
 use labtest::rules;
 
+use crate::config::limits::RESUMED_CHANGE;
 use crate::config::{Background, Config, Net, SNAPSHOTS, sharded_test};
 use crate::load::Keys;
 
@@ -25,8 +24,7 @@ fn join_leave_5B() {
             cfg.start_group(1);
             cfg.leader(1);
             cfg.leader(2);
-            controller
-                .check_returns_within(Duration::from_secs(2), "both groups have had a leader for that long");
+            controller.must_return(RESUMED_CHANGE, "both groups have had a leader for that long");
             controller.check_succeeds();
             keys.check(&mut clerk);
         }

@@ -1,5 +1,7 @@
 //! Lab 5C: several controllers run at once, and a controller that was replaced comes back.
 
+use std::collections::BTreeSet;
+
 use kvsharded::{ConfigError, Gid, SHARDS};
 use labkit::Workers;
 use labkit::mixed_faults::STORM;
@@ -11,19 +13,19 @@ use crate::config::{Config, Net, SNAPSHOTS, TestController, random_successor, sh
 use crate::lab_5b::{replace_controller, replace_stuck_controller};
 use crate::load::{Keys, Writers};
 
-/// Starts four controllers. Each keeps adding and removing one of the groups 2 to 5, and returns the highest
-/// number that it has competed for.
-fn start_rivals(cfg: &Config) -> Workers<u64> {
+/// Starts four controllers. Each keeps adding and removing one of the groups 2 to 5, and returns the numbers
+/// that it has competed for.
+fn start_rivals(cfg: &Config) -> Workers<BTreeSet<u64>> {
     (2..=5).for_each(|gid| cfg.start_group(gid));
     cfg.phase("four controllers compete: each adds and removes a group of its own");
     let clone = cfg.clone();
     Workers::start(cfg, "rival", 4, move |rival, stop| {
-        let mut highest = 0;
+        let mut numbers = BTreeSet::new();
         while !stop.is_requested() {
             let mut controller = clone.controller();
             controller.init_controller();
             let new = clone.toggled(&controller.query(), 2 + rival as Gid);
-            highest = new.num;
+            numbers.insert(new.num);
             match controller.change_config_to(&new) {
                 Err(ConfigError::Superseded(_)) => clone.sleep_ms(clone.random_below(100)),
                 result => {
@@ -31,16 +33,18 @@ fn start_rivals(cfg: &Config) -> Workers<u64> {
                 }
             }
         }
-        highest
+        numbers
     })
 }
 
 /// Stops the controllers. Fails unless one of them has finished the last change that they competed for.
 #[track_caller]
-fn stop_rivals(cfg: &Config, rivals: Workers<u64>) {
+fn stop_rivals(cfg: &Config, rivals: Workers<BTreeSet<u64>>) {
     cfg.phase("the controllers end");
-    let highest = rivals.finish().into_iter().max().unwrap_or(0);
-    check_one_has_won(cfg, highest);
+    let wanted = Vec::from_iter(rivals.finish().into_iter().flatten());
+    let numbers = BTreeSet::from_iter(wanted.iter().copied());
+    cfg.reached(numbers.len() < wanted.len(), "no two controllers wanted the same number");
+    check_one_has_won(cfg, numbers.last().copied().unwrap_or(0));
 }
 
 /// Fails unless the configuration with this number is current. All controllers that wanted it have returned.

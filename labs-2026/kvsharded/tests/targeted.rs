@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use kvsharded::{Config as Configuration, ConfigError, Gid, SHARDS};
 use kvsingle::{MAX_KEY_BYTES, MAX_VALUE_BYTES};
-use labkit::Endpoint;
-use labkit::versioned::PutError;
-use labrpc::{Fate, Kind, Notice};
+use labkit::versioned::{PutError, scenarios};
+use labkit::{ELECTION, Endpoint};
+use labrpc::{Fate, Notice};
 use labtest::{no_preempt, rules};
 use parking_lot::Mutex;
 
@@ -62,14 +62,26 @@ fn wrong_use_5A() {
     });
 }
 
-/// Sends a get and a put to a group that lacks their shard. Fails if one of them returns within 1 s.
+/// Sends a get and a put to a group that lacks their shard. Fails if one of them returns within 1 s after
+/// both have asked the leader.
 #[track_caller]
 fn check_refused(cfg: &Config, gid: Gid, shard: usize, why: &str) {
     cfg.phase(format!("a get and a put for shard {shard} are sent to group {gid}, which {why}"));
     let (key, same_key) = (Keys::first_of(shard), Keys::first_of(shard));
-    let get = cfg.spawn("stray get", move |cfg| format!("{:?}", cfg.clerk_bound_to(gid).get(&key)));
-    let put = cfg
-        .spawn("stray put", move |cfg| format!("{:?}", cfg.clerk_bound_to(gid).put(&same_key, "stray", 0)));
+    let (mut getter, mut putter) = (cfg.clerk_bound_to(gid), cfg.clerk_bound_to(gid));
+    let yet_to_ask = Arc::new(Mutex::new(vec![getter.number(), putter.number()]));
+    let (clerks, leader) = (yet_to_ask.clone(), cfg.leader(gid));
+    cfg.decide(move |message| {
+        if member(message.to) == Some(leader) {
+            no_preempt(|| clerks.lock().retain(|&clerk| Endpoint::of(message.from).clerk() != Some(clerk)));
+        }
+        Fate::Default
+    });
+    let get = cfg.spawn("stray get", move |_| format!("{:?}", getter.get(&key)));
+    let put = cfg.spawn("stray put", move |_| format!("{:?}", putter.put(&same_key, "stray", 0)));
+    let have_asked = || no_preempt(|| yet_to_ask.lock().is_empty()).then_some(());
+    let _ = cfg.prepare(5 * ELECTION, "a clerk did not ask the leader of the wrong group", have_asked);
+    cfg.calm();
     cfg.sleep_ms(1000);
     for (name, operation) in [("get", get), ("put", put)] {
         if operation.is_done_within(Duration::ZERO) {
@@ -163,6 +175,7 @@ fn lagging_server_5A() {
             cfg.reconnect(other);
         }
         keys.check_and_write(&mut clerk);
+        cfg.reached(cfg.leader(1) == lagging, "the server that had lagged was not elected");
         check_refused(cfg, 1, MOVING, "has given that shard away");
     });
 }
@@ -222,30 +235,15 @@ fn lost_answer_and_move_5A() {
 fn wrong_leader_is_uncertain_5A() {
     targeted_test(NO_SNAPSHOTS, |cfg| {
         let mut clerk = cfg.clerk();
-        let mut keys = Keys::in_shards(&mut clerk, [OF_FIRST]);
+        Keys::in_shards(&mut clerk, [OF_FIRST]);
         for _ in 0..2 {
-            let (leader, [loyal, rival]) = cfg.roles(1);
-            cfg.phase(format!("server {rival} is cut off, and its term grows"));
-            cfg.cut_off(rival);
-            cfg.sleep_ms(1500);
-            keys.check(&mut clerk);
-            cfg.phase(format!("server {leader} cannot commit a put, and learns of the higher term"));
-            cfg.decide(move |message| match (message.kind, member(message.from), member(message.to)) {
-                (Kind::Reply, Some(from), Some(to)) if (from, to) == (loyal, leader) => {
-                    Fate::Drop(Notice::AtOnce)
-                }
-                _ => Fate::Default,
-            });
-            let put = cfg.spawn("writer", move |_| {
-                keys.write(&mut clerk);
-                (keys, clerk)
-            });
-            cfg.sleep_ms(30);
-            cfg.reconnect(rival);
-            cfg.sleep_ms(200);
-            cfg.calm();
-            (keys, clerk) = put.join();
-            keys.check(&mut clerk);
+            let (leader, [follower, outsider]) = cfg.roles(1);
+            clerk = scenarios::deposed_leader(
+                cfg,
+                [leader, follower, outsider],
+                clerk,
+                &Keys::first_of(OF_FIRST),
+            );
         }
     });
 }
@@ -284,8 +282,6 @@ fn wrong_group_is_certain_5A() {
                 });
             }
         }
-        if !judged {
-            cfg.not_exercised("the clerk always asked a follower too, after which `Maybe` is right");
-        }
+        cfg.reached(judged, "the clerk always asked a follower too, after which `Maybe` is right");
     });
 }

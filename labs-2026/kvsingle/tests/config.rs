@@ -2,6 +2,7 @@
 //!
 //! All answers to clerks are recorded, and judged when the run is over.
 
+pub(crate) mod limits;
 mod locks;
 mod probe;
 

@@ -12,14 +12,13 @@ use crate::config::{Answers, Config, Locks, Net, lock_test};
 fn lock_basic_KV2() {
     lock_test(Net::Reliable, |cfg| {
         let locks = Locks::new(cfg);
-        let [mut first, mut second] = [(); 2].map(|()| locks.handle(&locks.clerk(Answers::Unchanged), "l"));
+        let [mut first, second] = [(); 2].map(|()| locks.handle(&locks.clerk(Answers::Unchanged), "l"));
         first.acquire();
         first.release();
         first.acquire();
 
         cfg.phase("a second handle waits for the lock");
-        let waiter = cfg.spawn("second handle", move || second.acquire());
-        cfg.sleep(Duration::from_secs(1));
+        let waiter = second.begin_waiting();
         first.release();
         waiter.join();
     });
@@ -69,8 +68,7 @@ fn lock_misuse_KV2() {
 
         cfg.phase("a handle releases a lock that another holds");
         other.check_release(Err(LockError::NotHeld));
-        let waiter = cfg.spawn("other handle", move || other.acquire());
-        cfg.sleep(Duration::from_secs(1));
+        let waiter = other.begin_waiting();
         holder.release();
         waiter.join();
         holder.check_release(Err(LockError::NotHeld));
@@ -84,36 +82,37 @@ fn lock_misuse_KV2() {
 /// One client takes the lock again and again.
 #[test]
 fn lock_one_client_reliable_KV2() {
-    lock_test(Net::Reliable, |cfg| contend(cfg, 1, Answers::Unchanged));
+    lock_test(Net::Reliable, |cfg| contend(cfg, 1, Answers::Unchanged, |_| ()));
 }
 
 /// At most one of many clients holds the lock.
 #[test]
 fn lock_many_clients_reliable_KV2() {
-    lock_test(Net::Reliable, |cfg| contend(cfg, 10, Answers::Unchanged));
+    lock_test(Net::Reliable, |cfg| contend(cfg, 10, Answers::Unchanged, |_| ()));
 }
 
 /// A client must not wait for a lock that it has taken itself with an uncertain put.
 #[test]
 fn lock_one_client_unreliable_KV2() {
-    lock_test(Net::Unreliable, |cfg| contend(cfg, 1, Answers::Unchanged));
+    lock_test(Net::Unreliable, |cfg| contend(cfg, 1, Answers::Unchanged, Locks::wait_for_maybe));
 }
 
 /// At most one of many clients holds the lock, while messages are lost.
 #[test]
 fn lock_many_clients_unreliable_KV2() {
-    lock_test(Net::Unreliable, |cfg| contend(cfg, 10, Answers::Unchanged));
+    lock_test(Net::Unreliable, |cfg| contend(cfg, 10, Answers::Unchanged, Locks::wait_for_maybe));
 }
 
 /// `Maybe` is neither a success nor a failure. Here half of all puts return it.
 #[test]
 fn lock_often_maybe_KV2() {
-    lock_test(Net::Reliable, |cfg| contend(cfg, 5, Answers::OftenMaybe));
+    lock_test(Net::Reliable, |cfg| contend(cfg, 5, Answers::OftenMaybe, Locks::wait_for_maybe));
 }
 
-/// For 2 s, each client acquires the lock, holds it for 10 ms and releases it.
-fn contend(cfg: &Config, clients: usize, answers: Answers) {
-    let (locks, clone) = (Locks::new(cfg), cfg.clone());
+/// For 2 s and then until `wait` returns, each client acquires the lock, holds it for 10 ms and releases it.
+fn contend(cfg: &Config, clients: usize, answers: Answers, wait: fn(&Locks)) {
+    let all = Locks::new(cfg);
+    let (locks, clone) = (all.clone(), cfg.clone());
     let workers = Workers::start(cfg, "client", clients, move |_, stop| {
         let mut lock = locks.handle(&locks.clerk(answers), "l");
         while !stop.is_requested() {
@@ -123,5 +122,6 @@ fn contend(cfg: &Config, clients: usize, answers: Answers) {
         }
     });
     cfg.sleep(Duration::from_secs(2));
+    wait(&all);
     workers.finish();
 }

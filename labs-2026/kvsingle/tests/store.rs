@@ -7,6 +7,7 @@ use labkit::Workers;
 use labkit::versioned::{Tally, keep_writing, scenarios};
 use labtest::rules;
 
+use crate::config::limits::MEMORY;
 use crate::config::{Config, Net, server_test};
 
 /// A put takes effect at the key's version, and only there.
@@ -36,7 +37,9 @@ fn put_concurrent_reliable_KV2() {
 /// Like `put_concurrent_reliable_KV2`, while messages are lost.
 #[test]
 fn put_concurrent_unreliable_KV2() {
-    server_test(Net::Unreliable, |cfg| drop(compete(cfg, Duration::from_secs(2))));
+    server_test(Net::Unreliable, |cfg| {
+        cfg.reached(compete(cfg, Duration::from_secs(2)).uncertain() > 0, "no put returned `Maybe`");
+    });
 }
 
 fn compete(cfg: &Config, length: Duration) -> Tally {
@@ -58,7 +61,6 @@ fn memory_many_clients_KV2() {
     // The heap is measured exactly, so a tenth of MIT's number is enough.
     const CLERKS: u64 = 2_000;
     const WARM_UP: u64 = 200;
-    const BYTES_PER_CLERK: u64 = 10;
     server_test(Net::Near, |cfg| {
         let server = KvClient::new(cfg.other_host("many clerks").remove(0));
         let value = "v".repeat(1000);
@@ -79,9 +81,9 @@ fn memory_many_clients_KV2() {
         cfg.phase("each of many clerks replaces the value of one key, and leaves");
         let after = heap_after(WARM_UP..WARM_UP + CLERKS).expect("it was measured before");
         let each = after.saturating_sub(before) as u64 / CLERKS;
-        cfg.check(each <= BYTES_PER_CLERK, || {
+        cfg.check(cfg.is_within(MEMORY, each), || {
             format!(
-                "the memory grew by {each} bytes for each of {CLERKS} clerks, more than {BYTES_PER_CLERK}: the \
+                "the memory grew by {each} bytes for each of {CLERKS} clerks, more than {MEMORY}: the \
                  server must keep nothing about clients, requests or old values"
             )
         });

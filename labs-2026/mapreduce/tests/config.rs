@@ -3,7 +3,9 @@
 //! Server 0 is the coordinator, and the other servers are the workers. In every test, `machine` checks each call
 //! that a worker makes, and a supervisor checks that `done` is not true too early.
 
+mod contacts;
 mod journal;
+pub(crate) mod limits;
 mod machine;
 mod probe;
 mod shared;
@@ -18,11 +20,13 @@ use std::time::Duration;
 use labrpc::{Client, Faults, Network, NetworkOptions};
 use labswarm::{Fault, Swarm};
 use labtest::events::{Actor, Cast, Content, Endpoint};
-use labtest::{Cluster, Node, NodeContext, Run, TestName};
+use labtest::{Cluster, Limit, Node, NodeContext, Run, TestName};
 use mapreduce::{Coordinator, CoordinatorClient, CoordinatorService};
 use rand::rngs::StdRng;
 
+use contacts::Contacts;
 pub(crate) use journal::{Event, Fate, Point};
+use limits::{DUE_TASK, EXIT, JOB};
 use machine::{Machine, TaskEnds};
 use shared::Shared;
 use stale_replies::StaleReplies;
@@ -32,10 +36,6 @@ const COORDINATOR: usize = 0;
 
 /// How often the supervisor calls `done`.
 const POLL: Duration = Duration::from_millis(250);
-/// Time limit for each wait of a test. It is enough for a task that times out in each phase, and long stalls.
-const PATIENCE: Duration = Duration::from_secs(50);
-/// Time for the workers to return once the job is done.
-const EXIT_TIME: Duration = Duration::from_secs(10);
 
 /// A job under test. Clones refer to the same one.
 #[derive(Clone)]
@@ -43,6 +43,7 @@ pub(crate) struct Job {
     run: Run,
     cluster: Cluster<Server>,
     shared: Arc<Shared>,
+    contacts: Arc<Contacts>,
 }
 
 /// Tests use the run directly for their phases, checks, time and random numbers.
@@ -99,11 +100,13 @@ impl Job {
         let worker = |number| Actor::named(&format!("worker {number}"));
         run.set_cast(|| Cast::of([Actor::named("coordinator")].into_iter().chain((1..=workers).map(worker))));
         labtest::observe(|| cluster.network().observe(Arc::new(TaskEnds(run.clone()))));
+        let contacts = Arc::new(Contacts::new(run));
+        cluster.network().observe(contacts.clone());
         let shared = Arc::new(Shared::new(workload));
         run.attach(shared.clone());
         cluster.start(COORDINATOR);
         cluster.connect(COORDINATOR);
-        Job { run: run.clone(), cluster, shared }
+        Job { run: run.clone(), cluster, shared, contacts }
     }
 
     /// Starts the workers. `script` decides what happens to them.
@@ -121,11 +124,18 @@ impl Job {
 
     pub(crate) fn set_faults(&self, faults: Faults) {
         self.cluster.network().set_faults(faults);
+        self.note_fault();
     }
 
     /// Number of calls that workers have made.
+    #[allow(dead_code, reason = "hidden tests may use it")]
     pub(crate) fn calls(&self) -> u64 {
         self.cluster.network().total().calls
+    }
+
+    /// The longest time between a reply to a worker and its next call. It includes the time for a task.
+    pub(crate) fn longest_silence(&self, worker: usize) -> Duration {
+        self.contacts.of(worker).longest_silence
     }
 
     /// The events so far: those of all tasks, and those of files at which the test did something.
@@ -133,18 +143,36 @@ impl Job {
         self.shared.state(|state| state.journal.events.clone())
     }
 
-    /// Waits for the `nth` event at `point` in the [history](Job::history), from 1.
+    /// Demands a value of `ready`. Returns `None` if `limit` is used up first, and the caller then fails the run.
+    /// Unlike [`Run::must`], it looks only after an event of the job, because these waits last many seconds.
+    pub(crate) fn within<T>(&self, limit: Limit, mut ready: impl FnMut() -> Option<T>) -> Option<T> {
+        let demand = self.demand(limit);
+        loop {
+            let answer = self.wait_until(demand.next_wait(), &mut ready).inspect(|_| demand.met());
+            if answer.is_some() || demand.is_overdue() {
+                return answer;
+            }
+        }
+    }
+
+    /// Demands the `nth` event at `point` in the [history](Job::history), from 1.
     #[track_caller]
     pub(crate) fn wait_for(&self, point: Point, nth: usize) -> Event {
         let find =
             |events: &[Event]| events.iter().filter(|event| event.point == point).nth(nth - 1).copied();
-        let event = self.wait_until(PATIENCE, || self.shared.state(|state| find(&state.journal.events)));
+        let event = self.within(JOB, || self.shared.state(|state| find(&state.journal.events)));
         let Some(event) = event else {
             let again =
                 if nth > 1 { " again: after 10 s without a result, another worker must get it" } else { "" };
-            self.fail(format!("within {} s, no worker has begun {point}{again}", PATIENCE.as_secs()))
+            self.fail(format!("within {JOB}, no worker has begun {point}{again}"))
         };
         event
+    }
+
+    /// Prepares the report of a task: waits for the next call of the worker that has begun it.
+    pub(crate) fn wait_for_report(&self, task: Event) {
+        let has_called = || (self.contacts.of(task.worker).last_call > task.at).then_some(());
+        let _ = self.prepare(DUE_TASK.duration(), "a worker did not report its task", has_called);
     }
 
     /// Lets the worker of a held event go on.
@@ -163,6 +191,11 @@ impl Job {
     /// Waits until the coordinator says that the job is done, for at most `limit`. Returns whether it is.
     pub(crate) fn is_done_within(&self, limit: Duration) -> bool {
         self.wait_until(limit, || self.shared.state(|state| state.is_done).then_some(())).is_some()
+    }
+
+    /// Like [`is_done_within`](Job::is_done_within), for a demand.
+    pub(crate) fn finishes(&self, limit: Limit) -> bool {
+        self.within(limit, || self.shared.state(|state| state.is_done).then_some(())).is_some()
     }
 
     /// Makes a [`Swarm`], which injects random faults into a job that has started. Only workers fail.
@@ -194,18 +227,17 @@ impl Job {
     /// Waits until the job is done and all workers have returned, and checks the output.
     #[track_caller]
     pub(crate) fn finish(&self) {
-        self.is_done_within(PATIENCE);
-        self.check_is_done(PATIENCE);
+        self.finishes(JOB);
+        self.check_is_done(JOB.duration());
         self.phase("the job is done, and the workers return");
         self.calm();
         let stalls = self.shared.state(|state| state.journal.end_of_stalls()).saturating_sub(self.elapsed());
         let running = || self.shared.state(|state| state.running.first().copied());
-        self.wait_until(stalls + EXIT_TIME, || running().is_none().then_some(()));
+        let have_returned = || running().is_none().then_some(());
+        self.wait_until(stalls, have_returned);
+        self.within(EXIT, have_returned);
         if let Some(worker) = running() {
-            self.fail(format!(
-                "worker {worker} has not returned {} s after the end of the job",
-                EXIT_TIME.as_secs()
-            ));
+            self.fail(format!("worker {worker} has not returned {EXIT} after the end of the job"));
         }
         if let Err(what) = self.shared.check_outputs() {
             self.fail(format!("the output has changed after the end of the job: {what}"));

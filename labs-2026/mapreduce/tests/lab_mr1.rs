@@ -11,9 +11,13 @@ use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 
+use crate::config::limits::{DUE_TASK, JOB, MIXED_JOB};
 use crate::config::{Event, Fate, INPUTS, Job, N_REDUCE, Point, Workload, job_test};
 
 const SECOND: Duration = Duration::from_secs(1);
+
+/// The time after which the coordinator must hand a task out again.
+const TASK_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long random faults last. Each may cost the job 10 s, so without an end a correct solution could run out of time.
 const FAULTY_TIME: Duration = Duration::from_secs(45);
@@ -46,17 +50,25 @@ fn check_no_task_ran_twice(job: &Job) {
     }
 }
 
-/// Runs a job in which the tasks of one kind take a second each, and checks that two of them overlap.
+/// Holds the first task of one kind until the other worker has begun one too.
 #[track_caller]
 fn check_parallel(job: &Job, kind: &str, is_of_kind: fn(Point) -> bool) {
-    job.phase(format!("each {kind} task takes a second"));
-    job.start(move |event| if is_of_kind(event.point) { Fate::Stall(SECOND) } else { Fate::Go });
-    job.finish();
-    let tasks: Vec<Event> = job.history().into_iter().filter(|event| is_of_kind(event.point)).collect();
-    let overlap = |pair: &[Event]| pair[0].worker != pair[1].worker && pair[1].at < pair[0].at + SECOND;
-    job.check(tasks.windows(2).any(overlap), || {
-        format!("the two workers never ran {kind} tasks at the same time")
+    job.phase(format!("the first {kind} task lasts until a second one begins"));
+    job.start(move |event| if is_of_kind(event.point) { Fate::Hold } else { Fate::Go });
+    let tasks = || job.history().into_iter().filter(move |event| is_of_kind(event.point));
+    let Some(first) = job.within(JOB, || tasks().next()) else {
+        job.fail(format!("within {JOB}, no worker has begun a {kind} task"))
+    };
+    let second = job.within(DUE_TASK, || tasks().find(|event| event.worker != first.worker));
+    job.check(second.is_some(), || {
+        format!("the two workers never ran {kind} tasks at the same time, although the first took {DUE_TASK}")
     });
+    job.calm();
+    job.finish();
+}
+
+fn note_if_none_crashed(job: &Job) {
+    job.reached(job.history().iter().any(|event| event.fate == Fate::Crash), "no worker crashed");
 }
 
 /// The test ends in the last map task, so it needs no reducing.
@@ -150,16 +162,18 @@ fn early_exit_MR1() {
 #[test]
 fn task_timeout_MR1() {
     job_test(Workload::word_count, 3, |job| {
-        job.phase("in each phase, one task takes 9 s, and the worker of another crashes");
+        // The report must arrive in time even if the worker first pauses for a second.
+        job.phase("in each phase, one task takes 8 s, and the worker of another crashes");
         job.start(|event| match (event.point, event.attempt) {
-            (Point::Map(0) | Point::Reduce(0), 1) => Fate::Stall(9 * SECOND),
+            (Point::Map(0) | Point::Reduce(0), 1) => Fate::Stall(8 * SECOND),
             (Point::Map(1) | Point::Reduce(1), 1) => Fate::Crash,
             _ => Fate::Go,
         });
         for lost in [Point::Map(1), Point::Reduce(1)] {
             let [first, second] = [job.wait_for(lost, 1), job.wait_for(lost, 2)];
             let waited = second.at - first.at;
-            job.check((9 * SECOND..15 * SECOND).contains(&waited), || {
+            let is_early = waited < TASK_TIMEOUT - SECOND;
+            job.check(!is_early && job.is_in_time(DUE_TASK, waited.saturating_sub(TASK_TIMEOUT)), || {
                 format!("{lost} began again {} after its first attempt, instead of 10 s", seconds(waited))
             });
         }
@@ -183,6 +197,7 @@ fn crash_worker_MR1() {
             _ => Fate::Go,
         });
         finish_after_faults(job);
+        note_if_none_crashed(job);
     });
 }
 
@@ -196,6 +211,7 @@ fn crash_in_write_MR1() {
             if crashes { Fate::Crash } else { Fate::Go }
         });
         finish_after_faults(job);
+        note_if_none_crashed(job);
     });
 }
 
@@ -270,8 +286,7 @@ fn all_faults_MR1() {
     });
 }
 
-/// Waits for the end of the job. Returns false, after a warning, if a design that the guide allows has used
-/// up the time.
+/// Waits for the end of the job. Returns false if lost replies may have used up the time.
 fn ends_with_few_workers(job: &Job, slow_task: Option<Point>) -> bool {
     // Each lost reply costs 10 s, so no time limit would be safe with random loss.
     job.set_faults(Faults::reliable());
@@ -279,7 +294,8 @@ fn ends_with_few_workers(job: &Job, slow_task: Option<Point>) -> bool {
     if job.is_done_within(FAULTY_TIME) {
         return true;
     }
-    let attempts = job.history().into_iter().filter(|it| Some(it.point) == slow_task && it.at > since);
+    let attempts =
+        job.history().into_iter().filter(|event| Some(event.point) == slow_task && event.at > since);
     if attempts.count() >= 3 {
         job.warn(
             "a task that always takes 12 s runs again and again: the job should end even if a task is \
@@ -288,10 +304,10 @@ fn ends_with_few_workers(job: &Job, slow_task: Option<Point>) -> bool {
     }
     job.calm();
     let stale_replies = job.watch_stale_replies();
-    if !job.is_done_within(35 * SECOND) && stale_replies.count() > 0 {
-        job.warn(
-            "the coordinator gives tasks to calls whose workers no longer wait: it should answer each \
-                  call within a second",
+    if !job.finishes(MIXED_JOB) && stale_replies.count() > 0 {
+        job.not_exercised(
+            "the job did not end, but replies to workers were still being lost, and each may cost a task 10 s. \
+             A call that waits in the coordinator makes this more likely",
         );
         return false;
     }

@@ -4,8 +4,11 @@ use std::time::Duration;
 
 use crate::config::{Fate, Job, Point, Workload, job_test};
 
-/// Time for a worker to write its files and report, and for the other workers to act on that.
+/// Time for the other workers to act on a report. A coordinator that has counted wrongly shows it then.
 const SETTLE: Duration = Duration::from_secs(3);
+
+/// How long a test waits for the rest of a job in which one task times out.
+const REST_OF_JOB: Duration = Duration::from_secs(20);
 
 fn hold_if(condition: bool) -> Fate {
     if condition { Fate::Hold } else { Fate::Go }
@@ -17,11 +20,12 @@ fn report_twice(job: &Job, twice: Point, unfinished: Point) {
     job.phase(format!("{twice} times out and runs again; no attempt of {unfinished} ends"));
     job.start(move |event| hold_if(event.is_first(twice) || event.point == unfinished));
     let straggler = job.wait_for(twice, 1);
-    job.wait_for(twice, 2);
+    job.wait_for_report(job.wait_for(twice, 2));
     job.sleep(SETTLE);
 
     job.phase(format!("the first attempt of {twice} ends too"));
     job.release(straggler);
+    job.wait_for_report(straggler);
     job.sleep(SETTLE);
 
     job.phase(format!("{unfinished} ends"));
@@ -49,6 +53,7 @@ fn report_of_earlier_phase_MR1() {
 
         job.phase("the first attempt of the map task ends, during the reduce phase");
         job.release(straggler);
+        job.wait_for_report(straggler);
         job.sleep(SETTLE);
 
         job.phase("the reduce task ends");
@@ -65,21 +70,13 @@ fn late_reader_MR1() {
         let mut is_first = true;
         job.start(move |event| hold_if(event.point == Point::Read && std::mem::take(&mut is_first)));
         let straggler = job.wait_for(Point::Read, 1);
-        // The other tasks end meanwhile.
-        job.sleep(2 * SETTLE);
-        let before = job.calls();
-        job.sleep(SETTLE);
-        // A worker whose call waits in the coordinator makes no new one.
-        job.warn_if(
-            (1..4).contains(&(job.calls() - before)),
-            "a free worker asks less often than once a second",
-        );
+        job.reached(job.is_done_within(REST_OF_JOB), "no other worker finished the late reader's task");
+        // The allowance is for a worker that pauses both before and after a task.
+        let is_slow = |worker| job.longest_silence(worker) > Duration::from_millis(2500);
+        job.warn_if((1..=3).any(is_slow), "a free worker asks less often than once a second");
 
         job.phase("the first attempt goes on");
-        job.sleep(2 * SETTLE);
         job.release(straggler);
-        job.sleep(SETTLE);
-        job.calm();
         job.finish();
     });
 }
@@ -99,10 +96,8 @@ fn late_writer_MR1() {
             point => hold_if(point == Point::Read),
         });
         job.release(straggler);
-        job.sleep(SETTLE);
-        if job.history().iter().all(|event| event.fate != Fate::Crash) {
-            job.not_exercised("the late worker wrote no file");
-        }
+        let crash = || job.history().into_iter().find(|event| event.fate == Fate::Crash);
+        let _ = job.prepare(SETTLE, "the late worker wrote no file", crash);
 
         job.phase("reducing begins");
         job.calm();

@@ -1,12 +1,14 @@
 //! The harness of the suite: three servers that replicate a counter with the student's library.
 
 mod counter;
+pub(crate) mod limits;
 mod probe;
 mod submit;
 
 use std::ops::Deref;
 use std::sync::Arc;
 
+use labkit::limits::LEADER;
 pub(crate) use labkit::{ELECTION, NO_SNAPSHOTS};
 use labkit::{Net, Setup, Testbed, raft_decoder};
 use labnode::State;
@@ -15,6 +17,7 @@ use raft::{Raft, RaftClient, RaftService};
 use rsm::Rsm;
 
 use counter::{Counter, Ledger};
+use limits::CATCH_UP;
 pub(crate) use submit::Submit;
 
 /// Number of seeds for each test, unless the environment sets another.
@@ -108,16 +111,13 @@ impl Config {
         self.connect_all();
     }
 
-    /// The leader of these servers, which must be a connected majority. Fails if they have none within 5 s.
+    /// The leader of these servers, which must be a connected majority. Fails if they have none within [`LEADER`].
     #[track_caller]
     pub(crate) fn leader_among(&self, majority: &[usize]) -> usize {
-        for _ in 0..50 {
-            match self.leader_now() {
-                Some(leader) if majority.contains(&leader) => return leader,
-                _ => self.sleep(ELECTION / 10),
-            }
-        }
-        self.fail_under(&rules::NO_AGREEMENT, format!("{} elected no leader within 5 s", servers(majority)))
+        let leader = || self.leader_now().filter(|leader| majority.contains(leader));
+        self.must(LEADER, leader, || {
+            rules::NO_AGREEMENT.broken(format!("{} elected no leader within {LEADER}", servers(majority)))
+        })
     }
 
     /// Increments the counter `times` times through the leader of these servers, and checks each reply.
@@ -138,21 +138,17 @@ impl Config {
     /// Fails unless every server soon has the newest count. All must be connected.
     #[track_caller]
     pub(crate) fn check_copies(&self) {
-        for _ in 0..TRIES {
-            if self.wait_until(ELECTION, || self.ledger.straggler().is_none().then_some(())).is_some() {
-                return;
-            }
-            // A new leader commits nothing before it has an entry of its own term.
-            self.increment(&ALL, 1);
-        }
-        self.sleep(ELECTION);
-        if let Some((server, straggler)) = self.ledger.straggler() {
+        let demand = self.demand(CATCH_UP);
+        loop {
+            self.wait_until(ELECTION, || self.ledger.straggler().is_none().then_some(()));
+            let Some((server, straggler)) = self.ledger.straggler() else { return demand.met() };
             let advice =
                 "every server must apply each command and each snapshot, whether or not a `submit` waits";
-            self.fail_under(
-                &rules::NO_AGREEMENT,
-                Violation::new(format!("{straggler}: {advice}")).server(server),
-            );
+            self.check_under(&rules::NO_AGREEMENT, !demand.is_overdue(), || {
+                Violation::new(format!("{straggler}: {advice}")).server(server)
+            });
+            // A new leader commits nothing before it has an entry of its own term.
+            self.increment(&ALL, 1);
         }
     }
 }

@@ -5,15 +5,15 @@
 
 use std::time::Duration;
 
+use labkit::limits::THREADS_END;
 use labtest::rules;
 use rsm::{MAX_OP_BYTES, SubmitError};
 
+use crate::config::limits::{CATCH_UP, IDLE_STATE, REFUSAL};
 use crate::config::{ALL, Config, ELECTION, NO_SNAPSHOTS, Submit, rsm_test};
 
 /// Size of the Raft state, in bytes, at which the library makes a snapshot.
 const MAX_RAFT_STATE: usize = 1000;
-
-const SECOND: Duration = Duration::from_secs(1);
 
 /// Operations return their replies, and all servers apply them.
 #[test]
@@ -35,9 +35,9 @@ fn refusals_RSM4() {
         let leader = cfg.leader();
         cfg.phase("an operation is too large, and another is only large");
         let why = "the command is longer than `MAX_OP_BYTES`";
-        cfg.submit_padded(leader, MAX_OP_BYTES + 1).check_fails(
+        cfg.submit_padded(leader, MAX_OP_BYTES + 1).check_error(
             SubmitError::TooLarge,
-            cfg.elapsed() + SECOND,
+            &cfg.demand(REFUSAL),
             why,
         );
         cfg.submit_padded(leader, MAX_OP_BYTES / 10).succeeds();
@@ -45,11 +45,7 @@ fn refusals_RSM4() {
         cfg.phase("a follower is asked");
         let follower = (cfg.leader() + 1) % 3;
         cfg.cut_off(follower);
-        cfg.submit(follower).check_fails(
-            SubmitError::WrongLeader,
-            cfg.elapsed() + SECOND,
-            "it does not lead",
-        );
+        cfg.submit(follower).check_error(SubmitError::WrongLeader, &cfg.demand(REFUSAL), "it does not lead");
     });
 }
 
@@ -118,13 +114,15 @@ fn idle_successor_RSM4() {
         cfg.leader_among(&others);
         cfg.phase("the old leader returns, and nobody submits anything");
         cfg.connect_all();
-        let deadline = cfg.elapsed() + SECOND;
+        let (demand, why) = (cfg.demand(REFUSAL), why_deposed());
         // The old leader may win another election, and commit its commands after all.
-        submits.iter().for_each(|submit| _ = submit.result_by(deadline, DEPOSED));
+        submits.iter().for_each(|submit| _ = submit.result(&demand, &why));
     });
 }
 
-const DEPOSED: &str = "the server was replaced as leader, and has been connected again for 1 s";
+fn why_deposed() -> String {
+    format!("the server was replaced as leader, and has been connected again for {REFUSAL}")
+}
 
 /// Returns the calls, and the other two servers.
 fn submit_to_a_cut_off_leader(cfg: &Config, calls: usize) -> (Vec<Submit<'_>>, [usize; 2]) {
@@ -132,14 +130,17 @@ fn submit_to_a_cut_off_leader(cfg: &Config, calls: usize) -> (Vec<Submit<'_>>, [
     cfg.phase(format!("the leader is cut off, and gets {calls} operations"));
     let leader = cfg.leader();
     let others = cfg.cut_off(leader);
-    ((0..calls).map(|_| cfg.submit(leader)).collect(), others)
+    let submits = Vec::from_iter((0..calls).map(|_| cfg.submit(leader)));
+    cfg.sleep(Duration::from_millis(20));
+    cfg.reached(!submits.iter().all(Submit::has_returned), "no call waited on the leader that was cut off");
+    (submits, others)
 }
 
 fn check_all_fail_after_healing(cfg: &Config, submits: &[Submit<'_>]) {
     cfg.phase("the old leader returns");
     cfg.connect_all();
-    let deadline = cfg.elapsed() + SECOND;
-    submits.iter().for_each(|submit| submit.check_fails(SubmitError::WrongLeader, deadline, DEPOSED));
+    let (demand, why) = (cfg.demand(REFUSAL), why_deposed());
+    submits.iter().for_each(|submit| submit.check_error(SubmitError::WrongLeader, &demand, &why));
     cfg.check_copies();
 }
 
@@ -190,12 +191,12 @@ fn restart_submit_RSM4() {
 
 fn kill_while_calls_wait(cfg: &Config) {
     let (mut submits, _) = submit_to_a_cut_off_leader(cfg, 100);
-    cfg.sleep(Duration::from_millis(20));
     cfg.phase("all servers are killed");
     submits.extend(ALL.map(|server| cfg.kill_and_submit(server)));
-    let deadline = cfg.elapsed() + 10 * SECOND;
+    let deadline = cfg.elapsed() + THREADS_END.duration();
+    let (demand, why) = (cfg.demand(THREADS_END), format!("the server was killed {THREADS_END} ago"));
     for submit in submits {
-        submit.check_fails(SubmitError::WrongLeader, deadline, "the server was killed 10 s ago");
+        submit.check_error(SubmitError::WrongLeader, &demand, &why);
     }
     cfg.sleep(deadline.saturating_sub(cfg.elapsed()));
     cfg.check_killed_threads_ended();
@@ -207,11 +208,13 @@ fn snapshot_RSM4() {
     rsm_test(Some(MAX_RAFT_STATE), |cfg| {
         cfg.increment(&ALL, 100);
         cfg.check_copies();
-        // A Raft may save a while after it was given a snapshot.
-        cfg.sleep(ELECTION);
+        let limit = IDLE_STATE.times(MAX_RAFT_STATE as u64);
         for server in ALL {
-            let size = cfg.cluster().disk(server).state_size();
-            cfg.check_under(&rules::LOG_TRIMMED, size <= 2 * MAX_RAFT_STATE, || {
+            let size = || cfg.cluster().disk(server).state_size() as u64;
+            // A Raft may save a while after it was given a snapshot.
+            let is_trimmed = cfg.demand(CATCH_UP).wait(&mut || cfg.is_within(limit, size()));
+            cfg.check_under(&rules::LOG_TRIMMED, is_trimmed, || {
+                let size = size();
                 format!(
                     "the Raft state of server {server} has {size} bytes, more than twice `max_raft_state` \
                      ({MAX_RAFT_STATE}): every server must replace its log with a snapshot at that limit"
@@ -230,6 +233,8 @@ fn snapshot_from_the_leader_RSM4() {
     rsm_test(Some(MAX_RAFT_STATE), |cfg| {
         let (submits, others) = submit_to_a_cut_off_leader(cfg, 3);
         cfg.increment(&others, 200);
+        let have_snapshots = || others.iter().all(|&server| cfg.snapshot_size(server) > 0).then_some(());
+        let _ = cfg.prepare(ELECTION, "the majority made no snapshots", have_snapshots);
         check_all_fail_after_healing(cfg, &submits);
         cfg.increment(&ALL, 1);
         cfg.check_copies();

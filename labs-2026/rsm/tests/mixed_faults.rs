@@ -7,6 +7,7 @@ use labkit::mixed_faults::STORM;
 use labswarm::{Fault, Moment, Swarm, warn_of_growth};
 use rand::seq::IndexedRandom;
 
+use crate::config::limits::SUBMIT;
 use crate::config::{ALL, Submit, rsm_test};
 
 const MAX_RAFT_STATE: Option<usize> = Some(500);
@@ -26,9 +27,10 @@ fn mixed_faults_RSM4() {
         swarm.action("submit enough for a snapshot", |moment| submit(moment, 1, 600));
         // No new operation helps the waiting calls along.
         let check_calls_return = |servers: &[usize]| {
-            let deadline = cfg.elapsed() + Duration::from_secs(10);
+            let (demand, why) =
+                (cfg.demand(SUBMIT), format!("the server has reached a majority for {SUBMIT}"));
             for call in calls.borrow().iter().filter(|call| call.has_returned() || call.runs_on(servers)) {
-                let _ = call.result_by(deadline, "the server has reached a majority for 10 s");
+                let _ = call.result(&demand, &why);
             }
         };
         for _ in swarm.rounds(2) {

@@ -4,22 +4,17 @@ use std::time::Duration;
 
 use labnode::Start;
 use labnode::membership::{self, Members};
-use labtest::{Rule, Violation, rules, seconds, servers, show};
+use labtest::{Demand, Rule, Violation, rules, servers, show};
 
+use super::limits::{CHANGE, CHOSEN_LEADER, MEMBERS_AGREE};
 use super::tenure::Request;
 use super::{Config, ELECTIONS};
 
-/// Time limit for an election that the test steers. The other servers' clocks are slow meanwhile.
-const ELECT_LIMIT: Duration = Duration::from_secs(30);
+/// How often a test elects its first leader. A server whose requests were lost may have a higher term, and depose it.
+const FIRST_ELECTIONS: usize = 5;
 
 /// The drift of the slowed clocks, in parts per million: they run at a quarter of the normal speed.
 const SLOW_PPM: i64 = -750_000;
-
-/// Time limit for [`Config::agree`]. It gives each of six servers two turns in [`Config::wait_for_leader`].
-const AGREE_LIMIT: Duration = Duration::from_secs(40);
-
-/// Time limit for an entry that a leader has accepted.
-const APPLY_LIMIT: Duration = Duration::from_secs(2);
 
 impl Config {
     /// Lets `server` win an election, and returns at once when it leads. No other server's requests arrive meanwhile.
@@ -27,19 +22,18 @@ impl Config {
     pub(crate) fn elect(&self, server: usize) -> u64 {
         self.links.set_speaker(Some(server));
         self.favour(Some(server));
-        let term = self.poll(ELECT_LIMIT, || self.leads(server));
-        self.favour(None);
-        self.links.set_speaker(None);
-        let Some(term) = term else {
+        let not_elected = || {
             let text = format!(
-                "server {server} was not elected within {}, although it is the only candidate, its log is up \
-                 to date, and it reaches a majority of the latest configuration in that log. Its `members` \
-                 returns {:?}.",
-                seconds(ELECT_LIMIT),
+                "server {server} was not elected within {CHOSEN_LEADER}, although it is the only candidate, its \
+                 log is up to date, and it reaches a majority of the latest configuration in that log. Its \
+                 `members` returns {:?}.",
                 self.members(server)
             );
-            self.fail_under(&rules::NO_AGREEMENT, Violation::new(text).server(server))
+            rules::NO_AGREEMENT.broken(text).server(server)
         };
+        let term = self.must(CHOSEN_LEADER, || self.leads(server), not_elected);
+        self.favour(None);
+        self.links.set_speaker(None);
         term
     }
 
@@ -51,14 +45,14 @@ impl Config {
         }
     }
 
-    /// Waits for a leader among `side`, until the time `end`.
+    /// Waits for a leader among `side`, until `demand` is overdue.
     ///
     /// With changing members, chance alone can take very long. A voter with an old configuration starts elections that
     /// it cannot win, and does not ask the only candidate that can. That candidate learns each new term too late. So
     /// after a few elections, each server in turn is favoured.
-    fn wait_for_leader(&self, side: &[usize], end: Duration) -> Option<usize> {
+    fn wait_for_leader(&self, side: &[usize], demand: &Demand) -> Option<usize> {
         let leader = || Some(side.iter().filter_map(|&it| Some((self.leads(it)?, it))).max()?.1);
-        let mut turns = side.iter().cycle().take_while(|_| self.elapsed() < end);
+        let mut turns = side.iter().cycle().take_while(|_| !demand.is_overdue());
         self.poll(ELECTIONS, leader).or_else(|| {
             let leader = turns.find_map(|&server| {
                 self.favour(Some(server));
@@ -73,8 +67,16 @@ impl Config {
     #[track_caller]
     pub(crate) fn begin(&self) {
         self.phase("elect server 0, and commit a command in its term");
-        self.elect(0);
-        self.agree("first");
+        for _ in 0..FIRST_ELECTIONS {
+            self.elect(0);
+            if self.agree("first") == 0 {
+                return;
+            }
+        }
+        let text = format!(
+            "server 0 was elected {FIRST_ELECTIONS} times, and each time lost its lead without a fault"
+        );
+        self.fail_under(&rules::NO_AGREEMENT, Violation::new(text).server(0));
     }
 
     /// Gives a command to a server. Returns `None` if it refuses or is crashed.
@@ -104,9 +106,9 @@ impl Config {
     #[track_caller]
     pub(crate) fn agree_under(&self, rule: &'static Rule, side: &[usize], command: &str) -> usize {
         let mut last = "none of them was elected".to_string();
-        let end = self.elapsed() + AGREE_LIMIT;
-        let agreed = self.poll(AGREE_LIMIT, || {
-            let leader = self.wait_for_leader(side, end)?;
+        let demand = self.demand(MEMBERS_AGREE);
+        let mut attempt = || {
+            let leader = self.wait_for_leader(side, &demand)?;
             last = format!("server {leader} led, but refused it");
             let Start { index, term } = self.start(leader, command)?;
             let applied = self.wait_applied(side, index, command.as_bytes());
@@ -116,10 +118,15 @@ impl Config {
                 })
                 .ok()?;
             Some(leader)
+        };
+        let mut agreed = None;
+        let _ = demand.wait(&mut || {
+            agreed = attempt();
+            agreed.is_some()
         });
         let Some(leader) = agreed else {
-            let (command, limit, side) = (show(command.as_bytes()), seconds(AGREE_LIMIT), servers(side));
-            self.fail_under(rule, format!("{side} did not agree on {command} within {limit}: {last}"))
+            let (command, side) = (show(command.as_bytes()), servers(side));
+            self.fail_under(rule, format!("{side} did not agree on {command} within {MEMBERS_AGREE}: {last}"))
         };
         self.all().for_each(|server| self.check_configuration(server));
         leader
@@ -148,7 +155,7 @@ impl Config {
                 }
             }
         };
-        self.wait_until(APPLY_LIMIT, || outcome().ok()).map_or_else(outcome, Ok)
+        self.wait_until(CHANGE.duration(), || outcome().ok()).map_or_else(outcome, Ok)
     }
 
     /// The configuration as of an index that some server has applied.

@@ -103,6 +103,6 @@ impl Observer for Callers {
 impl super::Config {
     /// Delivers the copies that [`Links::keep_copies`] has kept.
     pub(crate) fn release_copies(&self) {
-        self.links.rules.release();
+        self.reached(self.links.rules.release() > 0, "no copy of a request was kept");
     }
 }

@@ -1,17 +1,14 @@
 //! The functions of lab 2E as the tests call them, and the checks of their answers.
 
 use std::fmt::Debug;
-use std::time::Duration;
 
 use labnode::Start;
 use labnode::membership::{self, MemberChange, Members, Refused};
-use labtest::{Violation, rules, seconds};
+use labtest::{Violation, rules};
 
 use super::Config;
+use super::limits::{CHANGE, STEP_DOWN, TRANSFER};
 use super::tenure::Request;
-
-/// Time limit for a transfer to a server that can be reached. It needs a few messages, and perhaps a heartbeat.
-const TRANSFER_LIMIT: Duration = Duration::from_secs(1);
 
 impl Config {
     /// The answer of a server to `members`; empty if it is crashed.
@@ -103,12 +100,26 @@ impl Config {
         let leaves = !members.contains(&leader);
         let connected =
             Vec::from_iter(self.all().filter(|&server| !leaves && self.cluster.is_connected(server)));
+        let demand = self.demand(CHANGE);
         if let Err(why) = self.wait_applied(&connected, index, &membership::encode(&members)) {
             let text = format!("server {leader} accepted {change:?} at index {index}, but {why}");
             self.fail_under(&rules::NO_AGREEMENT, Violation::new(text).server(leader).index(index));
         }
+        demand.met();
         self.all().for_each(|server| self.check_configuration(server));
         leader
+    }
+
+    /// Demands that a server gives up the lead, if it has it. `why` says why it must.
+    #[track_caller]
+    pub(crate) fn check_steps_down(&self, server: usize, why: &str) {
+        let Some(term) = self.leads(server) else { return };
+        let text = format!("server {server} still leads after {STEP_DOWN}, although {why}");
+        self.must(
+            STEP_DOWN,
+            || (self.leads(server) != Some(term)).then_some(()),
+            || rules::LEADER_RESIGNS.broken(text).server(server),
+        );
     }
 
     /// Removes a server and then switches it off, so that it cannot disturb the others.
@@ -172,12 +183,11 @@ impl Config {
     pub(crate) fn transfer(&self, leader: usize, target: usize) {
         let next = self.leads(leader).unwrap_or(0) + 1;
         self.begin_transfer(leader, target);
-        let term = self.poll(TRANSFER_LIMIT, || self.leads(target));
-        self.check_under(&rules::TRANSFER_ENDS, term == Some(next), || {
-            let limit = seconds(TRANSFER_LIMIT);
+        let is_elected = self.demand(TRANSFER).wait(&mut || self.leads(target).is_some());
+        self.check_under(&rules::TRANSFER_ENDS, is_elected && self.leads(target) == Some(next), || {
             let text = format!(
                 "server {leader} accepted a transfer, but server {target} was not elected in term {next} \
-                 within {limit}"
+                 within {TRANSFER}"
             );
             Violation::new(text).servers([leader, target]).term(next)
         });

@@ -13,7 +13,8 @@ use labtest::events::Endpoint;
 use labtest::{Incarnation, Violation, now, observe, rules};
 use parking_lot::Mutex;
 
-use super::{Config, ELECTIONS, HEARTBEATS};
+use super::limits::STEP_DOWN;
+use super::{Config, HEARTBEATS};
 
 /// No election timeout is shorter than this.
 const TIMEOUT_MIN: Duration = Duration::from_millis(90);
@@ -112,7 +113,7 @@ impl Config {
     pub(crate) fn wait_for_resignations(&self, awake: &[usize]) {
         // Replies that are on their way do not count.
         let since = now() + HEARTBEATS / 10;
-        self.poll(ELECTIONS + HEARTBEATS, || {
+        self.poll(STEP_DOWN.duration() + HEARTBEATS, || {
             self.leaders_among(awake).into_iter().all(|leader| self.has_majority(leader, since)).then_some(())
         });
     }
@@ -134,11 +135,13 @@ impl Config {
     }
 
     fn check_has_majority(&self, leader: usize, tenure: &Tenure) {
-        let may_lead = now() <= tenure.since + ELECTIONS || self.has_majority(leader, now() - ELECTIONS);
+        let limit = STEP_DOWN.duration();
+        let may_lead = now() <= tenure.since + limit || self.has_majority(leader, now() - limit);
         self.check_under(&rules::LEADER_RESIGNS, may_lead || !self.is_in_term(leader, tenure.term), || {
             let members = self.members(leader);
             let text = format!(
-                "server {leader} still leads, although no majority of {members:?} has answered it for 3 s"
+                "server {leader} still leads, although no majority of {members:?} has answered it for \
+                 {STEP_DOWN}"
             );
             Violation::new(text).server(leader).term(tenure.term)
         });

@@ -1,12 +1,16 @@
 //! The tests of one clerk that a store with versions must pass, on one server or on several.
 //!
-//! They need an empty store and a reliable network. Each begins with a get, so that the clerk has found the leader.
+//! They need a reliable network, and most an empty store. Each begins with a get, so that the clerk has found the
+//! leader.
 
-use labrpc::{Fate, Kind, Notice};
+use labrpc::{Fate, Kind, Notice, Priority};
+use labtest::Node;
 
 use super::{PutError, TestClerk};
 use crate::Endpoint;
 use crate::message_control::{End, MessageControl};
+use crate::setup::ELECTION;
+use crate::testbed::Testbed;
 
 /// A put takes effect only if it names the key's current version.
 pub fn versions(clerk: &mut TestClerk) {
@@ -71,4 +75,55 @@ pub fn lost_replies(clerk: &mut TestClerk, control: &MessageControl) {
         lose(notice);
         clerk.check("k", "v", version + 1);
     }
+}
+
+/// A leader is deposed after it has passed a put of `key` on, and answers that it does not lead. The next leader commits
+/// the put, so its repetition is refused. No message of the clerk is lost.
+///
+/// The three servers are the group that has the key, beginning with its leader. Returns the clerk.
+#[track_caller]
+pub fn deposed_leader<N: Node>(
+    testbed: &Testbed<N>,
+    [leader, follower, outsider]: [usize; 3],
+    mut clerk: TestClerk,
+    key: &str,
+) -> TestClerk {
+    let term = |server| testbed.cluster().state(server).map(|state| state.term);
+    let prepare = |missed: &str, is_ready: &dyn Fn() -> bool| {
+        testbed.prepare(3 * ELECTION, missed, || is_ready().then_some(())).is_some()
+    };
+    testbed.phase(format!("server {outsider} is cut off, and its term rises"));
+    testbed.set_group_links(outsider, false);
+    let can_depose =
+        prepare("the term of a server that was cut off did not rise", &|| term(outsider) > term(leader));
+    let version = clerk.version(key);
+
+    testbed.phase(format!("server {follower} receives a put, but the leader does not learn that"));
+    let rules = testbed.network().rules();
+    rules.add(
+        Priority::High,
+        format!("drop each reply from server {follower} to server {leader}"),
+        move |message| {
+            let ends = [message.from, message.to].map(|name| Endpoint::of(name).server());
+            (message.kind == Kind::Reply && ends == [Some(follower), Some(leader)])
+                .then_some(Fate::Drop(Notice::AtOnce))
+        },
+    );
+    let saved = || testbed.cluster().disk(follower).state_size();
+    let (saved_before, old_term, written) = (saved(), term(leader), key.to_owned());
+    let put = testbed.spawn("put", move || {
+        clerk.write(&written, "new", version);
+        clerk
+    });
+    prepare("the leader did not pass the put on", &|| saved() != saved_before);
+
+    testbed.phase(format!("server {outsider} returns, and its term deposes the leader"));
+    testbed.set_group_links(outsider, true);
+    if can_depose {
+        prepare("the leader was not deposed", &|| term(leader) > old_term);
+    }
+    rules.clear();
+    let mut clerk = put.join();
+    clerk.check(key, "new", version + 1);
+    clerk
 }

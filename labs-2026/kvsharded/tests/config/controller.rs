@@ -8,10 +8,11 @@ use kvsharded::{Config as Configuration, ConfigError, Controller};
 use labkit::shards::show_owners;
 use labkit::{Endpoint, Pending, RecentCalls, Testbed, Watchdog};
 use labrpc::Client;
-use labtest::{Task, no_preempt, observe, rules, seconds};
+use labtest::{Limit, Task, no_preempt, observe, rules};
 use parking_lot::Mutex;
 
 use super::adapter::connections;
+use super::limits::CONTROLLER_RETURN;
 use super::published::{Published, describe};
 use super::{Config, Server};
 
@@ -22,9 +23,6 @@ const CONTROLLER: &str = "controller ";
 pub(super) fn is_controller(name: &str) -> bool {
     name.starts_with(CONTROLLER)
 }
-
-/// Time limit for a controller to return once all faults have ended. A call that got lost fails within 7 s.
-const RETURN_LIMIT: Duration = Duration::from_secs(15);
 
 type Outcome = Result<(), ConfigError>;
 
@@ -197,12 +195,14 @@ impl Background {
     pub(crate) fn cut_off(&self) {
         self.cfg.note(format!("{} is cut off", self.name));
         self.clients.iter().for_each(|client| self.cfg.network().enable(client, false));
+        self.cfg.note_fault();
     }
 
     /// Connects the controller again.
     pub(crate) fn reconnect(&self) {
         self.cfg.note(format!("{} is connected again", self.name));
         self.clients.iter().for_each(|client| self.cfg.network().enable(client, true));
+        self.cfg.note_fault();
     }
 
     pub(crate) fn has_returned(&self) -> bool {
@@ -211,17 +211,24 @@ impl Background {
 
     /// Fails unless the controller returns within `limit`. `why` tells the student why it should have returned.
     #[track_caller]
-    pub(crate) fn check_returns_within(&self, limit: Duration, why: &str) {
-        self.cfg.check_under(&rules::CHANGES_FINISH, self.task.is_done_within(limit), || {
+    pub(crate) fn must_return(&self, limit: Limit, why: &str) {
+        self.cfg.check_under(&rules::CHANGES_FINISH, self.cfg.finishes(&self.task, limit), || {
             let calls = self.cfg.controllers.last_calls();
-            format!("{} has not returned within {}, although {why}.\n{calls}", self.name, seconds(limit))
+            format!("{} has not returned within {limit}, although {why}.\n{calls}", self.name)
         });
+    }
+
+    /// Like [`must_return`](Background::must_return), for a limit that is not declared.
+    #[track_caller]
+    #[allow(dead_code, reason = "hidden tests may use it")]
+    pub(crate) fn check_returns_within(&self, limit: Duration, why: &str) {
+        self.must_return(Limit::time("deadline", limit, ["the return of a controller", "控制器返回"]), why);
     }
 
     /// Waits for a controller that had no rival. Fails unless it has published its configuration.
     #[track_caller]
     pub(crate) fn check_succeeds(self) {
-        self.check_returns_within(RETURN_LIMIT, "every group that it needs is running");
+        self.must_return(CONTROLLER_RETURN, "every group that it needs is running");
         let (result, mut controller) = self.task.join();
         controller.check_result(result, Ok(()), "no other controller has competed for this number");
         controller.query();
@@ -230,7 +237,7 @@ impl Background {
     /// Waits for a controller that had a rival. Fails unless it returns `Ok` or `Superseded`.
     #[track_caller]
     pub(crate) fn check_returns(self) {
-        self.check_returns_within(RETURN_LIMIT, "it reaches the store and every group that is still in use");
+        self.must_return(CONTROLLER_RETURN, "it reaches the store and every group that is still in use");
         let (result, mut controller) = self.task.join();
         if !matches!(result, Err(ConfigError::Superseded(_))) {
             controller.check_result(result, Ok(()), "a controller that loses a race returns `Superseded`");

@@ -6,7 +6,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use kvsharded::{ConfigError, Gid};
-use labkit::{HeldMessages, PATIENCE, Testbed};
+use labkit::limits::OPERATION;
+use labkit::{ELECTION, HeldMessages, PATIENCE, Testbed};
 use labrpc::{Client, Envelope, Event, Fate, Kind, Method, Observer, Step};
 use labtest::{Run, no_preempt, rules};
 use parking_lot::Mutex;
@@ -171,25 +172,26 @@ impl Background {
     #[track_caller]
     pub(crate) fn wait_for_first_move(&self) {
         let Background { cfg, name, .. } = self;
-        let deadline = cfg.elapsed() + PATIENCE;
-        let has_begun = || no_preempt(|| cfg.traffic.calls.lock().iter().any(|call| call.from == *name));
-        while !has_begun() && !self.has_returned() {
-            cfg.check_under(&rules::CHANGES_FINISH, cfg.elapsed() < deadline, || {
-                format!(
-                    "{name} has called no group within {} s, although shards must move",
-                    PATIENCE.as_secs()
-                )
-            });
-            cfg.sleep_ms(50);
-        }
+        let has_begun = || (self.has_called(|_| true) || self.has_returned()).then_some(());
+        cfg.must(OPERATION, has_begun, || {
+            let text = format!("{name} has called no group within {OPERATION}, although shards must move");
+            rules::CHANGES_FINISH.broken(text)
+        });
     }
 
-    /// Waits until the controller has begun to move shards, and 500 ms more. Fails if it has returned by
-    /// then, although it needs the group `down`.
+    fn has_called(&self, is_meant: impl Fn(Gid) -> bool) -> bool {
+        no_preempt(|| {
+            self.cfg.traffic.calls.lock().iter().any(|call| call.from == self.name && is_meant(call.gid))
+        })
+    }
+
+    /// Waits until the controller has called the group `down`, and 500 ms more. Fails if it has returned by then.
     #[track_caller]
     pub(crate) fn check_waits_for(&self, down: Gid) {
         let Background { cfg, name, .. } = self;
         self.wait_for_first_move();
+        let is_there = || (self.has_called(|gid| gid == down) || self.has_returned()).then_some(());
+        let _ = cfg.prepare(5 * ELECTION, "the controller did not call the group that was down", is_there);
         cfg.sleep_ms(500);
         cfg.check_under(&rules::CHANGES_FINISH, !self.has_returned(), || {
             format!("{name} has returned, but must wait for group {down}, which is down")

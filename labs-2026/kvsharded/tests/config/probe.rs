@@ -1,14 +1,16 @@
 //! This lab's workload for the check that machines share no state, such as a `static`: see [`Probe`].
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
 use kvsharded::{Clerk, Config as Configuration, Controller, Gid};
 use labkit::{ELECTION, Endpoint};
-use labrpc::Client;
+use labrpc::{Client, Event, Observer};
 use labtest::{Probe, ProbeCluster, ProbeServer, TestName};
 
 use super::adapter::{connections, server};
-use super::{STORE, members};
+use super::{STORE, member, members};
 
 pub(super) fn probes(test: TestName, snapshots: bool) -> Vec<Probe> {
     let recovers = !test.short().ends_with("5A");
@@ -62,8 +64,23 @@ fn begin_change(cluster: &ProbeCluster, value: &str) {
     controller.init_config(&first).expect("the store is empty");
     clients[STORE + 1..].iter().for_each(|client| cluster.network().enable(client, false));
     let next = with_shard_moved(first, names(2).iter().map(|name| format!("{name}/{value}")).collect());
-    thread::spawn(move || controller.change_config_to(&next));
-    thread::sleep(ELECTION / 2);
+    let first_move = Arc::new(FirstMove::default());
+    cluster.network().observe(first_move.clone());
+    let change = thread::spawn(move || controller.change_config_to(&next));
+    // The probe's own time limit ends this loop.
+    while !first_move.0.load(Ordering::SeqCst) && !change.is_finished() {
+        thread::sleep(ELECTION / 20);
+    }
+}
+
+/// Whether a controller has called a group. It must have stored its configuration by then.
+#[derive(Default)]
+struct FirstMove(AtomicBool);
+
+impl Observer for FirstMove {
+    fn observe(&self, Event { envelope, .. }: &Event<'_>) {
+        self.0.fetch_or(member(envelope.from).is_none() && member(envelope.to).is_some(), Ordering::SeqCst);
+    }
 }
 
 /// The next configuration, in which group 2 has these servers and the shard of the key.
@@ -81,7 +98,7 @@ fn names(gid: Gid) -> Vec<String> {
 /// Makes a controller that ignores the part of a server's name after a slash, where `begin_change` puts the value.
 fn controller(clients: &[Client]) -> Controller {
     let (store, make_end) = connections(clients, |server| server);
-    Controller::new(store, std::sync::Arc::new(move |name| make_end(name.split('/').next().unwrap_or(name))))
+    Controller::new(store, Arc::new(move |name| make_end(name.split('/').next().unwrap_or(name))))
 }
 
 fn clerk(clients: &[Client]) -> Clerk {

@@ -7,16 +7,17 @@ use std::time::Duration;
 
 use kvsingle::{Lock, LockError, PutError, Store};
 use labkit::versioned::{self, TestClerk};
-use labkit::{Pending, Watchdog};
-use labtest::{no_preempt, rules};
+use labkit::{Endpoint, Pending, Watchdog};
+use labtest::{Task, no_preempt, rules};
 use parking_lot::Mutex;
 use rand::RngExt;
 use rand::rngs::StdRng;
 
 use super::Config;
+use super::limits::RELEASE;
 
-/// Time for a `release` to return once the lock is free. It is longer than any fault and a call's timeout.
-const RELEASE_LIMIT: Duration = Duration::from_secs(10);
+/// How long a test waits for a situation that normally arises at once.
+const PATIENCE: Duration = Duration::from_secs(5);
 
 /// The locks of a run. Clones refer to the same ones.
 #[derive(Clone)]
@@ -29,6 +30,8 @@ pub(crate) struct Locks {
     releasing: Arc<AtomicU64>,
     /// Whether a `release` was seen to wait for the next holder.
     release_waits: Arc<AtomicBool>,
+    /// Whether a put of any lock has returned `Maybe`.
+    had_maybe: Arc<AtomicBool>,
 }
 
 /// The results that a lock receives for its puts.
@@ -49,6 +52,7 @@ pub(crate) struct LockClerk {
     writes: AtomicU64,
     /// The key of its last put.
     last_key: Mutex<String>,
+    had_maybe: Arc<AtomicBool>,
 }
 
 /// A handle to a lock.
@@ -68,6 +72,7 @@ impl Locks {
             holders: Arc::default(),
             releasing: Arc::default(),
             release_waits: Arc::default(),
+            had_maybe: Arc::default(),
         }
     }
 
@@ -81,7 +86,14 @@ impl Locks {
             state: Mutex::new((clerk, random)),
             writes: AtomicU64::new(0),
             last_key: Mutex::default(),
+            had_maybe: self.had_maybe.clone(),
         })
+    }
+
+    /// Waits until a lock has had to cope with `Maybe`.
+    pub(crate) fn wait_for_maybe(&self) {
+        let had_maybe = || self.had_maybe.load(Ordering::SeqCst).then_some(());
+        let _ = self.cfg.prepare(2 * PATIENCE, "no put of a lock returned `Maybe`", had_maybe);
     }
 
     pub(crate) fn handle(&self, clerk: &Arc<LockClerk>, name: &str) -> TestLock {
@@ -109,14 +121,16 @@ impl Store for LockClerk {
         if matches!(result, Ok(()) | Err(versioned::PutError::Maybe)) {
             self.writes.fetch_add(1, Ordering::SeqCst);
         }
-        match result {
+        let answer = match result {
             Ok(()) | Err(versioned::PutError::Version) if doubts => Err(PutError::Maybe),
             Ok(()) => Ok(()),
             Err(versioned::PutError::NoKey) => Err(PutError::NoKey),
             Err(versioned::PutError::Version) => Err(PutError::Version),
             Err(versioned::PutError::Maybe) => Err(PutError::Maybe),
             Err(versioned::PutError::TooLarge) => Err(PutError::TooLarge),
-        }
+        };
+        self.had_maybe.fetch_or(answer == Err(PutError::Maybe), Ordering::SeqCst);
+        answer
     }
 }
 
@@ -139,6 +153,17 @@ impl TestLock {
         locks.cfg.warn_if(*store.last_key.lock() != *name, "a lock must be kept in the key with its name");
     }
 
+    /// Begins to acquire a lock that another handle holds. Returns 1 s after the store has first answered this handle.
+    pub(crate) fn begin_waiting(mut self) -> Task<()> {
+        let (cfg, clerk) = (self.locks.cfg.clone(), Endpoint::Clerk(self.clerk).to_string());
+        let before = cfg.replies_to(&clerk);
+        let waiter = cfg.spawn("waiting handle", move || self.acquire());
+        let has_asked = || (cfg.replies_to(&clerk) != before).then_some(());
+        let _ = cfg.prepare(PATIENCE, "`acquire` did not look at the lock while it was held", has_asked);
+        cfg.sleep(Duration::from_secs(1));
+        waiter
+    }
+
     #[track_caller]
     pub(crate) fn release(&mut self) {
         self.locks.cfg.end_activity(&format_args!("lock {:?}", self.name));
@@ -153,8 +178,8 @@ impl TestLock {
     pub(crate) fn keep(&self) {
         let Locks { cfg, releasing, release_waits, .. } = &self.locks;
         cfg.sleep(Duration::from_millis(50));
-        let may_go_on = || releasing.load(Ordering::SeqCst) == 0 || release_waits.load(Ordering::SeqCst);
-        if cfg.wait_until(RELEASE_LIMIT, || may_go_on().then_some(())).is_none() {
+        let mut may_go_on = || releasing.load(Ordering::SeqCst) == 0 || release_waits.load(Ordering::SeqCst);
+        if !cfg.demand(RELEASE).wait(&mut may_go_on) {
             release_waits.store(true, Ordering::SeqCst);
             cfg.warn("`release` has freed the lock, but does not return while the next holder keeps it");
         }

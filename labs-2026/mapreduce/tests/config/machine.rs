@@ -97,7 +97,9 @@ impl Machine {
             run.notify();
         }
         if let Fate::Stall(time) = event.fate {
+            run.note_fault();
             thread::sleep(time);
+            run.note_fault();
         }
         // Nothing is ever sent: the channel closes.
         released.iter().flatten().for_each(drop);

@@ -3,14 +3,12 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use labtest::{Incarnation, no_preempt, rules};
+use labtest::{Demand, Incarnation, Limit, no_preempt, rules};
 use rsm::SubmitError;
 
 use super::Config;
 use super::counter::{Counted, EQUAL, Increment};
-
-/// Time limit for a call of `submit` while a majority is connected.
-const PATIENCE: Duration = Duration::from_secs(10);
+use super::limits::SUBMIT;
 
 /// A call that may still be running. Operations are numbered in the order of their calls.
 #[must_use]
@@ -85,13 +83,13 @@ impl Submit<'_> {
         servers.contains(&self.server) && self.incarnation.is_alive()
     }
 
-    /// Waits for the result, and fails if it is the reply to another operation. If there is none when the run's clock
-    /// reaches `deadline`, fails with the reason `why` the call should have returned.
+    /// Waits for the result, and fails if it is the reply to another operation. If `demand` is overdue first,
+    /// fails with the reason `why` the call should have returned.
     #[track_caller]
-    pub(crate) fn result_by(&self, deadline: Duration, why: &str) -> Result<(), SubmitError> {
+    pub(crate) fn result(&self, demand: &Demand, why: &str) -> Result<(), SubmitError> {
         let Submit { cfg, server, number, .. } = *self;
-        let limit = deadline.saturating_sub(cfg.elapsed());
-        let Some(result) = cfg.wait_until(limit, || self.result.get().copied()) else {
+        let _ = demand.wait(&mut || self.has_returned());
+        let Some(&result) = self.result.get() else {
             let text =
                 format!("`submit` of operation {number} on server {server} has not returned, although {why}");
             cfg.fail_under(&rules::CLERKS_ANSWERED, text)
@@ -109,8 +107,8 @@ impl Submit<'_> {
     #[track_caller]
     pub(crate) fn succeeds(&self) -> bool {
         let Submit { cfg, server, number, term, .. } = *self;
-        let why = "the server has reached a majority for 10 s";
-        let Err(error) = self.result_by(cfg.elapsed() + PATIENCE, why) else { return true };
+        let why = format!("the server has reached a majority for {SUBMIT}");
+        let Err(error) = self.result(&cfg.demand(SUBMIT), &why) else { return true };
         let is_deposed = term.is_none() || cfg.led_term(server) != term;
         cfg.check(error == SubmitError::WrongLeader && is_deposed, || {
             format!(
@@ -129,16 +127,35 @@ impl Submit<'_> {
             && self.cfg.led_term(self.server) == self.term
     }
 
-    /// Fails unless the call returns this error by `deadline`, for the reason `why`.
+    /// Fails unless the call returns this error in time, for the reason `why`.
     #[track_caller]
-    pub(crate) fn check_fails(&self, expected: SubmitError, deadline: Duration, why: &str) {
+    pub(crate) fn check_error(&self, expected: SubmitError, demand: &Demand, why: &str) {
         let Submit { cfg, server, number, .. } = *self;
-        let result = self.result_by(deadline, why);
+        let result = self.result(demand, why);
         cfg.check(result == Err(expected), || {
             format!(
                 "`submit` of operation {number} on server {server} returned {result:?}, expected \
                  {expected:?}: {why}"
             )
         });
+    }
+}
+
+/// The same checks with a `deadline` on the run's clock, in place of a declared limit.
+#[allow(dead_code, reason = "hidden tests may use them")]
+impl Submit<'_> {
+    #[track_caller]
+    pub(crate) fn result_by(&self, deadline: Duration, why: &str) -> Result<(), SubmitError> {
+        self.result(&self.demand_until(deadline), why)
+    }
+
+    #[track_caller]
+    pub(crate) fn check_fails(&self, expected: SubmitError, deadline: Duration, why: &str) {
+        self.check_error(expected, &self.demand_until(deadline), why);
+    }
+
+    fn demand_until(&self, deadline: Duration) -> Demand {
+        let time = deadline.saturating_sub(self.cfg.elapsed());
+        self.cfg.demand(Limit::time("deadline", time, ["a call of `submit`", "一次 `submit` 调用"]))
     }
 }
