@@ -6,7 +6,7 @@
 //! |---|---|
 //! | `check_one_leader()` | returns the leader. Fails if two lead one term, or if there is none within about 5 s |
 //! | `check_no_leader()` | fails if a connected server claims to lead |
-//! | `check_terms()` | returns the term of the connected servers. Fails if they differ |
+//! | `check_terms()` | returns the term of the connected servers. Fails if they keep differing |
 //! | `one(command, n)` | gives a command to the leader, waits until `n` servers have applied it, and returns its index |
 //! | `one_retry(command, n)` | the same, but it gives the command again if it is not applied soon |
 //! | `start(server, command)` | calls `start` of one server, and does not wait |
@@ -20,6 +20,8 @@
 //! | `all()`, `after(server, i)` | all servers, and the `i`-th after one |
 //! | `random_server()`, `random_command()` | draw from the seed |
 //! | `sleep(time)`, `spawn(name, f)` | wait, and do something at the same time |
+//! | `must(limit, ready, violation)` | waits for a result, and fails after one of the `limits` |
+//! | `prepare(time, missed, ready)` | waits for a situation. If it does not come, the run only counts as not exercised |
 //! | `phase(title)` | names the next part of the test for the report |
 //! | `check_under(rule, holds, text)` | fails under a rule, unless a condition holds |
 //!
@@ -28,6 +30,7 @@
 //! `harness/labraft/src/testbed`.
 
 pub(crate) mod adapter;
+pub(crate) mod limits;
 
 use std::ops::Deref;
 

@@ -6,13 +6,11 @@ use std::time::Duration;
 use labrpc::{Fate, Notice};
 use labtest::{Violation, rules};
 
+use crate::config::limits::{HINDERED_ELECTION, RESPONSE};
 use crate::config::{Config, Net, targeted_test};
 use crate::scene::message::Kind;
 use crate::scene::pattern::{Command, Names, pattern};
 use crate::scene::stage::Stage;
-
-/// More time than any solution needs for an election or a message.
-const SOON: Duration = Duration::from_secs(5);
 
 #[inline(always)]
 fn test<F: Fn(&Config) + Send + Sync + 'static>(body: F) {
@@ -52,13 +50,12 @@ fn timer_runs_out_2A() {
             [("first", "follower that hears from no leader"), ("second", "candidate that does not win")]
         {
             let before = cfg.calls();
-            let asked = cfg.wait_until_asked(SOON, || (cfg.calls() > before).then_some(()));
-            cfg.check_under(&rules::ELECTION_TIMEOUT, asked.is_some(), || {
-                format!(
-                    "no server started its {time} election within {} s: a {what} must start one when its \
-                     timeout expires (section 5.2)",
-                    SOON.as_secs()
-                )
+            let asks = || (cfg.calls() > before).then_some(());
+            cfg.must(RESPONSE, asks, || {
+                rules::ELECTION_TIMEOUT.broken(format!(
+                    "no server started its {time} election within {RESPONSE}: a {what} must start one when its \
+                     timeout expires (section 5.2)"
+                ))
             });
         }
         if labtest::is_simulated() {
@@ -102,9 +99,10 @@ fn vote_granted_2A() {
         // set.
         stage.drop_all(&[Kind::Append]);
         must(cfg, &stage, &Names::default(), "vote-reply A -> B granted", || {
-            "no candidate got a vote within 5 s, although all servers are connected: a server that has not \
-             voted in a term must vote for the first candidate that asks (section 5.2)"
-                .into()
+            Violation::new(format!(
+                "no candidate got a vote within {RESPONSE}, although all servers are connected: a server that has \
+                 not voted in a term must vote for the first candidate that asks (section 5.2)"
+            ))
         });
     });
 }
@@ -162,7 +160,7 @@ fn entries_sent_2B() {
             must(cfg, &stage, &names, &format!("append L -> {name} holds x"), || {
                 let text = format!(
                     "server {}, the leader, accepted a command but did not send it to server {server} within \
-                     5 s, while one follower does not answer: it must send AppendEntries to all followers at \
+                     {RESPONSE}, while one follower does not answer: it must send AppendEntries to all followers at \
                      the same time (section 5.3)",
                     names.servers["L"]
                 );
@@ -190,7 +188,7 @@ fn entries_stored_2B() {
                 || {
                     let server = names.servers[name];
                     let text = format!(
-                        "server {server} did not accept the leader's first entry within 5 s: an entry at \
+                        "server {server} did not accept the leader's first entry within {RESPONSE}: an entry at \
                          index 1 fits every log (figure 2, AppendEntries receiver)"
                     );
                     Violation::new(text).server(server).index(1)
@@ -200,9 +198,10 @@ fn entries_stored_2B() {
         cfg.phase("the leader is cut off: the next candidate has the entry at the end of its log");
         cfg.disconnect(names.servers["L"]);
         let objection = || {
-            "both followers acknowledged an entry, but neither asked for votes within 5 s with that entry as \
-             its last: a candidate must name the last entry of its log in RequestVote (figure 2)"
-                .into()
+            Violation::new(format!(
+                "both followers acknowledged an entry, but neither asked for votes within {RESPONSE} with that \
+                 entry as its last: a candidate must name the last entry of its log in RequestVote (figure 2)"
+            ))
         };
         must(cfg, &stage, &names, "vote * -> * ends-at x", objection);
     });
@@ -218,7 +217,7 @@ fn majority_commits_2B() {
         give(cfg, &mut names);
         must(cfg, &stage, &names, "append L -> * commits x", || {
             let text = format!(
-                "server {}, the leader, accepted a command but did not report it as committed within 5 s: a \
+                "server {}, the leader, accepted a command but did not report it as committed within {RESPONSE}: a \
                  leader must commit an entry that a majority has, and tell its followers (section 5.3)",
                 names.servers["L"]
             );
@@ -238,7 +237,8 @@ fn vote_denied_2B() {
         cfg.disconnect(behind);
         give(cfg, &mut names);
         must(cfg, &stage, &names, "append-reply B -> L accepted up-to x delivered", || {
-            Violation::new(format!("server {next} did not accept the leader's entry within 5 s")).server(next)
+            Violation::new(format!("server {next} did not accept the leader's entry within {RESPONSE}"))
+                .server(next)
         });
         cfg.phase(format!("the leader is cut off, and server {behind} is the first candidate"));
         cfg.disconnect(old);
@@ -246,22 +246,21 @@ fn vote_denied_2B() {
         cfg.set_drift(next, -500_000);
         cfg.connect(behind);
         let leads = |server: usize| cfg.state(server).is_some_and(|state| state.is_leader);
-        let led = cfg.wait_until_asked(2 * SOON, || [behind, next].into_iter().find(|&server| leads(server)));
-        cfg.check_under(&rules::LEADER_COMPLETENESS, led != Some(behind), || {
+        let elected = || [behind, next].into_iter().find(|&server| leads(server));
+        let leader = cfg.must(HINDERED_ELECTION, elected, || {
+            let text = format!(
+                "server {next} was not elected within {HINDERED_ELECTION}, although only its log is complete: a \
+                 follower must start an election unless it hears from a leader or grants a vote (figure 2, rules \
+                 for followers)"
+            );
+            rules::ELECTION_TIMEOUT.broken(text).servers([next, behind])
+        });
+        cfg.check_under(&rules::LEADER_COMPLETENESS, leader != behind, || {
             let text = format!(
                 "server {behind} was elected, but lacks a command that server {next} has: a server must vote \
                  only for a candidate whose log is at least as up-to-date as its own (section 5.4.1)"
             );
             Violation::new(text).servers([behind, next])
-        });
-        cfg.check_under(&rules::ELECTION_TIMEOUT, led.is_some(), || {
-            let text = format!(
-                "server {next} was not elected within {} s, although only its log is complete: a follower \
-                 must start an election unless it hears from a leader or grants a vote (figure 2, rules for \
-                 followers)",
-                (2 * SOON).as_secs()
-            );
-            Violation::new(text).servers([next, behind])
         });
     });
 }
@@ -280,11 +279,10 @@ fn give(cfg: &Config, names: &mut Names) {
     names.commands.insert("x".into(), entry);
 }
 
-/// Fails unless such a message was sent already, or is sent within `SOON`.
+/// Fails unless such a message was sent already, or is sent within [`RESPONSE`].
 #[track_caller]
 fn must(cfg: &Config, stage: &Stage, names: &Names, message: &str, objection: impl FnOnce() -> Violation) {
-    let found = stage.wait(&[pattern(message)], names, SOON);
-    cfg.check(found.is_some(), || {
+    cfg.must(RESPONSE, stage.watch(&[pattern(message)], names), || {
         let mut objection = objection();
         objection.rule.get_or_insert(&rules::NO_AGREEMENT);
         objection

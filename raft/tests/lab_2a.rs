@@ -1,10 +1,8 @@
 //! Lab 2A: leader election (section 5.2), on a reliable network.
 
-use std::time::Duration;
+use labtest::rules;
 
-use labtest::{Violation, rules};
-
-use crate::config::{ELECTION, Net, raft_test};
+use crate::config::{ELECTION, Net, limits, raft_test};
 
 /// A leader is elected, and stays the leader if nothing fails.
 ///
@@ -17,8 +15,6 @@ fn initial_election_2A() {
         cfg.check_one_leader();
 
         cfg.phase("all agree on the term");
-        // A follower may learn of the election a moment after the leader has won it.
-        cfg.sleep(Duration::from_millis(50));
         let term = cfg.check_terms();
         cfg.check(term >= 1, || {
             format!(
@@ -52,6 +48,8 @@ fn re_election_2A() {
 
         cfg.phase("the old leader reconnects: there is still one leader");
         cfg.connect(first);
+        // Until the old leader hears of the new term, it may rightly believe that it leads.
+        cfg.check_terms();
         let second = cfg.check_one_leader();
 
         cfg.phase("cut two servers off: no server can lead");
@@ -73,14 +71,13 @@ fn re_election_2A() {
         cfg.all().filter(|&server| server != first).for_each(|server| cfg.kill(server));
         cfg.sleep(ELECTION);
         let before = cfg.calls();
-        // A call to a dead server takes up to 7 s to fail, and a solution may wait for that.
-        let calls = cfg.wait_until_asked(10 * ELECTION, || (cfg.calls() > before).then_some(()));
-        cfg.check_under(&rules::ELECTION_TIMEOUT, calls.is_some(), || {
+        let (limit, calls) = (limits::HINDERED_ELECTION, || (cfg.calls() > before).then_some(()));
+        cfg.must(limit, calls, || {
             let text = format!(
-                "server {first} has heard from no leader for 10 s, but starts no election: a leader that \
+                "server {first} has heard from no leader for {limit}, but starts no election: a leader that \
                  steps down must run its election timer again (figure 2, rules for followers)"
             );
-            Violation::new(text).server(first)
+            rules::ELECTION_TIMEOUT.broken(text).server(first)
         });
     });
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use labtest::rules;
 
-use crate::config::{Config, ELECTION, Net, raft_test};
+use crate::config::{Config, ELECTION, Net, limits, raft_test};
 
 /// All servers agree on the commands, in the order of their indexes, and apply none before it is given.
 #[test]
@@ -42,9 +42,8 @@ fn rpc_bytes_2B() {
 
         cfg.phase("count the bytes");
         let used = cfg.bytes() - before;
-        let needed = 3 * COMMANDS * SIZE as u64;
-        let limit = needed + 50_000;
-        cfg.check_under(&rules::RPC_BUDGET, used <= limit, || {
+        let limit = limits::COMMAND_BYTES;
+        cfg.check_under(&rules::RPC_BUDGET, cfg.is_within(limit, used), || {
             format!(
                 "the servers sent {used} bytes for {COMMANDS} commands of {SIZE} bytes, more than {limit}: \
                  without faults, each follower needs each entry only once"
@@ -293,15 +292,17 @@ fn backup_2B() {
 fn count_2B() {
     const COMMANDS: u64 = 10;
     const PEERS: u64 = 3;
-    /// Number of heartbeats allowed while the commands are applied. At the pace that the idle second allows,
-    /// fewer fit into that time.
-    const HEARTBEATS: u64 = 6;
     raft_test(3, Net::Reliable, |cfg| {
         cfg.phase("elect a leader");
-        cfg.check_one_leader();
+        // Count as soon as there is a leader: its heartbeats are no cost of the election.
+        let (limit, elected) =
+            (limits::ELECTION_CALLS, cfg.wait_for_leader(limits::ELECT.duration(), |_| true));
         let rpcs = cfg.rpcs();
-        cfg.check_under(&rules::RPC_BUDGET, (1..=30).contains(&rpcs), || {
-            format!("the servers sent {rpcs} RPCs to elect the first leader, expected 1 to 30")
+        if elected.is_none() {
+            cfg.check_one_leader();
+        }
+        cfg.check_under(&rules::RPC_BUDGET, rpcs > 0 && cfg.is_within(limit, rpcs), || {
+            format!("the servers sent {rpcs} RPCs to elect the first leader, expected 1 to {limit}")
         });
 
         let after = cfg.in_one_term(|attempt| {
@@ -332,22 +333,24 @@ fn count_2B() {
                 });
             }
             cfg.all_in_term(first.term)?;
-            let (now, limit) = (cfg.rpcs(), (2 * (COMMANDS + 2) + HEARTBEATS) * (PEERS - 1));
-            cfg.check_under(&rules::RPC_BUDGET, now - before <= limit, || {
+            let (now, limit) = (cfg.rpcs(), limits::COMMAND_CALLS);
+            cfg.check_under(&rules::RPC_BUDGET, cfg.is_within(limit, now - before), || {
                 format!(
                     "the servers sent {} RPCs for {} commands, more than {limit}. Each follower needs two RPCs per \
-                     command, one with the entry and one with the commit index, and {HEARTBEATS} heartbeats.",
+                     command, one with the entry and one with the commit index, and a few heartbeats.",
                     now - before,
                     COMMANDS + 2
                 )
             });
-            Ok(now)
+            // The servers are idle only when the last command is applied too.
+            cfg.wait_in_term(first.index + COMMANDS + 1, PEERS as usize, first.term)?;
+            Ok(cfg.rpcs())
         });
 
         cfg.phase("an idle second");
         cfg.sleep(Duration::from_secs(1));
-        let (idle, limit) = (cfg.rpcs() - after, PEERS * 20);
-        cfg.check_under(&rules::RPC_BUDGET, idle <= limit, || {
+        let (idle, limit) = (cfg.rpcs() - after, limits::IDLE_CALLS);
+        cfg.check_under(&rules::RPC_BUDGET, cfg.is_within(limit, idle), || {
             format!("the servers sent {idle} RPCs in one second without commands, more than {limit}")
         });
     });

@@ -1,11 +1,8 @@
 //! Lab 2D: log compaction (section 7). The service makes a snapshot after every tenth command.
 
-use labtest::{Violation, rules};
+use labtest::rules;
 
-use crate::config::{Config, Net, SNAPSHOT_INTERVAL, snapshot_test};
-
-/// Limit for the Raft state on disk, in bytes. A log that is never trimmed exceeds it in the first rounds.
-const MAX_STATE_BYTES: usize = 2000;
+use crate::config::{Config, Net, SNAPSHOT_INTERVAL, limits, snapshot_test};
 
 /// Servers trim their logs at each snapshot, and continue.
 #[test]
@@ -78,7 +75,7 @@ fn snapshots_while(cfg: &Config, trouble: Trouble) {
         }
         // When this command is applied, all earlier ones are applied too.
         cfg.one_retry(cfg.random_command(), others);
-        cfg.check_state_size(MAX_STATE_BYTES);
+        cfg.check_state_size();
 
         if trouble != Trouble::None {
             cfg.phase(format!("round {round}: server {victim} is back"));
@@ -148,15 +145,18 @@ impl Config {
         }
     }
 
-    /// Fails if a server's Raft state on disk has `limit` bytes or more.
+    /// Fails if a server's Raft state on disk stays too large. `snapshot` need not wait for the disk.
     #[track_caller]
-    fn check_state_size(&self, limit: usize) {
+    fn check_state_size(&self) {
+        let limit = limits::STATE_BYTES;
         for server in self.all() {
-            let size = self.disk(server).state_size();
-            self.check_under(&rules::LOG_TRIMMED, size < limit, || {
-                Violation::new(format!(
-                    "server {server} has {size} bytes of Raft state on disk, but must have less than \
-                     {limit}: the log that a snapshot covers must be discarded (section 7)"
+            let size = || self.disk(server).state_size() as u64;
+            let is_small = || self.is_within(limit, size()).then_some(());
+            self.must(limits::RESPONSE, is_small, || {
+                rules::LOG_TRIMMED.broken(format!(
+                    "server {server} has {} bytes of Raft state on disk, but may have at most {limit}: the log \
+                     that a snapshot covers must be discarded (section 7)",
+                    size()
                 ))
                 .server(server)
             });

@@ -15,7 +15,7 @@ use labtest::events::Endpoint;
 use labtest::{NoAnswer, panic_message, rules, show};
 use parking_lot::Mutex;
 
-use crate::config::{Adapter, Config, ELECTION, Net, adapter, raft_test};
+use crate::config::{Adapter, Config, ELECTION, Net, adapter, limits, raft_test};
 
 /// The longest command that `start` must accept, in bytes.
 pub(crate) const MAX_COMMAND_BYTES: usize = 1 << 20;
@@ -127,7 +127,7 @@ fn killed_threads_end_2C() {
         cfg.sleep(ELECTION);
         cfg.phase("kill all");
         cfg.all().for_each(|server| cfg.kill(server));
-        cfg.sleep(Duration::from_secs(10));
+        cfg.wait_for_killed_threads();
         cfg.check_killed_threads_ended();
     });
 }
@@ -143,19 +143,19 @@ fn nothing_but_the_disk_2C() {
         (0..COMMANDS).for_each(|_| {
             cfg.one(cfg.random_text(LETTERS), 3);
         });
-        // A solution may save a while after it applies.
-        cfg.sleep(ELECTION);
         for server in cfg.all() {
             let disk = cfg.disk(server);
-            let bytes = disk.state_size() + disk.snapshot_size();
+            let bytes = || disk.state_size() + disk.snapshot_size();
             // A random letter carries 4.7 bits, so a complete log needs more than half a byte for each
             // letter.
-            cfg.check_under(&rules::PERSIST_BEFORE_ANSWER, 2 * bytes >= LETTERS * COMMANDS, || {
-                format!(
+            let is_saved = || (2 * bytes() >= LETTERS * COMMANDS).then_some(());
+            // A solution may save a while after it applies.
+            cfg.must(limits::RESPONSE, is_saved, || {
+                rules::PERSIST_BEFORE_ANSWER.broken(format!(
                     "server {server} has applied {COMMANDS} commands of {LETTERS} random letters each, but \
-                     has only {bytes} bytes on its disk: the disk must contain the whole log (figure 2, \
-                     log[])"
-                )
+                     has only {} bytes on its disk: the disk must contain the whole log (figure 2, log[])",
+                    bytes()
+                ))
             });
         }
 
@@ -335,20 +335,14 @@ impl Observer for Overheard {
 }
 
 impl Config {
-    /// Fails unless the disk holds this snapshot within 5 s.
+    /// Fails unless the disk holds this snapshot soon.
     #[track_caller]
     fn check_saved(&self, disk: &Persister, snapshot: &[u8]) {
-        for _ in 0..10 {
-            if disk.snapshot() == snapshot {
-                return;
-            }
-            self.sleep(A_WHILE);
-        }
-        self.fail(format!(
-            "5 s after snapshot() was given {}, the disk holds {}",
-            show(snapshot),
-            show(&disk.snapshot())
-        ))
+        let (limit, is_saved) = (limits::RESPONSE, || (disk.snapshot() == snapshot).then_some(()));
+        self.must(limit, is_saved, || {
+            let (given, saved) = (show(snapshot), show(&disk.snapshot()));
+            format!("{limit} after snapshot() was given {given}, the disk holds {saved}").into()
+        });
     }
 
     /// A client of `server` that is not one of its peers.

@@ -3,18 +3,15 @@
 use std::time::Duration;
 
 use labswarm::{Fault, Swarm};
-use labtest::{Violation, rules, seconds, servers};
+use labtest::{rules, servers};
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 
+use crate::config::limits::RECOVERY;
 use crate::config::{Config, Net, Server, raft_test, snapshot_test};
 
 /// The length of a storm. Its longest faults outlast an election.
 const STORM: Duration = Duration::from_secs(3);
-
-/// Time limit for a majority to elect a leader, or to apply a command. A call to a crashed server takes up to 7 s to
-/// fail, and the network may still lose messages.
-const RECOVERY_LIMIT: Duration = Duration::from_secs(30);
 
 #[test]
 fn mixed_faults_2A() {
@@ -103,12 +100,13 @@ fn replicate<'a>(cfg: &'a Config, mut swarm: Swarm<'a, Server>, rounds: u32) {
 
 #[track_caller]
 fn check_recovers(cfg: &Config, core: &[usize], failure: &str, mut is_done: impl FnMut() -> bool) {
-    let done = cfg.wait_until_asked(RECOVERY_LIMIT, || is_done().then_some(()));
-    cfg.check_under(&rules::NO_AGREEMENT, done.is_some(), || {
-        let (named, limit) = (servers(core), seconds(RECOVERY_LIMIT));
-        Violation::new(format!(
-            "{named} {failure} within {limit}, although they are a majority and reach each other"
-        ))
-        .servers(core.iter().copied())
+    let done = || is_done().then_some(());
+    cfg.must(RECOVERY, done, || {
+        let named = servers(core);
+        rules::NO_AGREEMENT
+            .broken(format!(
+                "{named} {failure} within {RECOVERY}, although they are a majority and reach each other"
+            ))
+            .servers(core.iter().copied())
     });
 }

@@ -7,8 +7,9 @@ use std::time::{Duration, Instant};
 use labnode::State;
 use labrpc::{Fate, Faults, Notice, Priority};
 use labtest::events::Endpoint;
-use labtest::{Violation, rules};
+use labtest::{Limit, Violation, rules};
 
+use crate::config::limits::{self, BACKING_UP, ELECT, HEARTBEAT, SNAPSHOT_SILENCE};
 use crate::config::{Config, ELECTION, Net, SNAPSHOT_INTERVAL, targeted_test};
 use crate::scene::message::Kind;
 use crate::scene::pattern::{Command, Names, pattern};
@@ -40,7 +41,7 @@ fn heard_again_2B() {
         let mut has_judged = false;
         for round in 1..=3 {
             let leader = cfg.check_one_leader();
-            let term = cfg.state(leader).map(|state| state.term);
+            let term = cfg.state(leader).map_or(0, |state| state.term);
             let away = cfg.after(leader, 1 + round % 2);
             cfg.phase(format!("round {round}: server {away} stalls"));
             // With a slow clock, the server does not stand for election before another server can have
@@ -50,34 +51,36 @@ fn heard_again_2B() {
             cfg.sleep(Duration::from_millis(10_000 + cfg.random_below(5_000)));
             cfg.phase(format!("round {round}: server {away} runs again"));
             cfg.thaw(away);
-            let silent = is_silent(cfg, leader, term, away);
-            has_judged |= silent.is_some();
-            cfg.check_under(&rules::HEARTBEATS, silent != Some(true), || {
-                let text = format!(
+            has_judged |= must_call(cfg, HEARTBEAT, (leader, term), away, || {
+                format!(
                     "server {away} has continued after a pause, but server {leader}, the leader, has sent it \
-                     nothing for a second: send heartbeats on time even to a follower that did not answer (figure \
-                     2, rules for leaders 1)"
-                );
-                Violation::new(text).servers([leader, away])
+                     nothing for {HEARTBEAT}: send heartbeats on time even to a follower that did not answer \
+                     (figure 2, rules for leaders 1)"
+                )
             });
             cfg.set_drift(away, 0);
         }
-        if !has_judged {
-            cfg.check_relaxed(&rules::HEARTBEATS, "each pause of a follower ended in an election");
-        }
+        cfg.reached(has_judged, "each pause of a follower ended in an election");
         cfg.one_retry("last", 3);
     });
 }
 
-/// Waits for a second, and returns whether `follower` was sent nothing. Returns `None` if `leader` no longer
-/// leads `term`.
-fn is_silent(cfg: &Config, leader: usize, term: Option<u64>, follower: usize) -> Option<bool> {
+/// Fails with `text` unless `follower` is sent something within `limit`. Returns false if the demand has lapsed: the
+/// follower may have stood for election just before, and so ended the leader's term.
+#[track_caller]
+fn must_call(
+    cfg: &Config,
+    limit: Limit,
+    (leader, term): (usize, u64),
+    follower: usize,
+    text: impl FnOnce() -> String,
+) -> bool {
+    // A call that follows an answer at once is no heartbeat.
     cfg.sleep(Duration::from_millis(10));
     let before = cfg.calls_to(follower);
-    cfg.sleep(Duration::from_secs(1));
-    // The follower may have stood for election just before. Then there is another leader.
-    let leads = cfg.state(leader).is_some_and(|state| state.is_leader && Some(state.term) == term);
-    leads.then(|| cfg.calls_to(follower) == before)
+    let is_called = || (cfg.calls_to(follower) > before).then_some(());
+    let violation = || rules::HEARTBEATS.broken(text()).servers([leader, follower]);
+    cfg.must_while(limit, || cfg.leads_term(leader, term), is_called, violation).is_some()
 }
 
 /// A leader stalls, like a machine that swaps or a process that is stopped. The others elect a new leader.
@@ -96,13 +99,13 @@ fn frozen_leader_2A() {
         cfg.freeze(first);
         let others = [cfg.after(first, 1), cfg.after(first, 2)];
         let leads = |server: &usize| cfg.state(*server).is_some_and(|state| state.is_leader);
-        let second = cfg.wait_until_asked(Duration::from_secs(5), || others.into_iter().find(leads));
-        cfg.check_under(&rules::ELECTION_TIMEOUT, second.is_some(), || {
-            format!(
-                "neither server {} nor server {} became leader within 5 s after server {first}, the leader, had \
+        let second = || others.into_iter().find(leads);
+        cfg.must(ELECT, second, || {
+            rules::ELECTION_TIMEOUT.broken(format!(
+                "neither server {} nor server {} became leader within {ELECT} after server {first}, the leader, had \
                  stopped: a follower must start an election when it hears nothing from a leader (section 5.2)",
                 others[0], others[1]
-            )
+            ))
         });
 
         cfg.phase("the old leader runs again and becomes a follower");
@@ -112,9 +115,11 @@ fn frozen_leader_2A() {
             let leaders = states.iter().filter(|state| state.is_leader).count();
             (leaders == 1 && states.iter().all(|state| state.term == states[0].term)).then_some(())
         };
-        cfg.check_under(&rules::STEP_DOWN, cfg.wait_until_asked(Duration::from_secs(5), one_term).is_some(), || {
-            format!("the servers did not agree on one leader within 5 s after server {first}, the old leader, had \
-                     continued")
+        cfg.must(ELECT, one_term, || {
+            rules::STEP_DOWN.broken(format!(
+                "the servers did not agree on one leader within {ELECT} after server {first}, the old leader, had \
+                 continued"
+            ))
         });
     });
 }
@@ -146,9 +151,11 @@ fn patience_after_vote_2A() {
                 cfg.fail_under(&rules::ELECTION_TIMEOUT, objection.servers([server, candidate]));
             }
         }
-        cfg.check_under(&rules::NO_AGREEMENT, stage.has_granted_vote(), || {
-            "no candidate got a vote within 10 s, although all requests arrive: a server that has not voted in a \
-             term must vote for the first candidate that asks (section 5.2)"
+        let has_voted = || stage.has_granted_vote().then_some(());
+        cfg.must(limits::RESPONSE, has_voted, || {
+            let text = "no candidate got a vote, although all requests arrive: a server that has not voted in a \
+                        term must vote for the first candidate that asks (section 5.2)";
+            rules::NO_AGREEMENT.broken(text.to_owned())
         });
     });
 }
@@ -317,8 +324,6 @@ fn return_from_isolation_2B() {
 /// "If desired, the protocol can be optimized to reduce the number of rejected AppendEntries RPCs" (section 5.3).
 #[test]
 fn long_conflict_2B() {
-    /// `backup_2B` allows 200 ms for each entry.
-    const BACKING_UP_MAX: Duration = Duration::from_secs(70);
     const NOT_AGAIN: &str = "a leader whose entries were replaced did not lead again";
     test(3, |cfg| {
         cfg.one_retry("first", 3);
@@ -340,16 +345,14 @@ fn long_conflict_2B() {
         // A new leader commits nothing before it is given a command (section 5.4.2).
         let has_caught_up = || {
             cfg.all().filter(|&server| server != next).for_each(|server| _ = cfg.start(server, "fourth"));
-            cfg.wait_until(2 * ELECTION, || cfg.applied_anywhere(last + 1)).is_some()
+            cfg.wait_until(2 * ELECTION, || cfg.applied_anywhere(last + 1))
         };
-        let caught_up = (0..BACKING_UP_MAX.as_secs() / 2).any(|_| has_caught_up());
-        cfg.check_under(&rules::NO_AGREEMENT, caught_up, || {
+        cfg.must(BACKING_UP, has_caught_up, || {
             let text = format!(
-                "no command was committed within {} s after server {leader} came back with a conflicting log: a \
-                 leader whose entries are refused must go back and try again (section 5.3)",
-                BACKING_UP_MAX.as_secs()
+                "no command was committed within {BACKING_UP} after server {leader} came back with a conflicting \
+                 log: a leader whose entries are refused must go back and try again (section 5.3)"
             );
-            Violation::new(text).server(leader)
+            rules::NO_AGREEMENT.broken(text).server(leader)
         });
         if !labtest::is_simulated() {
             cfg.check_relaxed(
@@ -373,8 +376,7 @@ fn long_conflict_2B() {
             return cfg.check_relaxed(&rules::START_AND_STATE, NOT_AGAIN);
         };
         let accepts = cfg.start(leader, "again").is_ok();
-        let leads = cfg.state(leader).is_some_and(|state| state.is_leader && state.term == term);
-        if !accepts && !leads {
+        if !accepts && !cfg.leads_term(leader, term) {
             return cfg.check_relaxed(&rules::START_AND_STATE, NOT_AGAIN);
         }
         cfg.check_under(&rules::START_AND_STATE, accepts, || {
@@ -483,10 +485,7 @@ fn catch_up_2B() {
         cfg.one_retry("all", 3);
         let (bytes, calls) = (cfg.bytes() - before.0, cfg.calls() - before.1);
         let log = ENTRIES * SIZE as u64;
-        // A leader that sends all missing entries with each heartbeat until they are acknowledged sends them
-        // a few times. A leader that sends them after each refusal on the way back sends them hundreds of
-        // times.
-        cfg.check_under(&rules::RPC_BUDGET, bytes <= 20 * log, || {
+        cfg.check_under(&rules::RPC_BUDGET, cfg.is_within(limits::CATCH_UP_BYTES.times(log), bytes), || {
             let why = if calls >= ENTRIES {
                 "the leader must go back by more than one entry at a time"
             } else {
@@ -505,9 +504,7 @@ fn catch_up_2B() {
 /// that log.
 fn check_loss_is_no_refusal(cfg: &Config, log: u64) {
     const SECONDS: u64 = 4;
-    // A leader needs to send no entry at all. This even allows the whole log with 30 heartbeats a second, and again
-    // after each of 50 failed calls.
-    let most = 100 * SECONDS * log;
+    let limit = limits::LOG_COPIES.times(SECONDS * log);
     let leader = cfg.check_one_leader();
     cfg.phase(format!("all messages from and to server {leader}, the leader, are lost"));
     cfg.network().rules().add(
@@ -519,7 +516,7 @@ fn check_loss_is_no_refusal(cfg: &Config, log: u64) {
         },
     );
     let before = cfg.bytes();
-    let too_many = || Some(cfg.bytes() - before).filter(|bytes| *bytes > most);
+    let too_many = || Some(cfg.bytes() - before).filter(|bytes| !cfg.is_within(limit, *bytes));
     if let Some(bytes) = cfg.wait_until_asked(Duration::from_secs(SECONDS), too_many) {
         let text = format!(
             "the servers sent {bytes} bytes while the calls to server {leader} failed, although no server \
@@ -533,7 +530,6 @@ fn check_loss_is_no_refusal(cfg: &Config, log: u64) {
 /// such a holder fails. All others warn of it.
 #[test]
 fn calls_return_at_once_2B() {
-    const AT_ONCE: Duration = Duration::from_millis(100);
     test(3, |cfg| {
         cfg.forbid_waits_with_locks();
         cfg.one_retry("first", 3);
@@ -556,7 +552,7 @@ fn calls_return_at_once_2B() {
                     let _ = cfg.state(leader);
                 }
                 let took = begun.elapsed();
-                if took > AT_ONCE {
+                if !cfg.is_in_time(limits::AT_ONCE, took) {
                     let text = format!(
                         "{what} of server {leader} took {took:?} while it could reach no other server: it must \
                          return at once and leave replication to other threads (section 5.3)"
@@ -621,9 +617,7 @@ fn reorder_and_crash_2C() {
     });
 }
 
-/// Idle servers send no storm of messages, even on an unreliable network with one server down. Heartbeats
-/// need about 10 messages a second to each server. The limit is twice that, and twice that again for messages
-/// that are lost and sent again.
+/// Idle servers send no storm of messages, even on an unreliable network with one server down.
 #[test]
 fn rpc_budget_2C() {
     const SECONDS: u64 = 10;
@@ -636,8 +630,8 @@ fn rpc_budget_2C() {
         let before = cfg.calls();
         cfg.sleep(Duration::from_secs(SECONDS));
         let calls = cfg.calls() - before;
-        let most = 2 * 20 * 4 * SECONDS;
-        cfg.check_under(&rules::RPC_BUDGET, calls <= most, || {
+        let most = limits::LOSSY_IDLE_CALLS.times(SECONDS);
+        cfg.check_under(&rules::RPC_BUDGET, cfg.is_within(most, calls), || {
             format!(
                 "five servers sent {calls} RPCs in {SECONDS} idle seconds, more than {most}: about ten heartbeats \
                  a second to each server are enough, and lost messages need a pause before they are repeated"
@@ -650,9 +644,6 @@ fn rpc_budget_2C() {
 
 /// Entries that a snapshot covers are discarded, and their memory is freed. That is the purpose of snapshots:
 /// "all state prior to that point can be discarded" (section 7).
-///
-/// The test's record of applied commands grows by each command once. Logs that are never trimmed would add
-/// three times that.
 #[test]
 fn memory_freed_2D() {
     const COMMAND_BYTES: usize = 64 << 10;
@@ -673,8 +664,8 @@ fn memory_freed_2D() {
         };
         agree_on(COMMANDS);
         let grown = memory_bytes().unwrap_or(before).saturating_sub(before);
-        let most = COMMANDS * COMMAND_BYTES * 5 / 2;
-        cfg.check(grown <= most, || {
+        let percent = 100 * grown as u64 / (COMMANDS * COMMAND_BYTES) as u64;
+        cfg.check(cfg.is_within(limits::MEMORY, percent), || {
             format!(
                 "the servers used {grown} bytes of memory for {COMMANDS} commands of {COMMAND_BYTES} bytes, \
                  although they made a snapshot every {SNAPSHOT_INTERVAL} commands: the log that a snapshot \
@@ -697,7 +688,7 @@ fn resident_bytes() -> Option<usize> {
 }
 
 /// A follower that needs a snapshot gets it once or twice, and not with every message. Heartbeats follow a
-/// snapshot, even if no entries do.
+/// snapshot, even if no entries do, and even if it is lost.
 #[test]
 fn snapshot_budget_2D() {
     snapshot_test(3, |cfg| {
@@ -712,9 +703,8 @@ fn snapshot_budget_2D() {
         cfg.one_retry("all", 3);
         cfg.sleep(Duration::from_secs(2));
         let sent = stage.delivered(Kind::Snapshot);
-        // This allows a snapshot for each of a few elections, each repeated a few times before it is
-        // answered.
-        cfg.check_under(&rules::RPC_BUDGET, sent <= 20, || {
+        cfg.reached(sent > 0, "the follower caught up without a snapshot");
+        cfg.check_under(&rules::RPC_BUDGET, cfg.is_within(limits::SNAPSHOTS, sent as u64), || {
             format!(
                 "server {away} received {sent} snapshots to catch up once: send the next one only when the last \
                  one was answered or seems lost (section 7)"
@@ -723,6 +713,7 @@ fn snapshot_budget_2D() {
         // On a busy machine, a correct leader may be silent for a second.
         if labtest::is_simulated() {
             check_heartbeats_after_snapshot(cfg, &stage);
+            check_heartbeats_after_lost_snapshot(cfg, &stage);
         } else {
             cfg.check_relaxed(
                 &rules::HEARTBEATS,
@@ -736,7 +727,7 @@ fn snapshot_budget_2D() {
 fn check_heartbeats_after_snapshot(cfg: &Config, stage: &Stage) {
     const NO_SNAPSHOT: &str = "no follower got a snapshot that ends with its leader's last entry";
     let leader = cfg.check_one_leader();
-    let term = cfg.state(leader).map(|state| state.term);
+    let term = cfg.state(leader).map_or(0, |state| state.term);
     let away = cfg.after(leader, 1);
     cfg.phase(format!("server {away} gets a snapshot that ends with the last entry of leader {leader}"));
     let mut names = Names::of([("L", leader), ("F", away)]);
@@ -753,17 +744,47 @@ fn check_heartbeats_after_snapshot(cfg: &Config, stage: &Stage) {
     if answered.is_none() {
         return cfg.check_relaxed(&rules::HEARTBEATS, NO_SNAPSHOT);
     }
-    let Some(silent) = is_silent(cfg, leader, term, away) else {
-        return cfg
-            .check_relaxed(&rules::HEARTBEATS, "a leader was deposed just after it had sent a snapshot");
-    };
-    cfg.check_under(&rules::HEARTBEATS, !silent, || {
-        let text = format!(
-            "server {away} has answered a snapshot, but server {leader}, the leader, has sent it nothing for a second \
-             since: a snapshot must not postpone the heartbeats after it (figure 2, rules for leaders 1)"
-        );
-        Violation::new(text).servers([leader, away])
+    let has_judged = must_call(cfg, HEARTBEAT, (leader, term), away, || {
+        format!(
+            "server {away} has answered a snapshot, but server {leader}, the leader, has sent it nothing for \
+             {HEARTBEAT} since: a snapshot must not postpone the heartbeats after it (figure 2, rules for leaders 1)"
+        )
     });
+    if !has_judged {
+        cfg.check_relaxed(&rules::HEARTBEATS, "a leader was deposed just after it had sent a snapshot");
+    }
+}
+
+/// Lets the calls with a follower's snapshot fail, and fails the run if no message follows. A leader may wait for a
+/// call, but not for one that has ended.
+fn check_heartbeats_after_lost_snapshot(cfg: &Config, stage: &Stage) {
+    stage.clear();
+    cfg.all().for_each(|server| cfg.set_drift(server, 0));
+    let leader = cfg.check_one_leader();
+    let term = cfg.state(leader).map_or(0, |state| state.term);
+    let away = cfg.after(leader, 1);
+    cfg.phase(format!("the snapshot of leader {leader} for server {away} is lost, and the call fails"));
+    let names = Names::of([("L", leader), ("F", away)]);
+    // An election would end the silence, and so hide it.
+    cfg.set_drift(away, -800_000);
+    for lost in ["append L -> F entries", "snapshot L -> F", "vote F -> *"] {
+        stage.rule(pattern(lost), &names, Fate::Drop(Notice::AtOnce));
+    }
+    (0..=SNAPSHOT_INTERVAL).for_each(|_| _ = cfg.one_retry(cfg.random_command(), 2));
+    let text = || {
+        format!(
+            "a call with a snapshot for server {away} has failed, and server {leader}, the leader, has sent it \
+             nothing for {SNAPSHOT_SILENCE} since: a follower that needs a snapshot needs heartbeats too (figure 2, \
+             rules for leaders 1)"
+        )
+    };
+    let is_lost = stage.wait(&[pattern("snapshot L -> F dropped")], &names, 2 * ELECTION).is_some();
+    if !(is_lost && must_call(cfg, SNAPSHOT_SILENCE, (leader, term), away, text)) {
+        cfg.check_relaxed(
+            &rules::HEARTBEATS,
+            "no leader kept its term after a call with a snapshot had failed",
+        );
+    }
 }
 
 /// A follower that missed more than one message can carry gets everything, in parts. An acknowledgement

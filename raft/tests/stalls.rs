@@ -8,6 +8,7 @@ use labtest::{Task, rules};
 
 use crate::config::{Config, Net, SNAPSHOT_INTERVAL, targeted_test};
 use crate::real_cluster::{snapshot_test, test};
+use crate::scene::message::Kind;
 use crate::scene::pattern::{Command, Names, pattern};
 use crate::scene::pre_vote;
 use crate::scene::stage::Stage;
@@ -522,9 +523,11 @@ fn two_snapshots_2D() {
         let begun = Instant::now();
         // Fewer rounds in real time, because people wait for the test.
         let rounds = if labtest::is_simulated() { usize::MAX } else { 8 };
+        let mut came_about = false;
         for round in (0..rounds).take_while(|_| begun.elapsed() < LONG_ENOUGH) {
             let away = cfg.after(cfg.check_one_leader(), 1 + round % 2);
             let names = hold_two_snapshots(cfg, &stage, away);
+            came_about |= are_both_held(&stage, &names);
             stage.calm();
             // The follower's threads may stall at any point while it takes the second snapshot.
             cfg.set_stalls(away, 8, Duration::from_millis(20));
@@ -532,7 +535,17 @@ fn two_snapshots_2D() {
             cfg.one_retry("all", 3);
             cfg.set_stalls(away, 0, Duration::ZERO);
         }
+        cfg.reached(came_about, ONE_SNAPSHOT);
     });
+}
+
+/// The reason why a run does not test two snapshots. A leader may well wait for the answer to the first.
+const ONE_SNAPSHOT: &str = "no leader had two different snapshots on their way to one follower";
+
+/// Whether [`hold_two_snapshots`] has succeeded.
+fn are_both_held(stage: &Stage, names: &Names) -> bool {
+    let both = ["snapshot * -> A short-of K", "snapshot * -> A up-to K"].map(pattern);
+    both.iter().all(|snapshot| !stage.held(Some(snapshot), names).is_empty())
 }
 
 /// Makes server `away` miss enough for two snapshots, and holds both on their way to it. In the names that it
@@ -568,10 +581,12 @@ fn hold_two_snapshots(cfg: &Config, stage: &Stage, away: usize) -> Names {
 fn stalled_hand_over_2D() {
     staged_test(3, true, |cfg, stage| {
         cfg.one_retry("first", 3);
+        let mut came_about = false;
         let begun = Instant::now();
         for round in (0..).take_while(|_| begun.elapsed() < LONG_ENOUGH) {
             let away = cfg.after(cfg.check_one_leader(), 1 + round % 2);
             let names = hold_two_snapshots(cfg, stage, away);
+            came_about |= are_both_held(stage, &names);
             cfg.phase(format!(
                 "round {round}: server {away} gets a snapshot, and the next one shortly after it"
             ));
@@ -583,6 +598,7 @@ fn stalled_hand_over_2D() {
             });
             cfg.one_retry(format!("after {round}"), 3);
         }
+        cfg.reached(came_about, ONE_SNAPSHOT);
     });
 }
 
@@ -594,6 +610,7 @@ fn stalled_hand_over_2D() {
 fn stalled_sender_2D() {
     staged_test(3, true, |cfg, stage| {
         cfg.one_retry("first", 3);
+        let mut came_about = false;
         let begun = Instant::now();
         for round in (0..).take_while(|_| begun.elapsed() < LONG_ENOUGH) {
             let leader = cfg.check_one_leader();
@@ -622,13 +639,16 @@ fn stalled_sender_2D() {
             });
             cfg.sleep(Duration::from_millis(20));
             // The follower still gets no entries, so it needs each of the snapshots.
+            let before = (!came_about).then(|| stage.delivered(Kind::Snapshot));
             stage.rule(pattern("snapshot L -> F"), &names, Fate::Deliver);
             givers.into_iter().for_each(|giver| giver.join());
+            came_about |= before.is_some_and(|before| stage.delivered(Kind::Snapshot) > before);
             stage.calm();
             cfg.set_eager(leader, false);
             cfg.set_stalls(leader, 0, Duration::ZERO);
             cfg.set_drift(follower, 0);
             cfg.one_retry(format!("after {round}"), 3);
         }
+        cfg.reached(came_about, "no leader sent a snapshot while its threads stalled");
     });
 }

@@ -31,6 +31,13 @@ impl Limit {
         ["a test's call of your server", "测试对服务器的一次调用"],
     );
 
+    /// The time for the threads of a killed server to end. A call to a server that cannot be reached takes up to 7 s.
+    pub const KILL: Limit = Limit::time(
+        "kill",
+        Duration::from_secs(10),
+        ["ending all threads after `kill`", "`kill` 之后结束所有线程"],
+    );
+
     /// A limit of time. `name` is a word or two for `make margins`. `subject` is a noun phrase for guides and warnings,
     /// in English and in Chinese, such as "electing a leader".
     pub const fn time(name: &'static str, time: Duration, subject: Bilingual) -> Limit {

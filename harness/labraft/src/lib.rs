@@ -7,6 +7,7 @@
 //! |---|---|
 //! | `solution`, `server` | the code under test without its types; a peer with the service above it |
 //! | [`probe`], [`shadow`] | the checks that servers share no state, and that their promises are on disk |
+//! | [`limits`] | the time that a solution has for an election or a command |
 //! | `testbed` | the cluster of a test, with its faults and checks |
 //! | [`scene`] | parses and runs scenarios, and holds single messages back |
 //! | `play` | the student's own scenarios, and the moves of `cargo lab play` |
@@ -14,6 +15,7 @@
 //! | `runner` | runs a test with its seeds |
 #![forbid(unsafe_code)]
 
+pub mod limits;
 mod play;
 pub mod probe;
 mod runner;

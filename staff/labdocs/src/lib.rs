@@ -10,6 +10,7 @@
 //! | `counts` | counts tests and known bugs, for the pages that give their numbers |
 //! | `courses` | generates the tables of a course's labs and tests, and its part of the contents |
 //! | [`mit_tests`] | finds our twin of each of MIT's tests |
+//! | `limits` | generates each guide's table of limits |
 //! | `rules` | generates the index of the rules |
 //! | [`markdown`] | parses pages: headings, links, code, tables |
 //! | [`site`] | adds links for the website, and checks all links in it |
@@ -22,6 +23,7 @@
 mod counts;
 mod courses;
 pub mod generated;
+mod limits;
 pub mod markdown;
 pub mod mit_tests;
 mod rules;

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use lab::course::labs::Lab;
 use lab::course::steps::{LabSteps, Language};
 
-use crate::test_tables;
 use crate::workspace::{self, root};
+use crate::{limits, test_tables};
 
 /// The comments before and after each generated part of a guide.
 pub const MARKS: [&str; 2] = [
@@ -44,7 +44,7 @@ pub fn renewed(path: &Path, text: &str, lab: Lab, language: Language) -> Result<
     };
     let (mut renewed, mut rest) = (String::new(), text);
     for part in [
-        step_by_step(&steps, language),
+        step_by_step(&steps, language) + &limits::section(lab, language),
         test_tables::pointer(lab, language),
         check_your_work(&steps, language),
     ] {

@@ -10,9 +10,6 @@ use super::{Incarnation, Run, threads};
 use crate::limit::Limit;
 use crate::text;
 
-/// How long the threads of a killed server may take to end: a call to a server that cannot be reached takes up to 7 s.
-const END_LIMIT: Duration = Duration::from_secs(10);
-
 /// How many [slow](SLOW) calls are kept.
 const SLOW_KEPT: usize = 8;
 
@@ -86,11 +83,22 @@ impl Run {
         busy.max_by_key(|busy| busy.time)
     }
 
+    /// Waits until the threads of all dead servers have ended, or else until they are [overdue](Run::overdue_threads).
+    pub fn wait_for_killed_threads(&self) {
+        let lives = self.lives(|lives| lives.all.clone());
+        let mut have_ended = || lives.iter().all(|life| life.is_alive() || life.node().alive().is_empty());
+        if !self.demand(Limit::KILL).wait(&mut have_ended) {
+            // A life ends a moment after the event of its crash.
+            self.sleep(Duration::from_millis(1));
+        }
+    }
+
     /// Threads that still exist 10 s or more after their server was killed, one line per server. In real time a
     /// server's threads are not known, so the list is empty.
     pub fn overdue_threads(&self) -> Vec<String> {
         let now = Instant::now();
-        let is_due = |it: &&Arc<Incarnation>| it.died().is_some_and(|died| now >= died + END_LIMIT);
+        let is_due =
+            |it: &&Arc<Incarnation>| it.died().is_some_and(|died| now >= died + Limit::KILL.duration());
         let due: Vec<_> = self.lives(|lives| lives.all.iter().filter(is_due).cloned().collect());
         let line = |it: Arc<Incarnation>| {
             if self.lives(|lives| lives.powerless.iter().any(|other| other.as_ptr() == Arc::as_ptr(&it))) {

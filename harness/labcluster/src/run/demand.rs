@@ -42,7 +42,7 @@ impl Demand {
         if now < halfway {
             return halfway - now;
         }
-        if self.last_stall_end() > self.begun {
+        if self.run.last_stall_end() > self.begun {
             self.no_stalls.get_or_init(node::suspend_stalls);
         }
         (self.counts_from() + limit).saturating_sub(now)
@@ -68,16 +68,22 @@ impl Demand {
         is_met
     }
 
+    /// Like [`Run::wait_until`], by this clock. It records no share, because a value may also mean a failure.
+    pub fn wait_until<T>(&self, mut ready: impl FnMut() -> Option<T>) -> Option<T> {
+        loop {
+            let answer = self.run.wait_until(self.next_wait(), &mut ready);
+            if answer.is_some() || self.is_overdue() {
+                return answer;
+            }
+        }
+    }
+
     fn counts_from(&self) -> Duration {
-        self.last_fault().max(self.last_stall_end())
+        self.last_fault().max(self.run.last_stall_end())
     }
 
     fn last_fault(&self) -> Duration {
         self.begun.max(Duration::from_nanos(self.run.shared.last_fault_ns.load(Ordering::Relaxed)))
-    }
-
-    fn last_stall_end(&self) -> Duration {
-        node::last_stall_end().saturating_sub(Duration::from_nanos(self.run.shared.began_ns))
     }
 }
 
@@ -159,6 +165,11 @@ impl Run {
     /// partitions of a cluster and changes of the network's rules are noted without this.
     pub fn note_fault(&self) {
         self.shared.last_fault_ns.store(self.elapsed().as_nanos() as u64, Ordering::Relaxed);
+    }
+
+    /// When all stalls so far are over, since the start of the run. It is in the future while a thread stalls.
+    pub fn last_stall_end(&self) -> Duration {
+        node::last_stall_end().saturating_sub(Duration::from_nanos(self.shared.began_ns))
     }
 
     pub(super) fn note_if_fault(&self, event: Option<&Event>) {

@@ -76,7 +76,7 @@ pub struct Message {
     pub last: (u64, u64),
     /// The commands of an append.
     pub commands: Vec<Vec<u8>>,
-    /// `leader_commit` of an append.
+    /// `leader_commit` of an append. A reply has that of its request.
     pub commit: u64,
     /// Whether the vote was granted, the append succeeded, or the snapshot was not from an earlier term.
     pub yes: bool,
@@ -128,8 +128,8 @@ impl Message {
             return Some(Message { asked_in: message.term, ..message });
         }
         let reply = |message: Message, kind, term, yes| {
-            let Message { term: asked_in, prev, last, .. } = *asked?;
-            Some(Message { kind, term, yes, asked_in, prev, last, ..message })
+            let Message { term: asked_in, prev, last, commit, .. } = *asked?;
+            Some(Message { kind, term, yes, asked_in, prev, last, commit, ..message })
         };
         match labtest::no_preempt(|| solution().decode(envelope.method, &*decoded)) {
             Content::RequestVote(args) => {

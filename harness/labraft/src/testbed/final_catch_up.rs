@@ -10,11 +10,8 @@ use labrpc::{Fate, Kind, Notice, Priority};
 use labtest::events::Endpoint;
 use labtest::{Violation, rules, servers};
 
-use super::{ELECTION, Net, SNAPSHOT_INTERVAL, Testbed};
-
-/// Time limit for a server to apply the last command. A call that is lost without notice takes up to 7 s to
-/// fail, and a thread that waits for it sends nothing else meanwhile.
-const SILENCE_LIMIT: Duration = Duration::from_secs(20);
+use super::{Net, SNAPSHOT_INTERVAL, Testbed};
+use crate::limits::{CATCH_UP, ELECT};
 
 /// How often the test tries to get the commands applied under one leader.
 const ATTEMPTS: u32 = 3;
@@ -39,8 +36,8 @@ impl Testbed {
         let not_checked =
             |why| self.check_relaxed(&rules::NO_AGREEMENT, format!("at the end of the test, {why}"));
         for _ in 0..ATTEMPTS {
-            let Some((leader, term)) = self.wait_for_leader(5 * ELECTION, |_| true) else {
-                return not_checked("no leader was elected within 5 s");
+            let Some((leader, term)) = self.wait_for_leader(ELECT.duration(), |_| true) else {
+                return not_checked("no leader was elected in time");
             };
             let followers: Vec<usize> =
                 self.all().filter(|&server| server != leader && self.is_connected(server)).collect();
@@ -60,7 +57,7 @@ impl Testbed {
     /// Fails unless every connected server applies what the leader has applied, without a further command.
     pub(crate) fn check_followers_catch_up(&self) {
         // Without a leader, the next check fails.
-        let Some((leader, term)) = self.wait_for_leader(5 * ELECTION, |_| true) else { return };
+        let Some((leader, term)) = self.wait_for_leader(ELECT.duration(), |_| true) else { return };
         if let index @ 1.. = self.last_applied(leader) {
             self.all_apply(index, leader, term);
         }
@@ -117,7 +114,7 @@ impl Testbed {
             last = self.start(leader, self.random_command()).ok()?;
         }
         let others = followers.len();
-        self.wait_until(SILENCE_LIMIT, || (self.appliers(last.index) >= others).then_some(()))?;
+        self.wait_until(CATCH_UP.duration(), || (self.appliers(last.index) >= others).then_some(()))?;
         let is_lost = AtomicBool::new(false);
         self.deliver_all();
         let name = format!("lose the next snapshot for server {away}");
@@ -146,11 +143,12 @@ impl Testbed {
             let behind = |server: &usize| self.is_connected(*server) && !living.contains(server);
             self.all().filter(behind).collect::<Vec<usize>>()
         };
-        if self.wait_until(SILENCE_LIMIT, || behind().is_empty().then_some(())).is_some() {
+        let demand = self.demand(CATCH_UP);
+        if demand.wait_until(|| behind().is_empty().then_some(())).is_some() {
+            demand.met();
             return true;
         }
-        let leads = |server| self.state(server).is_some_and(|state| state.is_leader && state.term == term);
-        if !leads(leader) {
+        if !self.leads_term(leader, term) {
             return false;
         }
         let objection = silent(&behind(), index, leader, term);
@@ -166,10 +164,9 @@ impl Testbed {
 /// The objection if servers have not applied the last command.
 fn silent(behind: &[usize], index: u64, leader: usize, term: impl Display) -> Violation {
     let text = format!(
-        "{} did not apply index {index} within {} s, although server {leader} accepted it as leader of term \
+        "{} did not apply index {index} within {CATCH_UP}, although server {leader} accepted it as leader of term \
          {term} and nothing has failed since. This must work without another command (section 5.3).",
-        servers(behind),
-        SILENCE_LIMIT.as_secs()
+        servers(behind)
     );
     Violation::new(text).servers(behind.iter().copied()).index(index)
 }

@@ -5,7 +5,8 @@ use crossbeam_channel::Receiver;
 use labnode::{ApplyMsg, State};
 use labtest::{FreshCluster, Node, rules};
 
-use super::{ELECTION, Testbed};
+use super::Testbed;
+use crate::limits::{ELECT, RESPONSE};
 use crate::solution::{Peer, solution};
 
 /// The end of each message about state that does not come from a disk.
@@ -51,15 +52,11 @@ impl Testbed {
                 )
             });
         }
-        let start = self.wait_until_asked(5 * ELECTION, || {
-            fresh.nodes().iter().find_map(|server| server.raft.start(b"first".to_vec()).ok())
+        let accepted = || fresh.nodes().iter().find_map(|server| server.raft.start(b"first".to_vec()).ok());
+        let start = self.must(ELECT, accepted, || {
+            let text = format!("servers that started with empty disks elected no leader within {ELECT}");
+            rules::NO_AGREEMENT.broken(text)
         });
-        let Some(start) = start else {
-            self.fail_under(
-                &rules::NO_AGREEMENT,
-                "servers that started with empty disks elected no leader within 5 s",
-            );
-        };
         self.check_under(&rules::NO_SHARED_STATE, start.index == 1, || {
             format!(
                 "servers that started with empty disks put their first command at index {}, expected 1: {NOWHERE_ELSE}",
@@ -67,13 +64,12 @@ impl Testbed {
             )
         });
         for (server, Server { applied, .. }) in fresh.nodes().iter().enumerate() {
-            let first = self.wait_until_asked(5 * ELECTION, || applied.try_recv().ok());
-            let Some(first) = first else {
-                self.fail_under(
-                    &rules::NO_AGREEMENT,
-                    format!("server {server} started with an empty disk and applied nothing within 5 s"),
-                );
-            };
+            let received = || applied.try_recv().ok();
+            let first = self.must(RESPONSE, received, || {
+                rules::NO_AGREEMENT.broken(format!(
+                    "server {server} started with an empty disk and applied nothing within {RESPONSE}"
+                ))
+            });
             let is_first = matches!(&first, ApplyMsg::Command { index: 1, command } if command == b"first");
             self.check_under(&rules::NO_SHARED_STATE, is_first, || {
                 format!(

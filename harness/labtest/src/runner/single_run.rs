@@ -14,6 +14,9 @@ use crate::run::{Call, Failure, Limits, Over, Run, set_active, text_of, threads}
 /// How long a failed test's body may take to unwind, and its servers to be killed. After that they are abandoned.
 const GRACE_PERIOD: Duration = Duration::from_secs(1);
 
+/// Time between two looks at a slow call, so that stalls go on soon after it has returned.
+const SLOW_CALL_POLL: Duration = Duration::from_millis(100);
+
 /// Executes one run. Returns its summary if it passes, and its report if it fails.
 pub(super) fn run_once(
     run: &Run,
@@ -100,27 +103,33 @@ fn run_body(run: &Run, body: impl FnOnce(&Run)) {
 /// Waits for the end of the body or the first failure. Returns whether the run has passed.
 fn wait_for_end(run: &Run) -> bool {
     let limits = run.shared.limits;
-    let deadline = run.shared.started + limits.test;
+    let mut no_stalls = None;
     let mut progress = run.shared.progress.lock();
     while !progress.over {
-        // A call into a server's code does not wake this thread when it begins. So wake up often enough to notice a
-        // call that began just now and exceeds its limit.
         let now = run.elapsed();
         let oldest_call = run.lives(|lives| lives.calls.first().cloned());
-        let since = run.shared.started + oldest_call.as_ref().map_or(now, |call| call.since);
-        if let Some(objection) = limit_passed(run.shared.limits, oldest_call.as_ref(), now) {
+        // A call into a server's code does not wake this thread when it begins. So assume that one began just now.
+        let begun = oldest_call.as_ref().map_or(now, |call| call.since);
+        // Like a demand, a call counts from the end of the last stall, and suspends stalls after half its limit.
+        let halfway = begun + limits.call / 2;
+        let call_due = begun.max(run.last_stall_end()) + limits.call;
+        let is_held_up = now >= halfway && run.last_stall_end() > begun;
+        no_stalls = is_held_up.then(|| no_stalls.unwrap_or_else(labsim::node::suspend_stalls));
+        let overdue_call = oldest_call.as_ref().filter(|_| now >= call_due);
+        if let Some(objection) = limit_passed(limits, overdue_call, now) {
             progress.failure = Some(Failure::new(objection, run.elapsed()));
             run.end(&mut progress);
         } else {
-            run.shared.news.wait_until(&mut progress, deadline.min(since + limits.call));
+            let next_look = if now < halfway { halfway } else { call_due.min(now + SLOW_CALL_POLL) };
+            run.shared.news.wait_until(&mut progress, run.shared.started + next_look.min(limits.test));
         }
     }
     progress.failure.is_none()
 }
 
 /// The objection if a limit has been exceeded.
-fn limit_passed(limits: Limits, oldest_call: Option<&Call>, now: Duration) -> Option<Violation> {
-    if let Some(call) = oldest_call.filter(|call| now >= call.since + limits.call) {
+fn limit_passed(limits: Limits, overdue_call: Option<&Call>, now: Duration) -> Option<Violation> {
+    if let Some(call) = overdue_call {
         return Some(rules::CALLS_RETURN.broken(call.overdue(limits.call)).server(call.server));
     }
     (now >= limits.test)

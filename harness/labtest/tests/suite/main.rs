@@ -4,6 +4,7 @@
 static ALLOC: labtest::Alloc = labtest::Alloc;
 
 mod crash;
+mod demands;
 mod inspect;
 mod probe;
 mod reports;

@@ -1,0 +1,185 @@
+//! The limits of labs 2A to 2D. `make generate` copies the tables at the end into the guides.
+
+use std::time::Duration;
+
+pub(crate) use labraft::limits::*;
+use labtest::{Limit, LimitTable};
+
+/// A call to a dead server takes up to 7 s to fail, and a solution may wait for that.
+pub(crate) const HINDERED_ELECTION: Limit = Limit::time(
+    "hindered election",
+    Duration::from_secs(10),
+    ["an election with a slowed clock or dead peers", "时钟变慢或其他服务器已停止时的选举"],
+);
+
+pub(crate) const HEARTBEAT: Limit = Limit::time(
+    "heartbeat",
+    Duration::from_secs(1),
+    ["a leader's silence towards a follower", "领导者对一个跟随者的沉默"],
+);
+
+pub(crate) const AT_ONCE: Limit = Limit::time(
+    "start and state",
+    Duration::from_millis(100),
+    ["`start` or `state` on an isolated leader", "在被隔离的领导者上调用 `start` 或 `state`"],
+);
+
+/// `backup_2B` allows 200 ms for each entry.
+pub(crate) const BACKING_UP: Limit = Limit::time(
+    "backing up",
+    Duration::from_secs(70),
+    ["backing up over 300 conflicting entries", "回退 300 个冲突的条目"],
+);
+
+/// This limit and the next two are MIT's.
+pub(crate) const ELECTION_CALLS: Limit = Limit::count(
+    "election calls",
+    30,
+    ["calls of three servers for their first election", "三台服务器首次选举的调用数"],
+);
+
+pub(crate) const IDLE_CALLS: Limit = Limit::count(
+    "idle calls",
+    60,
+    ["calls of three servers in an idle second", "三台服务器空闲一秒的调用数"],
+);
+
+/// Three times the size of the commands, and 50,000 bytes more.
+pub(crate) const COMMAND_BYTES: Limit = Limit::count(
+    "command bytes",
+    200_000,
+    ["bytes sent for ten commands of 5,000 bytes", "十条 5,000 字节的命令所发送的字节数"],
+);
+
+/// Each of two followers gets two calls for each command, and six heartbeats. At the pace that [`IDLE_CALLS`] allows,
+/// fewer heartbeats fit into that time.
+pub(crate) const COMMAND_CALLS: Limit = Limit::count(
+    "command calls",
+    60,
+    ["calls of three servers for twelve commands", "三台服务器处理十二条命令的调用数"],
+);
+
+/// A leader that sends all missing entries with each heartbeat until they are acknowledged sends them a few times. A
+/// leader that sends them after each refusal on the way back sends them hundreds of times.
+pub(crate) const CATCH_UP_BYTES: Limit = Limit::count(
+    "catch-up bytes",
+    20,
+    ["bytes sent for each byte that a follower has missed", "跟随者每错过一个字节，所发送的字节数"],
+);
+
+/// A leader needs to send no entry at all. This even allows the whole log with 30 heartbeats a second, and again after
+/// each of 50 failed calls.
+pub(crate) const LOG_COPIES: Limit = Limit::count(
+    "log copies",
+    100,
+    ["copies of the log sent each second while calls fail", "调用不断失败时，每秒发送的日志份数"],
+);
+
+/// Heartbeats need about 10 calls a second to each follower. This is twice that, and twice that again for messages that
+/// are lost and sent again.
+pub(crate) const LOSSY_IDLE_CALLS: Limit = Limit::count(
+    "lossy idle calls",
+    160,
+    [
+        "calls of five servers in an idle second, on an unreliable network",
+        "五台服务器在不可靠网络上空闲一秒的调用数",
+    ],
+);
+
+/// MIT's limit. A log that is never trimmed exceeds it in the first rounds.
+pub(crate) const STATE_BYTES: Limit = Limit::count(
+    "state bytes",
+    1_999,
+    [
+        "bytes of saved Raft state, with a snapshot every ten short commands",
+        "每十条短命令做一次快照时，保存的 Raft 状态的字节数",
+    ],
+);
+
+/// This allows a snapshot for each of a few elections, each repeated a few times before it is answered.
+pub(crate) const SNAPSHOTS: Limit = Limit::count(
+    "snapshots",
+    20,
+    ["snapshots that a follower gets to catch up once", "一个跟随者追上一次进度所收到的快照数"],
+);
+
+/// A leader may pause before it repeats a large message. After this time, any follower would have deposed it.
+pub(crate) const SNAPSHOT_SILENCE: Limit = Limit::time(
+    "snapshot silence",
+    Duration::from_secs(3),
+    ["a leader's silence after its InstallSnapshot has failed", "InstallSnapshot 调用失败后领导者的沉默"],
+);
+
+/// The test's record of applied commands takes 100 of these. Three logs that are never trimmed would add 300.
+pub(crate) const MEMORY: Limit = Limit::count(
+    "memory",
+    250,
+    [
+        "memory that stays in use after snapshots, in percent of the commands' size",
+        "快照之后仍占用的内存，按命令总大小的百分比计",
+    ],
+);
+
+#[allow(dead_code, reason = "the guides are generated from it")]
+pub(crate) const TABLES: &[LimitTable] = &[
+    LimitTable::new(
+        "2A",
+        &[
+            ELECT,
+            HINDERED_ELECTION,
+            HEARTBEAT,
+            REACTION,
+            RESPONSE,
+            RECOVERY,
+            IDLE_CALLS,
+            Limit::CALL,
+            Limit::TEST,
+        ],
+        [
+            "Sure to pass: a heartbeat every 50 to 150 ms, and election timeouts between 300 and 1,000 ms. Their \
+             interval is at least 150 ms wide, and begins at three heartbeats or more. A lost call takes up to 7 s to \
+             fail, so never delay a heartbeat or an election for it.",
+            "稳妥的取值：每 50 到 150 ms 发一次心跳，选举超时在 300 到 1,000 ms 之间；其区间至少宽 150 ms，\
+             下限不小于三次心跳。丢失的调用最多要 7 s 才会失败，所以不要为了等它而推迟心跳或选举。",
+        ],
+    ),
+    LimitTable::new(
+        "2B",
+        &[
+            APPLY,
+            AGREE,
+            CATCH_UP,
+            BACKING_UP,
+            AT_ONCE,
+            ELECTION_CALLS,
+            COMMAND_CALLS,
+            COMMAND_BYTES,
+            CATCH_UP_BYTES,
+            LOG_COPIES,
+        ],
+        [
+            "The limits and timeouts of [lab 2A](lab-2a.md#limits) hold too.",
+            "[实验 2A](lab-2a.md#限额) 的限额和超时取值同样适用。",
+        ],
+    ),
+    LimitTable::new(
+        "2C",
+        &[LOSSY_IDLE_CALLS, Limit::KILL],
+        [
+            "The limits and timeouts of labs [2A](lab-2a.md#limits) and [2B](lab-2b.md#limits) hold too. \
+             `figure8_unreliable_2C` demands agreement while most replies are up to 2.2 s late, so keep sending while \
+             you wait for one.",
+            "实验 [2A](lab-2a.md#限额) 和 [2B](lab-2b.md#限额) 的限额和超时取值同样适用。\
+             `figure8_unreliable_2C` 要求在多数回复最多迟到 2.2 s 的情况下达成一致，所以等待回复时也要继续发送。",
+        ],
+    ),
+    LimitTable::new(
+        "2D",
+        &[STATE_BYTES, SNAPSHOTS, SNAPSHOT_SILENCE, MEMORY],
+        [
+            "The limits and timeouts of labs [2A](lab-2a.md#limits), [2B](lab-2b.md#limits) and \
+             [2C](lab-2c.md#limits) hold too.",
+            "实验 [2A](lab-2a.md#限额)、[2B](lab-2b.md#限额) 和 [2C](lab-2c.md#限额) 的限额和超时取值同样适用。",
+        ],
+    ),
+];
