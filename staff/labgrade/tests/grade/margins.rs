@@ -39,19 +39,19 @@ fn shares_situations_and_all_accusations_are_listed() {
     let root = &*empty();
     course(root);
     let lines = [
-        "  3.0 %       3/3  tight_2A on draw-1, seed 3: election\n",
-        "      -       1/5  late_2A\n",
-        "      -       3/3  above_3A\n",
-        "  3.0 %  election: tight_2A on draw-1, seed 3\n",
+        "  3.0 %       3/3  lab::tight_2A on draw-1, seed 3: election\n",
+        "      -       1/5  lab::late_2A\n",
+        "      -       3/3  lab::above_3A\n",
+        "  3.0 %  election: lab::tight_2A on draw-1, seed 3\n",
         "draw-1: 3 of 4 tests and 7 of 31 runs reached their situation\n         = reference+odd\n",
-        "MISSED    never_2B on draw-1, 20 seeds: no leader was cut off\n",
+        "MISSED    lab::never_2B on draw-1, 20 seeds: no leader was cut off\n",
     ];
     assert_says(&margins(root, 0, "--draw 1"), &lines);
-    let rows = ["tight_2A,draw-1,3,3,3,3.0,election,3\n", "late_2A,draw-1,5,5,1,,,\n"];
+    let rows = ["lab::tight_2A,draw-1,3,3,3,3.0,election,3\n", "lab::late_2A,draw-1,5,5,1,,,\n"];
     assert_says(&file(root, "target/mutants/margins.csv"), &rows);
 
     let lines = [
-        "ACCUSED   tight_2A on odd, seed 72: too slow\nACCUSED   tight_2A on odd, seed 74: too slow\n",
+        "ACCUSED   lab::tight_2A on odd, seed 72: too slow\nACCUSED   lab::tight_2A on odd, seed 74: too slow\n",
         "2 of 85 runs accused a solution; 1 of 2 tests used more than 70 % of a limit\n",
     ];
     assert_says(&margins(root, 1, "odd --lab 2A --tightest 80"), &lines);

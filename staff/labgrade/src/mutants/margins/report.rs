@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::{fmt, io};
 
 use lab::course::labs::Package;
-use lab::engine::workspace::short_name;
 
 use super::ledger::{Ending, MeasuredRun, RunsBySeed};
 use crate::mutants::catalogue::Variant;
@@ -16,6 +15,7 @@ const WANTED_PERCENT: f64 = 70.0;
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Pair {
     pub(super) package: Package,
+    /// The full name, because two modules may have tests of the same name.
     pub(super) test: String,
     pub(super) solution: String,
 }
@@ -78,7 +78,7 @@ fn worst_first<K>(sums: BTreeMap<K, Sum<'_>>) -> Vec<(K, Sum<'_>)> {
 
 impl fmt::Display for Pair {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} on {}", short_name(&self.test), self.solution)
+        write!(f, "{} on {}", self.test, self.solution)
     }
 }
 
@@ -143,7 +143,7 @@ impl Report {
                 Some(Share { percent, limit, pair, seed }) => {
                     format!("{percent:5.1} % {reached:>9}  {pair}, seed {seed}: {limit}")
                 }
-                None => format!("      - {reached:>9}  {}", short_name(test)),
+                None => format!("      - {reached:>9}  {test}"),
             }
         };
         worst_first(self.sums(|pair| &pair.test)).into_iter().map(line).collect()
@@ -224,7 +224,7 @@ impl Report {
                 worst.map(|share| share.limit),
                 worst.map(|share| share.seed),
             );
-            csv.serialize((short_name(&pair.test), &pair.solution, runs, passed, exercised, worst))?;
+            csv.serialize((&pair.test, &pair.solution, runs, passed, exercised, worst))?;
         }
         csv.into_inner().map_err(|error| io::Error::other(error.to_string()))
     }

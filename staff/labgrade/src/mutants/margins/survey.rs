@@ -1,6 +1,6 @@
 //! [`Survey`]: builds a suite and makes the runs that its ledger lacks.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::ops::Range;
 use std::path::PathBuf;
@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use lab::course::labs::{Lab, Package};
 use lab::engine::suite::Suite;
 use lab::engine::time::Time;
-use lab::engine::workspace::{Selection, Test, short_name};
+use lab::engine::workspace::{Selection, Test};
 use lab::engine::{Engine, Plan, Unit};
 use lab::outcome::run::FinishedRun;
 use lab::system::files::write_whole;
@@ -88,8 +88,7 @@ impl<'a> Survey<'a> {
             let build_s = begun.elapsed().as_secs_f64();
             self.run(scope, &suite, &mut recorder)?;
             suite.remove();
-            let cpu_s = recorder.cpu.as_secs_f64();
-            progress.print(&format!("ran       {title}: {cpu_s:.1} s CPU (built in {build_s:.1} s)"));
+            progress.print(&format!("ran       {title}: {} (built in {build_s:.1} s)", recorder.cost()));
         }
         for (test, mut runs) in recorder.ledger.tests {
             if self.is_asked(scope, &test) {
@@ -179,7 +178,8 @@ struct Recorder<'a> {
     progress: &'a ProgressLine,
     waiting: VecDeque<Unit>,
     saved_at: Instant,
-    cpu: Duration,
+    /// The CPU time of each test, by its number.
+    cpu: BTreeMap<usize, Duration>,
 }
 
 impl<'a> Recorder<'a> {
@@ -191,8 +191,18 @@ impl<'a> Recorder<'a> {
             progress,
             waiting: VecDeque::new(),
             saved_at: Instant::now(),
-            cpu: Duration::ZERO,
+            cpu: BTreeMap::new(),
         }
+    }
+
+    /// The CPU time of the new runs, and the test that took most of it.
+    fn cost(&self) -> String {
+        let mut text = format!("{:.1} s CPU", self.cpu.values().sum::<Duration>().as_secs_f64());
+        let tests = self.ledger.tests.keys().enumerate();
+        if let Some((cpu, name)) = tests.filter_map(|(test, name)| Some((self.cpu.get(&test)?, name))).max() {
+            text += &format!(", {:.1} s of it in {name}", cpu.as_secs_f64());
+        }
+        text
     }
 
     fn save(&mut self) -> io::Result<()> {
@@ -210,8 +220,8 @@ impl Plan for Recorder<'_> {
         let (test, runs) = self.ledger.tests.iter_mut().nth(test).expect("the ledger has every test");
         let measured = MeasuredRun::of(seed, &run);
         if let Ending::Accused(headline) = &measured.ending {
-            let (solution, test) = (self.solution, short_name(test));
-            let output = self.file.with_file_name(format!("{test}-seed-{seed}.txt"));
+            let solution = self.solution;
+            let output = self.file.with_file_name(format!("{}-seed-{seed}.txt", test.replace("::", ".")));
             write_whole(&output, format!("{}\n{}\n", run.output, run.text))?;
             self.progress.print(&format!("accuses   {solution}: {test} with seed {seed}: {headline}"));
             self.progress.print(&format!("          see {}", output.display()));
@@ -220,8 +230,8 @@ impl Plan for Recorder<'_> {
         if self.saved_at.elapsed() >= SAVE_INTERVAL { self.save() } else { Ok(()) }
     }
 
-    fn ended(&mut self, _test: usize, cpu: Duration) -> io::Result<()> {
-        self.cpu += cpu;
+    fn ended(&mut self, test: usize, cpu: Duration) -> io::Result<()> {
+        *self.cpu.entry(test).or_default() += cpu;
         Ok(())
     }
 }
