@@ -563,7 +563,7 @@ impl<N: Node> Inner<N> {
         // A frozen machine would block the thread that calls `kill`, and calls that must end.
         life.incarnation.node().thaw();
         match death {
-            Death::Kill => self.kill(&life),
+            Death::Kill => life.incarnation.call_kill(|| life.node.kill()),
             Death::PowerCut | Death::Lost => self.run.stop_life(&life.incarnation),
         }
         // Its threads may go on calling for a while. Those calls must not count as calls of its next life.
@@ -572,15 +572,6 @@ impl<N: Node> Inner<N> {
             // Do not drop the node: that might wait for a stopped thread, or for a lock that it holds.
             mem::forget(life.node);
         }
-    }
-
-    fn kill(&self, life: &Life<N>) {
-        // The actions of this life's threads no longer count, but a panic in `kill` itself is a failure. So the call is
-        // attributed to a separate incarnation. The panic is recorded before it is caught here. Catching it lets the
-        // crash continue, which closes the server's calls and lets the other servers be killed.
-        let twin = life.incarnation.surviving_twin();
-        let kill = || self.run.calling(&twin, "kill()", || life.node.kill());
-        let _ = panic::catch_unwind(AssertUnwindSafe(kill));
     }
 }
 

@@ -1,6 +1,7 @@
 //! The lives of servers. A life, or incarnation, is the time between two crashes.
 
 use std::ops::Range;
+use std::panic::{self, AssertUnwindSafe};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 use std::thread::ThreadId;
@@ -40,6 +41,13 @@ impl Incarnation {
     pub(crate) fn surviving_twin(&self) -> Arc<Incarnation> {
         let (run, node, stalls, died) = (self.run.clone(), self.node.clone(), self.stalls(), OnceLock::new());
         Arc::new(Incarnation { run, server: self.server, node, stalls: stalls.into(), died })
+    }
+
+    /// Calls the server's `kill` after this life has ended. A panic in `kill` itself still fails the run.
+    pub(crate) fn call_kill(&self, kill: impl FnOnce()) {
+        let twin = self.surviving_twin();
+        // The panic is recorded before it is caught. Catching it lets the caller kill the other servers.
+        let _ = panic::catch_unwind(AssertUnwindSafe(|| self.run.calling(&twin, "kill()", kill)));
     }
 
     /// The server's number, from 0.

@@ -1,5 +1,7 @@
 //! Checks that servers keep no state in statics: a second cluster in the same process must begin empty.
 //! Unlike the check in `probe.rs`, this one works in real time too.
+//!
+//! Harm: a real crash ends the process, and with it the votes and entries in its statics.
 
 use crossbeam_channel::Receiver;
 use labnode::{ApplyMsg, State};
@@ -52,7 +54,8 @@ impl Testbed {
                 )
             });
         }
-        let accepted = || fresh.nodes().iter().find_map(|server| server.raft.start(b"first".to_vec()).ok());
+        let offer = |server| fresh.call(server, "start()", |node| node.raft.start(b"first".to_vec()).ok());
+        let accepted = || self.all().find_map(offer);
         let start = self.must(ELECT, accepted, || {
             let text = format!("servers that started with empty disks elected no leader within {ELECT}");
             rules::NO_AGREEMENT.broken(text)

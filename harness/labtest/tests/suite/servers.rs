@@ -167,6 +167,41 @@ fn the_clock_of_the_sender_does_not_change_the_time_of_a_message() {
     });
 }
 
+/// A server of a second cluster panics after 50 ms, and the cluster is dropped after `lifetime`.
+fn panic_in_fresh_cluster(run: &Run, lifetime: Duration) {
+    #[derive(Clone)]
+    struct Idle;
+    impl Node for Idle {
+        fn services(&self) -> Vec<labrpc::Service> {
+            Vec::new()
+        }
+        fn kill(&self) {}
+    }
+    let fresh = labtest::FreshCluster::start(run, 1, |_, _, _| {
+        thread::spawn(|| {
+            thread::sleep(50 * MS);
+            panic!("the channel is closed");
+        });
+        Idle
+    });
+    run.sleep(lifetime);
+    drop(fresh);
+    run.sleep(100 * MS);
+}
+
+#[test]
+fn a_killed_server_of_a_fresh_cluster_may_panic() {
+    simulate(|run| panic_in_fresh_cluster(run, MS));
+}
+
+#[test]
+fn a_living_server_of_a_fresh_cluster_must_not_panic() {
+    if is_virtual() {
+        let report = objection(|run| panic_in_fresh_cluster(run, 100 * MS)).expect("the panic was ignored");
+        assert!(report.contains("the channel is closed"), "{report}");
+    }
+}
+
 fn keeps_the_term(shadow: &Shadow<Voter>) -> Result<(), String> {
     let Promised::Vote { term, .. } = shadow.promise.what else {
         return Err("it has promised no vote.".into());
