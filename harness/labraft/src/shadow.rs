@@ -4,6 +4,7 @@
 //! A question is a request that the server received, with some fields changed. It therefore carries any
 //! fields that a student has added. Such a field, a checksum for example, may make the server refuse a changed
 //! AppendEntries. So a refusal counts only if a control experiment shows that the missing entry is its cause.
+//! A panic at a changed AppendEntries says nothing about the disk either.
 
 use labtest::events::Promised;
 use labtest::{ServiceSnapshot, Shadow};
@@ -58,7 +59,7 @@ fn votes_again(
         *args.candidate_id = rival;
         (*args.last_log_term, *args.last_log_index) = last.max((*args.last_log_term, *args.last_log_index));
     });
-    if is_granted == Some(true) {
+    if is_granted == Some(true) && !shadow.is_vote_spare(term) {
         Err(format!("it also votes for server {rival} in term {term}."))
     } else {
         Ok(())
@@ -79,13 +80,13 @@ fn holds(shadow: &Shadow<Server>, request: &[u8], index: u64, entry_term: u64) -
     };
     let lost = || Err(format!("it has no entry of term {entry_term} at index {index}."));
     let refuses = || has(index, entry_term) == Some(false);
-    if solution().has_plain_append() {
-        return if refuses() { lost() } else { Ok(()) };
-    }
     shadow.experiment(|| {
         // Ask twice, because a server may refuse the first request after a restart.
         if !(0..2).all(|_| refuses()) {
             return Some(Ok(()));
+        }
+        if solution().has_plain_append() {
+            return Some(lost());
         }
         // The control asks for an entry that the server certainly has: the same one, after the original request has
         // brought it again, or else the start of the log.

@@ -7,6 +7,14 @@
 //!
 //! The rules are checked at each message. So one number, the last applied index, is enough to describe an incarnation,
 //! and all servers share one list of commands. The record is plain data: it has no thread, lock or clock.
+//!
+//! Harm:
+//!
+//! - A command that is repeated, skipped or different leaves this replica's service in another state than the others.
+//!   So does a snapshot whose data are damaged, or end at another index than it says.
+//! - After an older snapshot, the service answers a read without writes that it has confirmed.
+//! - If two calls of `start` get one place, both clients are answered, and only one command is executed.
+//! - A server that delivers one snapshot without end applies nothing after it.
 
 use labnode::{ApplyMsg, Start};
 use litemap::LiteMap;
@@ -32,8 +40,6 @@ pub struct Applied {
     repeated: Vec<u32>,
     /// The commands for which `start` returned each index, in the order in which they were recorded.
     given: LiteMap<u64, Vec<Given>>,
-    /// The term of each delivered snapshot, by the snapshot's index, and the server that delivered it first.
-    snapshot_terms: LiteMap<u64, (u64, usize)>,
 }
 
 /// A command that a server accepted as leader. It is used only in messages.
@@ -64,7 +70,6 @@ impl Applied {
             covered: vec![0; servers],
             repeated: vec![0; servers],
             given: LiteMap::new(),
-            snapshot_terms: LiteMap::new(),
         }
     }
 
@@ -106,15 +111,11 @@ impl Applied {
         match message {
             _ if self.last[server].is_none() => Ok(()),
             ApplyMsg::Command { index, command } => self.apply_command(server, *index, command),
-            ApplyMsg::Snapshot { index, term, data } => self
-                .install(server, data, Some(*index))
-                .and_then(|()| {
-                    self.cover(server, *index)?;
-                    self.snapshot_term(server, *index, *term)
-                })
-                .map_err(|why| {
-                    why.after(&format!("server {server} delivered a snapshot for index {index}, but "))
-                }),
+            ApplyMsg::Snapshot { index, data, .. } => {
+                self.install(server, data, Some(*index)).and_then(|()| self.cover(server, *index)).map_err(
+                    |why| why.after(&format!("server {server} delivered a snapshot for index {index}, but ")),
+                )
+            }
         }
     }
 
@@ -223,32 +224,6 @@ impl Applied {
         }
         let why = format!("it had already delivered it {REPEATED_MAX} times");
         APPLIED_IN_ORDER.broken(why).server(server).index(index).err()
-    }
-
-    /// Checks the term that a server delivered with a snapshot. It must be the term of the entry at the snapshot's last
-    /// index, and so the same from every server.
-    fn snapshot_term(&mut self, server: usize, index: u64, term: u64) -> Judged {
-        const RULE: &str = "`term` must be the term of the entry at `index` (figure 13, lastIncludedTerm)";
-        if term == 0 {
-            return SNAPSHOT_BOUNDARY
-                .broken(format!("with term 0, although the first term is 1: {RULE}"))
-                .server(server)
-                .index(index)
-                .err();
-        }
-        let &mut (known, first) = self.snapshot_terms.entry(index).or_insert((term, server));
-        if known != term {
-            return SNAPSHOT_BOUNDARY
-                .broken(format!(
-                    "with term {term}, although server {first} delivered one for the same index with term \
-                     {known}: {RULE}"
-                ))
-                .servers([server, first])
-                .index(index)
-                .term(term)
-                .err();
-        }
-        Ok(())
     }
 
     /// Notes that `server` has `command` at `index`. The index is at most one beyond the end of `agreed`.
@@ -428,15 +403,6 @@ mod tests {
             ("1 installs 2/1 a x", &["it holds `x` at index 2, but server 0 applied `b`"]),
             ("1 installs 2/1", &["server 1 delivered a snapshot for index 2, but it is empty"]),
             ("1 installs 2/1 -", &["server 1 delivered a snapshot for index 2, but it is not a snapshot"]),
-            (
-                "1 installs 2/3 a b; 1 installs 2/3 a b; 2 installs 2/4 a b",
-                &[
-                    "server 2 delivered a snapshot for index 2, but with term 4",
-                    "server 1",
-                    "lastIncludedTerm",
-                ],
-            ),
-            ("1 installs 2/0 a b", &["but with term 0"]),
             ("0 crashes; 0 starts a b; 0 applies 1 a", &["at index 1 again"]),
             ("0 crashes; 0 starts -", &["server 0 restarted", "not a snapshot that the service made"]),
             // Regression test: after a crash between two saves, the report only said what was applied.

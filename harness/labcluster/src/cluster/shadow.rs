@@ -6,6 +6,9 @@
 //! in the copy, on a network without other servers, and ask it. The run itself does not notice ([`labsim::what_if`]).
 //! Real time has no copies of runs, so there is no such check.
 //!
+//! Harm: the server crashes just after its answer. Without its term or vote it elects a second leader, and without its
+//! entries it elects one that lacks a committed entry. If it panics at its own disk, it never comes back.
+//!
 //! Why it never accuses a correct solution: the copy is made when the answer is handed to the network, and by then
 //! everything that the answer relies on must be saved. The questions are asked by the suite of the lab, which knows how
 //! a server may have changed in the meantime.
@@ -21,11 +24,11 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use super::{Applied, Cluster, Node, NodeContext};
-use crate::events::{Promise, Promised};
+use crate::events::{Promise, Promised, is_vote_spare};
 use crate::oracles::DisabledRules;
 use crate::oracles::rules::PERSIST_BEFORE_ANSWER as RULE;
-use crate::run::Incarnation;
 use crate::run::threads::NodeThreads;
+use crate::run::{Incarnation, Run};
 
 /// How long we wait for the shadow's answer.
 const PATIENCE: Duration = Duration::from_secs(5);
@@ -46,13 +49,19 @@ pub struct Shadow<N> {
     pub client: Client,
     /// The network, which ends when this value is dropped.
     _network: Network,
+    run: Run,
     /// Whether [`experiment`](Shadow::experiment) runs its closure.
     experiments: bool,
     is_undecided: AtomicBool,
 }
 
 impl<N> Shadow<N> {
-    /// Asks with a changed request that the server may find malformed, because it has added fields. If `ask` returns
+    /// Whether the server may forget its vote of `term`: see [`is_vote_spare`].
+    pub fn is_vote_spare(&self, term: u64) -> bool {
+        self.run.events(|events| is_vote_spare(events.kept(), self.promise.life.server, term))
+    }
+
+    /// Asks with a changed request that the server may find malformed, because no peer would send it. If `ask` returns
     /// `None` or the server panics, the promise counts as kept, and the run notes that the check was relaxed.
     pub fn experiment(&self, ask: impl FnOnce() -> Option<Result<(), String>>) -> Result<(), String> {
         let answer = self.experiments.then(ask).flatten();
@@ -153,7 +162,8 @@ impl<N: Node> Cluster<N> {
         question: Question<N>,
     ) {
         const SILENT: &str = "a server that was started from a copy of a disk gave no answer";
-        const UNDECIDED: &str = "the tests ask with a changed request, which its added fields make invalid";
+        const UNDECIDED: &str = "the tests ask a restarted server with a heartbeat of their own making, an \
+            AppendEntries without entries, and the server panics or finds it invalid";
         let server = promise.life.server;
         let ask = |experiments| self.ask_shadow(promise, request, vote.clone(), question, experiments);
         let answer = match ask(true) {
@@ -218,6 +228,7 @@ impl<N: Node> Cluster<N> {
             node,
             client,
             _network: network,
+            run: self.run().clone(),
             experiments: true,
             is_undecided: AtomicBool::new(false),
         })

@@ -6,6 +6,8 @@
 //!
 //! A solution that is merely wasteful never gets here: calls that are lost or accepted do not count, and a leader that
 //! backs up asks about another index each time.
+//!
+//! Harm: the follower never catches up. With one more server down, nothing is committed.
 
 use labrpc::Step;
 use rustc_hash::FxHashMap;
@@ -62,8 +64,8 @@ impl Refusal {
         let (Party::Server(follower), Party::Server(leader)) = (message.from, message.to) else {
             return None;
         };
-        // A reply of another term refuses the leader, and not its entries.
-        let is_refusal = message.step == Step::Delivered && !reply.success && reply.term == request.term;
+        // A reply of a higher term refuses the leader, and not its entries.
+        let is_refusal = message.step == Step::Delivered && !reply.success && reply.term <= request.term;
         is_refusal.then_some(Refusal {
             leader: leader.server,
             follower: follower.server,

@@ -344,7 +344,7 @@ impl ClusterState {
                 (reply.term, reply.success.then_some((asked.term, asked.last_index())))
             }
             (Content::InstallSnapshot(asked), Content::InstallSnapshotReply { term, .. }) => {
-                (*term, (*term == asked.term).then_some((asked.term, asked.last_included_index)))
+                (*term, (*term <= asked.term).then_some((asked.term, asked.last_included_index)))
             }
             (_, Content::RequestVoteReply(reply)) => (reply.term, None),
             _ => return,

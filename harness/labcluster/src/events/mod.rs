@@ -20,6 +20,7 @@ mod cast;
 pub mod cluster_state;
 mod configurations;
 mod content;
+mod custom_heartbeats;
 mod decode_cache;
 mod decoder;
 mod endpoint;
@@ -35,6 +36,7 @@ mod recorder;
 pub mod script;
 pub mod seen_log;
 mod server_set;
+mod spare_vote;
 mod transcript;
 mod undecoded;
 
@@ -57,6 +59,7 @@ pub use content::{
     AppendEntries, AppendEntriesReply, Command, Content, Entry, InstallSnapshot, RequestVote,
     RequestVoteReply,
 };
+pub use custom_heartbeats::CustomHeartbeats;
 pub use decoder::is_of_the_paper;
 pub use endpoint::Endpoint;
 pub(crate) use extra::Extra;
@@ -68,6 +71,7 @@ pub use payloads::Payload;
 pub use recorder::{Consequences, Hook, Watcher};
 pub use recorder::{Events, Promise, Promised};
 pub use server_set::ServerSet;
+pub use spare_vote::is_vote_spare;
 pub use transcript::{Outcome, SavedSnapshot, Transcript, WholeOperation};
 
 /// The number of an event: its place in the stream. An effect always has a greater number than its cause.
@@ -314,6 +318,15 @@ pub struct Arrival<'a> {
     pub request: &'a Content,
 }
 
+impl Arrival<'_> {
+    /// The sender's term, if only a leader sends this request.
+    pub(crate) fn term_led(&self) -> Option<u64> {
+        self.request
+            .term()
+            .filter(|_| matches!(self.request, Content::AppendEntries(_) | Content::InstallSnapshot(_)))
+    }
+}
+
 /// A reply that a server sends, whether or not it will arrive.
 #[derive(Clone, Copy, Debug)]
 pub struct Answer<'a> {
@@ -372,12 +385,9 @@ impl Event {
                 });
             }
             (Step::Delivered, None) => {
-                seen.arrival = Some(Arrival { number, from, to, sender_lives, request: content });
-                if let Content::AppendEntries(AppendEntries { term, .. })
-                | Content::InstallSnapshot(InstallSnapshot { term, .. }) = content
-                {
-                    seen.leads = Some((from, *term));
-                }
+                let arrival = Arrival { number, from, to, sender_lives, request: content };
+                seen.arrival = Some(arrival);
+                seen.leads = arrival.term_led().map(|term| (from, term));
             }
             _ => {}
         }

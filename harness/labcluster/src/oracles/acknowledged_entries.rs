@@ -5,6 +5,14 @@
 //! less up-to-date. As a voter, it grants no vote to a candidate with such a log. And it does not refuse an
 //! AppendEntries of the same leader whose prev_log_index is the last entry it acknowledged.
 //!
+//! Harm:
+//!
+//! - A leader commits an entry with this server's copy, and crashes. If the server has lost the entry, or votes without
+//!   regard to it, a server that lacks it is elected and replaces it.
+//! - A candidate that understates its log is refused by servers with the same log, so none of them is elected.
+//! - A follower that refuses what follows its acknowledged entries never catches up, because the leader does not go
+//!   back behind them. With one more server down, nothing is committed.
+//!
 //! Why it never accuses a correct solution:
 //!
 //! - what a server acknowledged in term T counts only until an AppendEntries or InstallSnapshot of a later term reaches
@@ -24,10 +32,13 @@
 //!   those count.
 //! - a leader's own entries count only for its present life, because it may save them later than it sends them.
 //!
+//! Habit: a server grants a vote to an older log in a term whose leader it has already acknowledged, for example when a
+//! request that it has granted arrives again. That election is over.
+//!
 //! *Assumed:* success acknowledges all entries of the request, as in figure 2, not a part of them.
 
 use super::rules::{ACKNOWLEDGED as KEPT, CONSISTENCY_CHECK, ELECTION_RESTRICTION as RESTRICTION};
-use super::{CustomMessages, Judged};
+use super::{Allowances, CustomMessages, Habit, Judged};
 use crate::events::{AppendEntries, Arrival, Content, EventKind, Life, Number, RequestVote, Seen};
 use crate::text::end_of_log;
 
@@ -73,7 +84,8 @@ impl Tip {
 
     /// Whether this entry is more up-to-date than a log that ends with the given index and term (section 5.4.1).
     fn is_beyond(&self, last_log_index: u64, last_log_term: u64) -> bool {
-        (self.term, self.index) > (last_log_term, last_log_index)
+        // There is no entry 0, so a solution may send any term for it.
+        self.index > 0 && (self.term, self.index) > (last_log_term, last_log_index)
     }
 }
 
@@ -113,7 +125,7 @@ impl AcknowledgedEntries {
             }
             (Content::RequestVote(asked), Content::RequestVoteReply(reply)) if reply.granted => {
                 server.voted = Some((asked.term, answer.to.server, answer.number));
-                return server.grants(answer.from, answer.to, asked, answer.begun);
+                return server.grants(answer.from, answer.to, asked, answer.begun, &custom.allowances);
             }
             _ => return Ok(()),
         };
@@ -153,8 +165,7 @@ impl Server {
         }
         let known = which(self);
         let keeps = known.is_some_and(|known| {
-            known.under > tip.under
-                || known.under == tip.under && (known.term, known.index) >= (tip.term, tip.index)
+            known.under > tip.under || known.under == tip.under && known.index >= tip.index
         });
         if !keeps {
             *known = Some(tip);
@@ -267,10 +278,21 @@ impl Server {
         }
     }
 
-    fn grants(&self, voter: Life, candidate: Life, asked: &RequestVote, begun: Number) -> Judged {
+    fn grants(
+        &self,
+        voter: Life,
+        candidate: Life,
+        asked: &RequestVote,
+        begun: Number,
+        allowances: &Allowances,
+    ) -> Judged {
         let RequestVote { term, last_log_index, last_log_term, .. } = *asked;
         match self.tips(begun).find(|tip| tip.is_beyond(last_log_index, last_log_term)) {
             None => Ok(()),
+            Some(tip) if tip.under == term => {
+                allowances.warn(Habit::VoteAfterElection);
+                Ok(())
+            }
             Some(tip) => RESTRICTION
                 .broken(format!(
                     "server {} voted for server {} in term {term}, although its own log was more up-to-date: \

@@ -9,11 +9,20 @@
 //! - at a leader, when a majority, the leader included, has acknowledged an entry of the leader's own term. A success
 //!   reply to its AppendEntries of that term acknowledges the log up to prev_log_index + entries.len() of that request.
 //!   A reply to its InstallSnapshot acknowledges the log up to the snapshot's last index;
+//! - at a leader, when all servers have acknowledged an entry of any term. Section 5.4.2 allows this, because no server
+//!   without the entry is left to be elected;
 //! - at a follower, when a leader's message reaches it. The bound becomes the highest leader_commit that ever reached
 //!   the follower, as far as its log was seen to match the log of that leader or a later one. A snapshot raises it to
 //!   the snapshot's last index.
 //!
 //! The oracle objects if a server sends a leader_commit or a snapshot above its bound, or applies an index above it.
+//!
+//! Harm:
+//!
+//! - A leader commits an entry that a minority has, and is cut off with it. The others elect a leader that replaces it.
+//! - A leader commits an entry of an earlier term that one server lacks. That server has a later entry there, is
+//!   elected, and replaces it (figure 8).
+//! - A follower applies beyond its bound, where it still has a deposed leader's entries.
 //!
 //! Why it never accuses a correct solution: the bound is generous.
 //!
@@ -322,6 +331,12 @@ impl CommitRule {
             return;
         }
         acknowledged[follower] = Ack { index, term, event: answer.number };
+        if !configurations.can_change() {
+            let members = configurations.of_leader(reign).unwrap_or_default();
+            let others = members.iter().filter(|&server| server != leader);
+            let everywhere = others.map(|server| acknowledged[server].index).min().unwrap_or(0);
+            self.servers[leader].raise(everywhere, answer.number);
+        }
         self.advance(leader, reign, answer.number, configurations);
     }
 

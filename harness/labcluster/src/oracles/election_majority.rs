@@ -1,6 +1,10 @@
 //! **A leader has a majority.** "A candidate wins an election if it receives votes from a majority of the servers in
 //! the full cluster for the same term" (section 5.2; figure 2, rules for candidates).
 //!
+//! Harm: a partition separates the server from a majority, which elects another leader of that term, or has committed
+//! entries that the server lacks. If only `state` or `start` pairs the role with a wrong term, a service takes the
+//! entry of that term's real leader for its own.
+//!
 //! Why it never accuses a correct solution: a leader has counted votes that were given before. Each reply that grants a
 //! vote in that term counts from the moment it is sent, whether or not it arrives and even if the voter or the
 //! candidate has crashed since. Votes count if they are from members of the configuration in the candidate's log, and

@@ -6,6 +6,8 @@
 //! committed up to N, in T or an earlier term. The entries before a given entry are known from all earlier messages
 //! (Log Matching).
 //!
+//! Harm: a client is told that its command is committed, and the next leader replaces it on every server.
+//!
 //! Why it never accuses a correct solution: the rule does not depend on time. From the moment of its candidacy, the
 //! leader of a later term has every entry that is committed in T, whichever message arrives first. A deposed leader
 //! that carries on is of an earlier term, so the rule asks nothing of it.

@@ -1,6 +1,10 @@
 //! **Log Matching.** "If two logs contain an entry with the same index and term, then the logs are identical in all
 //! entries up through the given index" (figure 3; section 5.3).
 //!
+//! Harm: the consistency check compares only index and term, so a follower keeps its own commands, and applies them
+//! once the leader commits others. An entry with too high a term elects a candidate that lacks committed entries, and
+//! one with too low a term makes its server vote for such a candidate.
+//!
 //! Why it never accuses a correct solution: the leader of a term makes each entry once, never makes another at the same
 //! index, and the entries before it never change. So an index and a term identify one command and one preceding entry,
 //! in every message of every server, however old. A leader may save its entries late: after a crash it never leads that

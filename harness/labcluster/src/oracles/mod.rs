@@ -22,6 +22,9 @@
 //! - *Majorities are counted in the configuration in the server's log* ([`Configurations`]). Only lab 2E changes it.
 //! - *Each Raft group has its own oracles* (`per_group`). They see no message between two groups.
 //!
+//! **Harm fails, a habit warns.** Under "Harm", each oracle names a schedule in which its conditions lose safety or
+//! progress. A departure from the paper that has no such schedule is a `Habit`, and gets a warning.
+//!
 //! To add an oracle, add a line to the table `Oracles` below, and its rule to `harness/labrecord/src/rules.rs`.
 //! It sees an AppendEntries when it arrives, in `seen.arrival`, and not when it is sent.
 
@@ -35,6 +38,7 @@ mod custom_messages;
 mod disabled_rules;
 mod election_majority;
 pub mod evidence;
+mod habit;
 mod leader_completeness;
 mod leniency;
 mod log_matching;
@@ -52,9 +56,10 @@ pub(crate) mod timing;
 use std::ops::Range;
 
 use acknowledged_entries::AcknowledgedEntries;
-pub(crate) use allowances::Allowances;
+pub(crate) use allowances::{Allowances, Allowed};
 use custom_messages::CustomMessages;
 pub use disabled_rules::{DisabledRules, VARIABLE};
+use habit::Habit;
 pub(crate) use leniency::{Leniency, is_scored_by_rule};
 use per_group::PerGroup;
 pub use rules::RULES;
@@ -126,8 +131,8 @@ macro_rules! oracles {
 // Causes come before consequences: a second vote before a second leader.
 oracles! { members, servers, all, seen:
     => stale_term::see(seen, &all.terms);
-    one_vote: one_vote::OneVote = Default::default() => all.one_vote.see(seen);
-    terms: terms::Terms = terms::Terms::new(servers) => all.terms.see(seen);
+    one_vote: one_vote::OneVote = Default::default() => all.one_vote.see(seen, &all.custom.allowances);
+    terms: terms::Terms = terms::Terms::new(servers) => all.terms.see(seen, &all.custom.allowances);
     election_majority: election_majority::ElectionMajority = Default::default()
         => all.election_majority.see(seen, &all.configurations, &all.custom);
     one_leader: one_leader::OneLeader = Default::default() => all.one_leader.see(seen);
@@ -142,7 +147,7 @@ oracles! { members, servers, all, seen:
     => one_change::see(seen, &all.configurations, &all.commit_rule, &all.custom);
     leader_completeness: leader_completeness::LeaderCompleteness = Default::default()
         => all.leader_completeness.see(seen, &all.log_matching, &all.append_only);
-    => state_machine::see(seen, &all.log_matching, &all.leader_completeness);
+    => state_machine::see(seen, &all.log_matching, &all.leader_completeness, &all.custom.allowances);
     snapshot_bounds: snapshot_bounds::SnapshotBounds = snapshot_bounds::SnapshotBounds::new(servers)
         => all.snapshot_bounds.see(seen, &all.custom);
 }
@@ -185,7 +190,7 @@ mod tests {
     use crate::events::script::{self, Script};
     use crate::rule::{self, Violation};
 
-    /// The first objection to a history, with its rule's name, or else the rules that were relaxed.
+    /// The first objection to a history, with its rule's name, or else the warnings and the relaxed rules.
     /// `? oracles 3 5` asks about groups of these sizes.
     fn objection(script: &Script, question: &str) -> String {
         let sizes: Vec<usize> = question.split(' ').filter_map(|word| word.parse().ok()).collect();
@@ -195,8 +200,13 @@ mod tests {
             Groups::of_sizes(&sizes)
         };
         let (relaxes, relaxed) = std::sync::mpsc::channel();
-        let allowances =
-            Allowances::new(move |rule, why| relaxes.send(format!("relaxed {}: {why}\n", rule.id)).unwrap());
+        let allowances = Allowances::new(move |allowed| {
+            let line = match allowed {
+                Allowed::Relaxed(rule, why) => format!("relaxed {}: {why}\n", rule.id),
+                Allowed::Habit(warning) => format!("warning: {}\n", warning.split(". ").next().unwrap()),
+            };
+            relaxes.send(line).unwrap();
+        });
         let mut oracles =
             PerGroup::new(&groups, |members| Oracles::new(members, Leniency::default(), allowances.clone()));
         let objection = script.events.iter().find_map(|event| oracles.show(event, Oracles::see).err());

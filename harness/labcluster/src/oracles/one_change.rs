@@ -2,6 +2,10 @@
 //! that one is committed (thesis, section 4.1), and if the leader has committed an entry of its own term (the
 //! correction of 2015). Otherwise two configurations may be in use whose majorities do not overlap.
 //!
+//! Harm: of four members, a leader adds a fifth and crashes. The next leader adds a sixth instead, and commits with a
+//! majority that the first one does not need. The first is elected again, and replaces those entries. Two changes of
+//! one leader allow the same.
+//!
 //! Why it never accuses a correct solution: it asks the oracle of the commit rule what the leader can know to be
 //! committed, and that is generous. It is judged when `change` returns, by the configuration before the change.
 

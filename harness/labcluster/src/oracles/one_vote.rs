@@ -1,6 +1,9 @@
 //! **One vote per term.** "Each server will vote for at most one candidate in a given term, on a
 //! first-come-first-served basis" (section 5.2; figure 2, `votedFor`, which is persistent).
 //!
+//! Harm: two of three servers stand in one term, and the third votes for both, perhaps with a crash in between. Or the
+//! two vote for each other. Both then lead.
+//!
 //! Why it never accuses a correct solution: a vote granted by a living server stays granted, whatever happens
 //! afterwards. So two votes of one server for different candidates in the same term are wrong, whatever their order and
 //! time. A candidate also votes for itself, with two exceptions:
@@ -10,11 +13,14 @@
 //! - a candidate need not have saved its own vote when it asks the others: if it crashes, their answers
 //!   cannot elect it. Once it leads, it must have saved the vote. So this rule forgets a candidate's own vote when the
 //!   candidate crashes, unless it has led in that term.
+//!
+//! Habit: a server votes again after a message of the term's leader has reached it, and the leader was elected without
+//! its vote. The leader's own voters are a majority, and they must still refuse every rival.
 
 use litemap::LiteMap;
 
-use super::Judged;
 use super::rules::ONE_VOTE as RULE;
+use super::{Allowances, Habit, Judged};
 use crate::events::{Content, EventKind, Life, Number, Seen};
 
 #[derive(Default)]
@@ -29,6 +35,8 @@ pub(crate) struct OneVote {
     stood: LiteMap<(usize, u64), Number>,
     /// The event by which the candidate last asked the voter for its vote, by voter and candidate.
     asked: LiteMap<(usize, usize), Number>,
+    /// The leader whose message has reached a server, and the first such event, by server and term.
+    leaders: LiteMap<(usize, u64), (usize, Number)>,
     /// Whether servers send RequestVote to themselves.
     asks_itself: bool,
 }
@@ -42,11 +50,14 @@ struct Vote {
 }
 
 impl OneVote {
-    pub(crate) fn see(&mut self, seen: &Seen<'_>) -> Judged {
+    pub(crate) fn see(&mut self, seen: &Seen<'_>, allowances: &Allowances) -> Judged {
         match *seen.what {
             EventKind::Crash { life, .. } => self.votes.retain(|_, vote| vote.only_in != Some(life)),
             EventKind::Start { life, .. } => drop(self.started.insert(life.server, seen.number)),
             _ => {}
+        }
+        if let Some((arrival, term)) = seen.arrival.and_then(|arrival| Some((arrival, arrival.term_led()?))) {
+            self.leaders.entry((arrival.to.server, term)).or_insert((arrival.from.server, seen.number));
         }
         if let Some((from, to, Content::RequestVote(asked))) = seen.sent {
             self.asks_itself |= from.server == to.server;
@@ -57,7 +68,7 @@ impl OneVote {
                 let candidate = arrival.from.server;
                 self.asked.insert((arrival.to.server, candidate), seen.number);
                 let vote = Vote { candidate, event: seen.number, only_in: Some(arrival.from) };
-                self.vote(candidate, asked.term, vote, asked.term)?;
+                self.vote(candidate, asked.term, vote, asked.term, allowances)?;
             }
         }
         if let Some((life, term)) = seen.leads.filter(|_| !self.asks_itself) {
@@ -72,7 +83,7 @@ impl OneVote {
         match (answer.request, answer.reply) {
             (Content::RequestVote(asked), Content::RequestVoteReply(reply)) if reply.granted => {
                 let vote = Vote { candidate: answer.to.server, event: seen.number, only_in: None };
-                self.vote(answer.from.server, asked.term, vote, reply.term)
+                self.vote(answer.from.server, asked.term, vote, reply.term, allowances)
             }
             (Content::AppendEntries(asked), Content::AppendEntriesReply(reply))
                 if !reply.success && asked.term < reply.term =>
@@ -85,9 +96,14 @@ impl OneVote {
     }
 
     /// Records a vote. `within` is the term that the voter says it is in.
-    fn vote(&mut self, voter: usize, term: u64, vote: Vote, within: u64) -> Judged {
+    fn vote(&mut self, voter: usize, term: u64, vote: Vote, within: u64, allowances: &Allowances) -> Judged {
         let first = self.votes.entry((voter, term)).or_insert(vote);
         if first.candidate != vote.candidate {
+            let leader = self.leaders.get(&(voter, term));
+            if leader.is_some_and(|&(leader, heard)| first.candidate != leader || first.event > heard) {
+                allowances.warn(Habit::VoteAfterElection);
+                return Ok(());
+            }
             let [one, other] = [first.candidate, vote.candidate].map(|candidate| {
                 if candidate == voter { "itself".to_string() } else { format!("server {candidate}") }
             });

@@ -1,6 +1,8 @@
 //! **A snapshot covers only applied entries.** A server's snapshot is its service's state "after applying" an index
 //! (section 7), and the server discards its log only up to that index: snapshot <= applied <= committed <= last index.
 //!
+//! Harm: the data end before the index that the message names, so the follower's service skips the commands in between.
+//!
 //! Why it never accuses a correct solution: a server sends either a snapshot that its own service made, of entries
 //! applied in this life or an earlier one, or a snapshot that it received and may not have applied yet. The oracle
 //! cannot judge a service that keeps no record of what it applies. (The commit rule checks that applied entries are

@@ -1,8 +1,11 @@
 //! **No success for an outdated term.** "Reply false if term < currentTerm" (figure 2, RequestVote and AppendEntries,
-//! receiver 1). A server that grants a vote or accepts entries has adopted the request's term (rules for servers, all
-//! servers, 2).
+//! receiver 1).
 //!
-//! Why it never accuses a correct solution: a server's term counts as known only if the server named it before its
+//! Harm: a server votes in term 3, and then acknowledges an entry of the leader of term 2. That leader commits it, and
+//! the leader of term 3 replaces it. A vote for an earlier term may be the server's second one there, since it
+//! remembers only its latest.
+//!
+//! Why it never accuses a correct solution: a server's term counts as known only if the server showed it before its
 //! handler began. So the oracle does not object to a handler that took the lock before another message raised the term.
 //! A refusal with a lower term is legal: a server that has just heard from a leader may ignore a request for its vote
 //! (section 4.2.3 of the thesis). A reply that grants a vote may name a higher term, because the server may have read
@@ -15,12 +18,12 @@ use crate::events::{Content, Seen};
 
 pub(crate) fn see(seen: &Seen<'_>, terms: &Terms) -> Judged {
     let Some(answer) = seen.answer.filter(|answer| answer.sender_lives) else { return Ok(()) };
-    let (what, term, said) = match (answer.request, answer.reply) {
+    let (what, term) = match (answer.request, answer.reply) {
         (Content::RequestVote(asked), Content::RequestVoteReply(reply)) if reply.granted => {
-            ("voted for", asked.term, reply.term)
+            ("voted for", asked.term)
         }
         (Content::AppendEntries(asked), Content::AppendEntriesReply(reply)) if reply.success => {
-            ("accepted AppendEntries from", asked.term, reply.term)
+            ("accepted AppendEntries from", asked.term)
         }
         _ => return Ok(()),
     };
@@ -34,17 +37,6 @@ pub(crate) fn see(seen: &Seen<'_>, terms: &Terms) -> Judged {
             .servers([server, to])
             .term(term)
             .shown_by([floor.event, answer.begun])
-            .err();
-    }
-    if said < term {
-        return RULE
-            .broken(format!(
-                "server {server} {what} server {to} in term {term}, but its reply says term {said}: a server \
-                 must adopt a higher term before it replies"
-            ))
-            .servers([server, to])
-            .term(term)
-            .shown_by([answer.begun])
             .err();
     }
     Ok(())

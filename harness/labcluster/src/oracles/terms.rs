@@ -1,6 +1,14 @@
 //! **Terms never go back.** "Current terms ... increases monotonically" (figure 2, `currentTerm`, which is persistent;
 //! section 5.1).
 //!
+//! Harm:
+//!
+//! - A server whose term goes back, in one life or by a crash, votes again in that term. Or it lets a deposed leader
+//!   replace entries that it has acknowledged to the new one.
+//! - A reply that hides a higher term from a deposed leader keeps it leading, if only replies reach it. Its clients
+//!   wait, and it takes each refusal for a mismatch of the logs.
+//! - A leader's message with term 0 is refused by every server that has voted, so no leader lasts.
+//!
 //! Why it never accuses a correct solution: a reply, or an answer of `state()` or `start()`, names the server's term at
 //! some time after the handler or call began. Everything that the server sent before that is older. So a lower term in
 //! the answer is a step back, even if other handlers run at the same time.
@@ -11,10 +19,19 @@
 //! After a crash, a term counts only if other servers may rely on it: the server voted, acknowledged or led in it. The
 //! server need not remember a refusal. The oracle ignores replies with term 0, which some solutions send when they
 //! leave the term out.
+//!
+//! Habits:
+//!
+//! - A reply has the term from before its request. The caller needs only a term above its own. A vote or a success
+//!   counts as proof of the request's term, so a server that has not adopted it fails at its next answer.
+//! - A refused vote repeats the candidate's term. The candidate learns the higher one from the next election or leader.
+//! - `state` lags behind the server's messages. Any answer of `state` may be out of date when its caller reads it.
 
-use super::Judged;
 use super::rules::TERMS as RULE;
-use crate::events::{AppendEntriesReply, Arrival, Content, EventKind, Life, Number, RequestVoteReply, Seen};
+use super::{Allowances, Habit, Judged};
+use crate::events::{
+    Answer, AppendEntriesReply, Arrival, Content, EventKind, Life, Number, RequestVoteReply, Seen,
+};
 
 pub(crate) struct Terms {
     servers: Vec<Known>,
@@ -30,6 +47,8 @@ struct Known {
     remembered: Option<Floor>,
     /// The highest term that the server must remember across a crash.
     promised: Option<Floor>,
+    /// The highest term that `state` has returned in the present life.
+    stated: Option<Floor>,
 }
 
 #[derive(Clone, Copy)]
@@ -50,15 +69,18 @@ impl Terms {
         floors[..floors.partition_point(|floor| floor.event < event)].last().copied()
     }
 
-    pub(crate) fn see(&mut self, seen: &Seen<'_>) -> Judged {
+    pub(crate) fn see(&mut self, seen: &Seen<'_>, allowances: &Allowances) -> Judged {
         match *seen.what {
             EventKind::Start { life, .. } => {
                 let known = &mut self.servers[life.server];
-                known.remembered = known.promised;
+                (known.remembered, known.stated) = (known.promised, None);
                 known.floors = known.promised.into_iter().collect();
                 return Ok(());
             }
-            EventKind::State { life, asked, term, .. } | EventKind::Accept { life, asked, term, .. } => {
+            EventKind::State { life, asked, term, .. } => {
+                self.stated(life, asked, Floor { event: seen.number, term }, allowances)?;
+            }
+            EventKind::Accept { life, asked, term, .. } => {
                 self.said(life, asked, seen.number, term)?;
             }
             _ => {}
@@ -67,6 +89,10 @@ impl Terms {
             self.asked(arrival)?;
         }
         let Some(answer) = seen.answer.filter(|answer| answer.sender_lives) else { return Ok(()) };
+        self.answered(answer, allowances)
+    }
+
+    fn answered(&mut self, answer: Answer<'_>, allowances: &Allowances) -> Judged {
         let (term, promised) = match (answer.request, answer.reply) {
             (Content::RequestVote(asked), Content::RequestVoteReply(RequestVoteReply { term, granted })) => {
                 (*term, granted.then_some(asked.term))
@@ -80,12 +106,43 @@ impl Terms {
             }
             _ => return Ok(()),
         };
-        if term > 0 {
-            self.said(answer.from, answer.begun, seen.number, term)?;
+        let (server, asked_in) = (answer.from.server, answer.request.term().unwrap_or(0));
+        let refuses_vote = matches!(answer.reply, Content::RequestVoteReply(reply) if !reply.granted);
+        match self.before(server, answer.begun).filter(|floor| (1..floor.term).contains(&term)) {
+            Some(_) if refuses_vote && term == asked_in => {
+                allowances.warn(Habit::CandidatesTermInRefusal);
+            }
+            Some(floor) => {
+                let text = format!(
+                    "server {server} answered with term {term}, although it had already acted in term {}",
+                    floor.term
+                );
+                return RULE.broken(text).server(server).term(floor.term).shown_by([floor.event]).err();
+            }
+            // A server may ignore a candidate, and keep its term (thesis, section 4.2.3).
+            None if term < asked_in && !refuses_vote => allowances.warn(Habit::OldTermInReply),
+            None => {}
         }
+        let known = &mut self.servers[server];
+        known.raise(Floor { event: answer.number, term: term.max(promised.unwrap_or(0)) });
         if let Some(term) = promised {
-            self.servers[answer.from.server].promise(Floor { event: seen.number, term });
+            known.promise(Floor { event: answer.number, term });
         }
+        Ok(())
+    }
+
+    /// Checks an answer of `state`, which was called at the event `since`.
+    fn stated(&mut self, life: Life, since: Number, answer: Floor, allowances: &Allowances) -> Judged {
+        let is_higher = |floor: &Floor| floor.event < since && floor.term > answer.term;
+        let known = &self.servers[life.server];
+        let goes_back = known.stated.iter().chain(&known.remembered).any(is_higher);
+        if !goes_back && self.before(life.server, since).iter().any(is_higher) {
+            allowances.warn(Habit::OldTermInState);
+        } else {
+            self.said(life, since, answer.event, answer.term)?;
+        }
+        let stated = &mut self.servers[life.server].stated;
+        *stated = stated.filter(|earlier| earlier.term >= answer.term).or(Some(answer));
         Ok(())
     }
 

@@ -2,7 +2,16 @@
 //! the election timeout", it begins an election (section 5.2), and only then. A leader sends heartbeats "during idle
 //! periods to prevent election timeouts" (figure 2, rules for leaders 1).
 //!
-//! These are the only two oracles that judge time. Why they never accuse a correct solution:
+//! These are the only two oracles that judge time.
+//!
+//! Harm:
+//!
+//! - A follower needs longer than its timeout to catch up, and gets only snapshots or entries that it refuses. If these
+//!   do not restart its timer, it deposes each leader before it is done.
+//! - On a slow network, a voter whose timer runs on deposes its own candidate before the first heartbeat arrives.
+//! - A follower that gets no heartbeats deposes a working leader, or never learns of the last commit.
+//!
+//! Why they never accuse a correct solution:
 //!
 //! - A server that has answered the leader of its own term, or granted its vote, waits for an election timeout. An
 //!   election timeout is longer than the time between two heartbeats, which the oracle learns from the leaders of the
@@ -26,10 +35,10 @@ use std::time::Duration;
 use labrpc::{CallId, Step};
 
 use super::rules::{ELECTION_TIMEOUT, HEARTBEATS};
-use super::{Allowances, Judged};
+use super::{Allowances, Habit, Judged};
 use crate::events::{
-    AppendEntriesReply, Configurations, Content, Event, EventKind, Life, MessageStep, Number, Party, Request,
-    RequestVoteReply,
+    AppendEntriesReply, Configurations, Content, CustomHeartbeats, Event, EventKind, Life, MessageStep,
+    Number, Party, Request, RequestVoteReply,
 };
 
 /// The longest election timeout that we demand, even if heartbeats are less frequent.
@@ -73,6 +82,7 @@ pub(crate) struct Timing {
     arrivals: [(Number, Duration); ARRIVALS],
     arrived: usize,
     pauses: Pauses,
+    custom_heartbeats: CustomHeartbeats,
     configurations: Configurations,
     uneven: Uneven,
     allowances: Allowances,
@@ -117,6 +127,8 @@ struct Server {
     /// The time since which its machine has run without a stall.
     runs_since: Duration,
     heard: Option<Heard>,
+    /// The latest term in which it granted a vote or answered a leader, in any life.
+    answered_in: u64,
     /// The latest term in which it asked for votes.
     stood_in: u64,
     /// Whether a leader was ever asked to hand over to it.
@@ -166,6 +178,7 @@ impl Timing {
             group: None,
             runs_since: Duration::ZERO,
             heard: None,
+            answered_in: 0,
             stood_in: 0,
             is_successor: false,
             opaque_at: None,
@@ -179,6 +192,7 @@ impl Timing {
             arrivals: [(0, Duration::ZERO); ARRIVALS],
             arrived: 0,
             pauses: Pauses([0; 300]),
+            custom_heartbeats: CustomHeartbeats::default(),
             configurations: Configurations::new(group),
             uneven,
             allowances,
@@ -187,6 +201,9 @@ impl Timing {
 
     pub(crate) fn see(&mut self, event: &Event) -> Judged {
         self.configurations.see(event);
+        if self.custom_heartbeats.see(event) {
+            self.allowances.warn(Habit::CustomHeartbeats);
+        }
         match &event.what {
             EventKind::Message(message) => return self.message(message, event),
             EventKind::State { life, term, is_leader: true, .. } => {
@@ -281,11 +298,13 @@ impl Timing {
                 Ok(())
             }
             (Step::Sent, Some(answered)) => {
+                // A vote that is repeated, or comes after the leader's first message, need not restart the timer.
+                let is_first_in = |term| self.servers[from.server].answered_in < term;
                 let term = match (&*answered.request, &*message.content) {
                     (
                         Content::AppendEntries(asked),
-                        Content::AppendEntriesReply(AppendEntriesReply { term, .. }),
-                    ) if *term == asked.term => *term,
+                        Content::AppendEntriesReply(AppendEntriesReply { term, success }),
+                    ) if *term == asked.term || *success && *term < asked.term => asked.term,
                     (Content::InstallSnapshot(asked), Content::InstallSnapshotReply { term, .. })
                         if *term == asked.term =>
                     {
@@ -294,9 +313,11 @@ impl Timing {
                     (
                         Content::RequestVote(asked),
                         Content::RequestVoteReply(RequestVoteReply { term, granted: true }),
-                    ) if *term == asked.term => *term,
+                    ) if *term <= asked.term && is_first_in(asked.term) => asked.term,
                     _ => return Ok(()),
                 };
+                let answered_in = &mut self.servers[from.server].answered_in;
+                *answered_in = term.max(*answered_in);
                 let arrival = self.arrivals.iter().find(|(number, _)| *number == answered.begun);
                 let Some(&(_, begun)) = arrival else { return Ok(()) };
                 let (answered, event) = (event.at, event.number);
@@ -427,10 +448,17 @@ mod tests {
         let objection = judge(&(heartbeats(100) + &election_after(30))).unwrap_err();
         assert_eq!(objection.rule, Some(&ELECTION_TIMEOUT));
         assert!(objection.text.contains("30 ms after it answered server 0 in term 1"), "{objection:?}");
-        for answered in ["0>1 snapshot 1 upto 1/1 yes\n", "0>1 vote 1 last 0/0 yes\n"] {
+        for answered in ["0>1 snapshot 1 upto 1/1 yes\n", "0>1 append 1 after 0/0 yes 0\n"] {
             let history = heartbeats(100) + &election_after(30).replace(CALL, answered);
             assert!(judge(&history).is_err(), "{answered}");
         }
+    }
+
+    #[test]
+    fn only_the_first_vote_of_a_term_must_restart_the_timer() {
+        let after = |votes| judge(&format!("{}{votes}\nwait 30\n1>2 vote 3 last 0/0 sent", heartbeats(100)));
+        assert!(after("2>1 vote 2 last 0/0 yes").is_err() && after("2>1 vote 2 last 0/0 yes 1").is_err());
+        after("2>1 vote 2 last 0/0 yes\nwait 300\n2>1 vote 2 last 0/0 yes").unwrap();
     }
 
     #[test]

@@ -1,5 +1,8 @@
 //! Records the leader of each term, and detects elections in a cluster without faults. This is plain data, without
 //! threads or a clock.
+//!
+//! Harm: the oracle `one_leader` has the schedule for two leaders. Each election without a fault interrupts the
+//! service, and may drop the commands that are not committed yet.
 
 use labnode::State;
 use labtest::Violation;
@@ -31,6 +34,11 @@ impl Elections {
              3, Election Safety)"
         ));
         Err(objection.servers([first, server]).term(term))
+    }
+
+    /// Whether a server has led a later term than this.
+    pub(super) fn has_leader_after(&self, term: u64) -> bool {
+        self.leaders.last().is_some_and(|(led, _)| *led > term)
     }
 
     /// Records that the test has caused a fault, so that elections are allowed from now on.

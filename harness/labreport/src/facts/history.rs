@@ -341,17 +341,17 @@ impl<'a> Call<'a> {
     }
 
     /// The request, if this is an AppendEntries that was refused because it did not fit the log. Some solutions leave
-    /// out the term in such a refusal.
+    /// out the term in such a refusal, or send the one that they had before the request.
     pub(crate) fn refused(&self) -> Option<&'a AppendEntries> {
         let (asked, reply) = self.appended()?;
-        (!reply.success && (reply.term == asked.term || reply.term == 0)).then_some(asked)
+        (!reply.success && reply.term <= asked.term).then_some(asked)
     }
 
     /// The last index of the snapshot, if this is an InstallSnapshot that was answered in the leader's term.
     pub(crate) fn installed(&self) -> Option<u64> {
         match (self.request, self.reply?.0) {
             (Content::InstallSnapshot(asked), Content::InstallSnapshotReply { term, .. }) => {
-                (*term == asked.term).then_some(asked.last_included_index)
+                (*term <= asked.term).then_some(asked.last_included_index)
             }
             _ => None,
         }

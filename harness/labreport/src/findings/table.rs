@@ -3,7 +3,7 @@
 use super::case::Case;
 use super::finder::{Finder, Rank};
 use super::finding::Finding;
-use super::raft::{decision, disk, elections, links, log, races, replication, snapshots};
+use super::raft::{decision, disk, elections, heartbeats, links, log, races, replication, snapshots};
 use super::requests::{answers, lost_write, progress, reads, second_copy};
 use super::services::{calls, clients, shards};
 use super::steps::wrong_step;
@@ -16,6 +16,7 @@ pub(super) const FINDERS: &[&Finder] = &[
     &blocker::BLOCKER,
     &slow_code::SLOW_CALL,
     &slow_code::BUSY_LOOP,
+    &heartbeats::CUSTOM_CALL,
     // The leader's reaction to refusals and losses comes before the followers' reaction to the leader.
     &replication::REFUSED_AGAIN,
     &replication::SLOW_SEARCH,

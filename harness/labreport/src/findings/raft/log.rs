@@ -154,7 +154,7 @@ fn early_commit(case: &Case<'_>) -> Option<Finding> {
                 Content::RequestVoteReply(reply) if reply.granted => Some(Some(format!(
                     "server {server} had just got a vote in term {}. Winning an election commits nothing: a \
                      new leader must wait until a majority has an entry of its own term (section 5.4.2).",
-                    reply.term
+                    it.answers.as_ref()?.request.term()?
                 ))),
                 _ => None,
             }

@@ -3,6 +3,7 @@
 pub(super) mod decision;
 pub(super) mod disk;
 pub(super) mod elections;
+pub(super) mod heartbeats;
 pub(super) mod links;
 pub(super) mod log;
 pub(super) mod races;

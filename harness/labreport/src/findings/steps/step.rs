@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use labcluster::events::{Content, Event, EventKind, MessageStep, Number, Party, Transition, Values};
+use labcluster::events::{
+    Content, Event, EventKind, MessageStep, Number, Party, Transition, Values, is_vote_spare,
+};
 use labcluster::rule::Rule;
 use labcluster::run::Failure;
 use labnode::Role;
@@ -251,6 +253,12 @@ impl<'a> Step<'a> {
             self.known.arrived.iter().filter(|message| message.is_vote() && message.asked_in() == term);
         let voters = Vec::from_iter(votes.map(|vote| vote.peer));
         1 + self.others().filter(|server| voters.contains(server)).count()
+    }
+
+    /// Whether the server may change or forget its vote of the current term: see [`is_vote_spare`].
+    pub(crate) fn is_vote_spare(&self) -> bool {
+        let own_steps = self.trace.steps[..=self.position].iter().filter(|step| step.life.server == self.me);
+        is_vote_spare(own_steps.flat_map(|step| &step.events), self.me, self.term())
     }
 
     /// The last index of the snapshot, if this step has raised it.

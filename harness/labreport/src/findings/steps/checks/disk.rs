@@ -60,7 +60,12 @@ fn lost_in_restart(step: &Step<'_>) -> Option<Wrong> {
                 && !restored.has(append.last_index(), append.last_term())
                 && !may_be_replaced(append.term)
         }
-        _ => reply.is_vote() && step.term() <= reply.asked_in() && restored.voted_for != Some(reply.peer),
+        _ => {
+            reply.is_vote()
+                && step.term() <= reply.asked_in()
+                && restored.voted_for != Some(reply.peer)
+                && !step.is_vote_spare()
+        }
     };
     let mut sent_before_crash =
         messages.iter().filter(|message| message.is_sent() && message.event.number <= start.number);
@@ -75,7 +80,7 @@ fn lost_in_restart(step: &Step<'_>) -> Option<Wrong> {
     let has_voted = earlier.current_term == step.term() && earlier.voted_for.is_some();
     let variable = if step.term() < promised_term.min(earlier.current_term) {
         Variable::Term
-    } else if has_voted && earlier.voted_for != restored.voted_for {
+    } else if has_voted && earlier.voted_for != restored.voted_for && !step.is_vote_spare() {
         Variable::Vote
     } else {
         let lost = first_lost(earlier, restored, promised_index);

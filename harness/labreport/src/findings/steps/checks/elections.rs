@@ -144,6 +144,9 @@ fn reply_hides_term(step: &Step<'_>) -> Option<Wrong> {
         return None; // The sender has no newer term to learn.
     }
     let answered = reply.content.term()?;
+    if matches!(request.content, Content::RequestVote(_)) && answered == request.asked_in() {
+        return None; // A candidate also learns the term from the next election or leader.
+    }
     (answered < step.term()).then(|| Wrong {
         origin: request.handler(),
         action: format!("answered with term {answered} in term {}", step.term()),
@@ -166,15 +169,16 @@ fn vote_changes(step: &Step<'_>) -> Option<Wrong> {
     let Some(old) = step.before.voted_for else {
         return None; // The vote was still free.
     };
+    if step.after.voted_for == Some(old) || step.is_vote_spare() {
+        return None; // The vote stands, or the term's leader was elected without it.
+    }
     let Some(new) = step.after.voted_for else {
         return Some(Wrong {
             origin: step.write(Variable::Vote, Blame::Value),
             action: format!("forgot its vote for server {old} within term {term}"),
         });
     };
-    // A vote for the term's leader changes nothing.
-    let is_for_leader = step.arrived.iter().any(|message| message.peer == new && message.is_from_leader());
-    (new != old && !is_for_leader).then(|| Wrong {
+    Some(Wrong {
         origin: step.write(Variable::Vote, Blame::Handler),
         action: format!("changed its vote of term {term} from server {old} to server {new}"),
     })
@@ -223,7 +227,7 @@ fn vote_not_noted(step: &Step<'_>) -> Option<Wrong> {
         return None; // The server has granted no vote of its current term.
     }
     let (candidate, noted) = (request.peer, step.after.voted_for);
-    (noted != Some(candidate)).then(|| Wrong {
+    (noted != Some(candidate) && !step.is_vote_spare()).then(|| Wrong {
         origin: request.handler(),
         action: format!("voted for server {candidate}, but voted_for is {noted:?}"),
     })
@@ -242,7 +246,7 @@ fn own_vote_missing(step: &Step<'_>) -> Option<Wrong> {
     if !step.stands || step.known.stood != term {
         return None; // No election of the current term begins in this step.
     }
-    (vote != Some(step.me)).then(|| Wrong {
+    (vote != Some(step.me) && !step.is_vote_spare()).then(|| Wrong {
         origin: step.write(Variable::Term, Blame::Value),
         action: format!("asked for votes in term {term} with voted_for {vote:?}"),
     })
@@ -266,6 +270,9 @@ fn vote_for_older_log(step: &Step<'_>) -> Option<Wrong> {
         return None; // It repeats a vote, and its log may have grown since.
     }
     let (index, term) = step.before.end();
+    if term == candidate.term {
+        return None; // The term has a leader already.
+    }
     // Only the leader of a later term can have shortened the log within this step.
     let may_shorten = |reply: &Message<'_>| reply.acknowledges().is_some() && reply.asked_in() > term;
     if step.sent.iter().any(may_shorten) || !step.after.has(index, term) {
@@ -418,8 +425,13 @@ fn majority_ignored(step: &Step<'_>) -> Option<Wrong> {
         return None; // A server that polls may have had no time to count them.
     }
     let keeps_waiting = step.stays(|values| values.current_term == term && values.role != Some(Role::Leader));
+    // A custom call may be a leader's message.
+    let may_lead = |message: Message<'_>| {
+        message.is_from_leader()
+            || message.is_sent() && message.request.is_none() && *message.content == Content::Other
+    };
     let mut messages = step.following().flat_map(|later| &later.events).filter_map(Message::of);
-    (keeps_waiting && !messages.any(|message| message.is_from_leader())).then(|| Wrong {
+    (keeps_waiting && !messages.any(may_lead)).then(|| Wrong {
         origin: vote.handler(),
         action: format!("has {votes} votes of {servers} in term {term}, and does not lead"),
     })

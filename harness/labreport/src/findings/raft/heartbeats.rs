@@ -1,0 +1,36 @@
+//! The finder for a test that has waited for AppendEntries from a leader whose heartbeats are another call.
+
+use labcluster::events::{CustomHeartbeats, EventKind};
+use labcluster::oracles::rules;
+
+use crate::findings::case::Case;
+use crate::findings::finder::{Finder, Layer, Needs, Rank, Seeks, When};
+use crate::findings::finding::{Finding, Kind, Origin};
+
+pub(crate) const CUSTOM_CALL: Finder = Finder {
+    name: "heartbeats::custom_call",
+    seeks: Seeks::Lead,
+    layer: Layer::Raft,
+    when: When::Stalled,
+    needs: Needs::Events,
+    rank: Rank::WrongStep,
+    find: custom_call,
+};
+
+fn custom_call(case: &Case<'_>) -> Option<Finding> {
+    if case.events.before().cast.is_some() {
+        return None; // The servers of a service have other calls for each other.
+    }
+    let mut heartbeats = CustomHeartbeats::default();
+    let event = case.events.kept().find(|event| heartbeats.see(event) && event.at >= case.since())?;
+    let EventKind::Message(message) = &event.what else { return None };
+    let leader = event.seen().sent?.0.server;
+    let text = format!(
+        "server {leader} leads, and calls `{}` in place of AppendEntries. A heartbeat must be an AppendEntries, \
+         as in the paper: the tests recognise no other",
+        message.method
+    );
+    let finding =
+        Finding::new(Kind::WrongStep, CUSTOM_CALL.name, Some(leader), text, Origin::Call(event.clone()));
+    Some(finding.taught_by(&rules::HEARTBEATS))
+}
