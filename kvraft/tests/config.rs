@@ -8,6 +8,7 @@
 mod adapter;
 mod clerk;
 mod compat;
+pub(crate) mod limits;
 mod no_static_state;
 mod probe;
 

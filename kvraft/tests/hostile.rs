@@ -1,15 +1,17 @@
 //! Promises that servers keep whatever they are asked.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use labkit::Endpoint;
+use labkit::limits::THREADS_END;
 use labrpc::{Client, Event, Kind, Method, Observer, RpcError, Step, Threads};
 use labtest::{observe, rules};
 use parking_lot::Mutex;
 use rand::RngExt;
 
+use crate::config::limits::SAVED;
 use crate::config::{Config, ELECTION, NO_SNAPSHOTS, Net, kv_test};
+use crate::targeted::{demand_arrival, expect_request};
 
 /// This includes threads that wait for an answer from a majority.
 #[test]
@@ -21,16 +23,17 @@ fn killed_threads_end_3A() {
 
         cfg.phase("no operation can complete");
         cfg.partition(&[&[leader], &others]);
+        let control = cfg.control_messages();
         for i in 0..3 {
             let mut clerk = cfg.clerk_at(&[leader]);
+            expect_request(&control, &clerk, leader);
             let _waits = cfg.spawn(format!("client {i}"), move |_| clerk.append("k", "more"));
         }
-        // A clerk may ask all other servers first.
-        cfg.sleep(ELECTION / 4);
+        demand_arrival(cfg, &control, leader);
 
         cfg.phase("kill all");
         cfg.all().for_each(|server| cfg.kill(server));
-        cfg.sleep(Duration::from_secs(10));
+        cfg.sleep(THREADS_END.duration());
         cfg.check_killed_threads_ended();
     });
 }
@@ -48,13 +51,14 @@ fn nothing_but_the_disk_3B() {
             let value: String = (0..LETTERS).map(|_| char::from(random.random_range(b'a'..=b'z'))).collect();
             clerk.put(&key.to_string(), &value);
         }
-        // Every server learns of the last value, and a solution may save a while after it applies.
+        // A solution may make its snapshot a while after it applies.
         cfg.sleep(ELECTION);
         for server in cfg.all() {
-            let bytes = cfg.disk_size(server);
             // A random letter carries 4.7 bits, so a complete state needs more than half a byte for each
             // letter.
-            cfg.check_under(&rules::PERSIST_BEFORE_ANSWER, 2 * bytes >= LETTERS * KEYS, || {
+            let is_saved = cfg.demand(SAVED).wait(&mut || 2 * cfg.disk_size(server) >= LETTERS * KEYS);
+            cfg.check_under(&rules::PERSIST_BEFORE_ANSWER, is_saved, || {
+                let bytes = cfg.disk_size(server);
                 format!(
                     "{KEYS} values of {LETTERS} random letters each were put, but server {server} has only \
                      {bytes} bytes on its disk: a snapshot must contain everything that the log no longer \

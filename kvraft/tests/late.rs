@@ -1,9 +1,12 @@
 //! Requests that are repeated after a long time or many events, and requests that are odd but legal.
 
 use labrpc::{Fate, Kind, Notice};
+use labswarm::make_leader;
 
-use crate::config::{ELECTION, End, NO_SNAPSHOTS, targeted_test, virtual_test};
-use crate::targeted::{clerk_of_leader, others, repeat_after_a_while, revive, spawn_append};
+use crate::config::{End, NO_SNAPSHOTS, targeted_test, virtual_test};
+use crate::targeted::{
+    clerk_of_leader, demand_arrival, expect_request, others, repeat_after_a_while, spawn_append,
+};
 
 #[test]
 fn back_after_a_while_3A() {
@@ -32,31 +35,21 @@ fn lost_and_led_again_3A() {
             rest.iter().for_each(|&server| {
                 control.all(Kind::Request, clerk.end(), End::Server(server), Fate::Drop(Notice::AtOnce));
             });
+            expect_request(&control, &clerk, old);
             let append = spawn_append(cfg, clerk, round);
-            cfg.sleep(ELECTION / 10);
+            demand_arrival(cfg, &control, old);
             cfg.phase("the others elect a leader, which executes another command");
             cfg.clerk_at(&rest).put("other", &round.to_string());
-            cfg.phase(format!("all servers are connected, and server {old} discards its entry"));
+            cfg.phase(format!(
+                "all servers are connected, and server {old} discards its entry and leads again"
+            ));
             cfg.connect_all();
-            cfg.sleep(ELECTION);
-            let next = cfg.leader();
-            if next != old {
-                cfg.phase(format!("server {next} crashes, and server {old} must lead again"));
-                // With a slow clock, the third server lets server `old` stand for election first.
-                rest.iter().for_each(|&server| cfg.set_drift(server, -750_000));
-                cfg.shut_down(next);
-                cfg.sleep(2 * ELECTION);
-                revive(cfg, next);
-                rest.iter().for_each(|&server| cfg.set_drift(server, 0));
-            }
-            has_led_again |= cfg.leader_now() == Some(old);
+            has_led_again |= make_leader(cfg, cfg.cluster(), 0, old);
             control.calm();
             clerk = append.join();
         }
         clerk.check_appends("k", 0, ROUNDS);
-        if !has_led_again {
-            cfg.not_exercised("the planned schedule did not happen: the deposed leader did not lead again");
-        }
+        cfg.reached(has_led_again, "the deposed leader did not lead again");
     });
 }
 

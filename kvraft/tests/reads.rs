@@ -6,11 +6,15 @@
 use std::time::Duration;
 
 use labrpc::{Fate, Kind, Notice};
+use labswarm::make_leader;
 use labtest::{Task, rules};
 
 use crate::appends;
-use crate::config::{Config, ELECTION, End, MessageControl, NO_SNAPSHOTS, targeted_test, virtual_test};
-use crate::targeted::{clerk_of_leader, others, revive};
+use crate::config::limits::READ;
+use crate::config::{
+    Config, ELECTION, End, MessageControl, NO_SNAPSHOTS, TestClerk, targeted_test, virtual_test,
+};
+use crate::targeted::{clerk_of_leader, demand_arrival, expect_request, forget_leader, others, revive};
 
 pub(crate) fn must_not_return(cfg: &Config, leader: usize, get: &Task<String>, limit: Duration) {
     cfg.check_under(&rules::LINEARIZABLE, !get.is_done_within(limit), || {
@@ -30,6 +34,15 @@ fn cut_off(control: &MessageControl, server: usize, notice: Notice) {
     }
 }
 
+/// Makes the clerk read key `k`, in a thread of its own. Returns when `server` has the request.
+#[track_caller]
+fn spawn_get(cfg: &Config, control: &MessageControl, mut clerk: TestClerk, server: usize) -> Task<String> {
+    expect_request(control, &clerk, server);
+    let get = cfg.spawn("a get", move |_| clerk.get("k"));
+    demand_arrival(cfg, control, server);
+    get
+}
+
 fn all_together(cfg: &Config, control: &MessageControl) {
     cfg.phase("all servers are connected again");
     control.calm();
@@ -37,9 +50,11 @@ fn all_together(cfg: &Config, control: &MessageControl) {
 }
 
 pub(crate) fn must_read(cfg: &Config, expected: &str, get: Task<String>) {
-    cfg.check_under(&rules::CLERKS_ANSWERED, get.is_done_within(3 * ELECTION), || {
+    cfg.check_under(&rules::CLERKS_ANSWERED, cfg.finishes(&get, READ), || {
         let why = cfg.why_unanswered();
-        format!("a get has not returned, although its clerk has been able to reach all servers for 3 s{why}")
+        format!(
+            "a get has not returned, although its clerk has been able to reach all servers for {READ}{why}"
+        )
     });
     let value = get.join();
     cfg.check_under(&rules::LINEARIZABLE, value == expected, || {
@@ -74,9 +89,8 @@ fn deposed_leader_3A() {
         writer.put("k", "new");
 
         cfg.phase(format!("a clerk reads from server {leader}"));
-        let get = cfg.spawn("a get", move |_| reader.get("k"));
-        cfg.sleep(ELECTION / 20);
-        control.release();
+        let get = spawn_get(cfg, &control, reader, leader);
+        cfg.reached(control.release() > 0, "no answer to the old leader was delayed");
         must_not_return(cfg, leader, &get, ELECTION);
 
         all_together(cfg, &control);
@@ -99,17 +113,16 @@ fn read_of_a_later_moment_3A() {
         cfg.phase(format!("answers to server {leader} are delayed while a clerk reads from it"));
         let (old, any) = (End::Server(leader), End::AnyServer);
         control.all(Kind::Reply, any, old, Fate::Hold);
-        let first = cfg.spawn("a get", move |_| early.get("k"));
+        let first = spawn_get(cfg, &control, early, leader);
         cfg.sleep(ELECTION / 5);
         cfg.phase(format!("server {leader} is cut off, and another leads"));
         cut_off(&control, leader, Notice::ByTimeout);
         let mut writer = cfg.clerk_at(&others(cfg, leader));
         writer.put("k", "new");
         cfg.phase(format!("a clerk reads from server {leader} again"));
-        let mut reader = cfg.clerk_at(&[leader]);
-        let get = cfg.spawn("a later get", move |_| reader.get("k"));
-        cfg.sleep(ELECTION / 20);
-        control.release();
+        let reader = cfg.clerk_at(&[leader]);
+        let get = spawn_get(cfg, &control, reader, leader);
+        cfg.reached(control.release() > 0, "no answer to the old leader was delayed");
         must_not_return(cfg, leader, &get, ELECTION);
         all_together(cfg, &control);
         must_read(cfg, "new", get);
@@ -139,7 +152,7 @@ fn replaced_at_once_3A() {
         control.wait(&format!("a request of server {next} to server {voter}"));
         cfg.phase(format!("server {leader} is cut off, and server {next} elected at once"));
         let mut writer = cfg.clerk_at(&[next, voter]);
-        let mut reader = cfg.clerk_at(&[leader]);
+        let reader = cfg.clerk_at(&[leader]);
         for kind in [Kind::Request, Kind::Reply] {
             for (from, to) in [(old, any), (any, old)] {
                 control.all(kind, from, to, Fate::Drop(Notice::ByTimeout));
@@ -147,7 +160,7 @@ fn replaced_at_once_3A() {
         }
         control.release();
         writer.put("k", "new");
-        let get = cfg.spawn("a get", move |_| reader.get("k"));
+        let get = spawn_get(cfg, &control, reader, leader);
         must_not_return(cfg, leader, &get, ELECTION);
         all_together(cfg, &control);
         must_read(cfg, "new", get);
@@ -168,38 +181,23 @@ fn late_refusal_3A() {
         let (mut clerk, leader) = clerk_of_leader(cfg, "k");
         let [friend, other] = others(cfg, leader)[..] else { unreachable!("there are three servers") };
         let mut reader = cfg.clerk_at(&[leader]);
+        reader.get("k");
         cfg.phase(format!("server {leader} answers reads while its messages to server {friend} are delayed"));
         control.all(Kind::Request, End::Server(leader), End::Server(friend), Fate::Hold);
         let reads = cfg.spawn("reads", move |_| (0..READS).for_each(|_| drop(reader.get("k"))));
-        if !reads.is_done_within(ELECTION) {
-            cfg.not_exercised("the planned schedule did not happen: the leader was deposed early");
+        let has_read = || reads.is_done_within(Duration::ZERO).then_some(());
+        if cfg.prepare(READ.duration(), "the leader was deposed early", has_read).is_none() {
+            all_together(cfg, &control);
+            reads.join();
             return;
         }
         cfg.phase(format!("server {leader} is deposed, and then leads again"));
-        let any = End::AnyServer;
         cut_off(&control, leader, Notice::ByTimeout);
         let mut writer = cfg.clerk_at(&[friend, other]);
         writer.put("k", "between");
         control.calm();
-        cfg.sleep(ELECTION / 5);
-        [friend, other].iter().for_each(|&server| cfg.set_drift(server, -500_000));
-        cfg.set_drift(leader, 2_000_000);
-        for _ in 0..20 {
-            let now = cfg.leader();
-            if now == leader {
-                break;
-            }
-            control.all(Kind::Request, End::Server(now), any, Fate::Drop(Notice::ByTimeout));
-            cfg.sleep(ELECTION / 4);
-            control.calm();
-            cfg.sleep(ELECTION / 20);
-        }
-        cfg.all().for_each(|server| cfg.set_drift(server, 0));
-        if cfg.leader() != leader {
-            cfg.not_exercised(
-                "the planned schedule did not happen: the leader was deposed, and did not lead again",
-            );
-            return;
+        if !cfg.reached(make_leader(cfg, cfg.cluster(), 0, leader), "the deposed leader did not lead again") {
+            return clerk.check("k", "between");
         }
         clerk.put("k", "old");
         cfg.phase(format!("server {friend} gets server {leader}'s messages from its earlier term"));
@@ -210,8 +208,8 @@ fn late_refusal_3A() {
         let mut writer = cfg.clerk_at(&[friend, other]);
         writer.put("k", "new");
         cfg.phase(format!("a clerk reads from server {leader}"));
-        let mut reader = cfg.clerk_at(&[leader]);
-        let get = cfg.spawn("a get", move |_| reader.get("k"));
+        let reader = cfg.clerk_at(&[leader]);
+        let get = spawn_get(cfg, &control, reader, leader);
         must_not_return(cfg, leader, &get, ELECTION);
         cfg.phase("all servers are connected again");
         cfg.connect_all();
@@ -235,7 +233,7 @@ fn read_across_reigns_3A() {
         cut_off(&control, leader, Notice::AtOnce);
         let mut writer = cfg.clerk_at(&[second, third]);
         writer.put("k", "new");
-        let now = cfg.leader();
+        let now = cfg.successor_of(leader);
         let last = if now == second { third } else { second };
         cfg.phase(format!(
             "server {now} is cut off too; server {leader} gets a read, then a vote request from server {last}"
@@ -249,29 +247,27 @@ fn read_across_reigns_3A() {
         control.next(Kind::Request, End::Server(last), End::Server(leader), Fate::Hold);
         cfg.set_drift(last, 2_000_000);
         control.wait("an election");
-        let get = cfg.spawn("a get", move |_| reader.get("k"));
-        cfg.sleep(ELECTION / 100);
+        let get = spawn_get(cfg, &control, reader, leader);
         cfg.phase(format!("server {last} leads"));
         // A timer that is already running when the clock changes keeps its time.
         cfg.set_drift(leader, 2_000_000);
         control.release();
-        for _ in 0..20 {
-            if cfg.leader_now() == Some(last) {
-                break;
-            }
-            cfg.sleep(ELECTION / 100);
+        let mut has_led = cfg.leads_within(4, ELECTION / 200, last);
+        if !has_led {
+            // A leader may ignore candidates (thesis, section 9.6). Then the answer to its heartbeat must depose it.
+            control.next(Kind::Request, End::Server(leader), End::Server(last), Fate::Deliver);
+            has_led = cfg.leads_within(300, ELECTION / 100, last);
         }
         cfg.sleep(ELECTION / 50);
-        let has_led = cfg.leader_now() == Some(last);
         cfg.phase(format!("server {leader} leads again"));
         cfg.set_drift(last, -500_000);
         control.calm();
         control.all(Kind::Request, End::Server(now), any, Fate::Drop(Notice::AtOnce));
         control.all(Kind::Request, End::Server(last), any, Fate::Drop(Notice::AtOnce));
-        cfg.sleep(ELECTION / 2);
-        if !has_led || cfg.leader_now() != Some(leader) {
-            cfg.not_exercised("the planned schedule did not happen: others were elected");
-        }
+        forget_leader(cfg, last);
+        let leads_again = cfg.leads_within(300, ELECTION / 100, leader);
+        cfg.reached(has_led && leads_again, "the deposed leader did not lead again");
+        cfg.sleep(ELECTION / 10);
         cfg.all().for_each(|server| cfg.set_drift(server, 0));
         control.calm();
         cfg.connect_all();

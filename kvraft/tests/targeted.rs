@@ -7,10 +7,12 @@
 
 use std::time::{Duration, Instant};
 
+use labkit::limits::THREADS_END;
 use labrpc::{Fate, Kind, Notice};
 use labtest::{Task, rules};
 
 use crate::appends;
+use crate::config::limits::SAVED;
 use crate::config::{
     Config, ELECTION, End, MessageControl, NO_SNAPSHOTS, TestClerk, targeted_test, virtual_test,
 };
@@ -18,6 +20,9 @@ use crate::reads::must_read;
 
 /// Size of the Raft state, in bytes, at which the service makes a snapshot.
 const MAX_RAFT_STATE: Option<usize> = Some(1000);
+
+/// The usual reason why a test misses its situation.
+const OTHERS_ELECTED: &str = "the planned leaders were not elected in time";
 
 /// Returns a clerk that has written `key`, and so knows the leader. Also returns the leader.
 pub(crate) fn clerk_of_leader(cfg: &Config, key: &str) -> (TestClerk, usize) {
@@ -35,6 +40,27 @@ pub(crate) fn others(cfg: &Config, server: usize) -> Vec<usize> {
 pub(crate) fn revive(cfg: &Config, server: usize) {
     cfg.start(server);
     cfg.connect_all();
+}
+
+/// Restarts a server, so that it grants votes. One that leads or has just heard from a leader may ignore candidates
+/// (section 6).
+pub(crate) fn forget_leader(cfg: &Config, server: usize) {
+    cfg.shut_down(server);
+    cfg.start_server(server);
+}
+
+/// Delivers the clerk's next request to `server`, and lets [`demand_arrival`] wait for it.
+pub(crate) fn expect_request(control: &MessageControl, clerk: &TestClerk, server: usize) {
+    control.next(Kind::Request, clerk.end(), End::Server(server), Fate::Deliver);
+}
+
+/// Demands that the [expected](expect_request) requests reach `server`. A clerk may ask all other servers first.
+#[track_caller]
+pub(crate) fn demand_arrival(cfg: &Config, control: &MessageControl, server: usize) {
+    /// The longest time that a message is on its way.
+    const LATENCY_MAX: Duration = Duration::from_millis(10);
+    control.wait(&format!("a request to server {server}, by a clerk that no other server answers,"));
+    cfg.sleep(LATENCY_MAX);
 }
 
 /// Makes the clerk append its text with this number to key `k`, in a thread of its own.
@@ -55,7 +81,8 @@ pub(crate) fn append_without_answer(
 ) -> Task<TestClerk> {
     control.next(Kind::Reply, End::Server(leader), clerk.end(), Fate::Drop(Notice::ByTimeout));
     let append = spawn_append(cfg, clerk, number);
-    control.wait(&format!("the answer of server {leader} to an append"));
+    // After an election, another server answers. The append must take effect once in any case.
+    let _ = control.prepare("no answer to an append was lost");
     append
 }
 
@@ -96,6 +123,7 @@ fn lost_answers_3A() {
             control.next(Kind::Reply, End::Server(leader), clerk.end(), Fate::Drop(Notice::AtOnce));
             clerk.append("k", &appends::text(0, number));
         }
+        cfg.reached(control.comes_within(Duration::ZERO), "another server answered the appends");
         clerk.check_appends("k", 0, APPENDS);
     });
 }
@@ -155,7 +183,7 @@ fn late_copies_3A() {
         cfg.sleep(ELECTION / 5);
         cfg.phase("copies of all these requests arrive");
         let copies = control.release();
-        cfg.check(copies > APPENDS, || format!("the network kept only {copies} copies"));
+        cfg.reached(copies > APPENDS, "the network kept too few copies");
         cfg.sleep(ELECTION);
         let expected: String = (0..APPENDS).map(|number| appends::text(0, number)).collect();
         let rule = "A client's old request must not be executed after a newer one (section 8)";
@@ -195,10 +223,9 @@ fn late_copies_at_new_leader_3A() {
         let has_led = cfg.leads_within(500, ELECTION / 50, other);
         cfg.sleep(ELECTION / 2);
         cfg.phase(format!("server {late} leads, and the earlier requests arrive there"));
-        cfg.partition(&[&[other], &[late]]);
         cfg.set_drift(other, -500_000);
         cfg.set_drift(late, 2_000_000);
-        cfg.sleep(ELECTION / 2);
+        forget_leader(cfg, other);
         cfg.partition(&[&[other, late], &[first]]);
         let moved = cfg.leads_within(500, ELECTION / 50, late);
         control.release();
@@ -209,9 +236,7 @@ fn late_copies_at_new_leader_3A() {
         let expected: String = (0..APPENDS).map(|number| appends::text(0, number)).collect();
         let rule = "Old requests arrived again after newer ones, and must not be executed again (section 8)";
         clerk.check_by(rule, "k", &expected);
-        if !has_led || !moved {
-            cfg.not_exercised("the planned schedule did not happen: another was elected");
-        }
+        cfg.reached(has_led && moved, OTHERS_ELECTED);
     });
 }
 
@@ -221,6 +246,7 @@ fn late_copies_at_new_leader_3A() {
 fn stalled_leader_3A() {
     virtual_test(3, NO_SNAPSHOTS, "one server's threads cannot be stopped", |cfg| {
         const READERS: usize = 5;
+        let control = cfg.control_messages();
         let (mut clerk, leader) = clerk_of_leader(cfg, "k");
         clerk.put("k", "old");
         clerk.check("k", "old");
@@ -231,10 +257,11 @@ fn stalled_leader_3A() {
         let gets: Vec<_> = (0..READERS)
             .map(|reader| {
                 let mut clerk = cfg.clerk_at(&[leader]);
+                expect_request(&control, &clerk, leader);
                 cfg.spawn(format!("get {reader}"), move |_| clerk.get("k"))
             })
             .collect();
-        cfg.sleep(ELECTION / 10);
+        demand_arrival(cfg, &control, leader);
         cfg.phase(format!("server {leader} runs again"));
         cfg.thaw(leader);
         cfg.sleep(ELECTION / 10);
@@ -286,9 +313,9 @@ fn stalled_threads_3A() {
 #[test]
 fn stalled_execution_3A() {
     virtual_test(3, NO_SNAPSHOTS, "the operating system decides when threads stall", |cfg| {
-        const ROUNDS: u32 = 12;
-        let mut missed = 0;
-        for round in 1..=ROUNDS {
+        const ROUNDS: usize = 12;
+        let mut is_reached = false;
+        for round in cfg.rounds_in_time(ROUNDS) {
             let leader = cfg.leader();
             let [next, third] = [1, 2].map(|i| (leader + i) % cfg.servers());
             cfg.phase(format!("round {round}: server {next} stalls while it has writes to execute"));
@@ -314,19 +341,17 @@ fn stalled_execution_3A() {
                 })
             };
             let readers = [1, 2, 3].map(reader);
-            let has_led = cfg.leads_within(50, ELECTION / 100, next);
+            let has_led = cfg.leads_within(100, ELECTION / 100, next);
             cfg.set_drift(third, 2_000_000);
             cfg.sleep(ELECTION / 10);
             cfg.phase(format!("round {round}: server {third} leads"));
             cfg.partition(&[&[leader, third], &[next]]);
-            missed += u32::from(!(cfg.leads_within(50, ELECTION / 100, third) && has_led));
+            is_reached |= cfg.leads_within(100, ELECTION / 100, third) && has_led;
             cfg.all().for_each(|server| cfg.set_drift(server, 0));
             cfg.connect_all();
             readers.into_iter().for_each(|reader| reader.join());
         }
-        if missed == ROUNDS {
-            cfg.not_exercised("the planned schedule did not happen: others were elected");
-        }
+        cfg.reached(is_reached, OTHERS_ELECTED);
     });
 }
 
@@ -378,10 +403,8 @@ fn place_of_its_earlier_3A() {
         let control = cfg.control_messages();
         let mut clerk = cfg.clerk();
         let end = clerk.end();
-        let (mut appends, mut played, mut missed) = (0, 0, 0);
-        // Limit the time too: elections may take seconds, and a clerk may pause between two servers.
-        let begun = Instant::now();
-        for round in (0..ROUNDS).take_while(|_| begun.elapsed() < Duration::from_secs(60)) {
+        let (mut appends, mut is_reached) = (0, false);
+        for round in cfg.rounds_in_time(ROUNDS) {
             let first = cfg.leader();
             let [second, third] = others(cfg, first)[..] else { unreachable!("there are three servers") };
             cfg.phase(format!(
@@ -413,6 +436,7 @@ fn place_of_its_earlier_3A() {
             // Ask only now: a clerk that has given up waiting for an answer does not notice it.
             let append = round % 4 == 0;
             let number = appends;
+            expect_request(&control, &clerk, second);
             let task = cfg.spawn("another request", move |_| {
                 if append {
                     clerk.append("k", &appends::text(0, number));
@@ -422,9 +446,8 @@ fn place_of_its_earlier_3A() {
                 clerk
             });
             appends += usize::from(append);
-            cfg.sleep(ELECTION / 100);
-            played += 1;
-            missed += usize::from(!leads || !moved);
+            demand_arrival(cfg, &control, second);
+            is_reached |= leads && moved;
             cfg.phase(format!("the earlier request arrives at server {third}; server {second} is busy"));
             control.release();
             cfg.sleep(ELECTION / 20);
@@ -454,7 +477,7 @@ fn place_of_its_earlier_3A() {
             clerk = task.join();
         }
         clerk.check_appends("k", 0, appends);
-        warn_of_missed_rounds(cfg, missed, played);
+        cfg.reached(is_reached, OTHERS_ELECTED);
     });
 }
 
@@ -499,7 +522,7 @@ fn stalled_snapshots_3B() {
         const STALL: Duration = Duration::from_millis(50);
         const STALLS_MAX: Duration = Duration::from_secs(6);
         let mut has_led_again = false;
-        for round in 0..10 {
+        for round in cfg.rounds_in_time(10) {
             cfg.phase(format!(
                 "round {round}: threads stall, for up to {STALL:?}, while servers make snapshots"
             ));
@@ -573,12 +596,13 @@ fn retry_after_restart_3B() {
         let mut filler = cfg.clerk();
         fill_the_log(&mut filler);
         cfg.sleep(ELECTION);
-        cfg.all().for_each(|server| {
-            cfg.check_under(&rules::LOG_TRIMMED, cfg.snapshot_size(server) > 0, || {
+        for server in cfg.all() {
+            let has_snapshot = cfg.demand(SAVED).wait(&mut || cfg.snapshot_size(server) > 0);
+            cfg.check_under(&rules::LOG_TRIMMED, has_snapshot, || {
                 format!("server {server} has made no snapshot")
             });
-            cfg.shut_down(server);
-        });
+        }
+        cfg.all().for_each(|server| cfg.shut_down(server));
         cfg.all().for_each(|server| cfg.start(server));
         cfg.connect_all();
         must_remember(cfg, &mut filler, "a server must start with the state in its snapshot");
@@ -638,7 +662,8 @@ fn place_in_a_snapshot_3B() {
         let mut clerk = cfg.clerk();
         let end = clerk.end();
         let filling = "x".repeat(200);
-        for round in 0..ROUNDS {
+        let mut appends = 0;
+        for round in cfg.rounds_in_time(ROUNDS) {
             let old = cfg.leader();
             let others = others(cfg, old);
             cfg.phase(format!(
@@ -663,11 +688,12 @@ fn place_in_a_snapshot_3B() {
             cfg.set_stalls(old, 0, Duration::ZERO);
             control.calm();
             clerk = append.join();
+            appends += 1;
         }
-        clerk.check_appends("k", 0, ROUNDS);
+        clerk.check_appends("k", 0, appends);
         cfg.phase("kill all");
         cfg.all().for_each(|server| cfg.kill(server));
-        cfg.sleep(Duration::from_secs(10));
+        cfg.sleep(THREADS_END.duration());
         cfg.check_killed_threads_ended();
     });
 }
@@ -717,7 +743,7 @@ fn place_taken_again_3A() {
         const CLIENTS: usize = 5;
         let control = cfg.control_messages();
         let mut clerks: Vec<_> = (0..CLIENTS).map(|_| cfg.clerk()).collect();
-        let mut missed = 0;
+        let mut is_reached = false;
         for round in 0..ROUNDS {
             let old = cfg.leader();
             let others = others(cfg, old);
@@ -733,21 +759,24 @@ fn place_taken_again_3A() {
                 .map(|(client, mut clerk)| {
                     control.all(Kind::Request, clerk.end(), End::AnyServer, Fate::Drop(Notice::AtOnce));
                     control.all(Kind::Request, clerk.end(), End::Server(old), Fate::Deliver);
+                    expect_request(&control, &clerk, old);
                     cfg.spawn(format!("client {client}"), move |_| {
                         clerk.append(&client.to_string(), &appends::text(client, round));
                         clerk
                     })
                 })
                 .collect();
-            cfg.sleep(ELECTION / 30);
+            demand_arrival(cfg, &control, old);
             cfg.phase(format!("round {round}: server {old} hears of server {next}, and leads again"));
             // A timer that is already running when the clock changes keeps its time.
             cfg.set_drift(old, 2_000_000);
+            control.next(Kind::Reply, End::Server(old), End::Server(next), Fate::Deliver);
             cfg.partition(&[&cfg.all().collect::<Vec<_>>()]);
-            cfg.sleep(ELECTION / 9);
+            let has_heard = control.comes_within(ELECTION);
+            cfg.sleep(ELECTION / 20);
             let third = cfg.all().find(|&server| server != old && server != next).expect("three servers");
             cfg.partition(&[&[next], &[old, third]]);
-            missed += usize::from(!cfg.leads_within(100, ELECTION / 200, old));
+            is_reached |= cfg.leads_within(300, ELECTION / 200, old) && has_heard;
             let mut writer = cfg.clerk_at(&[old, third]);
             (0..CLIENTS).for_each(|number| writer.put("other", &format!("{round}.{number}")));
             cfg.phase(format!("round {round}: all servers are connected again"));
@@ -759,7 +788,7 @@ fn place_taken_again_3A() {
         for (client, clerk) in clerks.iter_mut().enumerate() {
             clerk.check_appends(&client.to_string(), client, ROUNDS);
         }
-        warn_of_missed_rounds(cfg, missed, ROUNDS);
+        cfg.reached(is_reached, OTHERS_ELECTED);
     });
 }
 
@@ -773,32 +802,25 @@ fn place_lost_for_a_moment_3A() {
     virtual_test(3, NO_SNAPSHOTS, "clocks cannot be made to run fast or slow", |cfg| {
         const ROUNDS: usize = 4;
         let control = cfg.control_messages();
-        let mut missed = 0;
+        let mut is_reached = false;
         for round in 0..ROUNDS {
             let old = cfg.leader();
             let others = others(cfg, old);
             cfg.phase(format!("round {round}: server {old} is cut off, and another leads"));
             cfg.partition(&[&[old], &others]);
-            let moved = (0..500).any(|_| {
-                cfg.sleep(ELECTION / 100);
-                cfg.leader_now() != Some(old)
-            });
-            if !moved {
-                missed += 1;
-                cfg.connect_all();
-                continue;
-            }
-            let next = cfg.leader();
+            let next = cfg.successor_of(old);
             let third = cfg.all().find(|&server| server != old && server != next).expect("three servers");
             cfg.phase(format!(
                 "round {round}: an append is on its way to server {old}, and so is a put from server {next}"
             ));
             cfg.partition(&[&[old], &[next], &[third]]);
             let mut writer = cfg.clerk_at(&[next]);
+            expect_request(&control, &writer, next);
             let put = cfg.spawn("a put", move |_| writer.put("other", &round.to_string()));
+            demand_arrival(cfg, &control, next);
             if round % 2 == 1 {
                 // Some servers grant no vote if they have heard from a leader recently.
-                cfg.sleep(ELECTION / 2);
+                cfg.sleep(ELECTION);
             }
             let clerk = cfg.clerk_at(&[old]);
             control.next(Kind::Request, clerk.end(), End::Server(old), Fate::Hold);
@@ -824,7 +846,7 @@ fn place_lost_for_a_moment_3A() {
             cfg.partition(&[&[next], &[old, third]]);
             let leads = cfg.leads_within(40, ELECTION / 500, old);
             cfg.set_drift(old, 0);
-            missed += usize::from(!leads);
+            is_reached |= leads;
             cfg.clerk_at(&[old, third]).put("other", "");
             cfg.phase(format!("round {round}: all servers are connected again"));
             cfg.connect_all();
@@ -832,9 +854,7 @@ fn place_lost_for_a_moment_3A() {
             let mut clerk = append.join();
             clerk.check_appends("k", 0, round + 1);
         }
-        if missed == ROUNDS {
-            cfg.not_exercised("the planned schedule did not happen: others were elected");
-        }
+        cfg.reached(is_reached, OTHERS_ELECTED);
     });
 }
 
@@ -882,14 +902,4 @@ fn clerks_never_give_up_3A() {
             clerk.join().check_appends(&client.to_string(), client, 1);
         }
     });
-}
-
-/// Warns if `missed` of a test's `rounds` did not follow its schedule.
-fn warn_of_missed_rounds(cfg: &Config, missed: usize, rounds: usize) {
-    let text = format!("{missed} rounds did not follow the schedule: others were elected");
-    match missed {
-        0 => {}
-        _ if missed == rounds => cfg.not_exercised(text),
-        _ => cfg.warn(text),
-    }
 }

@@ -2,12 +2,14 @@
 //! of it is [`labkit`].
 
 mod adapter;
+mod limits;
 mod probe;
 
 use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::sync::Arc;
 
+use labkit::limits::LEADER;
 use labkit::shards::Configurations;
 pub(crate) use labkit::{AnyServer as Server, ELECTION};
 use labkit::{Endpoint, HeldMessages, Net, Setup, Testbed, Watchdog};
@@ -140,11 +142,11 @@ impl Config {
         held.release_each(|| self.sleep(ELECTION / 20));
     }
 
-    /// The server that leads the highest term. Fails if there is no leader within about 5 s.
+    /// The server that leads the highest term. Fails if there is no leader within [`LEADER`].
     #[track_caller]
     pub(crate) fn leader(&self) -> usize {
         let Some(leader) = self.wait_for_leader(0) else {
-            self.fail_under(&rules::NO_AGREEMENT, "no leader was elected within about 5 s")
+            self.fail_under(&rules::NO_AGREEMENT, format!("no leader was elected within {LEADER}"))
         };
         leader
     }

@@ -5,13 +5,15 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use labkit::Endpoint;
+use labkit::limits::MESSAGE;
 use labrpc::{Fate, Faults, Kind, Notice};
 use labtest::rules;
 use parking_lot::Mutex;
 use shardctrler::Refused;
 
 use crate::admin::Admin;
-use crate::config::{ELECTION, SERVERS, ctrler_test, groups};
+use crate::config::{Config, ELECTION, SERVERS, ctrler_test, groups};
 use crate::configurations::shown;
 
 /// Many groups, with ids in no order. A solution that iterates over a hash map makes different configurations
@@ -179,20 +181,36 @@ fn refused_for_good_4A() {
             });
         }
 
-        cfg.phase("a join is refused, and its answers are lost until it would be valid");
-        let mut unlucky = cfg.admin();
-        let (its, is_cut_off) = (unlucky.name().to_owned(), Arc::new(AtomicBool::new(true)));
-        let loses = is_cut_off.clone();
-        cfg.on_clerks_messages(move |envelope| match envelope.kind {
-            Kind::Reply if envelope.to == its && loses.load(Ordering::SeqCst) => Fate::Drop(Notice::AtOnce),
-            _ => Fate::Deliver,
-        });
-        let join = cfg.spawn("a clerk without answers", move |_| unlucky.try_join(groups(&[2])));
-        cfg.sleep(ELECTION / 2);
-        admin.leave(&[2]);
-        let before = admin.query_all();
-        is_cut_off.store(false, Ordering::SeqCst);
-        let (result, latest) = (join.join(), cfg.admin().query_all());
+        repeat_a_refused_join(cfg, &mut admin);
+    });
+}
+
+/// A join of group 2, which exists, must get the same answer after that group has left.
+fn repeat_a_refused_join(cfg: &Config, admin: &mut Admin) {
+    cfg.phase("a join is refused, and its answers are lost until it would be valid");
+    let (mut unlucky, leader) = (cfg.admin(), cfg.leader());
+    let term = || cfg.cluster().state(leader).map(|state| state.term);
+    let (name, first_term) = (unlucky.name().to_owned(), term());
+    let has_answered = Arc::new(AtomicBool::new(false));
+    let answered = has_answered.clone();
+    cfg.on_clerks_messages(move |envelope| {
+        if envelope.to != name {
+            return Fate::Deliver;
+        }
+        answered.fetch_or(Endpoint::of(envelope.from) == Endpoint::Server(leader), Ordering::SeqCst);
+        Fate::Drop(Notice::AtOnce)
+    });
+    let join = cfg.spawn("a clerk without answers", move |_| unlucky.try_join(groups(&[2])));
+    // A server may first answer that it is still at work, so the clerk gets time for several attempts.
+    cfg.sleep(ELECTION / 2);
+    let refusal = cfg.prepare(MESSAGE.duration(), "the leader did not answer the join in its term", || {
+        (has_answered.load(Ordering::SeqCst) && term() == first_term).then_some(())
+    });
+    admin.leave(&[2]);
+    let before = admin.query_all();
+    cfg.on_clerks_messages(|_| Fate::Deliver);
+    let (result, latest) = (join.join(), cfg.admin().query_all());
+    if refusal.is_some() {
         cfg.check_under(&rules::EXECUTED_ONCE, result.is_err() && before == latest, || {
             format!(
                 "a join of group 2, which was there, got no answer; the group left, and the clerk asked \
@@ -202,7 +220,7 @@ fn refused_for_good_4A() {
                 shown(&latest)
             )
         });
-    });
+    }
 }
 
 /// There are more groups than shards, so some groups have none. Then all groups leave, and another joins.
@@ -259,7 +277,17 @@ fn deposed_leader_4A() {
         elsewhere.join(groups(&[2]));
         let now = elsewhere.latest().number;
         let mut its = cfg.admin_at(&[old]);
+        let was_asked = Arc::new(AtomicBool::new(false));
+        let (asks, name) = (was_asked.clone(), its.name().to_owned());
+        cfg.on_clerks_messages(move |envelope| {
+            let is_query = envelope.from == name && Endpoint::of(envelope.to) == Endpoint::Server(old);
+            asks.fetch_or(is_query, Ordering::SeqCst);
+            Fate::Default
+        });
         let asked = cfg.spawn("a clerk that reaches only the old leader", move |_| its.latest().number);
+        let _ = cfg.prepare(MESSAGE.duration(), "the clerk did not ask the old leader", || {
+            was_asked.load(Ordering::SeqCst).then_some(())
+        });
         cfg.sleep(ELECTION);
         cfg.connect_all();
         // The old leader may lead again, or may have answered already. The clerk may also wait for ever.

@@ -7,6 +7,8 @@
 mod adapter;
 mod clerk;
 mod compat;
+mod hand_overs;
+pub(crate) mod limits;
 mod message_control;
 mod owners;
 mod probe;
@@ -18,17 +20,19 @@ use std::ops::{Deref, Range};
 use std::sync::Arc;
 use std::time::Duration;
 
+use labkit::limits::LEADER;
 use labkit::shards::Configurations;
 use labkit::{Actor, Cast, ClerkHistory, Endpoint, Groups, Partitioning, Setup, Testbed, Watchdog, kv};
 pub(crate) use labkit::{AnyServer as Server, NO_SNAPSHOTS, Net};
 use labrpc::Faults;
-use labtest::{Rule, Run, Task, TestName, rules};
+use labtest::{Run, Task, TestName, rules};
 use linearizability::models::KvStore;
 use parking_lot::Mutex;
 use shardctrler::{Config as Configuration, SHARDS};
 
 use adapter::{Admin, CONTRACT, configuration};
 pub(crate) use clerk::TestClerk;
+pub(crate) use hand_overs::ask_each_shard;
 pub(crate) use message_control::{End, Letter};
 use owners::Owners;
 use shard_trace::{ShardTrace, with_findings};
@@ -133,22 +137,6 @@ impl Config {
         self.sleep(Duration::from_millis(ms));
     }
 
-    /// Waits until `holds` returns true. Fails because of `rule` if that takes longer than `ms`.
-    #[track_caller]
-    pub(crate) fn within_ms(
-        &self,
-        ms: u64,
-        rule: &'static Rule,
-        what: &str,
-        mut holds: impl FnMut() -> bool,
-    ) {
-        let until = self.elapsed() + Duration::from_millis(ms);
-        while !holds() {
-            self.check_under(rule, self.elapsed() < until, || format!("not within {ms} ms: {what}"));
-            self.sleep_ms(10);
-        }
-    }
-
     /// Runs `f` at the same time as the rest of the test.
     pub(crate) fn spawn<T: Send + 'static>(
         &self,
@@ -245,11 +233,11 @@ impl Config {
         }
     }
 
-    /// The server that leads a group. Fails if there is no leader within about 5 s.
+    /// The server that leads a group. Fails if there is no leader within [`LEADER`].
     #[track_caller]
     pub(crate) fn leader(&self, id: u64) -> usize {
         let Some(leader) = self.wait_for_leader(id) else {
-            self.fail_under(&rules::NO_AGREEMENT, format!("group {id} elected no leader within about 5 s"))
+            self.fail_under(&rules::NO_AGREEMENT, format!("group {id} elected no leader within {LEADER}"))
         };
         leader
     }

@@ -7,7 +7,8 @@ use rand::RngExt;
 use shardctrler::Config as Configuration;
 
 use crate::appends;
-use crate::config::{Config, GROUPS, NO_SNAPSHOTS, Net, members, shard_of, shard_test};
+use crate::config::limits::{HEALTHY, SERVED, SPARE_BYTES};
+use crate::config::{Config, GROUPS, NO_SNAPSHOTS, Net, ask_each_shard, members, shard_of, shard_test};
 use crate::load::{Appenders, CLERKS, Keys};
 
 /// The shards do not move. While one of two groups is down, half of the keys are not served, and the others
@@ -16,7 +17,7 @@ use crate::load::{Appenders, CLERKS, Keys};
 fn static_shards_4B() {
     shard_test(Net::Reliable, NO_SNAPSHOTS, |cfg| {
         cfg.join(&[100]);
-        cfg.join(&[101]);
+        let config = cfg.join(&[101]);
         let keys = Keys::put(cfg, &mut cfg.clerk(), CLERKS, 20);
         keys.check(&mut cfg.clerk());
 
@@ -25,8 +26,14 @@ fn static_shards_4B() {
         let gets: Vec<_> = (0..CLERKS)
             .map(|key| cfg.spawn(format!("get of {key}"), move |cfg| drop(cfg.clerk().get(&key.to_string()))))
             .collect();
-        cfg.sleep_ms(2000);
-        let answered = gets.iter().filter(|get| get.is_done_within(Duration::ZERO)).count();
+        let end = cfg.elapsed() + HEALTHY.duration();
+        let count_answered = || gets.iter().filter(|get| get.is_done_within(Duration::ZERO)).count();
+        let served = keys_of(&config, 100).len();
+        cfg.check_under(&rules::SHARDS_SERVED, cfg.demand(HEALTHY).wait(&mut || count_answered() >= served), || {
+format!("group 100 has not answered a get for each of its shards within {HEALTHY}, while group 101 is down")
+});
+        cfg.sleep(end.saturating_sub(cfg.elapsed()));
+        let answered = count_answered();
         cfg.check_under(&rules::ONE_OWNER, answered == CLERKS / 2, || {
             format!("{answered} of {CLERKS} gets were answered while one of two groups was down, expected half of \
                      them")
@@ -50,7 +57,7 @@ fn join_leave_4B() {
         keys.check_and_append(cfg, &mut clerk);
         cfg.leave(&[100]);
         keys.check_and_append(cfg, &mut clerk);
-        cfg.sleep_ms(1000);
+        cfg.demand_all_shards();
         cfg.check_log_sizes();
         cfg.phase("the group that has left is shut down");
         cfg.shut_down(100);
@@ -280,9 +287,7 @@ fn deletion_4B() {
     shard_test(Net::Reliable, Some(1), |cfg| {
         const KEYS: usize = 30;
         const LENGTH: usize = 1000;
-        // Each server of the group that owns a key has the value in its snapshot and once more in its log.
-        // Add some space for other data.
-        const MAX: usize = 3 * ((KEYS - 3) * LENGTH + 2 * 3 * LENGTH + 6000);
+        const NEEDED: usize = 3 * KEYS * LENGTH;
         let mut clerk = cfg.clerk();
         cfg.join(&[100]);
         let keys = Keys::put(cfg, &mut clerk, KEYS, LENGTH);
@@ -299,16 +304,20 @@ fn deletion_4B() {
         cfg.join(&[101]);
         cfg.join(&[102]);
         cfg.sleep_ms(3000);
-        keys.check(&mut clerk);
-        cfg.sleep_ms(1000);
-        let sizes: Vec<usize> =
-            GROUPS.into_iter().flat_map(members).map(|server| cfg.disk_size(server)).collect();
+        // A server may keep its last answer for each clerk and shard (section 8), so the values are read afterwards.
+        let sizes =
+            || Vec::from_iter(GROUPS.into_iter().flat_map(members).map(|server| cfg.disk_size(server)));
+        let spare = || sizes().iter().sum::<usize>().saturating_sub(NEEDED) as u64;
+        let are_small =
+            cfg.disks_shrink(&mut || ask_each_shard(&mut clerk), &|| cfg.is_within(SPARE_BYTES, spare()));
+        let (sizes, max) = (sizes(), NEEDED as u64 + SPARE_BYTES.amount());
         let total: usize = sizes.iter().sum();
+        keys.check(&mut clerk);
         let is_uneven =
             |group: &[usize]| group.iter().any(|size| group.iter().any(|other| *size > 2 * other));
-        cfg.check_under(&rules::GIVEN_AWAY_DELETED, total <= MAX, || {
+        cfg.check_under(&rules::GIVEN_AWAY_DELETED, are_small, || {
             format!(
-                "the nine servers have {total} bytes on their disks, more than {MAX}, for values of {} bytes: \
+                "the nine servers have {total} bytes on their disks, more than {max}, for values of {} bytes: \
                  {sizes:?}. A group must delete a shard once the new owner has it{}.",
                 KEYS * LENGTH,
                 if sizes.chunks(3).any(is_uneven) {
@@ -335,18 +344,9 @@ fn unaffected_shards_4B() {
         cfg.join(&[100]);
         (0..CLERKS).for_each(|key| clerk.put(&key.to_string(), "100"));
         let config = cfg.join(&[101]);
-        cfg.sleep_ms(1000);
+        cfg.demand_all_shards();
         let keys = keys_of(&config, 101);
-        // If its queries are lost, group 100 still serves these keys. It must hand them over before it goes
-        // down.
-        let until = cfg.elapsed() + Duration::from_secs(5);
-        for key in &keys {
-            clerk.put(key, "101");
-            while cfg.last_writer(key) != Some(101) && cfg.elapsed() < until {
-                cfg.sleep_ms(100);
-                clerk.put(key, "101");
-            }
-        }
+        keys.iter().for_each(|key| clerk.put(key, "101"));
         cfg.phase("group 100 is down for good and leaves: group 101 still serves its own shards");
         cfg.shut_down(100);
         cfg.leave(&[100]);
@@ -363,7 +363,6 @@ fn partial_migration_4B() {
     shard_test(Net::Unreliable, Some(100), |cfg| {
         let mut clerk = cfg.clerk();
         let config = cfg.join(&GROUPS);
-        cfg.sleep_ms(1000);
         (0..CLERKS).for_each(|key| clerk.put(&key.to_string(), "100"));
         cfg.phase("group 100 is down for good and leaves with group 102: group 101 serves the shards of 102");
         cfg.shut_down(100);
@@ -375,7 +374,7 @@ fn partial_migration_4B() {
     });
 }
 
-/// Fails unless `key` has this value and can be written, within 5 s.
+/// Fails unless `key` has this value and can be written, within [`SERVED`].
 #[track_caller]
 pub(crate) fn check_served(cfg: &Config, key: &str, expected: &str) {
     let (asked, value) = (key.to_owned(), expected.to_owned());
@@ -385,10 +384,10 @@ pub(crate) fn check_served(cfg: &Config, key: &str, expected: &str) {
         clerk.append(&asked, "+");
         clerk.check(&asked, &format!("{value}+"));
     });
-    cfg.check_under(&rules::SHARDS_SERVED, served.is_done_within(Duration::from_secs(5)), || {
+    cfg.check_under(&rules::SHARDS_SERVED, cfg.finishes(&served, SERVED), || {
         format!(
-            "key {key:?} in shard {} is not served, although its group is running and has the shard: a group \
-             must serve each shard that it has, also while it waits for others",
+            "key {key:?} in shard {} is not served within {SERVED}, although its group is running and has the \
+             shard: a group must serve each shard that it has, also while it waits for others",
             shard_of(key)
         )
     });

@@ -11,17 +11,20 @@ mod deletion;
 mod late_messages;
 mod mixed_faults;
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
-
 use labrpc::{Fate, Notice};
-use labtest::{Task, rules};
+use labtest::Task;
 
 use crate::appends;
 use crate::config::{Config, End, Letter, TestClerk, shard_of};
 
 /// The key that these tests use.
 const KEY: &str = "k";
+
+/// After this time without a message between groups, the next one is taken to belong to the next hand-over.
+const ROUND_GAP_MS: u64 = 150;
+
+/// After this time without a message between groups, none waits for another. It is ten of the guide's pauses.
+const SETTLED_MS: u64 = 1000;
 
 /// Joins two groups, and gives the shard of `KEY` to the first. Returns the shard.
 fn two_groups(cfg: &Config) -> usize {
@@ -41,11 +44,9 @@ fn append_unanswered(
     round: usize,
     others: impl Fn(Letter) -> Fate + Send + Sync + 'static,
 ) -> Task<TestClerk> {
-    let executed = Arc::new(AtomicBool::new(false));
-    let (told, number) = (executed.clone(), clerk.number());
+    let number = clerk.number();
     cfg.decide(move |letter| match (letter.from, letter.to) {
         (End::Member(id, _), End::Clerk(clerk)) if id == group && clerk == number => {
-            told.store(true, Ordering::SeqCst);
             Fate::Drop(Notice::AtOnce)
         }
         _ => others(letter),
@@ -54,8 +55,10 @@ fn append_unanswered(
         clerk.append(KEY, &appends::text(0, round));
         clerk
     });
-    cfg.within_ms(5000, &rules::CLERKS_ANSWERED, "a server answers an append", || {
-        executed.load(Ordering::SeqCst)
+    // The first lost answer may be a follower's refusal, so only a read shows the execution.
+    let (mut reader, text) = (cfg.clerk(), appends::text(0, round));
+    cfg.prepare_stage("an append without an answer was not executed", &mut || {
+        reader.get(KEY).contains(&text)
     });
     append
 }

@@ -3,7 +3,8 @@
 
 use labtest::{FreshCluster, rules, show};
 
-use super::{Config, ELECTION, Op, adapter, students};
+use super::limits::READ;
+use super::{Config, Op, adapter, students};
 
 impl Config {
     /// Starts a second cluster on empty disks in the same process. Fails unless it has no value for `key`.
@@ -15,10 +16,10 @@ impl Config {
         let mut clerk = adapter::store(students, fresh.clients());
         let asked = key.to_string();
         let value = self.spawn("a clerk of another cluster", move |_| clerk(Op::Get(&asked)));
-        if !value.is_done_within(10 * ELECTION) {
+        if !self.finishes(&value, READ) {
             self.fail_under(
                 &rules::CLERKS_ANSWERED,
-                "servers that started with empty disks did not answer a get within 10 s",
+                format!("servers that started with empty disks did not answer a get within {READ}"),
             );
         }
         let value = value.join();

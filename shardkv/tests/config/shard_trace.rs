@@ -146,6 +146,11 @@ pub(super) fn contains(bytes: &[u8], text: &str) -> bool {
 }
 
 impl Seen {
+    /// When the last message between groups was sent.
+    pub(super) fn last_sent(&self) -> Option<Duration> {
+        self.messages.last().map(|message| message.way.sent)
+    }
+
     fn intern(&mut self, bytes: &[u8]) -> Arc<[u8]> {
         let bytes = self.contents.get(bytes).cloned().unwrap_or_else(|| bytes.into());
         self.contents.insert(bytes.clone());

@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::time::Duration;
 
 use labrpc::{Fate, Kind, Notice};
 use labtest::rules;
 
 use super::{KEY, two_groups};
+use crate::config::limits::{SERVED, SLOWDOWN, WAITING_CALLS};
 use crate::config::{End, GROUPS, NO_SNAPSHOTS, Net, shard_of, shard_test};
 use crate::lab_4b::{check_served, keys_of};
 
@@ -16,13 +16,20 @@ use crate::lab_4b::{check_served, keys_of};
 #[test]
 fn full_speed_meanwhile_4B() {
     shard_test(Net::Near, Some(1000), |cfg| {
-        const GETS: usize = 100;
+        const GETS: u32 = 100;
+        const CALM_GETS: u32 = 20;
         let config = cfg.join(&[100, 101]);
         let mut clerk = cfg.clerk();
         let stays = keys_of(&config, 100).swap_remove(0);
         let moving = shard_of(&stays) + 1;
         clerk.put(&stays, "here");
+        cfg.leader(101);
+        // A clerk may look for the leader at each get. That time is not the group's.
+        let begun = cfg.elapsed();
+        (0..CALM_GETS).for_each(|_| clerk.check(&stays, "here"));
+        let usual = (cfg.elapsed() - begun) * GETS / CALM_GETS;
         cfg.shut_down(102);
+        let begun = cfg.elapsed();
         let enough = Arc::new(AtomicBool::new(false));
         let over = enough.clone();
         let changes = cfg.spawn("changes", move |cfg| {
@@ -30,15 +37,17 @@ fn full_speed_meanwhile_4B() {
                 if over.load(Ordering::SeqCst) {
                     return;
                 }
-                cfg.move_shard(moving % 10, GROUPS[round % 2]);
+                cfg.move_shard(moving % 10, GROUPS[(round + 1) % 2]);
                 cfg.sleep_ms(20);
             }
         });
+        cfg.prepare_stage("no hand-over began", &mut || cfg.groups_have_talked_since(begun));
         let gets = cfg.spawn("a reader", move |_| (0..GETS).for_each(|_| clerk.check(&stays, "here")));
-        cfg.check_under(&rules::SHARDS_SERVED, gets.is_done_within(Duration::from_secs(4)), || {
+        let is_fast = gets.is_done_within(usual) || cfg.finishes(&gets, SLOWDOWN);
+        cfg.check_under(&rules::SHARDS_SERVED, is_fast, || {
             format!(
-                "{GETS} gets of a key took more than 4 s while other shards moved. The group must keep serving \
-                 shards that do not move, even to clerks that know another configuration"
+                "{GETS} gets of a key took over {SLOWDOWN} longer than usual while other shards moved. The group must \
+                 keep serving shards that do not move, even to clerks that know another configuration"
             )
         });
         enough.store(true, Ordering::SeqCst);
@@ -52,15 +61,13 @@ fn full_speed_meanwhile_4B() {
 #[test]
 fn waiting_for_a_shard_4B() {
     shard_test(Net::Near, Some(1000), |cfg| {
-        /// Maximum number of calls in two seconds, if answers take a few milliseconds. A clerk that pauses
-        /// for 20 ms makes up to 300. Without a pause it makes some 450.
-        const CALLS_MAX: usize = 400;
         let mut clerk = cfg.clerk();
         cfg.join(&[100]);
         clerk.put(KEY, "here");
         cfg.shut_down(100);
         cfg.join(&[101]);
         cfg.leave(&[100]);
+        cfg.leader(101);
         cfg.sleep_ms(500);
         cfg.phase("a clerk asks for a shard that cannot arrive yet");
         let (calls, number) = (Arc::new(AtomicUsize::new(0)), clerk.number());
@@ -74,10 +81,10 @@ fn waiting_for_a_shard_4B() {
         let get = cfg.spawn("a clerk", move |_| clerk.check(KEY, "here"));
         cfg.sleep_ms(2000);
         let calls = calls.load(Ordering::SeqCst);
-        cfg.check_under(&rules::RPC_BUDGET, calls <= CALLS_MAX, || {
+        cfg.check_under(&rules::RPC_BUDGET, cfg.is_within(WAITING_CALLS, calls as u64), || {
             format!(
                 "a clerk made {calls} calls in 2 s for a key that its group could not serve yet, more than \
-                 {CALLS_MAX}: it must wait before it asks again"
+                 {WAITING_CALLS}: it must wait before it asks again"
             )
         });
         cfg.phase(
@@ -90,20 +97,18 @@ fn waiting_for_a_shard_4B() {
         cfg.calm();
         cfg.phase("the group that has the shard is back");
         cfg.start(100);
-        cfg.check_under(
-            &rules::SHARDS_SERVED,
-            get.is_done_within(Duration::from_secs(5)),
-            || "the new owner does not serve the shard within 5 s after the old owner's return",
-        );
+        cfg.check_under(&rules::SHARDS_SERVED, cfg.finishes(&get, SERVED), || {
+            format!("the new owner does not serve the shard within {SERVED} after the old owner's return")
+        });
         other.join();
         cfg.phase("the shard moves back");
         cfg.join(&[100]);
         cfg.leave(&[101]);
         cfg.sleep_ms(1000);
         let back = cfg.spawn("a clerk", |cfg| cfg.clerk().check(KEY, "here"));
-        cfg.check_under(&rules::SHARDS_SERVED, back.is_done_within(Duration::from_secs(5)), || {
-            "group 100 does not serve a shard within 6 s after group 101 has left. Before, several reads had waited \
-             at the leader of group 101 at once"
+        cfg.check_under(&rules::SHARDS_SERVED, cfg.finishes(&back, SERVED), || {
+            format!("group 100 does not serve a shard within {SERVED} after group 101 has left. Before, several reads \
+                 had waited at the leader of group 101 at once")
         });
         check_served(cfg, KEY, "here");
     });
@@ -123,9 +128,9 @@ fn taker_is_down_4B() {
         cfg.sleep_ms(20_000);
         cfg.start(101);
         let get = cfg.spawn("a clerk", move |_| clerk.get(KEY));
-        let value = get.is_done_within(Duration::from_secs(5)).then(|| get.join());
+        let value = cfg.finishes(&get, SERVED).then(|| get.join());
         cfg.check_under(&rules::SHARDS_WHOLE, value.as_deref() == Some("here"), || {
-            let what = value.map_or("does not serve the shard within 5 s".to_owned(), |value| {
+            let what = value.map_or(format!("does not serve the shard within {SERVED}"), |value| {
                 format!("has {value:?}, not \"here\"")
             });
             format!(
@@ -163,12 +168,17 @@ fn giver_is_gone_4B() {
         });
         cfg.phase("the shard goes to group 101, which then cannot reach group 100");
         cfg.move_shard(shard, 101);
-        cfg.within_ms(5000, &rules::SHARDS_SERVED, "the shard is in the log of its new owner", || {
+        cfg.prepare_stage("the shard was not seen in the log of its new owner", &mut || {
             has_come.load(Ordering::SeqCst)
         });
-        let get = cfg.spawn("a clerk", move |_| clerk.check(KEY, &value));
-        cfg.check_under(&rules::SHARDS_SERVED, get.is_done_within(Duration::from_secs(5)), || {
-            "group 101 did not serve a shard within 5 s after it had arrived. It can no longer reach group 100"
+        let get = cfg.spawn("a clerk", move |cfg| cfg.clerk().check(KEY, &value));
+        cfg.check_under(&rules::SHARDS_SERVED, cfg.finishes(&get, SERVED), || {
+            if has_come.load(Ordering::SeqCst) {
+                format!(
+                    "group 101 did not serve a shard within {SERVED} after it had arrived. It can no longer reach \
+                     group 100"
+                )
+} else { format!("a shard that moved is not served within {SERVED}: {}", cfg.whereabouts(shard)) }
         });
     });
 }

@@ -7,8 +7,9 @@ use std::time::Duration;
 use labrpc::{Fate, Kind, Notice};
 use labtest::rules;
 
-use super::{KEY, two_groups};
+use super::{KEY, SETTLED_MS, two_groups};
 use crate::appends;
+use crate::config::limits::{CATCH_UP, PAST_A_FAULT, SERVED};
 use crate::config::{Config, End, GROUPS, NO_SNAPSHOTS, Net, members, shard_of, shard_test};
 use crate::load::Keys;
 
@@ -19,6 +20,7 @@ fn accepted_before_executed_after_4B() {
     shard_test(Net::Near, NO_SNAPSHOTS, |cfg| {
         const WRITERS: usize = 5;
         let shard = two_groups(cfg);
+        cfg.demand_shard(shard);
         cfg.decide_for(Fate::Delay(Duration::from_millis(30)), |letter| {
             letter.kind == Kind::Reply && (letter.is_within(100) || letter.is_within(101))
         });
@@ -35,11 +37,13 @@ fn accepted_before_executed_after_4B() {
             })
         };
         let writers: Vec<_> = (0..WRITERS).map(writer).collect();
+        let begun = cfg.elapsed();
         for round in 0..6 {
             cfg.sleep_ms(400);
             cfg.move_shard(shard, GROUPS[(round + 1) % 2]);
         }
         cfg.sleep_ms(400);
+        cfg.prepare_stage("no hand-over began", &mut || cfg.groups_have_talked_since(begun));
         enough.store(true, Ordering::SeqCst);
         let counts: Vec<usize> = writers.into_iter().map(|writer| writer.join()).collect();
         let mut clerk = cfg.clerk();
@@ -72,11 +76,14 @@ fn deposed_leader_of_a_moved_shard_4B() {
         cfg.phase(format!("server {old} is cut off, and the shard moves"));
         cfg.cut_off_from_group(old);
         cfg.move_shard(shard, 101);
-        let put = cfg.spawn("a writer", move |_| clerk.put(KEY, "new"));
-        cfg.check_under(&rules::SHARDS_SERVED, put.is_done_within(Duration::from_secs(20)), || {
+        let put = cfg.spawn("a writer", move |cfg| {
+            clerk.put(KEY, "new");
+            cfg.demand_shard(shard);
+        });
+        cfg.check_under(&rules::SHARDS_SERVED, cfg.finishes(&put, PAST_A_FAULT), || {
             format!(
-                "a put to group 101 has not returned within 20 s after the shard moved there. Server {old}, which \
-                 led group 100, is cut off from its group"
+                "a put and a get have not returned within {PAST_A_FAULT} after their shard moved to group 101. \
+                 Server {old}, which led group 100, is cut off from its group"
             )
         });
         cfg.phase(format!("a clerk reads from server {old}"));
@@ -128,9 +135,10 @@ fn one_is_behind(cfg: &Config, is_leader: bool) {
         clerk.put(KEY, "later");
         clerk.check(KEY, "later");
     });
-    if !put.is_done_within(Duration::from_secs(20)) {
+    if !cfg.finishes(&put, PAST_A_FAULT) {
         let text = format!(
-            "a put and a get have not returned within 20 s, although only server {behind} of group 101 is cut off"
+            "a put and a get have not returned within {PAST_A_FAULT}, although only server {behind} of group 101 \
+             is cut off"
         );
         // A clerk may believe a leader that refuses a shard: the guide of earlier releases asked for no more.
         if !cfg.cluster().state(behind).is_some_and(|state| state.is_leader) {
@@ -156,6 +164,7 @@ fn missed_by_a_whole_group_4B() {
         cfg.join(&[100]);
         let mut keys = Keys::put(cfg, &mut clerk, 10, 5);
         cfg.join(&[101]);
+        cfg.demand_all_shards();
         keys.check_and_append(cfg, &mut clerk);
         for id in [100, 101] {
             cfg.phase(format!("group {id} is down for five changes"));
@@ -184,20 +193,22 @@ fn forty_changes_missed_4B() {
         let shard = shard_of(KEY);
         cfg.move_shard(shard, 101);
         clerk.put(KEY, "value");
+        // Group 101 may not go on before group 100 has deleted its copy.
+        let is_settled = cfg.prepare_silence(SETTLED_MS);
         cfg.phase("group 100 is down for forty changes");
         cfg.shut_down(100);
-        for round in 0..40 {
-            cfg.move_shard(shard, [102, 101][round % 2]);
+        for round in cfg.rounds_in_time(if is_settled { 40 } else { 0 }) {
+            cfg.complete_move(shard, [102, 101][round % 2]);
         }
         cfg.start(100);
         cfg.phase("group 100 is back, and gets the shard");
         cfg.move_shard(shard, 100);
-        let check = cfg.spawn("a clerk", move |_| clerk.check(KEY, "value"));
-        cfg.check_under(
-            &rules::SHARDS_SERVED,
-            check.is_done_within(Duration::from_secs(25)),
-            || "group 100 does not serve a shard that it got 25 s ago. It was down for forty changes",
-        );
+        let check = cfg.spawn("a clerk", |cfg| cfg.clerk().check(KEY, "value"));
+        cfg.check_under(&rules::SHARDS_SERVED, cfg.finishes(&check, CATCH_UP), || {
+            format!(
+                "group 100 does not serve a shard that it got {CATCH_UP} ago. It was down for forty changes"
+            )
+        });
     });
 }
 
@@ -217,12 +228,16 @@ fn to_and_fro_4B() {
             cfg.move_shard(one, there);
             cfg.move_shard(other, here);
         }
-        let check = cfg.spawn("a clerk", move |_| keys.check(&mut clerk));
-        cfg.check_under(
-            &rules::SHARDS_SERVED,
-            check.is_done_within(Duration::from_secs(10)),
-            || "not all shards are served 10 s after two groups began to exchange two of them",
-        );
+        // Both shards are back where they began. A third one arrives only when both groups have made all changes.
+        let third = (0..10).rfind(|&shard| config.shards[shard] == 100).expect("each has some");
+        cfg.move_shard(third, 101);
+        let check = cfg.spawn("a clerk", move |cfg| {
+            cfg.demand_all_shards();
+            keys.check(&mut clerk);
+        });
+        cfg.check_under(&rules::SHARDS_SERVED, cfg.finishes(&check, CATCH_UP), || {
+            format!("not all shards are served {CATCH_UP} after two groups began to exchange two of them")
+        });
     });
 }
 
@@ -240,6 +255,7 @@ fn all_leave_4B() {
             cfg.leave(&there);
             cfg.sleep_ms(500);
             cfg.join(&[id]);
+            cfg.demand_all_shards();
             keys.check(&mut clerk);
         }
     });
@@ -257,10 +273,13 @@ fn back_again_4B() {
         cfg.leave(&[100, 101]);
         cfg.sleep_ms(500);
         cfg.join(&[100]);
-        let check = cfg.spawn("a clerk", move |_| keys.check(&mut clerk));
-        cfg.check_under(&rules::SHARDS_SERVED, check.is_done_within(Duration::from_secs(10)), || {
-            "group 100 does not serve all shards, although it joined 10 s ago. All groups had left before. Group 100 \
-             was the last owner of half of the shards"
+        let check = cfg.spawn("a clerk", move |cfg| {
+            cfg.demand_all_shards();
+            keys.check(&mut clerk);
+        });
+        cfg.check_under(&rules::SHARDS_SERVED, cfg.finishes(&check, SERVED), || {
+            format!("group 100 does not serve all shards, although it joined {SERVED} ago. All groups had left before. \
+                 Group 100 was the last owner of half of the shards")
         });
     });
 }

@@ -5,10 +5,11 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use labrpc::{Fate, Kind, Notice};
-use labtest::rules;
+use labtest::{Run, rules};
 
-use super::{KEY, append_unanswered, two_groups};
+use super::{KEY, ROUND_GAP_MS, append_unanswered, two_groups};
 use crate::appends;
+use crate::config::limits::{PAST_A_FAULT, SERVED};
 use crate::config::{End, GROUPS, NO_SNAPSHOTS, Net, shard_test};
 use crate::load::Keys;
 
@@ -23,14 +24,14 @@ fn restart_on_the_way_4B() {
         clerk.put(KEY, "");
         for round in 0..4 {
             let (old, new) = (GROUPS[round % 2], GROUPS[(round + 1) % 2]);
+            cfg.prepare_silence(ROUND_GAP_MS);
             cfg.phase(format!(
                 "group {old} executes an append and cannot answer; it hands the shard over and restarts"
             ));
             let append = append_unanswered(cfg, clerk, old, round, |letter| {
                 if letter.is_between_groups() { Fate::Drop(Notice::AtOnce) } else { Fate::Default }
             });
-            cfg.move_shard(shard, new);
-            cfg.sleep_ms(500);
+            cfg.begin_move(shard, new, 500);
             cfg.shut_down(old);
             cfg.start(old);
             cfg.calm();
@@ -59,9 +60,7 @@ fn restart_after_a_move_4B() {
         clerk.put(KEY, "");
         for round in 0..4 {
             let new = GROUPS[(round + 1) % 2];
-            cfg.move_shard(shard, new);
-            // `twenty_moves_4B` gives a shard 2 s to arrive.
-            cfg.sleep_ms(2500);
+            cfg.complete_move(shard, new);
             clerk.get(KEY);
             cfg.phase(format!("group {new} executes an append, cannot answer and restarts"));
             let append = append_unanswered(cfg, clerk, new, round, |_| Fate::Default);
@@ -92,10 +91,13 @@ fn nobodys_and_restart_4B() {
         cfg.sleep_ms(500);
         cfg.phase("another group joins");
         cfg.join(&[102]);
-        let check = cfg.spawn("a clerk", move |_| keys.check(&mut clerk));
-        cfg.check_under(&rules::SHARDS_SERVED, check.is_done_within(Duration::from_secs(10)), || {
-            "group 102 did not get all shards within 10 s after it joined. Before, all groups had left, and the \
-             last owners had restarted from their snapshots"
+        let check = cfg.spawn("a clerk", move |cfg| {
+            cfg.demand_all_shards();
+            keys.check(&mut clerk);
+        });
+        cfg.check_under(&rules::SHARDS_SERVED, cfg.finishes(&check, SERVED), || {
+            format!("group 102 did not get all shards within {SERVED} after it joined. Before, all groups had left, and \
+                 the last owners had restarted from their snapshots")
         });
     });
 }
@@ -111,6 +113,7 @@ fn taker_crashes_4B() {
         for round in 0..4 {
             let new = GROUPS[(round + 1) % 2];
             clerk.append(KEY, &appends::text(0, round));
+            cfg.prepare_silence(ROUND_GAP_MS);
             let taker = cfg.leader(new);
             // After it gets the first message of the hand-over, it can no longer reach its group.
             let alone = Arc::new(AtomicBool::new(false));
@@ -136,13 +139,14 @@ fn taker_crashes_4B() {
                 "the shard goes to group {new}, whose leader, server {taker}, is cut off when it arrives"
             ));
             cfg.move_shard(shard, new);
-            cfg.within_ms(5000, &rules::SHARDS_SERVED, "the groups exchange messages", || {
+            cfg.prepare_stage("no message of a hand-over reached the leader", &mut || {
                 alone.load(Ordering::SeqCst)
             });
             cfg.sleep_ms(300);
             cfg.shut_down_server(taker);
             cfg.calm();
             cfg.start_server(taker);
+            cfg.demand_shard(shard);
             clerk.check_appends(KEY, 0, round + 1);
         }
     });
@@ -159,6 +163,7 @@ fn taker_crashes_last_4B() {
         for round in 0..6 {
             let (old, new) = (GROUPS[round % 2], GROUPS[(round + 1) % 2]);
             cfg.clerk().append(KEY, &appends::text(0, round));
+            cfg.prepare_silence(ROUND_GAP_MS);
             let taker = cfg.leader(new);
             // Once the groups exchange messages, only this number of the leader's requests reach its own
             // group. Solutions need different numbers to pass the shard on. In one of the rounds, the other
@@ -181,17 +186,19 @@ fn taker_crashes_last_4B() {
             cfg.phase(format!(
                 "the shard goes to group {new}; {most} messages later, its leader, server {taker}, is cut off"
             ));
-            cfg.move_shard(shard, new);
-            cfg.sleep_ms(300);
+            cfg.begin_move(shard, new, 300);
             cfg.shut_down_server(taker);
             cfg.calm();
             cfg.phase(format!("the shard goes back to group {old}, though no clerk asks group {new} for it"));
             cfg.move_shard(shard, old);
             let mut clerk = cfg.clerk();
             let back = cfg.spawn("a clerk", move |_| clerk.check_appends(KEY, 0, round + 1));
-            cfg.check_under(&rules::SHARDS_SERVED, back.is_done_within(Duration::from_secs(20)), || {
+            cfg.check_under(&rules::SHARDS_SERVED, cfg.finishes(&back, PAST_A_FAULT), || {
                 let why = cfg.whereabouts(shard);
-                format!("group {new} has not passed the shard on within 20 s after its leader crashed: {why}")
+                format!(
+                    "group {new} has not passed the shard on within {PAST_A_FAULT} after its leader \
+                     crashed: {why}"
+                )
             });
             cfg.start_server(taker);
             cfg.move_shard(shard, new);
@@ -209,11 +216,13 @@ fn leaders_crash_at_each_step_4B() {
         for round in 0..8 {
             let (old, new) = (GROUPS[round % 2], GROUPS[(round + 1) % 2]);
             let (step, id) = (1 + round / 2, if round % 4 < 2 { old } else { new });
+            cfg.prepare_silence(ROUND_GAP_MS);
             let seen = Arc::new(AtomicUsize::new(0));
-            let its = seen.clone();
+            let (its, run) = (seen.clone(), Run::clone(cfg));
             cfg.decide(move |letter| {
                 if letter.is_between_groups() {
                     its.fetch_add(1, Ordering::SeqCst);
+                    run.notify();
                 }
                 Fate::Default
             });
@@ -221,14 +230,15 @@ fn leaders_crash_at_each_step_4B() {
             cfg.phase(format!("the leader of {id} crashes after {step} messages between the groups"));
             let leader = cfg.leader(id);
             cfg.move_shard(shard, new);
-            // There may be fewer messages. Then the hand-over is done by now.
-            for _ in 0..300 {
-                if seen.load(Ordering::SeqCst) >= step {
-                    break;
-                }
-                cfg.sleep_ms(1);
-            }
+            cfg.prepare_stage("no hand-over began", &mut || seen.load(Ordering::SeqCst) > 0);
+            // A hand-over may have fewer messages.
+            cfg.wait_until(Duration::from_millis(300), || {
+                (seen.load(Ordering::SeqCst) >= step).then_some(())
+            });
+            // The message has time to arrive in some runs.
+            cfg.sleep(Duration::from_micros(cfg.random_below(2000)));
             cfg.shut_down_server(leader);
+            cfg.demand_shard(shard);
             clerk.check_appends(KEY, 0, round + 1);
             cfg.start_server(leader);
         }
@@ -245,7 +255,7 @@ fn giver_restarts_4B() {
         clerk.put(KEY, "");
         for round in 0..4 {
             let (old, new) = (GROUPS[round % 2], GROUPS[(round + 1) % 2]);
-            cfg.move_shard(shard, new);
+            cfg.complete_move(shard, new);
             clerk.append(KEY, &appends::text(0, round));
             cfg.sleep_ms(300);
             cfg.phase(format!("group {old}, which had the shard, restarts"));
@@ -279,6 +289,7 @@ fn restart_in_the_middle_4B() {
             cfg.start(other);
             cfg.sleep_ms(500);
             cfg.start(down);
+            cfg.demand_all_shards();
             keys.check_and_append(cfg, &mut clerk);
         }
     });

@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
 
 use labrpc::{Fate, Notice};
+use labswarm::make_leader;
 use labtest::rules;
 
-use super::{KEY, two_groups};
+use super::{KEY, SETTLED_MS, two_groups};
 use crate::appends;
+use crate::config::limits::{COPIES, DELETION, HEALTHY, SERVED};
 use crate::config::{Config, End, GROUPS, NO_SNAPSHOTS, Net, TestClerk, members, shard_of, shard_test};
 use crate::lab_4b::keys_of;
 
@@ -23,7 +24,9 @@ fn other_taker_is_down_4B() {
             (0..10).for_each(|key| clerk.put(&key.to_string(), "here"));
             // Groups that have given shards to group 100 may still have to delete them, and group 100 may
             // wait for that.
-            cfg.sleep_ms(1000);
+            if !cfg.prepare_silence(SETTLED_MS) {
+                return;
+            }
             cfg.phase(format!("groups 101 and 102 join, and {down} is down: {other} gets its shards"));
             cfg.shut_down(down);
             let config = cfg.join(&[101, 102]);
@@ -32,9 +35,9 @@ fn other_taker_is_down_4B() {
                 let mut clerk = cfg.clerk();
                 its.iter().for_each(|key| clerk.check(key, "here"));
             });
-            cfg.check_under(&rules::SHARDS_SERVED, gets.is_done_within(Duration::from_secs(5)), || {
+            cfg.check_under(&rules::SHARDS_SERVED, cfg.finishes(&gets, SERVED), || {
                 format!(
-                    "group {other} did not get its shards from group 100 within 5 s, although both are \
+                    "group {other} did not get its shards from group 100 within {SERVED}, although both are \
                      running. Group {down}, which gets shards in the same change, is down: it must not delay \
                      the others"
                 )
@@ -70,18 +73,19 @@ fn leads_again_4B() {
         cfg.sleep_ms(1000);
         cfg.join_with_group(old);
         cfg.calm();
-        cfg.sleep_ms(500);
+        cfg.demand_shard(shard);
         lead_again(cfg, old);
         cfg.phase(format!("server {old} leads again, and the shard comes back"));
         cfg.move_shard(shard, 100);
-        let append = cfg.spawn("a clerk", move |_| {
+        let append = cfg.spawn("a clerk", move |cfg| {
+            cfg.demand_shard(shard);
             clerk.append(KEY, &appends::text(0, 3));
             clerk.check_appends(KEY, 0, 4);
         });
-        cfg.check_under(&rules::SHARDS_SERVED, append.is_done_within(Duration::from_secs(10)), || {
+        cfg.check_under(&rules::SHARDS_SERVED, cfg.finishes(&append, SERVED), || {
             format!(
-                "group 100 has not taken its shard for 10 s after server {old} was elected leader again. That \
-                 server was cut off during the last change"
+                "group 100 has not taken its shard for {SERVED}. Server {old} was cut off as its leader during the \
+                 last change, and has stood for election again"
             )
         });
     });
@@ -96,8 +100,6 @@ fn lost_deletion_4B() {
         const VALUE: usize = 20_000;
         let shard = two_groups(cfg);
         let mut clerk = cfg.clerk();
-        // Give group 100 the time to get the shard.
-        cfg.sleep_ms(500);
         clerk.put(KEY, &"x".repeat(VALUE));
         let old = cfg.leader(100);
         let is_alone = Arc::new(AtomicBool::new(false));
@@ -131,58 +133,51 @@ fn lost_deletion_4B() {
             "the shard goes to group 101; then server {old}, which leads group 100, is cut off from its group"
         ));
         let config = cfg.move_shard(shard, 101);
-        cfg.sleep_ms(300);
+        cfg.prepare_stage("the shard was not seen in the log of its new owner", &mut || {
+            is_alone.load(Ordering::SeqCst)
+        });
         clerk.append(KEY, "y");
         cfg.sleep_ms(1000);
         // The next leader puts another command at that place in the log.
         clerk.put(&keys_of(&config, 100)[0], "here");
         cfg.phase(format!("server {old} is back in its group, and leads again"));
         is_alone.store(false, Ordering::SeqCst);
-        cfg.sleep_ms(500);
         lead_again(cfg, old);
         cfg.calm();
-        cfg.sleep_ms(3000);
-        let why = format!("Server {old}, the leader at that time, was cut off and now leads again.");
+        let why =
+            format!("Server {old}, the leader at that time, was cut off and has stood for election again.");
         check_deleted(cfg, &mut clerk, VALUE, &why);
     });
 }
 
-/// Crashes the other leaders of group 100 until `server` leads, at most thirty times.
+/// Lets `server` lead group 100 again.
 fn lead_again(cfg: &Config, server: usize) {
-    for _ in 0..30 {
-        let leader = cfg.leader(100);
-        if leader == server {
-            return;
-        }
-        cfg.shut_down_server(leader);
-        cfg.sleep_ms(1000);
-        cfg.start_server(leader);
-        cfg.sleep_ms(200);
-    }
-    if cfg.wait_for_leader(100) != Some(server) {
-        cfg.not_exercised("the planned schedule did not happen: the deposed leader did not lead again");
-    }
+    cfg.reached(make_leader(cfg, cfg.cluster(), 100, server), "the deposed leader did not lead again");
 }
 
 /// Fails if group 100 still has a shard of this size.
 #[track_caller]
 pub(super) fn check_deleted(cfg: &Config, clerk: &mut TestClerk, bytes: usize, why: &str) {
-    // Write to other shards, so that the servers make new snapshots.
     let config = cfg.move_shard(shard_of(KEY), 101);
-    for key in keys_of(&config, 100) {
-        (0..10).for_each(|_| clerk.append(&key, &"z".repeat(100)));
-    }
-    cfg.sleep_ms(500);
-    for server in members(100) {
-        let size = cfg.disk_size(server);
-        cfg.check_under(&rules::GIVEN_AWAY_DELETED, size < bytes, || {
-            format!(
-                "server {server} has {size} bytes on its disk, but must have less than {bytes}: group 100 \
-                 must delete the shard of that size that group 101 received seconds ago. {why} If \
-                 deletion_4B fails too, start there."
-            )
-        });
-    }
+    cfg.demand_shard(shard_of(KEY));
+    // Writes to other shards make the servers take new snapshots.
+    let keys = keys_of(&config, 100);
+    let mut write = || keys.iter().cycle().take(20).for_each(|key| clerk.put(key, &"z".repeat(200)));
+    let are_small = cfg.disks_shrink(&mut write, &|| largest_disk(cfg, &[100]).0 < bytes);
+    cfg.check_under(&rules::GIVEN_AWAY_DELETED, are_small, || {
+        let (size, server) = largest_disk(cfg, &[100]);
+        format!(
+            "server {server} has {size} bytes on its disk, but must have less than {bytes}: group 100 must delete \
+             the shard of that size that group 101 received over {DELETION} ago. {why} If deletion_4B fails too, \
+             start there."
+        )
+    });
+}
+
+/// The most bytes that a server of these groups has on its disk, and that server.
+fn largest_disk(cfg: &Config, ids: &[u64]) -> (usize, usize) {
+    let servers = ids.iter().copied().flat_map(members);
+    servers.map(|server| (cfg.disk_size(server), server)).max().expect("a group has servers")
 }
 
 /// In a healthy network, a shard that moves is soon served again, and twenty moves leave no old copies.
@@ -193,27 +188,24 @@ fn twenty_moves_4B() {
         let shard = two_groups(cfg);
         let mut clerk = cfg.clerk();
         clerk.put(KEY, &"x".repeat(VALUE));
+        // The first election of group 101 is not part of a move.
+        cfg.leader(101);
         for round in 0..20 {
             cfg.move_shard(shard, GROUPS[(round + 1) % 2]);
             let mut its = cfg.clerk();
             let append = cfg.spawn("a clerk", move |_| its.append(KEY, "y"));
-            cfg.check_under(
-                &rules::SHARDS_SERVED,
-                append.is_done_within(Duration::from_secs(2)),
-                || "a shard that moved was not served for 2 s, although nothing failed",
-            );
-        }
-        cfg.sleep_ms(2000);
-        // The value is in the snapshot and once more in the log. Add some space for the rest.
-        const MAX: usize = 3 * VALUE;
-        for server in [100, 101].into_iter().flat_map(members) {
-            let size = cfg.disk_size(server);
-            cfg.check_under(&rules::GIVEN_AWAY_DELETED, size <= MAX, || {
-                format!(
-                    "server {server} has {size} bytes on its disk after twenty moves of a shard of {VALUE} \
-                         bytes, more than {MAX}"
-                )
+            cfg.check_under(&rules::SHARDS_SERVED, cfg.finishes(&append, HEALTHY), || {
+                format!("a shard that moved was not served for {HEALTHY}, although nothing failed")
             });
         }
+        let (max, largest) = (COPIES.times(VALUE as u64), || largest_disk(cfg, &[100, 101]));
+        let are_small = cfg.disks_shrink(&mut || (), &|| cfg.is_within(max, largest().0 as u64));
+        cfg.check_under(&rules::GIVEN_AWAY_DELETED, are_small, || {
+let (size, server) = largest();
+            format!(
+                "server {server} has {size} bytes on its disk after twenty moves of a shard of {VALUE} bytes, more \
+                 than {}", max.amount()
+            )
+});
     });
 }
