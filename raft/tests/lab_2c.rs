@@ -233,7 +233,7 @@ fn figure8_unreliable_2C() {
 
         cfg.phase("all are back, on the same network");
         cfg.all().filter(|&server| !cfg.is_connected(server)).for_each(|server| cfg.connect(server));
-        cfg.one_retry(command(), 5);
+        cfg.one_despite_faults(command(), 5);
     });
 }
 

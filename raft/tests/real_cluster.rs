@@ -44,12 +44,13 @@ fn heard_again_2B() {
             let term = cfg.state(leader).map_or(0, |state| state.term);
             let away = cfg.after(leader, 1 + round % 2);
             cfg.phase(format!("round {round}: server {away} stalls"));
-            // With a slow clock, the server does not stand for election before another server can have
-            // reached it.
-            cfg.set_drift(away, -800_000);
+            // Otherwise its timeout would expire meanwhile, and it would depose the leader at once.
+            cfg.set_clock_stopped(away, true);
             cfg.freeze(away);
             cfg.sleep(Duration::from_millis(10_000 + cfg.random_below(5_000)));
             cfg.phase(format!("round {round}: server {away} runs again"));
+            cfg.set_drift(away, -800_000);
+            cfg.set_clock_stopped(away, false);
             cfg.thaw(away);
             has_judged |= must_call(cfg, HEARTBEAT, (leader, term), away, || {
                 format!(
@@ -762,7 +763,8 @@ fn check_heartbeats_after_lost_snapshot(cfg: &Config, stage: &Stage) {
     cfg.all().for_each(|server| cfg.set_drift(server, 0));
     let leader = cfg.check_one_leader();
     let term = cfg.state(leader).map_or(0, |state| state.term);
-    let away = cfg.after(leader, 1);
+    // The other follower has just had a snapshot, and its leader may hold back the next one.
+    let away = cfg.after(leader, 2);
     cfg.phase(format!("the snapshot of leader {leader} for server {away} is lost, and the call fails"));
     let names = Names::of([("L", leader), ("F", away)]);
     // An election would end the silence, and so hide it.
@@ -778,7 +780,7 @@ fn check_heartbeats_after_lost_snapshot(cfg: &Config, stage: &Stage) {
              rules for leaders 1)"
         )
     };
-    let is_lost = stage.wait(&[pattern("snapshot L -> F dropped")], &names, 2 * ELECTION).is_some();
+    let is_lost = stage.wait(&[pattern("snapshot L -> F dropped")], &names, 6 * ELECTION).is_some();
     if !(is_lost && must_call(cfg, SNAPSHOT_SILENCE, (leader, term), away, text)) {
         cfg.check_relaxed(
             &rules::HEARTBEATS,

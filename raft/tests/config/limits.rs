@@ -138,9 +138,9 @@ pub(crate) const TABLES: &[LimitTable] = &[
         [
             "Sure to pass: a heartbeat every 50 to 150 ms, and election timeouts between 300 and 1,000 ms. Their \
              interval is at least 150 ms wide, and begins at three heartbeats or more. A lost call takes up to 7 s to \
-             fail, so never delay a heartbeat or an election for it.",
+             fail, so [keep sending meanwhile](rules/heartbeats.md).",
             "稳妥的取值：每 50 到 150 ms 发一次心跳，选举超时在 300 到 1,000 ms 之间；其区间至少宽 150 ms，\
-             下限不小于三次心跳。丢失的调用最多要 7 s 才会失败，所以不要为了等它而推迟心跳或选举。",
+             下限不小于三次心跳。丢失的调用最多要 7 s 才会失败，所以[其间要继续发送](rules/heartbeats.md)。",
         ],
     ),
     LimitTable::new(
@@ -168,9 +168,10 @@ pub(crate) const TABLES: &[LimitTable] = &[
         [
             "The limits and timeouts of labs [2A](lab-2a.md#limits) and [2B](lab-2b.md#limits) hold too. \
              `figure8_unreliable_2C` demands agreement while most replies are up to 2.2 s late, so keep sending while \
-             you wait for one.",
+             you wait for one. If no leader keeps its term meanwhile, you get a warning and a reliable network.",
             "实验 [2A](lab-2a.md#限额) 和 [2B](lab-2b.md#限额) 的限额和超时取值同样适用。\
-             `figure8_unreliable_2C` 要求在多数回复最多迟到 2.2 s 的情况下达成一致，所以等待回复时也要继续发送。",
+             `figure8_unreliable_2C` 要求在多数回复最多迟到 2.2 s 的情况下达成一致，所以等待回复时也要继续发送。\
+             如果其间没有领导者能保住任期，测试会给出警告，并改用可靠的网络。",
         ],
     ),
     LimitTable::new(
