@@ -30,6 +30,7 @@ use crate::intake::unpack::SubmissionSource;
 use crate::report::folder;
 use crate::report::formats::Format;
 use crate::report::view::StudentView;
+use crate::runs::costly_rules;
 use crate::runs::results::{GradedTest, Results, State};
 use crate::runs::session::{Session, Watch};
 use crate::support::progress::ProgressLine;
@@ -126,7 +127,9 @@ fn print_secrets(results: &Results) {
         .iter()
         .filter(is_secret)
         .map(|test| format!("{}: {}\n{}", test.name, test.line(), test.report));
-    for text in results.staff_notes.iter().cloned().chain(reports) {
+    let costly = (!results.costly_rules.is_empty())
+        .then(|| format!("{}\n{}", costly_rules::HEADING, results.costly_rules.join("\n")));
+    for text in results.staff_notes.iter().cloned().chain(costly).chain(reports) {
         println!("\nFor the staff only:");
         text.lines().for_each(|line| println!("{}", text::printable(line)));
     }

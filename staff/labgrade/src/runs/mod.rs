@@ -10,6 +10,7 @@
 //! 3. [`causes`] groups the failures, and [`evidence`] repeats one run of each cause for its report and its page.
 
 mod causes;
+pub(crate) mod costly_rules;
 mod evidence;
 pub(crate) mod policy_check;
 pub(crate) mod results;

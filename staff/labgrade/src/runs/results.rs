@@ -37,6 +37,9 @@ pub(crate) struct Results {
     /// The one of the staff's notes that warns of an unchecked policy. A later check removes it from them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) policy_warning: Option<String>,
+    /// For the staff: the rules that cost most of a lab, and that scoring by rule would spare.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) costly_rules: Vec<String>,
     pub(crate) jail: Option<Strength>,
     /// A digest of course, policy and compiler. `handed_in` is a digest of the submission. If both are equal,
     /// the result is the same.

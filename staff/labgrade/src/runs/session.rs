@@ -21,6 +21,7 @@ use rustix::fs::{FlockOperation, flock};
 use rustix::io::Errno;
 use serde::{Deserialize, Serialize};
 
+use super::costly_rules;
 use super::evidence::Evidence;
 use super::policy_check::Checked;
 use super::results::{GradedTest, Results, State, Status};
@@ -209,9 +210,14 @@ impl Session {
             test.points_max = self.policy.points_of(&test.name);
             test.points = if test.status == Status::Passed { test.points_max } else { 0.0 };
         }
-        results.deduct(self.policy.deduction_policy());
+        self.score(results);
         results.renew_causes();
         self.remind(results);
+    }
+
+    fn score(&self, results: &mut Results) {
+        results.deduct(self.policy.deduction_policy());
+        results.costly_rules = costly_rules::notes(results);
     }
 
     fn remind(&self, results: &mut Results) {
@@ -434,7 +440,7 @@ impl Session {
         let Builds { suites, reasons } = self.build_all(handed_in, results, watch)?;
         results.build_cpu_s = suites.iter().map(|(suite, _)| suite.cpu.as_secs_f64()).sum();
         rounds::judge(self, &suites, Evidence::new(self, handed_in, &suites), results, watch)?;
-        results.deduct(self.policy.deduction_policy());
+        self.score(results);
         let not_judged = results.tests.iter().any(|test| test.status == Status::NotJudged);
         if suites.is_empty() && !not_judged {
             results.state = State::Refused(reasons.join("\n"));

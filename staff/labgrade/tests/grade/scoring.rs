@@ -63,6 +63,24 @@ fn a_rule_fails_its_own_tests_and_costs_a_part_of_the_others() {
     assert!(!place.join("to/amy/cause-1.timeline.html").exists(), "it is of the earlier grade");
 }
 
+#[test]
+fn the_staff_learns_of_a_rule_that_costs_most_of_a_lab() {
+    let code = r#"pub fn behave(test: &str, _: u64) -> (u64, &'static str) {
+        match test.ends_with("c_3A") {
+            true => (1, "it is lost\nrule leader-completeness"),
+            false => (1, "it commits too early\nrule commit-rule"),
+        }
+    }"#;
+    let place = &*shared_course();
+    let note = "In amy, commit-rule costs 3 of 3 points in lab 2B";
+    let said = grade(place, code, "by-test", "");
+    assert_says(&said, &[" 0 of 5 points", note]);
+    assert_says(&file(place, "out/class.md"), &[note]);
+    assert!(!said.contains("points in lab 3A"), "no scoring spares a lost command: {said}");
+    assert!(!file(place, "to/amy/grade.md").contains("not about it"));
+    assert!(!grade(place, code, "by-rule", "").contains(note));
+}
+
 /// Regression test: if an earlier seed had passed despite the same rule, the command stopped at another failure.
 #[test]
 fn the_command_of_a_failed_test_skips_the_earlier_slips_of_its_own_run() {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use super::Class;
 use crate::class::roster::Roster;
+use crate::runs::costly_rules;
 use crate::runs::results::Results;
 
 impl Class {
@@ -20,6 +21,10 @@ impl Class {
             .flat_map(|it| it.adjustment_lines().map(|line| format!("In {}, {line}", it.name)));
         let uncorrected =
             self.members.iter().filter(|it| it.results.iter().any(Results::has_earlier_formula));
+        let costly = self.members.iter().flat_map(|member| {
+            let notes = member.results.iter().flat_map(|results| &results.costly_rules);
+            notes.map(|note| format!("In {}, {note}", member.name))
+        });
         let parts = [
             ("Columns of the roster", columns.unwrap_or_default()),
             (
@@ -30,6 +35,7 @@ impl Class {
                 "Proposed matches, which count only if you put them into a file for --matches",
                 self.proposals.clone(),
             ),
+            (costly_rules::HEADING, costly.collect()),
             ("Deductions", self.deductions()),
             ("Adjustments", adjustments.collect()),
             ("Changed grades", changes),

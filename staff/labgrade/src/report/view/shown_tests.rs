@@ -95,11 +95,16 @@ impl<'a> ShownTests<'a> {
     }
 
     pub(super) fn rows_of_tests(&self) -> impl Iterator<Item = Row> {
-        self.tests.iter().map(|test| {
+        // One habit gives the same warning in every test, so only the first row has it.
+        let mut shown = BTreeSet::new();
+        self.tests.iter().map(move |test| {
+            let is_new = |warning: &&'a CountedWarning| {
+                warning.kind != WarningKind::Suspicious || shown.insert((test.visibility, &warning.text))
+            };
             let counted =
                 |it: &CountedWarning| format!("{} (in {} of {} runs)", it.text, it.runs, test.passed);
-            let mut warnings = Vec::from_iter(self.warnings(test).map(counted));
-            if warnings.len() < test.warnings.list.len() {
+            let mut warnings = Vec::from_iter(self.warnings(test).filter(is_new).map(counted));
+            if self.warnings(test).count() < test.warnings.list.len() {
                 warnings.push("those that only secret seeds gave are not shown".to_owned());
             }
             Row {
