@@ -99,7 +99,7 @@ class Signatures:
         kind, inner = tagged(value)
         match kind:
             case "trait_bound":
-                return self.binder(inner) + "?" * (inner["modifier"] == "maybe") + self.path(inner["trait"])
+                return self.binder(inner) + ("?" if inner["modifier"] == "maybe" else "") + self.path(inner["trait"])
             case "outlives":
                 return str(inner)
             case "use":

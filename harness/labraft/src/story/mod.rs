@@ -11,11 +11,13 @@
 //! | [`draw`] | the walk | chooses the moves of a new walk |
 //! | [`trials`] | the test's process | starts the runs, and counts their work |
 //! | [`shrink`] | the test's process | removes moves and servers |
-//! | [`search`] | the test's process | the search as a whole |
+//! | [`search`] | the test's process | the search for the fault of a failed test |
+//! | [`exploration`] | the test's process | the search for any fault |
 //!
 //! All limits are numbers of runs, and all seeds are fixed. So the same code and the same fault give the same story.
 
 mod draw;
+mod exploration;
 mod moves;
 mod search;
 mod shrink;
@@ -31,7 +33,7 @@ use labtest::{RunFinding, variable};
 use crate::scene::Scene;
 use crate::testbed::Testbed;
 pub(crate) use moves::Plan;
-use search::{LostWalk, Target};
+use search::Target;
 use walker::Walker;
 
 /// The number of servers in the larger walks of an exploration.
@@ -55,14 +57,14 @@ pub(crate) fn retell(test: &str, finding: &RunFinding) -> Option<String> {
         snapshots: run.snapshots && allowed.snapshots,
         ..run
     };
-    let found = search::search(Some(&Target { finding, fault: &fault }), needs, 0..walks).ok()??;
+    let found = search::search(&Target { finding, fault: &fault }, needs, walks)?;
     Some(story::encode(&found))
 }
 
 /// Searches for any fault, and writes the file that the order names.
 pub(crate) fn explore(Exploration { lab, first_walk, walks, file }: &Exploration) {
-    let found = search::search(None, needs_of(lab), *first_walk..first_walk.saturating_add(*walks))
-        .unwrap_or_else(|LostWalk(report)| panic!("a walk was ended from outside:\n{report}"));
+    let numbers = *first_walk..first_walk.saturating_add(*walks);
+    let found = exploration::first_fault(needs_of(lab), numbers, &file.with_extension("moves"));
     let text = found.map(|story| story.file()).unwrap_or_default();
     fs::write(file, text).unwrap_or_else(|error| panic!("{}: {error}", file.display()));
 }
@@ -79,7 +81,7 @@ pub(crate) fn walk(cfg: &Testbed, mut scene: Scene<'_>, order: &Order, plan: &Pl
     if scene.perform(&|_| ()).is_err() {
         cfg.fail(format!("{}: the walk cannot begin", order.file));
     }
-    let mut walker = Walker::new(cfg, scene);
+    let mut walker = Walker::new(cfg, scene, order.notes.as_deref());
     match plan {
         Plan::Draw(recipe) => draw::walk(&mut walker, recipe),
         Plan::Replay(moves) => moves.iter().for_each(|one| _ = walker.replay(*one)),

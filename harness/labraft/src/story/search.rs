@@ -1,13 +1,11 @@
 //! The search for a story: random walks until one has the fault, then its shrinking, then the check of its scenario.
 
-use std::ops::Range;
-
 use labrecord::story::{Fault, Nature, Needs, Story};
 use labtest::{RunFinding, count};
 
 use super::moves::{Deed, Plan, Recipe};
 use super::shrink::{Candidate, shrink};
-use super::trials::{SEED, Setting, Trials, Walk, fault_of};
+use super::trials::{SEED, Setting, Trials, Walk, fault_of, symptom_of};
 
 /// The size of the cluster in most walks.
 const USUAL_SERVERS: usize = 3;
@@ -24,8 +22,8 @@ const MOVES_MAX: usize = 14;
 const LONG_RETRIES: u64 = 1;
 /// The first walks have [`USUAL_SERVERS`]. A walk with more servers often cannot be shrunk to those.
 const SMALL_WALKS: u32 = 16;
-/// A story must also fail with these seeds. Otherwise an edit could make it hold by chance.
-const OTHER_SEEDS: [u64; 2] = [2, 3];
+/// A story must show the same fault with these seeds. Otherwise an edit could make it hold by chance.
+pub(super) const OTHER_SEEDS: [u64; 2] = [2, 3];
 /// One of this many walks ends with the recovery of the cluster, unless the fault that is sought says more.
 const RECOVERS_ONE_IN: u32 = 5;
 
@@ -46,28 +44,20 @@ enum Fit {
     Wanted,
 }
 
-/// The report of a walk that was ended from outside before the search found a story.
-pub(super) struct LostWalk(pub(super) String);
-
-/// Makes the walks with these numbers, as far as it needs them. With a target, a walk that takes more work counts
-/// several times. Without one, any fault is wanted.
-pub(super) fn search(
-    target: Option<&Target<'_>>,
-    needs: Needs,
-    numbers: Range<u32>,
-) -> Result<Option<Story>, LostWalk> {
-    let (mut trials, budget) = (Trials::default(), numbers.len() as u64);
-    let mut runs_max = if target.is_some() { budget } else { u64::MAX };
+/// Makes up to this number of walks. A walk that takes more work counts several times.
+pub(super) fn search(target: &Target<'_>, needs: Needs, walks: u32) -> Option<Story> {
+    let (mut trials, budget) = (Trials::default(), u64::from(walks));
+    let mut runs_max = budget;
     let (mut stories, mut attempts_left) = (Vec::new(), ATTEMPTS);
     let mut second_best: Option<(Fit, Walk)> = None;
-    for number in numbers {
+    for number in 0..walks {
         let is_long = stories.iter().all(|(moves, _)| *moves > MOVES_MAX);
         let has_enough =
             stories.len() as u64 > (budget / RUNS_PER_STORY).max(if is_long { LONG_RETRIES } else { 0 });
-        if has_enough || trials.runs >= runs_max || trials.lost_run.is_some() || attempts_left == 0 {
+        if has_enough || trials.runs >= runs_max || trials.has_lost_run || attempts_left == 0 {
             break;
         }
-        let Some(walk) = draw(&mut trials, target, recipe(target, needs, number)) else { continue };
+        let Some(walk) = draw(&mut trials, target, recipe(Some(target), needs, number)) else { continue };
         let fit = fit(target, &walk);
         let is_better = |(best, known): &(Fit, Walk)| {
             (fit, known.until_fault().len()) > (*best, walk.until_fault().len())
@@ -79,31 +69,29 @@ pub(super) fn search(
                     stories.push(story);
                     runs_max = runs_max.min(trials.runs + budget / PATIENCE_ONE_IN);
                 }
-                None => attempts_left -= u32::from(target.is_some()),
+                None => attempts_left -= 1,
             }
         } else if second_best.as_ref().is_none_or(is_better) {
-            if fit > Fit::Incomplete && target.is_some() {
+            if fit > Fit::Incomplete {
                 runs_max = runs_max.min(trials.runs + budget / PATIENCE_ONE_IN);
             }
             second_best = Some((fit, walk));
         }
     }
     let best = stories.into_iter().min_by_key(|(moves, story)| (!story.is_same, *moves));
-    match (best.or_else(|| finish(target, second_best?.1)), trials.lost_run) {
-        (None, Some(report)) => Err(LostWalk(report)),
-        (found, _) => Ok(found.map(|(_, story)| story)),
-    }
+    best.or_else(|| finish(target, second_best?.1)).map(|(_, story)| story)
 }
 
-fn draw(trials: &mut Trials, target: Option<&Target<'_>>, recipe: Recipe) -> Option<Walk> {
-    let Needs { servers, snapshots, promises, stalls, .. } = recipe.needs;
-    let check = target.and_then(|target| Some(target.fault.wrong_step.as_ref()?.check.clone()));
+fn draw(trials: &mut Trials, target: &Target<'_>, recipe: Recipe) -> Option<Walk> {
+    let Needs { promises, stalls, .. } = recipe.needs;
+    let check = target.fault.wrong_step.as_ref().map(|step| step.check.clone());
     // The first stall of a process searches the program for locks, and each promise takes a copy of the process.
     trials.runs += u64::from(stalls) + 2 * u64::from(promises);
-    trials.walk(&Setting { servers, snapshots, checks_promises: promises, check }, &Plan::Draw(recipe))
+    trials.walk(&Setting::new(recipe.needs, check), &Plan::Draw(recipe))
 }
 
-fn recipe(target: Option<&Target<'_>>, needs: Needs, number: u32) -> Recipe {
+/// Without a target, any fault is wanted.
+pub(super) fn recipe(target: Option<&Target<'_>>, needs: Needs, number: u32) -> Recipe {
     // Most faults need only three servers. Some need the size that the test had, or a larger majority.
     let servers = match number % 8 {
         _ if number < SMALL_WALKS => USUAL_SERVERS,
@@ -126,8 +114,8 @@ fn servers_min(checks_promises: bool) -> usize {
     if checks_promises { 3 } else { 2 }
 }
 
-fn fit(target: Option<&Target<'_>>, walk: &Walk) -> Fit {
-    match (target.is_none_or(|target| target.is_shown_by(&walk.finding, &walk.fault)), walk.is_incomplete()) {
+fn fit(target: &Target<'_>, walk: &Walk) -> Fit {
+    match (target.is_shown_by(&walk.finding, &walk.fault), walk.is_incomplete()) {
         (false, true) => Fit::Incomplete,
         (false, false) => Fit::Other,
         (true, true) => Fit::WantedButIncomplete,
@@ -158,7 +146,7 @@ fn symptom(finding: &RunFinding) -> &str {
 
 /// Shrinks a walk, and returns its number of moves and its story. Returns `None` if its scenario does not fail
 /// reliably, or says nothing.
-fn finish(target: Option<&Target<'_>>, walk: Walk) -> Option<(usize, Story)> {
+fn finish(target: &Target<'_>, walk: Walk) -> Option<(usize, Story)> {
     let mut trials = Trials::default();
     let walk = shrunk(walk, &mut trials);
     let usual = Setting { servers: USUAL_SERVERS, ..walk.setting.clone() };
@@ -167,29 +155,35 @@ fn finish(target: Option<&Target<'_>>, walk: Walk) -> Option<(usize, Story)> {
         // An ordinary cluster fails without any move, so the test has shown no less.
         return None;
     }
-    let scenario = walk.scenario();
-    let mut run = |seed| Some(trials.run(&scenario, seed, None)).filter(|trial| fault_of(trial).is_some());
-    OTHER_SEEDS.into_iter().try_for_each(|seed| run(seed).map(drop))?;
-    let mut trial = run(SEED)?;
+    let scenario = walk.setting.scenario(SEED, &walk.statements());
+    let mut trial = trials.run(&scenario, SEED, None);
+    let symptom_with = |seed| symptom_of(&trials.run(&scenario, seed, None)).map(str::to_owned);
+    if !is_reliable(&fault_of(&trial)?.0.symptom, symptom_with) {
+        return None;
+    }
     trial.examine();
     let (finding, fault) = fault_of(&trial)?;
-    let is_same =
-        target.is_some_and(|target| target.is_shown_by(finding, &fault) || target.has_place_of(finding));
+    let is_same = target.is_shown_by(finding, &fault) || target.has_place_of(finding);
     let moves = format!("{} with {} servers", count(walk.statements().len(), "move"), walk.setting.servers);
-    let heading = match target {
-        None => format!("a fault that the tests have not met, in {moves}:"),
-        Some(_) if is_same => format!("the same fault in {moves}:"),
-        Some(_) => format!("another fault, which may be the cause, in {moves}:"),
+    let heading = match is_same {
+        true => format!("the same fault in {moves}:"),
+        false => format!("another fault, which may be the cause, in {moves}:"),
     };
     Some((walk.statements().len(), Story { is_same, text: text(&heading, fault), scenario }))
 }
 
-fn shrunk(walk: Walk, trials: &mut Trials) -> Walk {
+/// Whether a scenario has the same symptom with [`OTHER_SEEDS`]. Another failure proves nothing: a scenario also
+/// fails if one of its moves does not apply.
+fn is_reliable(symptom: &str, mut symptom_with: impl FnMut(u64) -> Option<String>) -> bool {
+    OTHER_SEEDS.into_iter().all(|seed| symptom_with(seed).as_deref() == Some(symptom))
+}
+
+pub(super) fn shrunk(walk: Walk, trials: &mut Trials) -> Walk {
     let whole = Candidate { servers: walk.setting.servers, moves: walk.moves() };
     let beginning = Candidate { moves: whole.moves[..walk.until_fault().len()].to_vec(), ..whole };
     let mut best = walk;
     let mut test = |Candidate { servers, moves }: &Candidate| {
-        if trials.runs >= SHRINKING_RUNS_MAX || trials.lost_run.is_some() {
+        if trials.runs >= SHRINKING_RUNS_MAX || trials.has_lost_run {
             return None;
         }
         if *servers < servers_min(best.setting.checks_promises) {
@@ -207,10 +201,26 @@ fn shrunk(walk: Walk, trials: &mut Trials) -> Walk {
 }
 
 /// The heading, the moves, and below the last one the fault with its place.
-fn text(heading: &str, Fault { chronicle, ending, place, .. }: Fault) -> String {
+pub(super) fn text(heading: &str, Fault { chronicle, ending, place, .. }: Fault) -> String {
     let ending = ending
         .into_iter()
         .chain(place.map(|place| format!("at {place}")))
         .map(|line| format!("{:9}{line}", ""));
     [heading.to_owned()].into_iter().chain(chronicle.told).chain(ending).map(|line| line + "\n").collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_story_is_reliable_only_if_each_seed_shows_the_same_fault() {
+        const SAME: &str = "rule commit-rule";
+        for (third, expected) in [(Some(SAME), true), (Some("failure at the story:9"), false), (None, false)]
+        {
+            let symptom_with =
+                |seed| if seed == 3 { third.map(str::to_owned) } else { Some(SAME.to_owned()) };
+            assert_eq!(is_reliable(SAME, symptom_with), expected, "{third:?}");
+        }
+    }
 }

@@ -1,9 +1,10 @@
 //! [`Trials`]: starts the runs of a search, each in a process of its own, and counts their work.
 
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use labrecord::play::{Order, TEST};
-use labrecord::story::{self, Fault, Nature};
+use labrecord::story::{self, Fault, Nature, Needs};
 use labtest::{RunFinding, Trial};
 
 use super::moves::{Deed, Made, Move, Plan};
@@ -40,25 +41,30 @@ pub(super) struct Walk {
 pub(super) struct Trials {
     /// The work so far, in runs.
     pub(super) runs: u64,
-    /// The report of a run that was ended from outside, as in a busy loop or a deadlock. That may take seconds, and its
-    /// moves are lost, so the search ends.
-    pub(super) lost_run: Option<String>,
+    /// Whether a run [was lost](is_lost). That may take seconds, so the search ends.
+    pub(super) has_lost_run: bool,
+    notes: Option<PathBuf>,
 }
 
 impl Trials {
+    /// Trials whose walks write their statements to this file.
+    pub(super) fn noting_in(notes: &Path) -> Trials {
+        Trials { notes: Some(notes.to_owned()), ..Trials::default() }
+    }
+
     /// Makes a walk. Returns it if it shows a fault.
     pub(super) fn walk(&mut self, setting: &Setting, plan: &Plan) -> Option<Walk> {
-        let trial = self.run(&setting.text(), SEED, Some(plan));
-        let (finding, fault) = fault_of(&trial)?;
-        let made = story::decode(&fault.chronicle.walked)?;
-        let check = fault.wrong_step.as_ref().map(|step| step.check.clone());
-        Some(Walk { setting: Setting { check, ..setting.clone() }, made, finding: finding.clone(), fault })
+        Walk::of(&self.run(&setting.scenario(SEED, &[]), SEED, Some(plan)), setting)
     }
 
     /// Runs a scenario, or the first lines of one and then the walk of a plan.
     pub(super) fn run(&mut self, scenario: &str, seed: u64, plan: Option<&Plan>) -> Trial {
-        let order =
-            Order { file: "the story".to_owned(), text: scenario.to_owned(), notes: None, pauses: true };
+        let order = Order {
+            file: "the story".to_owned(),
+            text: scenario.to_owned(),
+            notes: self.notes.clone(),
+            pauses: true,
+        };
         let of_order = order.variables().into_iter().flatten();
         let mut variables =
             Vec::from_iter(of_order.map(|(name, value)| (name, value.to_string_lossy().into_owned())));
@@ -69,11 +75,19 @@ impl Trials {
         variables.extend(quiet.map(|(name, value)| (name, value.to_owned())));
         let trial = Trial::run(TEST, seed, WALL_MAX, variables);
         self.runs += 1 + trial.switches() / SWITCHES_PER_RUN;
-        if !trial.has_passed() && trial.finding().is_none_or(|finding| finding.facts.is_none()) {
-            self.lost_run = Some(trial.text().to_owned());
-        }
+        self.has_lost_run |= is_lost(&trial);
         trial
     }
+}
+
+/// Whether a run has failed without leaving the facts of its fault, as in a busy loop.
+pub(super) fn is_lost(trial: &Trial) -> bool {
+    !trial.has_passed() && trial.finding().is_none_or(|finding| finding.facts.is_none())
+}
+
+/// Runs with the same symptom have the same fault. A run has none if it has passed, or has lost its process.
+pub(super) fn symptom_of(trial: &Trial) -> Option<&str> {
+    trial.finding().map(|finding| finding.symptom.as_str())
 }
 
 /// The finding of a run and its fault, if it has failed in a way that a story can show.
@@ -84,16 +98,30 @@ pub(super) fn fault_of(trial: &Trial) -> Option<(&RunFinding, Fault)> {
 }
 
 impl Setting {
-    fn text(&self) -> String {
+    pub(super) fn new(needs: Needs, check: Option<String>) -> Setting {
+        Setting { servers: needs.servers, snapshots: needs.snapshots, checks_promises: needs.promises, check }
+    }
+
+    /// The scenario in which these statements follow.
+    pub(super) fn scenario(&self, seed: u64, statements: &[String]) -> String {
         let Setting { servers, snapshots, checks_promises, check } = self;
         let promises = if *checks_promises { "check-promises\n" } else { "" };
         let snapshots = if *snapshots { "snapshots\n" } else { "" };
         let check = check.as_ref().map(|check| format!(" {check}")).unwrap_or_default();
-        format!("servers {servers}\n{snapshots}seed {SEED}\nstory{check}\n{promises}pause\n")
+        let head = format!("servers {servers}\n{snapshots}seed {seed}\nstory{check}\n{promises}pause\n");
+        statements.iter().fold(head, |text, statement| text + statement + "\n")
     }
 }
 
 impl Walk {
+    /// The walk of a run, if it shows a fault.
+    pub(super) fn of(trial: &Trial, setting: &Setting) -> Option<Walk> {
+        let (finding, fault) = fault_of(trial)?;
+        let made = story::decode(&fault.chronicle.walked)?;
+        let check = fault.wrong_step.as_ref().map(|step| step.check.clone());
+        Some(Walk { setting: Setting { check, ..setting.clone() }, made, finding: finding.clone(), fault })
+    }
+
     pub(super) fn moves(&self) -> Vec<Move> {
         self.made.iter().map(|one| one.what).collect()
     }
@@ -121,9 +149,5 @@ impl Walk {
             Vec::from_iter([&*series[0].statement].into_iter().chain(further)).join(" ")
         };
         self.made.chunk_by(is_same_start).map(joined).collect()
-    }
-
-    pub(super) fn scenario(&self) -> String {
-        self.statements().iter().fold(self.setting.text(), |text, statement| text + statement + "\n")
     }
 }

@@ -1,5 +1,8 @@
 //! [`Walker`]: turns [`Move`]s into statements of the scenario language, and lets the scene make them.
 
+use std::fs::File;
+use std::io::Write as _;
+use std::path::Path;
 use std::sync::Arc;
 
 use labrecord::story;
@@ -17,6 +20,8 @@ pub(super) struct Walker<'a> {
     scene: Scene<'a>,
     /// Only observers lock it. It is attached to the run at the end, because a failure unwinds the walk.
     made: Arc<Mutex<Vec<Made>>>,
+    /// Gets each statement before it is made, because a run that hangs attaches nothing.
+    notes: Option<File>,
     /// The messages that wait, oldest first, each with the move during which it was sent.
     waiting: Vec<(Message, u32)>,
     commands: usize,
@@ -34,14 +39,15 @@ pub(super) struct Waiting {
 }
 
 impl<'a> Walker<'a> {
-    pub(super) fn new(cfg: &'a Testbed, scene: Scene<'a>) -> Walker<'a> {
+    pub(super) fn new(cfg: &'a Testbed, scene: Scene<'a>, notes: Option<&Path>) -> Walker<'a> {
+        let notes = labtest::observe(|| File::create(notes?).ok());
         let made: Arc<Mutex<Vec<Made>>> = Arc::default();
         let (run, result) = (cfg.clone(), made.clone());
         cfg.judge_afterwards(move || {
             run.attached(|attached| attached.chronicle.walked = story::encode(&*result.lock()));
             Ok(())
         });
-        let mut walker = Walker { cfg, scene, made, waiting: Vec::new(), commands: 0, is_over: false };
+        let mut walker = Walker { cfg, scene, made, notes, waiting: Vec::new(), commands: 0, is_over: false };
         walker.note_messages(0);
         walker
     }
@@ -90,6 +96,9 @@ impl<'a> Walker<'a> {
         let event = self.cfg.events(Events::next);
         labtest::observe(|| {
             self.made.lock().push(Made { what: Move { id, deed }, statement: statement.clone(), event });
+            if let Some(notes) = &mut self.notes {
+                _ = writeln!(notes, "{statement}");
+            }
         });
         self.commands += usize::from(matches!(deed, Deed::Command(_) | Deed::Offer(_)));
         self.is_over = self.scene.make(&statement).is_err();

@@ -1,6 +1,9 @@
 //! Lets the search for stories look for any fault in a Raft that passes its tests.
 
+use std::collections::HashSet;
+use std::io::Write;
 use std::ops::Range;
+use std::path::Path;
 use std::process::Stdio;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::{Duration, Instant};
@@ -29,7 +32,8 @@ pub(super) fn latest_test(selection: &Selection) -> Option<&Test> {
     selection.tests.iter().filter(has_stories).max_by_key(|test| position(test))
 }
 
-/// Makes walks from the number `first_walk` on, on all processors, for about this time. Prints the result.
+/// Makes walks from the number `first_walk` on, on all processors, for about this time. Prints the faults that they
+/// find, also if it returns the error of other walks.
 pub(super) fn explore(
     suite: &Suite,
     test: &Test,
@@ -49,24 +53,38 @@ pub(super) fn explore(
             }
         }
     };
-    let results = thread::scope(|scope| {
+    let mut results = thread::scope(|scope| {
         let processors = thread::available_parallelism().map_or(1, usize::from);
         let workers = Vec::from_iter((0..processors).map(|_| scope.spawn(work)));
-        Vec::from_iter(workers.into_iter().filter_map(|worker| worker.join().ok()))
+        let panicked = |_| Err(io::Error::other("a thread of the command has panicked"));
+        Vec::from_iter(workers.into_iter().map(|worker| worker.join().unwrap_or_else(panicked)))
     });
     if is_closed(interrupts) {
-        return Ok(());
-    }
-    let stories = results.into_iter().collect::<io::Result<Vec<_>>>()?;
-    let Some(file) = stories.into_iter().flatten().min_by_key(|file| file.lines().count()) else {
+        // Ctrl-C has ended the processes of the walks too.
+        results.retain(Result::is_ok);
+    } else if results.iter().all(|result| matches!(result, Ok(None))) {
         let walks = counted(next.into_inner() - first_walk, "walk");
         println!("{walks} of random moves on a paused cluster found no story of a fault");
-        return Ok(());
-    };
-    write_whole(&suite.reports().join(LAST_STORY), &file)?;
-    print!("\nwarning: {}", Story::text_in(&file));
-    println!("This costs no point. To step through it: cargo lab play --story\n");
-    Ok(())
+    }
+    show(results, &suite.reports(), &mut io::stdout())
+}
+
+/// Saves and prints the shortest story of each fault that the workers have found. Then returns their first error.
+fn show(results: Vec<io::Result<Option<String>>>, reports: &Path, output: &mut dyn Write) -> io::Result<()> {
+    let mut files = Vec::from_iter(results.iter().flatten().flatten());
+    files.sort_by_key(|file| file.lines().count());
+    // The last line of a story names the place of its fault, or else the fault.
+    let mut endings = HashSet::new();
+    files.retain(|file| endings.insert(Story::text_in(file).lines().last().map(str::to_owned)));
+    for (number, file) in (1..).zip(files) {
+        write!(output, "\nwarning: {}", Story::text_in(file))?;
+        let path =
+            reports.join(if number == 1 { LAST_STORY.to_owned() } else { format!("story-{number}.txt") });
+        write_whole(&path, file)?;
+        let argument = if number == 1 { "--story".to_owned() } else { format!("\"{}\"", path.display()) };
+        writeln!(output, "This costs no point. To step through it: cargo lab play {argument}\n")?;
+    }
+    results.into_iter().try_for_each(|result| result.map(drop))
 }
 
 /// Makes these walks in a process of the suite. Returns the file of their first story.
@@ -79,13 +97,36 @@ fn walks(suite: &Suite, test: &Test, numbers: Range<u32>) -> io::Result<Option<S
         file: directory.path().join(LAST_STORY),
     };
     let mut command = suite.command(TEST, |name| KEPT.contains(&name));
-    command
-        .envs(order.variables())
-        .stdin(Stdio::null())
-        .stdout(Stdio::null())
-        .stderr(Stdio::null())
-        .status()?;
-    let no_answer =
-        |_| io::Error::other("one of them has met a busy loop or a deadlock, or the tests are too old");
-    Ok(Some(fs::read_to_string(&order.file).map_err(no_answer)?).filter(|file| !file.is_empty()))
+    let ended = command.envs(order.variables()).stdin(Stdio::null()).output()?;
+    match fs::read_to_string(&order.file) {
+        Ok(file) => Ok(Some(file).filter(|file| !file.is_empty())),
+        Err(_) if ended.status.success() => {
+            Err(io::Error::other("the tests are too old; run `cargo lab update`"))
+        }
+        // The suite of release 2027.01 reports a deadlock or a busy loop in this way.
+        Err(_) => {
+            let report = String::from_utf8_lossy(&ended.stderr);
+            Err(io::Error::other(format!("their process has ended with {}\n{}", ended.status, report.trim())))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_fault_is_shown_once_although_another_worker_has_failed() {
+        let file = |place: &str, moves| format!("# a fault:\n# at {place}\n{}", "timeout 0\n".repeat(moves));
+        let mut results = vec![Err(io::Error::other("killed")), Ok(None)];
+        results.extend([file("a.rs:1", 2), file("b.rs:2", 3), file("a.rs:1", 1)].map(|file| Ok(Some(file))));
+        let (reports, mut output) = (tempfile::tempdir().unwrap(), Vec::new());
+        assert_eq!(show(results, reports.path(), &mut output).unwrap_err().to_string(), "killed");
+        let output = String::from_utf8(output).unwrap();
+        for part in ["at a.rs:1", "play --story", "at b.rs:2", "story-2.txt"] {
+            assert_eq!(output.matches(part).count(), 1, "{part} in {output}");
+        }
+        let saved = |name| fs::read_to_string(reports.path().join(name)).unwrap();
+        assert_eq!([LAST_STORY, "story-2.txt"].map(saved), [file("a.rs:1", 1), file("b.rs:2", 3)]);
+    }
 }

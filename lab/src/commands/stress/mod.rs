@@ -110,7 +110,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
         if let Err(error) =
             exploration::explore(selection.suite(test), test, first_walk, time, engine.interrupts)
         {
-            eprintln!("warning: the walks of random moves gave no result: {error}");
+            eprintln!("warning: some walks of random moves gave no result: {error}");
         }
     }
     let processors = thread::available_parallelism().map_or(1, usize::from);

@@ -1,0 +1,157 @@
+//! The search for any fault, in a Raft that passes its tests.
+//!
+//! A walk is the only evidence here. So the first fault is always shown, even if its story is not reliable.
+
+use std::fs;
+use std::ops::Range;
+use std::path::Path;
+
+use labrecord::story::{Fault, Needs, Story};
+use labtest::{Trial, count};
+
+use super::moves::Plan;
+use super::search::{OTHER_SEEDS, recipe, shrunk, text};
+use super::trials::{SEED, Setting, Trials, Walk, fault_of, is_lost, symptom_of};
+
+/// The last seed with which a scenario is tried. Its threads do not run in the same order as those of its walk.
+const SEED_MAX: u64 = 200;
+
+/// How well a scenario repeats the fault of its walk.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Repeats {
+    Reliably,
+    /// With this seed, but not with all.
+    WithSeed(u64),
+    Never,
+}
+
+/// Makes these walks until one has a fault, and returns its story. Each walk writes its statements to `notes`.
+pub(super) fn first_fault(needs: Needs, mut numbers: Range<u32>, notes: &Path) -> Option<Story> {
+    numbers.find_map(|number| {
+        let recipe = recipe(None, needs, number);
+        let (setting, plan) = (Setting::new(recipe.needs, None), Plan::Draw(recipe));
+        let make_walk = || {
+            let trial = Trials::noting_in(notes).run(&setting.scenario(SEED, &[]), SEED, Some(&plan));
+            // A walk that hangs before its first move leaves no file.
+            let statements = fs::read_to_string(notes).unwrap_or_default();
+            _ = fs::remove_file(notes);
+            (trial, Vec::from_iter(statements.lines().map(str::to_owned)))
+        };
+        let (mut trial, statements) = make_walk();
+        if has_hung(&trial) {
+            // A busy loop takes seconds each time, so it is not shrunk, and one repetition is enough.
+            let (repeats, _) = try_scenario(&setting, &statements, symptom_of(&trial), &[]);
+            if repeats == Repeats::Never {
+                // The machine may have ended the walk, and not the code.
+                (trial, _) = make_walk();
+            }
+            if has_hung(&trial) {
+                return Some(story(&setting, &statements, repeats, fault_of_hang(&trial)));
+            }
+        }
+        Walk::of(&trial, &setting).map(shortest_story)
+    })
+}
+
+/// Whether a walk was ended from outside, and so could not attach its moves. After a deadlock it still has a fault.
+fn has_hung(walk: &Trial) -> bool {
+    is_lost(walk) || fault_of(walk).is_some_and(|(_, fault)| fault.chronicle.walked.is_empty())
+}
+
+fn shortest_story(walk: Walk) -> Story {
+    let walk = shrunk(walk, &mut Trials::default());
+    let statements = walk.statements();
+    let (repeats, trial) =
+        try_scenario(&walk.setting, &statements, Some(&walk.finding.symptom), &OTHER_SEEDS);
+    let mut trial = trial.unwrap_or_else(|| {
+        Trials::default().run(&walk.setting.scenario(SEED, &[]), SEED, Some(&Plan::Replay(walk.moves())))
+    });
+    trial.examine();
+    story(&walk.setting, &statements, repeats, fault_of(&trial).map_or(walk.fault, |(_, fault)| fault))
+}
+
+/// Runs the scenario of a walk until it fails with the walk's symptom, and returns that run too.
+fn try_scenario(
+    setting: &Setting,
+    statements: &[String],
+    symptom: Option<&str>,
+    other_seeds: &[u64],
+) -> (Repeats, Option<Trial>) {
+    let (mut trials, mut first) = (Trials::default(), None);
+    let repeats = Repeats::find(other_seeds, &mut |seed| {
+        if trials.has_lost_run {
+            return false;
+        }
+        let trial = trials.run(&setting.scenario(seed, statements), seed, None);
+        let is_same = !trial.has_passed() && symptom_of(&trial) == symptom;
+        if is_same {
+            first.get_or_insert(trial);
+        }
+        is_same
+    });
+    (repeats, first)
+}
+
+impl Repeats {
+    fn find(other_seeds: &[u64], fails_with: &mut dyn FnMut(u64) -> bool) -> Repeats {
+        match (SEED..=SEED_MAX).find(|seed| fails_with(*seed)) {
+            Some(SEED) if other_seeds.iter().all(|seed| fails_with(*seed)) => Repeats::Reliably,
+            Some(seed) => Repeats::WithSeed(seed),
+            None => Repeats::Never,
+        }
+    }
+}
+
+/// The fault of a run that was ended from outside, with its first place.
+fn fault_of_hang(trial: &Trial) -> Fault {
+    let ending = match trial.finding() {
+        Some(finding) => {
+            let place = finding.places.first().map(|(_, words)| words.clone());
+            [finding.headline.clone()].into_iter().chain(place).collect()
+        }
+        None => trial.text().lines().map(str::to_owned).collect(),
+    };
+    Fault { ending, ..Fault::default() }
+}
+
+fn story(setting: &Setting, statements: &[String], repeats: Repeats, fault: Fault) -> Story {
+    let (seed, remark) = match repeats {
+        Repeats::Reliably => (SEED, ""),
+        Repeats::WithSeed(seed) => (
+            seed,
+            ".\nIt depends on the order of threads, so the story may hold after an edit that repairs nothing",
+        ),
+        Repeats::Never => {
+            (SEED, ".\nIt depends on the order of threads, and the saved moves did not show it again")
+        }
+    };
+    let (moves, servers) = (count(statements.len(), "move"), setting.servers);
+    let heading = format!("a fault that the tests have not met, in {moves} with {servers} servers{remark}:");
+    Story { is_same: false, text: text(&heading, fault), scenario: setting.scenario(seed, statements) }
+}
+
+#[cfg(test)]
+mod tests {
+    use labrecord::play::Beginning;
+
+    use super::*;
+
+    #[test]
+    fn a_fault_is_shown_whichever_seeds_repeat_it() {
+        let cases: [(&[u64], _, _); 4] = [
+            (&[1, 2, 3], "1", "with 3 servers:"),
+            (&[1, 2], "1", "may hold after an edit"),
+            (&[17, 40], "17", "may hold after an edit"),
+            (&[], "1", "did not show it again"),
+        ];
+        for (failing, seed, remark) in cases {
+            let repeats = Repeats::find(&OTHER_SEEDS, &mut |seed| failing.contains(&seed));
+            let setting = Setting::new(Needs { servers: 3, ..Needs::default() }, None);
+            let fault = Fault { ending: vec!["two leaders".to_owned()], ..Fault::default() };
+            let file = story(&setting, &["timeout 0".to_owned()], repeats, fault).file();
+            let text = Story::text_in(&file);
+            assert!(text.contains(remark) && text.ends_with("two leaders\n"), "{text}");
+            assert_eq!(Beginning::of("story", &file).unwrap().seed.as_deref(), Some(seed));
+        }
+    }
+}
