@@ -24,7 +24,7 @@ fn is_students(frame: &str) -> bool {
     !is_harness(frame) && is_local(frame)
 }
 
-pub(crate) fn is_local(frame: &str) -> bool {
+fn is_local(frame: &str) -> bool {
     frame.split_once(" at ").is_some_and(|(_, place)| Path::new(place).is_absolute())
 }
 

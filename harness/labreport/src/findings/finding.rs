@@ -54,6 +54,8 @@ pub(crate) enum Kind {
     StuckLink(Link),
     /// A thread waits while it holds a lock, and that explains why too little happened.
     HeldLock,
+    /// Servers share a thread, and that explains why too little happened.
+    SharedThread,
     /// Only the message that the failure objects to is known. The text says what its handler or sender did.
     Decision,
     /// The text continues the failure's own, and singles out no code.
@@ -197,7 +199,7 @@ impl Finding {
         match self.kind {
             Kind::WrongStep => Some(format!("first wrong action: {}", self.text)),
             Kind::StuckLink(link) => Some(format!("not {}: {}", link.name(), self.text)),
-            Kind::HeldLock => Some(self.text.clone()),
+            Kind::HeldLock | Kind::SharedThread => Some(self.text.clone()),
             Kind::Decision | Kind::Cause => None,
         }
     }

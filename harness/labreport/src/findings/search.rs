@@ -105,6 +105,10 @@ impl Findings {
                 found.lead = Some(with_arrival(finding, case.events));
             }
         }
+        // A command that is stuck behind a shared thread would point to correct code.
+        if found.blocker.as_ref().is_some_and(|blocker| blocker.kind == Kind::SharedThread) {
+            found.lead.take_if(|lead| lead.kind != Kind::WrongStep);
+        }
         // The way of a request says more than a cause from the calls alone, and may contradict it.
         found.cause.take_if(|_| found.lead.as_ref().is_some_and(|lead| lead.life.is_some()));
         found
@@ -143,7 +147,7 @@ fn can_lead(finding: &Finding, case: &Case<'_>) -> bool {
         Kind::WrongStep | Kind::Decision => true,
         // A command that waits does not explain a wrong result.
         Kind::StuckLink(_) => case.is_stalled(),
-        Kind::HeldLock | Kind::Cause => false,
+        Kind::HeldLock | Kind::SharedThread | Kind::Cause => false,
     }
 }
 

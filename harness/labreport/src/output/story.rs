@@ -32,7 +32,7 @@ pub(super) fn fault(run: &Run, objection: &Violation, places: &Places) -> Option
     let first = places.findings.first();
     let wrong_step = first.and_then(|first| Some((first, first.step.as_ref()?)));
     let is_of_threads = objection.rule.is_some_and(|rule| OF_THREADS.contains(&rule))
-        || first.is_some_and(|first| first.kind == Kind::HeldLock);
+        || first.is_some_and(|first| matches!(first.kind, Kind::HeldLock | Kind::SharedThread));
     if events.before().cast.is_some() || progress.failure.is_none() && places.objection.is_none() {
         return None;
     }

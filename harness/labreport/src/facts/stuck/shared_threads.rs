@@ -10,18 +10,20 @@ use crate::facts::backtrace;
 /// Names the first place at which the solution has woken a thread of another server.
 pub(super) fn cause(wakes: &[ForeignWake]) -> Option<String> {
     wakes.iter().find_map(|ForeignWake { waker, woken }| {
-        // The network rightly wakes the threads of other servers, but a timer is the solution's own.
-        let mut callers = waker.stack.iter().filter(|frame| !frame.contains("/labrpc/src/timer.rs"));
-        let place = callers.find(|frame| backtrace::is_local(frame)).filter(|frame| backtrace::is_of_solution(frame))?;
+        let place = match backtrace::caller_of_libraries(waker)? {
+            frame if backtrace::is_of_solution(frame) => backtrace::tidy(frame),
+            // The network rightly wakes the threads of other servers, but a timer belongs to the solution.
+            frame if frame.contains("/labrpc/src/timer.rs") => "both use the same timer".to_owned(),
+            _ => return None,
+        };
         Some(format!(
-            "{} has woken thread `{}` of {} without the network: {}. Servers must not share threads, because a \
+            "{} has woken thread `{}` of {} without the network: {place}. Servers must not share threads, because a \
              thread stalls and crashes with the server that started it. If you keep a runtime, a thread pool or a \
              timer in a static, as `futures-timer` does, create one for each server in `new` instead. Futures can \
              sleep with a `labrpc::Timer` (docs/more-rust.md).",
             waker.node,
             woken.name,
             woken.node,
-            backtrace::tidy(place),
         ))
     })
 }
@@ -43,9 +45,9 @@ mod tests {
     }
 
     #[test]
-    fn a_shared_timer_is_named_at_its_caller_with_the_remedy() {
+    fn a_shared_timer_is_named_with_the_remedy() {
         let said = cause(&[wake("labrpc/src/timer.rs")]).unwrap();
-        assert!(said.contains("lib.rs:3:4") && said.contains("`labrpc::Timer`"), "{said}");
+        assert!(said.contains("the same timer") && said.contains("`labrpc::Timer`"), "{said}");
     }
 
     #[test]

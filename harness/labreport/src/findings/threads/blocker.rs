@@ -23,7 +23,12 @@ fn blocker(case: &Case<'_>) -> Option<Finding> {
     let stuck = case.stuck?;
     // Shared threads disturb the clocks and crashes that any check relies on.
     if let Some(text) = &stuck.sharing {
-        return Some(Finding::cause(text.clone()));
+        // A wrong message, a deadlock or the panic of a server is a mistake of its own.
+        let is_own = |rule| rules::is_of_safety(rule) || rule == &rules::NO_DEADLOCK;
+        return Some(match case.objection.rule.map_or(case.failure.server.is_some(), is_own) {
+            true => Finding::cause(text.clone()),
+            false => Finding::new(Kind::SharedThread, "shared thread", None, text.clone(), Origin::Unknown),
+        });
     }
     // Threads that wait do not explain a wrong message, and the objection to a deadlock names them itself.
     if case.objection.rule.is_some_and(|rule| rules::is_of_safety(rule) || rule == &rules::NO_DEADLOCK) {
@@ -65,6 +70,16 @@ mod tests {
     fn headline(rule: &'static Rule, stuck: &Stuck) -> Option<String> {
         let failure = Failure::new(rule.broken("it is wrong".to_owned()), Duration::ZERO);
         Findings::of(&Events::default(), Some(&failure), stuck, true, None).first()?.headline()
+    }
+
+    #[test]
+    fn a_shared_thread_is_the_headline_unless_the_failure_is_a_mistake_of_its_own() {
+        let mut stuck = Stuck::default();
+        stuck.sharing = Some("shared".to_owned());
+        assert_eq!(headline(&rules::ELECTION_TIMEOUT, &stuck), stuck.sharing);
+        assert_eq!(headline(&rules::KILL_ENDS, &stuck), stuck.sharing);
+        assert_eq!(headline(&rules::COMMIT, &stuck), None);
+        assert_eq!(headline(&rules::NO_DEADLOCK, &stuck), None);
     }
 
     #[test]
