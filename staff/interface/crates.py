@@ -90,7 +90,7 @@ def document(root: Path) -> list[Path]:
 
     metadata = json.loads(cargo("metadata", "--format-version=1"))
     targets = [target for package in metadata["packages"] for target in package["targets"]]
-    names = [target["name"] for target in targets if "lib" in target["kind"] and target["doc"]]
+    names = [target["name"] for target in targets if "lib" in target["kind"]]
     files = [Path(metadata["target_directory"], "doc", f"{name}.json") for name in names]
     # No verdict may rest on the file of an earlier run.
     for file in files:
