@@ -16,6 +16,10 @@ const FIRST_ELECTIONS: usize = 5;
 /// The drift of the slowed clocks, in parts per million: they run at a quarter of the normal speed.
 const SLOW_PPM: i64 = -750_000;
 
+/// The drift of a clock that runs at twice the normal speed. With it, even a server with long timeouts stands about six
+/// times in its turn, so lost votes seldom cost it the turn.
+const FAST_PPM: i64 = 1_000_000;
+
 impl Config {
     /// Lets `server` win an election, and returns at once when it leads. No other server's requests arrive meanwhile.
     #[track_caller]
@@ -56,6 +60,7 @@ impl Config {
         self.poll(ELECTIONS, leader).or_else(|| {
             let leader = turns.find_map(|&server| {
                 self.favour(Some(server));
+                self.cluster.set_drift(server, FAST_PPM);
                 self.poll(ELECTIONS, leader)
             });
             self.favour(None);

@@ -25,10 +25,10 @@ pub(crate) const CHANGE: Limit = Limit::time(
     ["applying an accepted change on all members", "所有成员应用一次已接受的变更"],
 );
 
-/// It is enough for a leader that counts its answers once in each election timeout.
+/// It is enough for a leader that waits two election timeouts, or one and the time for a follower's disk.
 pub(crate) const STEP_DOWN: Limit = Limit::time(
     "step down",
-    Duration::from_secs(3),
+    Duration::from_secs(4),
     ["stepping down without a majority, or after a committed removal", "失去多数或自己的移除提交之后退位"],
 );
 

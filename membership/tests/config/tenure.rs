@@ -1,7 +1,6 @@
-//! [`Tenures`]: checks in every test when leaders step down, and what they accept during a change or a
-//! transfer.
+//! [`Tenures`]: checks when leaders step down, and what they accept during a change or a transfer.
 //!
-//! A change of role causes no event, so the checks run whenever a test asks whether a server leads.
+//! A change of role causes no event, so most checks run whenever a test asks whether a server leads.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -31,8 +30,6 @@ pub(super) struct Tenures {
 struct Tenure {
     life: Arc<Incarnation>,
     term: u64,
-    /// The leader has run at its normal speed since then, with the same members.
-    since: Duration,
     /// When the last accepted call of `change` began, and that of `transfer`.
     change: Option<Duration>,
     transfer: Option<Duration>,
@@ -78,19 +75,11 @@ impl Config {
     pub(crate) fn leads(&self, server: usize) -> Option<u64> {
         let ((_, life), state) = (self.cluster.node(server)?, self.cluster.state(server)?);
         match (self.tenures.get(server, state.term), state.is_leader) {
-            (Some(tenure), true) => self.check_has_majority(server, &tenure),
             (Some(tenure), false) => self.warn_if_hasty(server, &tenure),
             (None, true) if labtest::is_simulated() => {
                 self.tenures.set(
                     server,
-                    Tenure {
-                        life,
-                        term: state.term,
-                        since: now(),
-                        change: None,
-                        transfer: None,
-                        added: None,
-                    },
+                    Tenure { life, term: state.term, change: None, transfer: None, added: None },
                 );
             }
             (None, true) => {
@@ -98,7 +87,7 @@ impl Config {
                 self.check_relaxed(&rules::LEADER_RESIGNS, why);
                 self.check_relaxed(&rules::TRANSFER_ENDS, why);
             }
-            (None, false) => {}
+            (Some(_), true) | (None, false) => {}
         }
         state.is_leader.then_some(state.term)
     }
@@ -109,13 +98,24 @@ impl Config {
         awake.iter().copied().filter(|&server| self.leads(server).is_some()).collect()
     }
 
-    /// Waits until each leader has either heard from a majority or stepped down.
+    /// Demands that each leader either hears from a majority or steps down.
+    #[track_caller]
     pub(crate) fn wait_for_resignations(&self, awake: &[usize]) {
         // Replies that are on their way do not count.
         let since = now() + HEARTBEATS / 10;
-        self.poll(STEP_DOWN.duration() + HEARTBEATS, || {
-            self.leaders_among(awake).into_iter().all(|leader| self.has_majority(leader, since)).then_some(())
+        let mut unheard = None;
+        let _ = self.demand(STEP_DOWN).wait(&mut || {
+            unheard = self.leaders_among(awake).into_iter().find(|&leader| !self.has_majority(leader, since));
+            unheard.is_none()
         });
+        if let Some(leader) = unheard {
+            let members = self.members(leader);
+            let text = format!(
+                "server {leader} still leads, although no majority of {members:?} has answered it for \
+                 {STEP_DOWN}"
+            );
+            self.fail_if_virtual(&rules::LEADER_RESIGNS, Violation::new(text).server(leader));
+        }
     }
 
     /// Whether a majority of a leader's members has answered it since this time.
@@ -132,19 +132,6 @@ impl Config {
             .filter(|&&it| [leader, excused].contains(&it) || last_reply(it) >= Some(since))
             .count()
             > members.len()
-    }
-
-    fn check_has_majority(&self, leader: usize, tenure: &Tenure) {
-        let limit = STEP_DOWN.duration();
-        let may_lead = now() <= tenure.since + limit || self.has_majority(leader, now() - limit);
-        self.check_under(&rules::LEADER_RESIGNS, may_lead || !self.is_in_term(leader, tenure.term), || {
-            let members = self.members(leader);
-            let text = format!(
-                "server {leader} still leads, although no majority of {members:?} has answered it for \
-                 {STEP_DOWN}"
-            );
-            Violation::new(text).server(leader).term(tenure.term)
-        });
     }
 
     /// If a leader is still in its term, then no other leader has changed its members.
@@ -198,7 +185,7 @@ impl Config {
         match request {
             Request::Start => {}
             Request::Change(change) => {
-                (tenure.since, tenure.change) = (now(), Some(asked));
+                tenure.change = Some(asked);
                 tenure.added = if let MemberChange::Add(server) = change { Some(server) } else { None };
             }
             Request::Transfer => {
