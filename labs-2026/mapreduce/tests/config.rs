@@ -193,11 +193,6 @@ impl Job {
         self.wait_until(limit, || self.shared.state(|state| state.is_done).then_some(())).is_some()
     }
 
-    /// Like [`is_done_within`](Job::is_done_within), for a demand.
-    pub(crate) fn finishes(&self, limit: Limit) -> bool {
-        self.within(limit, || self.shared.state(|state| state.is_done).then_some(())).is_some()
-    }
-
     /// Makes a [`Swarm`], which injects random faults into a job that has started. Only workers fail.
     pub(crate) fn swarm(&self) -> Swarm<'_, Server> {
         use Fault::{Copies, Crash, Freeze, GroupCrash, Isolation, LateKind, Loss, LostKind};
@@ -218,16 +213,19 @@ impl Job {
     /// Fails unless the coordinator has said that the job is done. `waited` is how long the test has waited for it.
     #[track_caller]
     pub(crate) fn check_is_done(&self, waited: Duration) {
-        self.check(self.is_done_within(Duration::ZERO), || {
-            let why = self.shared.check_outputs().err().unwrap_or("the output is complete".into());
-            format!("`done` is still false after {} s: {why}", waited.as_secs())
-        });
+        self.check(self.is_done_within(Duration::ZERO), || self.why_not_done(waited));
+    }
+
+    /// The failure of a job that the test has `waited` for.
+    pub(crate) fn why_not_done(&self, waited: Duration) -> String {
+        let why = self.shared.check_outputs().err().unwrap_or("the output is complete".into());
+        format!("`done` is still false after {} s: {why}", waited.as_secs())
     }
 
     /// Waits until the job is done and all workers have returned, and checks the output.
     #[track_caller]
     pub(crate) fn finish(&self) {
-        self.finishes(JOB);
+        self.within(JOB, || self.shared.state(|state| state.is_done).then_some(()));
         self.check_is_done(JOB.duration());
         self.phase("the job is done, and the workers return");
         self.calm();

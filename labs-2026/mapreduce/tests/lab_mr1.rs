@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use labrpc::Faults;
-use labtest::{seconds, shielded};
+use labtest::{Violation, seconds, shielded};
 use parking_lot::Mutex;
 use rand::RngExt;
 use rand::rngs::StdRng;
@@ -304,13 +304,11 @@ fn ends_with_few_workers(job: &Job, slow_task: Option<Point>) -> bool {
     }
     job.calm();
     let stale_replies = job.watch_stale_replies();
-    if !job.finishes(MIXED_JOB) && stale_replies.count() > 0 {
-        job.not_exercised(
-            "the job did not end, but replies to workers were still being lost, and each may cost a task 10 s. \
-             A call that waits in the coordinator makes this more likely",
-        );
-        return false;
-    }
-    job.check_is_done(job.elapsed() - since);
-    true
+    let is_done = job.must_while(
+        MIXED_JOB,
+        || stale_replies.count() == 0,
+        || job.is_done_within(Duration::ZERO).then_some(()),
+        || Violation::new(job.why_not_done(job.elapsed() - since)),
+    );
+    job.reached(is_done.is_some(), "replies to workers were still being lost, each of which may cost 10 s")
 }
