@@ -26,7 +26,8 @@
 //!   the request's prev_log_index is the last acknowledged index. Earlier entries may be in a snapshot, and some
 //!   solutions refuse a request that starts there. For the same reason the refusal does not count if the server has
 //!   applied more, was sent a snapshot that reaches further (even one that it has not acknowledged yet), or was sent a
-//!   custom message that can have brought such a snapshot.
+//!   custom message that can have brought such a snapshot. A service does not show what it applies, so a request that
+//!   commits more is enough, unless the server has refused it.
 //! - an answer to InstallSnapshot acknowledges nothing. A majority already has what the snapshot covers and does not
 //!   need this server, which may install the snapshot later. Once the server accepts entries that follow the snapshot,
 //!   those count.
@@ -55,8 +56,10 @@ struct Server {
     /// The highest term in which a leader's message has reached it.
     newest_leader: u64,
     /// The highest index that a snapshot of the server's log can cover: it was sent no snapshot beyond it, and has
-    /// applied no entry beyond it.
+    /// neither applied nor committed an entry beyond it.
     covered: u64,
+    /// The unanswered requests that may raise `covered`: the event of each arrival, and the index that it commits.
+    unanswered: Vec<(Number, u64)>,
     /// The highest term in which the server has asked for votes in its present life.
     stood_in: u64,
     /// The last term in which the server granted its vote, the candidate, and the event that shows it.
@@ -114,8 +117,10 @@ impl AcknowledgedEntries {
         }
         let Some(answer) = seen.answer.filter(|answer| answer.sender_lives) else { return Ok(()) };
         let server = &mut self.servers[answer.from.server];
+        server.unanswered.retain(|&(arrival, commit)| arrival != answer.begun && commit > server.covered);
         let (under, index, term) = match (answer.request, answer.reply) {
             (Content::AppendEntries(asked), Content::AppendEntriesReply(reply)) if reply.success => {
+                server.covers(asked.leader_commit.min(asked.last_index()));
                 (asked.term, asked.last_index(), asked.last_term())
             }
             (Content::AppendEntries(asked), Content::AppendEntriesReply(reply))
@@ -137,7 +142,11 @@ impl AcknowledgedEntries {
     fn arrives(&mut self, arrival: Arrival<'_>) -> Judged {
         let (from, to) = (arrival.from.server, arrival.to.server);
         let (under, tip) = match arrival.request {
-            Content::AppendEntries(asked) => (asked.term, (asked.last_term(), asked.last_index())),
+            Content::AppendEntries(asked) => {
+                let commit = asked.leader_commit.min(asked.last_index());
+                self.servers[to].unanswered.push((arrival.number, commit));
+                (asked.term, (asked.last_term(), asked.last_index()))
+            }
             Content::InstallSnapshot(asked) => {
                 self.servers[to].covers(asked.last_included_index);
                 (asked.term, (asked.last_included_term, asked.last_included_index))
@@ -224,6 +233,7 @@ impl Server {
                 && tip.event < begun
                 && self.newest_leader <= tip.under
                 && self.covered <= tip.index
+                && self.unanswered.iter().all(|&(_, commit)| commit <= tip.index)
                 && !custom.excuse_entry(&KEPT, follower.server, (tip.index, tip.term))
         });
         let why = |tip: &Tip| match self.stood_in > asked.term {
