@@ -17,8 +17,9 @@ pub(crate) const CATCH_UP: Duration = Duration::from_millis(200);
 /// How many elections the test arranges for one server.
 pub(crate) const ELECTIONS: u32 = 2;
 
-/// How often the test looks for the new leader before it gives up, and the pause between two looks.
-const POLLS: u32 = 70;
+/// How often the test looks for the new leader before it gives up, and the pause between two looks. A voter may
+/// ignore candidates for an election timeout (section 6), which takes up to 4 s on a slow clock.
+const POLLS: u32 = 110;
 const POLL: Duration = Duration::from_millis(50);
 
 /// Lets each server of a group lead in turn, and calls `ask` meanwhile. No server restarts, so a wrong state

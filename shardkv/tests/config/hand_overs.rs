@@ -1,7 +1,7 @@
 //! Waits for the stages of a hand-over, whichever group asks the other.
 //!
-//! A group serves a shard until it hears of the change. So an answer to a clerk that knows an earlier configuration does
-//! not show that the shard has moved.
+//! A group serves a shard until it hears of the change. So an answer to a clerk that knows an earlier configuration
+//! does not show that the shard has moved.
 
 use std::time::Duration;
 

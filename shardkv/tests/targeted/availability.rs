@@ -107,8 +107,10 @@ fn waiting_for_a_shard_4B() {
         cfg.sleep_ms(1000);
         let back = cfg.spawn("a clerk", |cfg| cfg.clerk().check(KEY, "here"));
         cfg.check_under(&rules::SHARDS_SERVED, cfg.finishes(&back, SERVED), || {
-            format!("group 100 does not serve a shard within {SERVED} after group 101 has left. Before, several reads \
-                 had waited at the leader of group 101 at once")
+            format!(
+                "group 100 does not serve a shard within {SERVED} after group 101 has left. Before, several reads \
+                 had waited at the leader of group 101 at once"
+            )
         });
         check_served(cfg, KEY, "here");
     });

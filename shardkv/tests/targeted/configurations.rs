@@ -20,10 +20,11 @@ fn accepted_before_executed_after_4B() {
     shard_test(Net::Near, NO_SNAPSHOTS, |cfg| {
         const WRITERS: usize = 5;
         let shard = two_groups(cfg);
-        cfg.demand_shard(shard);
         cfg.decide_for(Fate::Delay(Duration::from_millis(30)), |letter| {
             letter.kind == Kind::Reply && (letter.is_within(100) || letter.is_within(101))
         });
+        // The groups must also elect their first leaders with these slow answers.
+        cfg.demand_shard(shard);
         let enough = Arc::new(AtomicBool::new(false));
         let writer = |client: usize| {
             let enough = enough.clone();
@@ -206,7 +207,7 @@ fn forty_changes_missed_4B() {
         let check = cfg.spawn("a clerk", |cfg| cfg.clerk().check(KEY, "value"));
         cfg.check_under(&rules::SHARDS_SERVED, cfg.finishes(&check, CATCH_UP), || {
             format!(
-                "group 100 does not serve a shard that it got {CATCH_UP} ago. It was down for forty changes"
+                "group 100 does not serve a shard that it got {CATCH_UP} ago. It was down for many changes"
             )
         });
     });
@@ -278,8 +279,10 @@ fn back_again_4B() {
             keys.check(&mut clerk);
         });
         cfg.check_under(&rules::SHARDS_SERVED, cfg.finishes(&check, SERVED), || {
-            format!("group 100 does not serve all shards, although it joined {SERVED} ago. All groups had left before. \
-                 Group 100 was the last owner of half of the shards")
+            format!(
+                "group 100 does not serve all shards, although it joined {SERVED} ago. All groups had left before. \
+                 Group 100 was the last owner of half of the shards"
+            )
         });
     });
 }

@@ -96,8 +96,10 @@ fn nobodys_and_restart_4B() {
             keys.check(&mut clerk);
         });
         cfg.check_under(&rules::SHARDS_SERVED, cfg.finishes(&check, SERVED), || {
-            format!("group 102 did not get all shards within {SERVED} after it joined. Before, all groups had left, and \
-                 the last owners had restarted from their snapshots")
+            format!(
+                "group 102 did not get all shards within {SERVED} after it joined. Before, all groups had left, \
+                 and the last owners had restarted from their snapshots"
+            )
         });
     });
 }

@@ -201,11 +201,11 @@ fn twenty_moves_4B() {
         let (max, largest) = (COPIES.times(VALUE as u64), || largest_disk(cfg, &[100, 101]));
         let are_small = cfg.disks_shrink(&mut || (), &|| cfg.is_within(max, largest().0 as u64));
         cfg.check_under(&rules::GIVEN_AWAY_DELETED, are_small, || {
-let (size, server) = largest();
+            let ((size, server), max) = (largest(), max.amount());
             format!(
-                "server {server} has {size} bytes on its disk after twenty moves of a shard of {VALUE} bytes, more \
-                 than {}", max.amount()
+                "server {server} has {size} bytes on its disk after twenty moves of a shard of {VALUE} \
+                 bytes, more than {max}"
             )
-});
+        });
     });
 }
