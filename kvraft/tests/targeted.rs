@@ -63,6 +63,15 @@ pub(crate) fn demand_arrival(cfg: &Config, control: &MessageControl, server: usi
     cfg.sleep(LATENCY_MAX);
 }
 
+/// Calls `write` with the numbers below `count`, while the test keeps another clerk from its answer. That time does not
+/// count against the waiting clerk.
+fn write_meanwhile(cfg: &Config, count: usize, mut write: impl FnMut(usize)) {
+    for number in 0..count {
+        cfg.note_fault();
+        write(number);
+    }
+}
+
 /// Makes the clerk append its text with this number to key `k`, in a thread of its own.
 pub(crate) fn spawn_append(cfg: &Config, mut clerk: TestClerk, number: usize) -> Task<TestClerk> {
     cfg.spawn("an append", move |_| {
@@ -101,7 +110,7 @@ pub(crate) fn repeat_after_a_while(cfg: &Config) {
     cfg.phase(format!("a clerk waits for an answer, cut off from all servers for {time:?}"));
     cfg.sleep(time);
     let mut other = cfg.clerk();
-    (0..20).for_each(|number| other.append("other", &appends::text(1, number)));
+    write_meanwhile(cfg, 20, |number| other.append("other", &appends::text(1, number)));
     cfg.phase("it is back, and repeats its request");
     control.calm();
     append.join().check_appends("k", 0, 1);
@@ -372,7 +381,7 @@ fn place_of_another_3A() {
         cfg.sleep(ELECTION / 20);
         cfg.phase("the other servers execute puts");
         let mut other = cfg.clerk_at(&others);
-        (0..PUTS).for_each(|number| other.put("other", &number.to_string()));
+        write_meanwhile(cfg, PUTS, |number| other.put("other", &number.to_string()));
 
         cfg.phase(format!("the clerk must ask server {leader} again"));
         control.next(Kind::Request, end, End::Server(leader), Fate::Deliver);
@@ -485,11 +494,11 @@ fn place_of_its_earlier_3A() {
 const SEPARATORS: &str = "a\nb\tc d,e:f;g=h|\"i\"\0";
 
 /// Writes `kept`, and then enough values to make a log that still contains it too long.
-fn fill_the_log(clerk: &mut TestClerk) {
+fn fill_the_log(cfg: &Config, clerk: &mut TestClerk) {
     clerk.put("kept", "before the snapshot");
     clerk.put(SEPARATORS, SEPARATORS);
     let filling = "x".repeat(200);
-    (0..100).for_each(|number| clerk.put("filling", &format!("{number} {filling}")));
+    write_meanwhile(cfg, 100, |number| clerk.put("filling", &format!("{number} {filling}")));
 }
 
 /// Fails unless the value that was written before the log was filled is still there.
@@ -594,7 +603,7 @@ fn retry_after_restart_3B() {
         control.all(Kind::Request, end, End::AnyServer, Fate::Drop(Notice::AtOnce));
         cfg.phase("the servers make snapshots, and all crash");
         let mut filler = cfg.clerk();
-        fill_the_log(&mut filler);
+        fill_the_log(cfg, &mut filler);
         cfg.sleep(ELECTION);
         for server in cfg.all() {
             let has_snapshot = cfg.demand(SAVED).wait(&mut || cfg.snapshot_size(server) > 0);
@@ -627,7 +636,7 @@ fn leader_from_a_snapshot_3B() {
         let append = append_without_answer(cfg, &control, clerk, leader, 0);
         control.all(Kind::Request, end, End::AnyServer, Fate::Drop(Notice::AtOnce));
         let mut filler = cfg.clerk_at(&[leader, other]);
-        fill_the_log(&mut filler);
+        fill_the_log(cfg, &mut filler);
 
         cfg.phase(format!("server {late} gets a snapshot"));
         cfg.partition(&[&[late, other], &[leader]]);
@@ -675,7 +684,7 @@ fn place_in_a_snapshot_3B() {
             let append = spawn_append(cfg, clerk, round);
             cfg.sleep(ELECTION / 20);
             let mut other = cfg.clerk_at(&others);
-            (0..20).for_each(|number| other.put("filling", &format!("{round}.{number} {filling}")));
+            write_meanwhile(cfg, 20, |number| other.put("filling", &format!("{round}.{number} {filling}")));
             cfg.phase(format!("round {round}: the clerk must ask server {old} again"));
             control.next(Kind::Request, end, End::Server(old), Fate::Deliver);
             control

@@ -29,9 +29,10 @@ fn static_shards_4B() {
         let end = cfg.elapsed() + HEALTHY.duration();
         let count_answered = || gets.iter().filter(|get| get.is_done_within(Duration::ZERO)).count();
         let served = keys_of(&config, 100).len();
-        cfg.check_under(&rules::SHARDS_SERVED, cfg.demand(HEALTHY).wait(&mut || count_answered() >= served), || {
-format!("group 100 has not answered a get for each of its shards within {HEALTHY}, while group 101 is down")
-});
+        let is_served = cfg.demand(HEALTHY).wait(&mut || count_answered() >= served);
+        cfg.check_under(&rules::SHARDS_SERVED, is_served, || {
+            format!("group 100 has not served each of its shards within {HEALTHY}, while group 101 is down")
+        });
         cfg.sleep(end.saturating_sub(cfg.elapsed()));
         let answered = count_answered();
         cfg.check_under(&rules::ONE_OWNER, answered == CLERKS / 2, || {
