@@ -124,7 +124,10 @@ fn warn_of_late_heartbeats(cfg: &Config, stage: &Stage) -> Option<()> {
         cfg.connect(old);
         let mut names = Names::of([("L", elected?.0)]);
         names.terms.insert("T".into(), elected?.1);
-        late += u32::from(stage.wait(&[pattern("append L -> * in T")], &names, 3 * MOMENT).is_none());
+        let heartbeat = [pattern("append L -> * in T")];
+        late += u32::from(stage.wait(&heartbeat, &names, 3 * MOMENT).is_none());
+        // A leader that sends no AppendEntries at all has another mistake, which other tests report.
+        stage.wait(&heartbeat, &names, SOON)?;
         leader = cfg.check_one_leader();
     }
     cfg.warn_if(late == 3, "a new leader waits before its first heartbeat: send it at once");
@@ -166,8 +169,12 @@ fn warn_of_stale_candidacy(cfg: &Config, stage: &Stage) -> Option<()> {
         stage.rule(pattern("vote-reply A -> B"), &names, Fate::Deliver);
         stage.wait(&[pattern("vote-reply A -> B delivered new")], &names, SOON)?;
         cfg.sleep(MOMENT);
+        // Some refusals only repeat the candidate's term.
+        let answered = stage.messages(|message| {
+            (message.kind == Kind::VoteReply && message.to == behind).then_some(message.term)
+        });
         cfg.warn_if(
-            term(cfg, behind) < far,
+            term(cfg, behind) < far && answered.iter().any(|term| *term >= far),
             "a candidate ignores a higher term in the answer to its vote request",
         );
         Some(())
