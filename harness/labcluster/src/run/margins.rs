@@ -8,7 +8,7 @@ use crate::limit::Limit;
 /// A run that uses more of a limit gets a warning, because another seed may exceed it.
 const CLOSE_PERCENT: f64 = 80.0;
 
-/// The value of `LABSIM_MEASUREMENTS` that asks for the shares. The table of costs sets another, and does not show them.
+/// The value of `LABSIM_MEASUREMENTS` that asks for the shares. The table of costs sets another value.
 const ASKS_FOR_SHARES: &str = "limits";
 
 /// The largest share of each limit so far, in percent.
@@ -62,7 +62,7 @@ impl Run {
         labsim::observe(|| self.shared.shares.lock().add(limit, percent));
     }
 
-    /// Puts the shares into the run's notes. The runner calls it when the test has passed. In real time it does nothing,
+    /// Puts the shares into the run's notes. The runner calls it after a pass. In real time it does nothing,
     /// because the shares depend on the machine.
     pub fn report_margins(&self) {
         if !self.shared.is_simulated {
