@@ -24,7 +24,7 @@ impl Limit {
     /// The time for a whole test.
     pub const TEST: Limit = Limit::time("test", Duration::from_secs(120), ["a whole test", "整个测试"]);
 
-    /// The time for a call of the harness into a server. A thread that holds a lock so long will never release it.
+    /// The time for a call of the harness into a server. A thread that holds a lock for 10 s will never release it.
     pub const CALL: Limit = Limit::time(
         "call",
         Duration::from_secs(10),

@@ -2,7 +2,7 @@
 //!
 //! | function | in a scenario | if the time runs out |
 //! |---|---|---|
-//! | [`Run::prepare`] | `wait` | the run counts as not exercised, and accuses nobody |
+//! | [`Run::prepare`] | `wait` | the run counts as not exercised, and does not fail |
 //! | [`Run::must`], [`Run::must_while`] | `must` | the run fails, by a [`Limit`] that the guide states |
 //!
 //! Code that does nothing misses every preparation. So a test must make a demand also when its preparation runs out.
@@ -19,7 +19,7 @@ use crate::events::{Event, EventKind};
 use crate::limit::Limit;
 use crate::rule::Violation;
 
-/// Time between two looks at a condition. Some changes, such as that of a server's role, notify nobody.
+/// Time between two looks at a condition. Some changes, such as that of a server's role, wake no thread.
 const POLL: Duration = Duration::from_millis(10);
 
 /// The clock of a demand, for a test that needs a loop of its own. Others use [`Run::must`].
@@ -167,7 +167,7 @@ impl Run {
         self.shared.last_fault_ns.store(self.elapsed().as_nanos() as u64, Ordering::Relaxed);
     }
 
-    /// When all stalls so far are over, since the start of the run. It is in the future while a thread stalls.
+    /// The end of the latest stall, since the start of the run. It is in the future while a thread stalls.
     pub fn last_stall_end(&self) -> Duration {
         node::last_stall_end().saturating_sub(Duration::from_nanos(self.shared.began_ns))
     }
