@@ -51,6 +51,8 @@ pub struct Origins {
     /// In the order of their ids.
     calls: VecDeque<(CallId, Place)>,
     saves: VecDeque<Save>,
+    /// For each server, the saves that have changed the size of its snapshot.
+    snapshot_sizes: Vec<VecDeque<(Save, usize)>>,
     /// `None` unless the run repeats a failed one.
     contents: Option<VecDeque<Saved>>,
     /// `None` unless the run is for a debugger.
@@ -61,7 +63,13 @@ impl Default for Origins {
     fn default() -> Origins {
         let marks = labsim::observe(debugger::is_wanted).then(Vec::new);
         let contents = labsim::observe(|| labsim::repetition().is_some()).then(VecDeque::new);
-        Origins { calls: VecDeque::new(), saves: VecDeque::new(), contents, marks }
+        Origins {
+            calls: VecDeque::new(),
+            saves: VecDeque::new(),
+            snapshot_sizes: Vec::new(),
+            contents,
+            marks,
+        }
     }
 }
 
@@ -74,6 +82,11 @@ impl Origins {
     /// The saves, oldest first.
     pub fn saves(&self) -> impl DoubleEndedIterator<Item = &Save> {
         self.saves.iter()
+    }
+
+    /// The saves that have changed the size of a server's snapshot, with the new size in bytes. Oldest first.
+    pub fn snapshot_sizes(&self, server: usize) -> impl DoubleEndedIterator<Item = &(Save, usize)> {
+        self.snapshot_sizes.get(server).into_iter().flatten()
     }
 
     /// The saves with their contents, oldest first. Empty unless the run [repeats](labsim::repetition) a failed one.
@@ -92,6 +105,10 @@ impl Origins {
 
     pub(super) fn save(&mut self, save: Save, state: &[u8], snapshot: &[u8]) {
         keep(&mut self.saves, save);
+        if self.snapshot_sizes(save.server).next_back().map_or(0, |(_, bytes)| *bytes) != snapshot.len() {
+            self.snapshot_sizes.resize_with(self.snapshot_sizes.len().max(save.server + 1), VecDeque::new);
+            keep(&mut self.snapshot_sizes[save.server], (save, snapshot.len()));
+        }
         if let Some(contents) = &mut self.contents {
             let (first, rest) = state.split_at(state.len().min(Saved::EXCERPT));
             let state = [first, &rest[rest.len().saturating_sub(Saved::EXCERPT)..]].concat();

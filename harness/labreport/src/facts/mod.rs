@@ -3,6 +3,7 @@
 //! Nothing here says whose mistake it was.
 
 pub(crate) mod backtrace;
+pub(crate) mod basis;
 pub(crate) mod causal_messages;
 pub(crate) mod ending;
 pub(crate) mod failure_scope;

@@ -26,6 +26,8 @@ pub(crate) struct Finding {
     /// The report cites the step of the guide that teaches this rule. Without one, the failure's rule decides.
     pub(crate) rule: Option<&'static Rule>,
     pub(crate) origin: Origin,
+    /// Whether the run shows that the origin's inputs were right. If not, the origin is only where the bug showed.
+    pub(crate) has_right_inputs: bool,
     /// The contract's type of the message that is due. If the thread that makes it still wakes, no wake-up was lost,
     /// and that thread is the first place.
     pub(crate) overdue: Option<&'static str>,
@@ -167,7 +169,21 @@ impl Finding {
         };
         let name = name.to_owned();
         let (evidence, rule, overdue, step, life) = Default::default();
-        Finding { kind, name, server, event, text, evidence, rule, origin, overdue, step, life }
+        let has_right_inputs = matches!(kind, Kind::WrongStep | Kind::HeldLock | Kind::SharedThread);
+        Finding {
+            kind,
+            name,
+            server,
+            event,
+            text,
+            evidence,
+            rule,
+            origin,
+            has_right_inputs,
+            overdue,
+            step,
+            life,
+        }
     }
 
     /// A sentence that continues the failure's text.
@@ -183,6 +199,16 @@ impl Finding {
     /// The function behind a wrong result. `did` is its action, as the end of a sentence.
     pub(crate) fn decision(server: Option<usize>, did: &str, origin: Origin) -> Finding {
         Finding::new(Kind::Decision, "", server, did.to_owned(), origin)
+    }
+
+    /// The origin is only where the bug showed. That is the default for a decision and for a stuck link.
+    pub(crate) fn symptom(self) -> Finding {
+        Finding { has_right_inputs: false, ..self }
+    }
+
+    /// The origin is the cause, because the run shows that its inputs were right.
+    pub(crate) fn with_right_inputs(self) -> Finding {
+        Finding { has_right_inputs: true, ..self }
     }
 
     pub(crate) fn taught_by(self, rule: &'static Rule) -> Finding {

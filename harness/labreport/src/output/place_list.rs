@@ -1,6 +1,7 @@
 //! The part of a report that names the places in the student's code, with the lead and its evidence.
 
 use super::style::Style;
+use crate::facts::basis::Basis;
 use crate::places::{Place, Places};
 
 /// How much the part says about the run.
@@ -14,11 +15,17 @@ pub(crate) enum Detail {
 }
 
 pub(crate) fn text(places: &Places, detail: Detail, style: Style) -> String {
-    let title = places.headline().or((!places.all.is_empty()).then(|| "in your code:".to_owned()));
-    let mut lines = Vec::from_iter(title);
-    for (position, Place { at, function, code, did, call }) in places.all.iter().enumerate() {
+    let mut lines = Vec::from_iter(places.headline());
+    match places.names_cause() {
+        _ if places.all.is_empty() => {}
+        true if lines.is_empty() => lines.push("the cause in your code:".to_owned()),
+        true => {}
+        false => lines.push("the bug showed here, and its cause may be in other code:".to_owned()),
+    }
+    for (position, Place { at, function, code, did, basis, call }) in places.all.iter().enumerate() {
         let occasion = call.as_ref().map(|call| format!(" ({})", call.occasion)).unwrap_or_default();
-        lines.push(format!("  {at}: `{function}` {did}{occasion}"));
+        let doubt = if *basis == Basis::Guessed { " (a guess)" } else { "" };
+        lines.push(format!("  {at}: `{function}`{doubt} {did}{occasion}"));
         if detail == Detail::Code && position == 0 {
             lines.extend(listing(code));
         }

@@ -11,6 +11,7 @@ use labsim::coverage::{Coverage, Line, Stretch};
 use super::recording::Recording;
 use super::request::{Request, Watchpoint};
 use super::sources::{Function, Sources};
+use crate::facts::basis::Basis;
 use crate::facts::variable::Variable;
 use crate::findings::{Blame, Finding, Origin, WINDOW};
 
@@ -20,8 +21,28 @@ const WINDOW_MAX: Number = 1000;
 /// For how many messages of one step the handlers are looked up.
 const INPUTS_MAX: usize = 64;
 
-/// A line, and its action as the end of a sentence.
-pub(super) type Found = (Line, String);
+/// A line that has a part in a failure.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Found {
+    pub(super) line: Line,
+    /// Its action, as the end of a sentence.
+    pub(super) did: String,
+    pub(super) basis: Basis,
+}
+
+impl Found {
+    pub(super) fn observed(line: Line, did: impl Into<String>) -> Found {
+        Found { line, did: did.into(), basis: Basis::Observed }
+    }
+
+    pub(super) fn inferred(line: Line, did: impl Into<String>) -> Found {
+        Found { line, did: did.into(), basis: Basis::Inferred }
+    }
+
+    pub(super) fn guessed(line: Line, did: impl Into<String>) -> Found {
+        Found { line, did: did.into(), basis: Basis::Guessed }
+    }
+}
 
 pub(super) fn has_timer(thread: &ThreadDump) -> bool {
     thread.state.contains(", until ")
@@ -119,20 +140,22 @@ impl<'a> Execution<'a> {
                 return self.write(&self.events.inspection().steps[*at], *variable, *blame);
             }
             Origin::Handler(event) => {
-                self.handler(event).map(|it| (it.first, "handled the message".to_owned()))
+                self.handler(event).map(|function| Found::inferred(function.first, "handled the message"))
             }
-            Origin::Sender(event) => self.sender(event).map(|it| (it, "made the message".to_owned())),
+            Origin::Sender(event) => self.sender(event).map(|line| Found::inferred(line, "made the message")),
             Origin::Start(_) => self
                 .functions()
                 .find(|it| it.name == "new")
-                .map(|it| (it.first, "started the server".to_owned())),
+                .map(|function| Found::inferred(function.first, "started the server")),
             Origin::Function(name) => {
-                self.recording.sources.contract(name).map(|it| (it, "gave this result".to_owned()))
+                self.recording.sources.contract(name).map(|line| Found::inferred(line, "gave this result"))
             }
-            Origin::Save(place) => {
-                self.recording.sources.known_line(&place.to_string()).map(|it| (it, "saved".to_owned()))
-            }
-            Origin::Call(_) => self.call_site().map(|it| (it, "made the call".to_owned())),
+            Origin::Save(place) => self
+                .recording
+                .sources
+                .known_line(&place.to_string())
+                .map(|line| Found::observed(line, "saved")),
+            Origin::Call(_) => self.call_site().map(|line| Found::inferred(line, "made the call")),
             Origin::Stage(stage, _) => return self.owners(stage),
             Origin::Unknown | Origin::Thread(_) => None,
         };
@@ -206,15 +229,21 @@ impl<'a> Execution<'a> {
         };
         let Some((&(thread, line), _)) = write else {
             let did = format!("ran in the action that changed {}{unsaved}", variable.name());
-            return Vec::from_iter(self.occasion(step, variable, &handlers).map(|it| (it, did)));
+            return Vec::from_iter(
+                self.occasion(step, variable, &handlers).map(|line| Found::inferred(line, did)),
+            );
         };
         let is_setter = blame == Blame::Handler || blame == Blame::Lost && variable != Variable::Term;
         let callers = self.callers(path.iter().filter(|it| it.0 == thread && is_setter).map(|it| it.1));
         let is_in_handler = |it: &&Line| handlers.iter().any(|handler| handler.has(**it));
         let caller = callers.iter().find(is_in_handler).or(callers.get(1)).filter(|it| **it != line);
-        let caller =
-            caller.map(|it| (*it, format!("led to the write in `{}`", sources.function_of(line).name)));
-        caller.into_iter().chain([(line, format!("wrote {}{unsaved}", variable.name()))]).collect()
+        let caller = caller.map(|call| {
+            Found::inferred(*call, format!("led to the write in `{}`", sources.function_of(line).name))
+        });
+        caller
+            .into_iter()
+            .chain([Found::observed(line, format!("wrote {}{unsaved}", variable.name()))])
+            .collect()
     }
 
     /// The last line of a thread's path, and then the last one of each function that calls the one before.
@@ -260,8 +289,9 @@ impl<'a> Execution<'a> {
     /// Only the student's code can read its disk, so either of these may lose a value.
     fn save_and_restore(&self, save: labcluster::events::Place) -> Vec<Found> {
         let sources = &self.recording.sources;
-        let saved = sources.known_line(&save.to_string()).map(|it| (it, "saved after the change".to_owned()));
+        let saved =
+            sources.known_line(&save.to_string()).map(|line| Found::observed(line, "saved after the change"));
         let decodes = sources.functions.iter().find_map(|it| sources.find(it, "labcodec::decode"));
-        saved.into_iter().chain(decodes.map(|it| (it, "decodes".to_owned()))).collect()
+        saved.into_iter().chain(decodes.map(|line| Found::guessed(line, "decodes"))).collect()
     }
 }

@@ -53,7 +53,7 @@ impl<'a> Execution<'a> {
         let has_owner = places[0].0.is_some();
         places
             .into_iter()
-            .filter_map(|(line, did)| Some((line.filter(|_| has_owner)?, did.to_owned())))
+            .filter_map(|(line, did)| Some(Found::inferred(line.filter(|_| has_owner)?, did)))
             .collect()
     }
 

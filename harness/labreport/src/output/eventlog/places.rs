@@ -49,6 +49,7 @@ pub(super) fn places<'a>(object: Object<'a>, places: &Places) -> Object<'a> {
     let object = object.plain("clear", true).list("places", &places.all, |out, place| {
         let object =
             Object::new(out).text("at", &place.at).text("function", &place.function).text("did", &place.did);
+        let object = object.text("basis", place.basis.name());
         place.call.iter().fold(object, |object, it| object.object("call", |object| call(object, it))).close();
     });
     object.list("saves", &places.saves, saved)

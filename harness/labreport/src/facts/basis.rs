@@ -1,0 +1,23 @@
+//! [`Basis`]: how we know a value or a place.
+
+/// The most reliable first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Basis {
+    /// The run has shown it: in a stack, at a watchpoint, or through `Inspect`.
+    Observed,
+    /// It follows from the messages, or from the lines that ran and the names that the contract fixes.
+    Inferred,
+    /// It rests on a name that the student has chosen, or on code that is not known to have run.
+    Guessed,
+}
+
+impl Basis {
+    /// Its name in an event log.
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Basis::Observed => "observed",
+            Basis::Inferred => "inferred",
+            Basis::Guessed => "guessed",
+        }
+    }
+}

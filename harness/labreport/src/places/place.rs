@@ -1,0 +1,69 @@
+//! [`Place`]: a line of the student's code, with its part in a failure.
+
+use labcluster::events::{Endpoint, Events, Number};
+use labcluster::text::seconds;
+use labsim::coverage::{Line, Stretch};
+
+use super::locate::Found;
+use super::sources::Sources;
+use crate::facts::basis::Basis;
+
+/// How many lines of code are kept before that of a place.
+const LINES_BEFORE: u32 = 4;
+
+pub(crate) struct Place {
+    /// File, line and column.
+    pub(crate) at: String,
+    pub(crate) function: String,
+    /// The line and those before it, with their numbers. A write may show a line late, or take several.
+    pub(crate) code: Vec<(u32, String)>,
+    /// The function's action, as the end of a sentence.
+    pub(crate) did: String,
+    pub(crate) basis: Basis,
+    pub(crate) call: Option<Call>,
+}
+
+/// The execution of a place's function.
+pub(crate) struct Call {
+    /// The machine and the time.
+    pub(crate) occasion: String,
+    /// The first and the last line of the function.
+    pub(crate) extent: [u32; 2],
+    /// The lines that ran. In optimised code, others may have run too.
+    pub(crate) lines: Vec<u32>,
+    /// For a debugger: this thread reaches this line directly before this event.
+    pub(crate) stop: (u32, u32, Number),
+}
+
+impl Place {
+    pub(super) fn at(sources: &Sources, Found { line, did, basis }: Found) -> Place {
+        let function = sources.function_of(line);
+        let first = line.number.saturating_sub(LINES_BEFORE).max(function.first.number);
+        let text = |number| (number, sources.line(Line { number, ..line }).text.clone());
+        let code = (first..=line.number).map(text).collect();
+        Place { at: sources.place(line), function: function.name.clone(), code, did, basis, call: None }
+    }
+}
+
+impl Call {
+    pub(super) fn of(stretches: &[&Stretch], sources: &Sources, line: Line, events: &Events) -> Option<Call> {
+        let function = sources.function_of(line);
+        let ran = stretches.iter().flat_map(|stretch| stretch.lines.iter().map(move |it| (*stretch, *it)));
+        // The variables of a line exist from the next line on.
+        let distance =
+            |it: Line| (it.number <= line.number.max(function.open), it.number.abs_diff(line.number));
+        let (stretch, next) = ran.filter(|(_, it)| function.has(*it)).min_by_key(|(_, it)| distance(*it))?;
+        let machine =
+            stretch.node.as_deref().filter(|it| Endpoint::of(it) != Endpoint::Other).unwrap_or("a client");
+        Some(Call {
+            occasion: format!("{machine} at {}", seconds(stretch.at)),
+            extent: [function.first.number, function.last],
+            lines: function
+                .body()
+                .filter(|it| stretches.iter().any(|ran| ran.lines.contains(it)))
+                .map(|it| it.number)
+                .collect(),
+            stop: (stretch.thread, next.number, stretch.label.min(events.next())),
+        })
+    }
+}
