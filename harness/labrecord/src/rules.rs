@@ -187,9 +187,18 @@ pub fn is_tolerable(rule: &Rule) -> bool {
 }
 
 /// The name of the rule whose step of the guide gives the advice for a failure: that of its finding, or else the broken
-/// one. Almost any mistake can prevent agreement, so only a finding leads to the step that teaches [`NO_AGREEMENT`].
+/// one. Almost any mistake can break a broad rule, such as [`NO_AGREEMENT`], so only a finding leads to its step.
 pub fn to_teach<'a>(of_finding: Option<&'a str>, broken: Option<&'a str>) -> Option<&'a str> {
-    of_finding.or(broken.filter(|rule| *rule != NO_AGREEMENT.id))
+    let broad = [
+        &NO_AGREEMENT,
+        &LOG_MATCHING,
+        &STATE_MACHINE,
+        &RPC_BUDGET,
+        &LINEARIZABLE,
+        &CLERKS_ANSWERED,
+        &SHARDS_SERVED,
+    ];
+    of_finding.or(broken.filter(|broken| broad.iter().all(|rule| rule.id != *broken)))
 }
 
 /// The rule with this name.

@@ -88,13 +88,16 @@ impl StepOrder {
         self.all().find_map(|at| Some((at, self.step(at).tests.iter().position(|it| it == test)?)))
     }
 
-    /// The step whose task and hints help with a failure in the step `reached`: the last one that teaches its rule, up
-    /// to `reached` and within its crate, or else `reached` itself. A report cites the same step.
+    /// The step whose task and hints help with a failure in the step `reached`. That is an earlier step of its crate if
+    /// no other one teaches the rule, up to the end of this lab. A report cites the same step.
     pub(crate) fn advising(&self, failure: &FailedSeed, reached: At) -> At {
         let Some(rule) = failure.rule_to_teach() else { return reached };
         let package = self.lab(reached).package();
-        let mut steps = self.all().filter(|at| *at <= reached && self.lab(*at).package() == package);
-        steps.rfind(|at| self.step(*at).rules.iter().any(|taught| taught == rule)).unwrap_or(reached)
+        let steps = self.all().filter(|at| at.lab <= reached.lab && self.lab(*at).package() == package);
+        match Vec::from_iter(steps.filter(|at| self.step(*at).rules.iter().any(|taught| taught == rule)))[..] {
+            [only] => only.min(reached),
+            _ => reached,
+        }
     }
 
     /// The path of the lab's guide, with the name and title of the step.

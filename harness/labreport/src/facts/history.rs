@@ -238,6 +238,11 @@ impl<'a> History<'a> {
         picture
     }
 
+    /// The event with this number, if it is still kept.
+    pub(crate) fn event(&self, number: Number) -> Option<&'a Event> {
+        Some(self.events[self.events.binary_search_by_key(&number, |event| event.number).ok()?])
+    }
+
     pub(crate) fn is_sharded(&self) -> bool {
         self.groups.is_some()
     }

@@ -2,6 +2,7 @@
 //!
 //! Nothing here says whose mistake it was.
 
+pub(crate) mod action;
 pub(crate) mod backtrace;
 pub(crate) mod basis;
 pub(crate) mod causal_messages;

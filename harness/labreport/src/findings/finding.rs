@@ -4,7 +4,9 @@ use std::ops::RangeInclusive;
 
 use labcluster::events::{Event, Number, Place};
 use labcluster::rule::Rule;
+use labcluster::text::seconds;
 
+use crate::facts::action::{Action, Trigger};
 use crate::facts::requests::life::Life;
 use crate::facts::variable::Variable;
 
@@ -28,6 +30,8 @@ pub(crate) struct Finding {
     pub(crate) origin: Origin,
     /// Whether the run shows that the origin's inputs were right. If not, the origin is only where the bug showed.
     pub(crate) has_right_inputs: bool,
+    /// The last event in which the server was seen right in this matter. Its later actions are suspects too.
+    pub(crate) last_right: Option<Number>,
     /// The contract's type of the message that is due. If the thread that makes it still wakes, no wake-up was lost,
     /// and that thread is the first place.
     pub(crate) overdue: Option<&'static str>,
@@ -60,7 +64,7 @@ pub(crate) enum Kind {
     SharedThread,
     /// Only the message that the failure objects to is known. The text says what its handler or sender did.
     Decision,
-    /// The text continues the failure's own, and singles out no code.
+    /// The text continues the failure's own, and may say where the bug showed.
     Cause,
 }
 
@@ -98,6 +102,8 @@ pub(crate) enum Origin {
     Save(Place),
     /// The code that starts a server in this event.
     Start(Event),
+    /// The code that reads the disk in this event, and the save that it reads.
+    Restart(Event),
     /// This function of the contract, or its call if it belongs to an earlier lab.
     Function(&'static str),
     /// The line at which a thread waits within the function of this name.
@@ -138,6 +144,30 @@ pub(crate) enum Blame {
     Lost,
 }
 
+impl Origin {
+    /// The number of the first event after the origin's own, if it has one.
+    fn next_event(&self) -> Number {
+        match self {
+            Origin::Handler(event) | Origin::Sender(event) | Origin::Call(event) | Origin::Restart(event) => {
+                event.number + 1
+            }
+            _ => Number::MAX,
+        }
+    }
+}
+
+impl From<Action<'_>> for Origin {
+    fn from(action: Action<'_>) -> Origin {
+        match action.trigger {
+            Trigger::Request(_) | Trigger::Reply(_) => Origin::Handler(action.event.clone()),
+            Trigger::ElectionTimeout => Origin::Sender(action.event.clone()),
+            Trigger::Command => Origin::Function("start"),
+            Trigger::Snapshot => Origin::Function("snapshot"),
+            Trigger::Restart => Origin::Restart(action.event.clone()),
+        }
+    }
+}
+
 impl Link {
     fn name(self) -> &'static str {
         match self {
@@ -163,12 +193,9 @@ impl Finding {
         text: String,
         origin: Origin,
     ) -> Finding {
-        let event = match &origin {
-            Origin::Handler(event) | Origin::Sender(event) | Origin::Call(event) => event.number + 1,
-            _ => Number::MAX,
-        };
+        let event = origin.next_event();
         let name = name.to_owned();
-        let (evidence, rule, overdue, step, life) = Default::default();
+        let (evidence, rule, last_right, overdue, step, life) = Default::default();
         let has_right_inputs = matches!(kind, Kind::WrongStep | Kind::HeldLock | Kind::SharedThread);
         Finding {
             kind,
@@ -180,6 +207,7 @@ impl Finding {
             rule,
             origin,
             has_right_inputs,
+            last_right,
             overdue,
             step,
             life,
@@ -199,6 +227,33 @@ impl Finding {
     /// The function behind a wrong result. `did` is its action, as the end of a sentence.
     pub(crate) fn decision(server: Option<usize>, did: &str, origin: Origin) -> Finding {
         Finding::new(Kind::Decision, "", server, did.to_owned(), origin)
+    }
+
+    /// The same fact, with the code in which it showed.
+    pub(crate) fn shown_in(self, server: usize, origin: Origin) -> Finding {
+        Finding { server: Some(server), event: origin.next_event(), origin, ..self.symptom() }
+    }
+
+    /// The earlier wrong action from which this finding follows. `action` ends a sentence that begins with the server.
+    pub(crate) fn caused_by(
+        &self,
+        server: usize,
+        event: &Event,
+        origin: Origin,
+        action: &str,
+        paper: &'static str,
+    ) -> Finding {
+        let sentence = format!("server {server} {action}");
+        let text = format!("at {}, {sentence}", seconds(event.at));
+        // One mistake has one name, whatever its servers, indexes and times are.
+        let name = action.replace(|sign: char| sign.is_ascii_digit(), "");
+        Finding {
+            event: event.number + 1,
+            evidence: vec![paper.to_owned()],
+            // A story is still recognised by the check that has objected.
+            step: self.step.as_ref().map(|step| RejectedStep { check: step.check, sentence, paper }),
+            ..Finding::new(Kind::WrongStep, &name, Some(server), text, origin)
+        }
     }
 
     /// The origin is only where the bug showed. That is the default for a decision and for a stuck link.

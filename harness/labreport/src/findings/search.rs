@@ -13,8 +13,8 @@ use super::finder::{Finder, Layer, Rank, Seeks};
 use super::finding::{Finding, Kind, Origin};
 use super::requests::{Inquiry, blamed_operations};
 use super::steps::wrong_step;
-use super::table;
 use super::threads::blocker;
+use super::{provenance, table};
 use crate::facts::history::History;
 use crate::facts::message_text;
 use crate::facts::requests::Requests;
@@ -59,7 +59,7 @@ impl Findings {
         let inquiries =
             requests.as_ref().map_or_else(Vec::new, |requests| Inquiry::all(requests, blamed.as_deref()));
         let Some(failure) = failure else {
-            let lead = wrong_step.or_else(|| broken_request(events, &inquiries));
+            let lead = lead_of_passed_run(wrong_step, events, &inquiries);
             return Findings { lead, fault, ..Findings::default() };
         };
         let inspection = events.inspection();
@@ -95,14 +95,17 @@ impl Findings {
                 }
                 _ => (finder.find)(case),
             };
-            let Some(finding) = finding else { continue };
+            let Some(mut finding) = finding else { continue };
+            if finding.kind == Kind::Cause {
+                finder.name.clone_into(&mut finding.name);
+            }
             match finder.seeks {
                 Seeks::Cause => found.cause = Some(finding.clone()),
                 Seeks::Blocker => found.blocker = Some(finding.clone()),
                 Seeks::Lead => {}
             }
             if may_lead && can_lead(&finding, case) {
-                found.lead = Some(with_arrival(finding, case.events));
+                found.lead = Some(with_arrival(provenance::trace(finding, case), case.events));
             }
         }
         // A command that is stuck behind a shared thread would point to correct code.
@@ -131,15 +134,21 @@ impl Findings {
 
     /// The rule whose step of the guide the report cites, unless it is the failure's own.
     pub(crate) fn rule(&self) -> Option<&'static Rule> {
-        self.first().into_iter().chain(&self.cause).find_map(|finding| finding.rule)
+        self.first().into_iter().chain(&self.lead).chain(&self.cause).find_map(|finding| finding.rule)
     }
 }
 
-/// The first rule that a request has broken in a run that has passed.
-fn broken_request(events: &Events, inquiries: &[Inquiry<'_, '_>]) -> Option<Finding> {
-    let (passed, history) =
+/// The first wrong action, or the first rule that a request has broken.
+fn lead_of_passed_run(
+    wrong_step: Option<Finding>,
+    events: &Events,
+    inquiries: &[Inquiry<'_, '_>],
+) -> Option<Finding> {
+    let (passed, empty) =
         (Failure::new(Violation::default(), Duration::ZERO), History::of(events.before(), []));
-    table::earliest_broken_rule(&Case { inquiries, ..Case::of(&passed, events, &history) })
+    let found = wrong_step
+        .or_else(|| table::earliest_broken_rule(&Case { inquiries, ..Case::of(&passed, events, &empty) }))?;
+    Some(History::with(events, |history| provenance::trace(found, &Case::of(&passed, events, history))))
 }
 
 fn can_lead(finding: &Finding, case: &Case<'_>) -> bool {
@@ -147,7 +156,8 @@ fn can_lead(finding: &Finding, case: &Case<'_>) -> bool {
         Kind::WrongStep | Kind::Decision => true,
         // A command that waits does not explain a wrong result.
         Kind::StuckLink(_) => case.is_stalled(),
-        Kind::HeldLock | Kind::SharedThread | Kind::Cause => false,
+        Kind::Cause => finding.server.is_some(),
+        Kind::HeldLock | Kind::SharedThread => false,
     }
 }
 

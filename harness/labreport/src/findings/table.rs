@@ -3,7 +3,7 @@
 use super::case::Case;
 use super::finder::{Finder, Rank};
 use super::finding::Finding;
-use super::raft::{decision, disk, elections, heartbeats, links, log, races, replication, snapshots};
+use super::raft::{decision, elections, heartbeats, links, log, races, replication, snapshots};
 use super::requests::{answers, lost_write, progress, reads, second_copy};
 use super::services::{calls, clients, shards};
 use super::steps::wrong_step;
@@ -33,8 +33,6 @@ pub(super) const FINDERS: &[&Finder] = &[
     &log::WRONG_COMMAND,
     &log::EARLY_COMMIT,
     &snapshots::SNAPSHOT_NOT_APPLIED,
-    &disk::SNAPSHOT_ERASED,
-    &disk::SKIPPED_AFTER_RESTART,
     &snapshots::SNAPSHOT_OVERTAKEN,
     &snapshots::SNAPSHOT_MISLABELLED,
     &snapshots::LOST_BY_SNAPSHOT,
@@ -141,7 +139,6 @@ mod tests {
     #[test]
     fn causes_of_wrong_logs_are_named() {
         script::check("log.txt", said);
-        script::check("disk.txt", said);
         script::check("races.txt", said);
     }
 }

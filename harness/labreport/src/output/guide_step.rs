@@ -17,7 +17,7 @@ pub(crate) struct GuideStep {
 }
 
 impl GuideStep {
-    /// The step that teaches the broken rule, or else the test's own. Returns `None` if the test's package, which is
+    /// The only step that teaches the rule, or else the test's own. Returns `None` if the test's package, which is
     /// the current directory, has no steps for its lab.
     pub(crate) fn of(test: &str, rule: Option<&str>) -> Option<GuideStep> {
         let own = test.rsplit('_').next()?.to_lowercase();
@@ -42,7 +42,9 @@ impl GuideStep {
         let named = steps.iter().position(|(lab, (_, step))| *lab == own && step.contains(&quoted));
         let reached = &steps[..=named.or(steps.len().checked_sub(1))?];
         let teaches = |step: &str| rule.as_ref().is_some_and(|rule| line(step, "rules").contains(rule));
-        let teaching = reached.iter().rfind(|(_, (_, step))| teaches(step));
+        // A rule that several steps teach does not say which of them has the mistake.
+        let is_broad = steps.iter().filter(|(_, (_, step))| teaches(step)).count() > 1;
+        let teaching = reached.iter().find(|(_, (_, step))| teaches(step) && !is_broad);
         let (lab, (number, step)) = teaching.or(reached.last())?;
         let (_, words) = step.split_once("[step.en]")?;
         // Lab L0 has the guide `lab-0.md`.
@@ -109,6 +111,13 @@ mod tests {
     fn only_the_step_that_teaches_the_broken_rule_gives_a_task() {
         let has_task = |rule| cited("\n", "backup_2B", rule).contains("your task");
         assert_eq!([None, Some("no-deadlock"), Some("commit-rule")].map(has_task), [false, false, true]);
+    }
+
+    #[test]
+    fn a_rule_that_several_steps_teach_chooses_none() {
+        for rule in ["election-timeout", "start-and-state", "calls-return"] {
+            assert!(cited("\n", "backup_2B", Some(rule)).starts_with("the test belongs to "), "{rule}");
+        }
     }
 
     #[test]

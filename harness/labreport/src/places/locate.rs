@@ -74,7 +74,7 @@ fn window(origin: &Origin, events: &Events) -> Range<Number> {
         Origin::Sender(event) | Origin::Call(event) => (event.number.saturating_sub(WINDOW), event.number),
         // No line is needed, but the record also finds the sources.
         Origin::Function(_) | Origin::Save(_) => return 0..1,
-        Origin::Start(event) => (event.number + 1, event.number + 1),
+        Origin::Start(event) | Origin::Restart(event) => (event.number + 1, event.number + 1),
     };
     // The code after the failure has the last label.
     first.min(events.next())..if last >= events.next() { Number::MAX } else { last + 1 }
@@ -143,12 +143,10 @@ impl<'a> Execution<'a> {
                 self.handler(event).map(|function| Found::inferred(function.first, "handled the message"))
             }
             Origin::Sender(event) => self.sender(event).map(|line| Found::inferred(line, "made the message")),
-            Origin::Start(_) => self
-                .functions()
-                .find(|it| it.name == "new")
-                .map(|function| Found::inferred(function.first, "started the server")),
+            Origin::Start(_) => return self.start(),
+            Origin::Restart(event) => return self.start().into_iter().chain(self.last_save(event)).collect(),
             Origin::Function(name) => {
-                self.recording.sources.contract(name).map(|line| Found::inferred(line, "gave this result"))
+                self.recording.sources.contract(name).map(|line| Found::inferred(line, "was called"))
             }
             Origin::Save(place) => self
                 .recording
@@ -195,6 +193,37 @@ impl<'a> Execution<'a> {
             _ => format!("{}Args {{", message(event)?.content.name()?),
         };
         self.functions().rev().find_map(|it| self.recording.sources.find(it, &literal))
+    }
+
+    /// The call that restores a starting server, and the line that decodes its disk. Without those, `new`.
+    fn start(&self) -> Vec<Found> {
+        let sources = self.sources();
+        let decodes = self.functions().find_map(|function| sources.find(function, "decode"));
+        let Some(decodes) = decodes else {
+            return Vec::from_iter(
+                sources.contract("new").map(|new| Found::inferred(new, "started the server")),
+            );
+        };
+        let call = self
+            .call_of(sources.function_of(decodes))
+            .map(|call| Found::inferred(call, "started the server"));
+        call.into_iter().chain([Found::inferred(decodes, "read the disk")]).collect()
+    }
+
+    /// A line that calls this function, in another one that ran.
+    fn call_of(&self, callee: &Function) -> Option<Line> {
+        let mut others = self.functions().filter(|function| *function != callee);
+        others.find_map(|caller| self.sources().find(caller, &format!("{}(", callee.name)))
+    }
+
+    fn last_save(&self, restart: &Event) -> Option<Found> {
+        let EventKind::Start { life, .. } = restart.what else { return None };
+        let mut saves = self.events.origins().saves();
+        let save = saves.rfind(|save| save.server == life.server && save.before <= restart.number)?;
+        Some(Found::observed(
+            self.sources().known_line(&save.place.to_string())?,
+            "saved last before the crash",
+        ))
     }
 
     /// The last line of the tested lab in the thread that ran last.
@@ -292,6 +321,6 @@ impl<'a> Execution<'a> {
         let saved =
             sources.known_line(&save.to_string()).map(|line| Found::observed(line, "saved after the change"));
         let decodes = sources.functions.iter().find_map(|it| sources.find(it, "labcodec::decode"));
-        saved.into_iter().chain(decodes.map(|line| Found::guessed(line, "decodes"))).collect()
+        saved.into_iter().chain(decodes.map(|line| Found::guessed(line, "reads the disk"))).collect()
     }
 }

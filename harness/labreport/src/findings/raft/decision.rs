@@ -1,23 +1,20 @@
-//! Finds, from the messages alone, the decision that a broken rule of Raft is about.
+//! Finds, from the messages alone, the action in which a rule of Raft was broken.
 
-use labcluster::events::{Content, Event, EventKind, Party};
+use labcluster::events::{Event, EventKind, Number};
 use labcluster::oracles::rules::*;
 use labcluster::rule::Rule;
-use labrpc::Step;
 
+use crate::facts::action::{Action, Trigger};
+use crate::facts::causal_messages::damage;
 use crate::findings::case::Case;
 use crate::findings::finder::{Finder, Layer, Needs, Rank, Seeks, When};
 use crate::findings::finding::{Finding, Origin};
 use crate::findings::steps::step::Message;
 
-/// Where figure 2 makes the decision.
+/// Where figure 2 makes a decision that shows only in a later action.
 enum Decided {
-    /// In the handler whose answer the failure objects to.
-    ByAnswer,
-    /// On the last message of these types that the server received.
-    On(&'static [&'static str]),
-    /// Where the message or the applied entry was made.
-    BySender,
+    /// On the last of these inputs.
+    On(&'static [Trigger]),
     /// In the handler during which the server lost an entry.
     ByLoss,
     /// In the handler of the first answer that the failure cites.
@@ -26,48 +23,41 @@ enum Decided {
     OnHighestTerm,
 }
 
-const DECISIONS: [(&[&Rule], Decided, &str); 8] = [
+/// The first row that the run fits counts. Without one, the action behind the server's wrong output does.
+const DECISIONS: [(&[&Rule], Decided, &str); 6] = [
     (&[&ELECTION_TIMEOUT], Decided::ByFirstAnswer, "gave the answer that must restart the timer"),
-    (&[&STEP_DOWN], Decided::OnHighestTerm, "handled the message with the highest term"),
     (
         &[&ACKNOWLEDGED, &CONSISTENCY_CHECK],
         Decided::ByLoss,
         "accepted the message after which the entry was gone",
     ),
     (
-        &[&ONE_VOTE, &ELECTION_RESTRICTION, &STALE_TERM, &CONSISTENCY_CHECK, &PERSIST_BEFORE_ANSWER],
-        Decided::ByAnswer,
-        "gave this answer",
-    ),
-    (
         &[&ELECTION_MAJORITY],
-        Decided::On(&["RequestVoteReply"]),
+        Decided::On(&[Trigger::Reply("RequestVote")]),
         "handled the last vote before the server led",
     ),
+    (&[&STEP_DOWN, &ELECTION_MAJORITY], Decided::OnHighestTerm, "handled the message with the highest term"),
     (
         &[&COMMIT],
-        Decided::On(&["AppendEntriesReply", "InstallSnapshotReply"]),
+        Decided::On(&[Trigger::Reply("AppendEntries"), Trigger::Reply("InstallSnapshot")]),
         "handled the last answer before the commit showed",
     ),
     (
         &[&APPLY, &STATE_MACHINE],
-        Decided::On(&["AppendEntries", "InstallSnapshot"]),
+        Decided::On(&[Trigger::Request("AppendEntries"), Trigger::INSTALL_SNAPSHOT]),
         "handled the leader's last message before that",
-    ),
-    (
-        &[&APPEND_ONLY, &LOG_MATCHING, &SNAPSHOT_BOUNDS, &APPLIED_IN_ORDER],
-        Decided::BySender,
-        "made this message",
     ),
 ];
 
 /// The rules that are about one function of the contract.
-const DUTIES: [(&[&Rule], &str, &str); 4] = [
-    (&[&START_AND_STATE, &TERMS], "state", "gave this result"),
-    (&[&START_AND_STATE], "start", "gave this result"),
-    (&[&KILL_ENDS], "kill", "must end these threads"),
-    (&[&LOG_TRIMMED], "snapshot", "must shorten the log"),
+const DUTIES: [(&Rule, &str, &str); 3] = [
+    (&START_AND_STATE, "start", "gave this result"),
+    (&KILL_ENDS, "kill", "must end these threads"),
+    (&LOG_TRIMMED, "snapshot", "must shorten the log"),
 ];
+
+/// The rules that a server breaks when it goes back on an earlier message of its own.
+const OF_PROMISES: [&Rule; 5] = [&ONE_VOTE, &TERMS, &STALE_TERM, &ACKNOWLEDGED, &ELECTION_RESTRICTION];
 
 pub(crate) const DECISION: Finder = Finder {
     name: "decision::decision",
@@ -80,80 +70,114 @@ pub(crate) const DECISION: Finder = Finder {
 };
 
 fn decision(case: &Case<'_>) -> Option<Finding> {
-    of_broken_rule(case).filter(|found| !has_passed_the_checks(found, case))
+    let rule = case.objection.rule?;
+    let server = case.objection.servers.first().copied().or(case.failure.server);
+    let last = case.objection.evidence.last().copied().unwrap_or(case.events.next().saturating_sub(1));
+    let output = case.events.get(last).and_then(|event| output_in(event, server?, case));
+    let is_state = output.is_some_and(|output| matches!(output.what, EventKind::State { .. }));
+    let duty = DUTIES.iter().find(|(its, ..)| *its == rule && !(is_state && rule == &START_AND_STATE));
+    let (origin, did) = match duty {
+        Some((_, function, did)) => (Origin::Function(function), *did),
+        None if output.is_some_and(|output| spans_terms(output, case)) => behind(output?, case)?,
+        None => earlier_decision(rule, server?, case)
+            .or_else(|| behind(output.filter(|_| is_of_safety(rule))?, case))?,
+    };
+    let found = Finding { name: rule.id.to_owned(), ..Finding::decision(server, did, origin) };
+    Some(Finding { last_right: last_right(&found, output, case), ..found })
 }
 
-/// Whether the finding blames a handler whose request was the only input of a step. The checks of the variables have
-/// then judged that handler, and found nothing.
-fn has_passed_the_checks(found: &Finding, case: &Case<'_>) -> bool {
-    let Origin::Handler(request) = &found.origin else { return false };
-    case.steps().iter().any(|step| {
-        let arrivals = step.events.iter().filter(|event| event.seen().arrival.is_some());
-        arrivals.map(|event| event.number).eq([request.number])
-    })
-}
-
-fn of_broken_rule(case: &Case<'_>) -> Option<Finding> {
-    let Case { failure, events, .. } = *case;
-    let (rule, evidence) = (failure.objection.rule?, &failure.objection.evidence);
-    let server = failure.objection.servers.first().copied().or(failure.server);
-    let last = events.get(evidence.last().copied().unwrap_or(events.next().saturating_sub(1)))?;
-    let is_state = matches!(last.what, EventKind::State { life, .. } if life.incarnation == 0)
-        && failure.server.is_none();
-    let mut duties = DUTIES.iter().filter(|(_, function, _)| is_state || *function != "state");
-    if let Some((_, function, did)) = duties.find(|(rules, ..)| rules.contains(&rule)) {
-        return Some(Finding::decision(server, did, Origin::Function(function)).taught_by(rule));
+/// The server's output that shows in an event. For a message, that is its departure.
+fn output_in<'a>(event: &'a Event, server: usize, case: &Case<'a>) -> Option<&'a Event> {
+    match &event.what {
+        EventKind::Apply { life, .. }
+        | EventKind::ApplySnapshot { life, .. }
+        | EventKind::State { life, .. }
+        | EventKind::Accept { life, .. } => (life.server == server).then_some(event),
+        EventKind::Message(message) => case.events.kept().rev().find(|earlier| {
+            earlier.number <= event.number
+                && earlier.seen().sent.is_some_and(|(from, ..)| from.server == server)
+                && Message::of(earlier).is_some_and(|sent| {
+                    (sent.step.call, sent.step.is_reply) == (message.call, message.is_reply)
+                })
+        }),
+        _ => None,
     }
-    let server = server?;
-    let is_it = |party| matches!(party, Party::Server(life) if life.server == server);
-    let starts = |it: &Event| matches!(it.what, EventKind::Start { life, .. } if life.server == server);
-    let life = Vec::from_iter(events.kept().rev().take_while(|it| !starts(it)));
-    // After a restart, the save and the restore are as suspect as any handler.
-    let is_own = |it: &Event| it.seen().sent.is_some_and(|(from, ..)| from.server == server);
-    let first = evidence.iter().filter_map(|it| events.get(*it)).find(|it| is_own(it));
-    first.is_none_or(|first| life.last().is_some_and(|it| it.number <= first.number)).then_some(())?;
-    let messages = || life.iter().filter_map(|it| Message::of(it));
-    let arrivals = || messages().filter(|it| it.step.step == Step::Delivered && is_it(it.step.to));
-    let stands = |it: Message<'_>| {
-        is_it(it.step.from)
-            && matches!(it.content, Content::RequestVote(asked) if Some(asked.term) == failure.objection.term)
-    };
-    let arrival_for = |reply: &Event| {
-        let call = Message::of(reply).filter(|it| it.request.is_some() && is_it(it.step.from))?.step.call;
-        Some(
-            messages()
-                .find(|it| (it.step.call, it.step.step, it.step.is_reply) == (call, Step::Delivered, false))?
-                .handler(),
-        )
-    };
-    let applies_after_restart = matches!(last.what, EventKind::Apply { life, .. } if life.incarnation > 0);
-    DECISIONS.iter().filter(|(rules, ..)| rules.contains(&rule)).find_map(|(_, decided, did)| {
-        let origin = match decided {
-            Decided::ByAnswer => arrival_for(last)?,
-            Decided::ByLoss => arrival_for(events.get(crate::facts::causal_messages::damage(
-                server,
-                events.disproved()?.1,
-                events,
-            )?)?)?,
-            Decided::ByFirstAnswer => arrival_for(first?)?,
-            Decided::OnHighestTerm => arrivals().rev().max_by_key(|it| it.content.term())?.handler(),
-            // A leader that has not stood in its term has counted nothing.
-            Decided::On(_) if rule == &ELECTION_MAJORITY && !messages().any(stands) => return None,
-            Decided::On(types) => {
-                arrivals().find(|it| it.content.name().is_some_and(|name| types.contains(&name)))?.handler()
-            }
-            // After a restart, the order also depends on what was restored.
-            Decided::BySender if applies_after_restart => return None,
-            Decided::BySender => match (&last.what, Message::of(last)) {
-                (EventKind::Apply { .. } | EventKind::ApplySnapshot { .. }, _) => {
-                    Origin::Sender(last.clone())
-                }
-                (_, message) => {
-                    let id = message.filter(|it| it.request.is_none() && is_it(it.step.from))?.step.id;
-                    messages().find(|it| (it.step.id, it.step.step) == (id, Step::Sent))?.sender()
-                }
-            },
-        };
-        Some(Finding::decision(Some(server), did, origin).taught_by(rule))
+}
+
+/// The code that has made an output.
+fn behind(output: &Event, case: &Case<'_>) -> Option<(Origin, &'static str)> {
+    Some(match (&output.what, output.seen().answer) {
+        (EventKind::State { .. }, _) => (Origin::Function("state"), "gave this result"),
+        (EventKind::Accept { .. }, _) => (Origin::Function("start"), "gave this result"),
+        (EventKind::Message(message), _) if message.content.name().is_none() => return None,
+        (_, Some(answer)) => (case.origin(Origin::Handler, answer.begun), "gave this answer"),
+        _ => (Origin::Sender(output.clone()), "made this message"),
     })
+}
+
+/// Whether the server's term changed during a call of `state` or `start`. The result may then mix two states.
+fn spans_terms(output: &Event, case: &Case<'_>) -> bool {
+    let (EventKind::State { life, asked, .. } | EventKind::Accept { life, asked, .. }) = output.what else {
+        return false;
+    };
+    let term_before = |number| {
+        let picture = case.history.picture_until(|event| event.number >= number);
+        picture.servers.get(life.server).map(|peer| peer.is.term)
+    };
+    term_before(asked) != term_before(output.number)
+}
+
+fn earlier_decision(rule: &Rule, server: usize, case: &Case<'_>) -> Option<(Origin, &'static str)> {
+    let started = case.history.starts(server).next_back().map_or(0, |start| start.number);
+    let actions = Action::all(server, started..Number::MAX, case.history);
+    let has_stood = case
+        .history
+        .elections
+        .iter()
+        .any(|own| own.server == server && Some(own.term) == case.objection.term);
+    let handler_of = |answer: &Event| Action::of(case.events.get(answer.seen().answer?.begun)?);
+    DECISIONS.iter().filter(|(rules, ..)| rules.contains(&rule)).find_map(|(_, decided, did)| {
+        let action = match decided {
+            Decided::ByLoss => {
+                handler_of(case.events.get(damage(server, case.events.disproved()?.1, case.events)?)?)?
+            }
+            Decided::ByFirstAnswer => handler_of(cited_outputs(server, case).next()?)?,
+            Decided::OnHighestTerm => {
+                let arrivals = actions.iter().filter(|action| action.trigger != Trigger::ElectionTimeout);
+                // Of equal elements, `max_by_key` returns the last.
+                let terms = arrivals.rev().filter_map(|action| Some((action, action.content?.term()?)));
+                *terms.max_by_key(|(_, term)| *term)?.0
+            }
+            // A leader that has not stood in its term has counted nothing.
+            Decided::On(_) if rule == &ELECTION_MAJORITY && !has_stood => return None,
+            Decided::On(triggers) => *actions.iter().rfind(|action| triggers.contains(&action.trigger))?,
+        };
+        Some((action.into(), *did))
+    })
+}
+
+/// The server's outputs among the evidence of the failure, oldest first.
+fn cited_outputs<'a>(server: usize, case: &Case<'a>) -> impl DoubleEndedIterator<Item = &'a Event> {
+    case.objection
+        .evidence
+        .iter()
+        .filter_map(move |number| output_in(case.events.get(*number)?, server, case))
+}
+
+/// The promise that the server has broken, or the entry that it applied before the wrong one.
+fn last_right(found: &Finding, output: Option<&Event>, case: &Case<'_>) -> Option<Number> {
+    let server = found.server?;
+    let end = found.event.min(output?.number);
+    let applies = |event: &Event| {
+        matches!(event.what, EventKind::Apply { life, .. } | EventKind::ApplySnapshot { life, .. }
+            if life.server == server)
+    };
+    let right = if applies(output?) && case.objection.rule != Some(&COMMIT) {
+        case.events.kept().rfind(|event| event.number < end && applies(event))
+    } else if OF_PROMISES.contains(&case.objection.rule?) {
+        cited_outputs(server, case).rfind(|event| event.number < end)
+    } else {
+        None
+    };
+    right.map(|event| event.number)
 }

@@ -4,15 +4,15 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use labcluster::events::cluster_state::Role;
-use labcluster::events::{Content, EventKind};
+use labcluster::events::{Content, EventKind, Number};
 use labcluster::oracles::rules;
 use labcluster::text::{count, seconds, servers};
 use litemap::LiteMap;
 
-use crate::facts::history::Election;
+use crate::facts::history::{Call, Election, Moment};
 use crate::findings::case::{Case, ELECTIONS, OFTEN};
 use crate::findings::finder::{Finder, Layer, Needs, Rank, Seeks, When};
-use crate::findings::finding::Finding;
+use crate::findings::finding::{Finding, Origin};
 
 /// Elections that begin within this time of each other split the votes.
 const TOGETHER: Duration = Duration::from_millis(5);
@@ -41,6 +41,7 @@ fn one_by_one(case: &Case<'_>) -> Option<Finding> {
                 election.term,
                 seconds(*at - begun)
             ))
+            .shown_in(election.server, case.origin(Origin::Call, election.begun.number))
             .taught_by(&rules::ELECTION_MAJORITY),
         )
     })
@@ -92,7 +93,8 @@ pub(crate) const KEPT_VOTES: Finder = Finder {
 
 /// Servers that refuse their vote in a term although they have voted for no other candidate in it.
 fn kept_votes(case: &Case<'_>) -> Option<Finding> {
-    let mut refused: LiteMap<usize, BTreeSet<u64>> = LiteMap::new();
+    // By voter and term, the arrival of such a request.
+    let mut refused: LiteMap<usize, LiteMap<u64, Number>> = LiteMap::new();
     for call in case.calls() {
         let Some((asked, false)) = call.asked_vote() else { continue };
         let log = case.history.now.servers.get(call.to).map(|peer| &peer.log);
@@ -101,10 +103,11 @@ fn kept_votes(case: &Case<'_>) -> Option<Finding> {
         let is_of_term = call.reply.is_some_and(|(reply, _)| reply.term() == Some(asked.term));
         let is_good = (asked.last_log_term, asked.last_log_index) >= own;
         if is_of_term && is_good && case.history.vote(call.to, asked.term).is_none() {
-            refused.entry(call.to).or_default().insert(asked.term);
+            refused.entry(call.to).or_default().insert(asked.term, call.arrived?.number);
         }
     }
     let (voter, terms) = refused.iter().max_by_key(|(_, terms)| terms.len())?;
+    let (_, arrival) = terms.last()?;
     (terms.len() > ELECTIONS).then(|| {
         Finding::cause(format!(
             "server {voter} refused to vote in {} although it had not voted yet and the candidate's log was \
@@ -112,6 +115,7 @@ fn kept_votes(case: &Case<'_>) -> Option<Finding> {
              terms, then their indexes (sections 5.2 and 5.4.1).",
             count(terms.len(), "term")
         ))
+        .shown_in(*voter, case.origin(Origin::Handler, *arrival))
         .taught_by(&rules::ONE_VOTE)
     })
 }
@@ -140,7 +144,7 @@ fn idle(case: &Case<'_>) -> Option<Finding> {
     }
     // When each server last began to wait, and the text for a server that waits for ever. There is no text after a
     // custom message, such as a pre-vote, because we cannot know what the server waits for then.
-    let mut since: LiteMap<usize, (Duration, Option<&str>)> = LiteMap::new();
+    let mut since: LiteMap<usize, (Moment, Option<&str>)> = LiteMap::new();
     for event in &case.history.events {
         let seen = event.seen();
         let who = match (&event.what, seen.answer, seen.sent, seen.arrival) {
@@ -165,18 +169,33 @@ fn idle(case: &Case<'_>) -> Option<Finding> {
             _ => None,
         };
         if let Some((server, what)) = who {
-            since.insert(server, (event.at, what));
+            since.insert(server, (Moment::of(event), what));
         }
     }
-    since.iter().find_map(|(server, (at, what))| {
-        let peer = case.history.now.servers.get(*server)?;
+    since.iter().find_map(|(&server, &(began, what))| {
+        let peer = case.history.now.servers.get(server)?;
         let waits = matches!(peer.is.role, Role::Follower | Role::Candidate) && !peer.frozen;
-        let what = what.filter(|_| waits && case.at >= *at + LONG)?;
-        Some(
-            Finding::cause(format!("server {server} {} (section 5.2)", what.replace("TIME", &seconds(*at))))
-                .taught_by(&rules::ELECTION_TIMEOUT),
-        )
+        let what = what.filter(|_| waits && case.at >= began.at + LONG)?.replace("TIME", &seconds(began.at));
+        let text = format!("server {server} {what} (section 5.2){}", refusals(server, began, case));
+        let found =
+            Finding::cause(text).shown_in(server, Origin::Unknown).taught_by(&rules::ELECTION_TIMEOUT);
+        Some(Finding { last_right: Some(began.number), ..found })
     })
+}
+
+/// A further sentence for a server that has waited since this moment, if it has refused candidates meanwhile.
+fn refusals(server: usize, since: Moment, case: &Case<'_>) -> String {
+    let is_refused = |call: &&Call<'_>| {
+        call.to == server
+            && call.sent.number > since.number
+            && call.asked_vote().is_some_and(|(_, granted)| !granted)
+    };
+    match case.history.calls.iter().filter(is_refused).count() {
+        0..ELECTIONS => String::new(),
+        times => format!(
+            ". Meanwhile it refused {times} requests for its vote: a refused request must not put the timeout off"
+        ),
+    }
 }
 
 pub(crate) const STALE_CANDIDATE: Finder = Finder {
@@ -200,12 +219,12 @@ fn stale_candidate(case: &Case<'_>) -> Option<Finding> {
             let is_new = asked.term > election.term
                 || asked.term == election.term && reply.term().is_some_and(is_lower);
             (call.to == election.server && left.number < election.begun.number && is_new)
-                .then_some(asked.term)
+                .then_some((asked.term, call.arrived?.number))
         });
         Some((election, known.max()?))
     });
     let stood: Vec<_> = stood.collect();
-    let (election, known) = stood.last()?;
+    let (election, (known, arrival)) = stood.last()?;
     (stood.len() >= ELECTIONS).then(|| {
         Finding::cause(format!(
             "server {} started an election in term {} although it had already answered a request of term \
@@ -215,6 +234,7 @@ fn stale_candidate(case: &Case<'_>) -> Option<Finding> {
             election.term,
             count(stood.len(), "time")
         ))
+        .shown_in(election.server, case.origin(Origin::Handler, *arrival))
         .taught_by(&rules::STEP_DOWN)
     })
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use labcluster::events::cluster_state::{ClusterState, Role};
-use labcluster::events::{Content, Transition, Values};
+use labcluster::events::{Content, Event, EventKind, Transition, Values};
 use labcluster::oracles::rules;
 use labcluster::rule::Rule;
 use labcluster::text::{count, seconds};
@@ -123,9 +123,9 @@ impl<'a> Chain<'a> {
         self.history.calls.iter().filter(is_its).filter(|it| last_index(it).is_some()).collect()
     }
 
-    fn origin(&self, kind: fn(labcluster::events::Event) -> Origin, moment: Option<Moment>) -> Origin {
-        let event = moment.and_then(|it| self.history.events.iter().rfind(|event| event.number == it.number));
-        event.map_or(Origin::Unknown, |it| kind((*it).clone()))
+    fn origin(&self, kind: fn(Event) -> Origin, moment: Option<Moment>) -> Origin {
+        let event = moment.and_then(|it| self.history.event(it.number));
+        event.map_or(Origin::Unknown, |it| kind(it.clone()))
     }
 
     fn missing(
@@ -190,10 +190,18 @@ impl<'a> Chain<'a> {
         if self.deciding_vote(candidacy).is_some_and(|vote| candidacy.is_in_time(vote)) {
             let last_vote =
                 candidacy.votes.iter().map(|(_, heard)| *heard).rfind(|vote| candidacy.is_in_time(*vote));
-            return no_leader(
-                self.origin(Origin::Handler, last_vote),
-                "got the votes of a majority, and did not lead",
-            );
+            // Only `state` can tell a silent leader from a candidate that has not counted its votes.
+            let says_so = |event: &&Event| {
+                matches!(event.what, EventKind::State { life, term: said, is_leader: true, .. }
+                    if (life.server, said) == (server, term))
+            };
+            let origin = self.origin(Origin::Handler, last_vote);
+            if self.history.events.iter().any(says_so) {
+                let text =
+                    format!("server {server} won the election of term {term} and led, but sent no heartbeat");
+                return self.missing(Link::Sent, &rules::HEARTBEATS, server, origin, text);
+            }
+            return no_leader(origin, "got the votes of a majority, and sent no heartbeat");
         }
         let call_site = self.origin(Origin::Call, Some(begun));
         if let Some(other) = candidacy.voters.iter().find(|voter| asked.iter().all(|(to, _)| to != *voter)) {

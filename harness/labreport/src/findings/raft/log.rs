@@ -13,7 +13,7 @@ use litemap::LiteMap;
 use crate::facts::history::Call;
 use crate::findings::case::Case;
 use crate::findings::finder::{Finder, Layer, Needs, Rank, Seeks, When};
-use crate::findings::finding::Finding;
+use crate::findings::finding::{Finding, Origin};
 
 pub(crate) const WRONG_COMMAND: Finder = Finder {
     name: "log::wrong_command",
@@ -237,15 +237,16 @@ fn own_entry_lost(case: &Case<'_>) -> Option<Finding> {
         let granted = vote.reply?.1.number;
         let sender = calls.iter().filter(|call| call.sent.number < granted).rfind(carries)?;
         let restarts = case.history.starts_between(vote.to, sender.sent.number, granted);
-        (sender.from == vote.to && restarts).then_some((vote.to, granted))
+        (sender.from == vote.to && restarts).then_some((vote.to, sender.sent.number, vote.arrived?.number))
     });
-    loser.max_by_key(|(_, at)| *at).map(|(server, _)| {
-        Finding::cause(format!(
-            "server {server}, which voted for the new leader, had sent this entry as leader, but lost it \
-             when it restarted: a leader must save its own entries, too (figure 2, persistent state)"
-        ))
-        .taught_by(&rules::PERSIST_BEFORE_ANSWER)
-    })
+    let (server, sent, asked) = loser.max_by_key(|(.., asked)| *asked)?;
+    let found = Finding::cause(format!(
+        "server {server}, which voted for the new leader, had sent this entry as leader, but lost it when it \
+         restarted: a leader must save its own entries, too (figure 2, persistent state)"
+    ));
+    let found =
+        found.shown_in(server, case.origin(Origin::Handler, asked)).taught_by(&rules::PERSIST_BEFORE_ANSWER);
+    Some(Finding { last_right: Some(sent), ..found })
 }
 
 /// Explains why a message does not tell the server that the entry at `at` is committed, although its commit index

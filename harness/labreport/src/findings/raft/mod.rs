@@ -1,7 +1,6 @@
 //! Finders that read the messages of Raft. They need no variables.
 
 pub(super) mod decision;
-pub(super) mod disk;
 pub(super) mod elections;
 pub(super) mod heartbeats;
 pub(super) mod links;

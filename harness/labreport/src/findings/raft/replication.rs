@@ -13,7 +13,7 @@ use litemap::LiteMap;
 use crate::facts::history::Call;
 use crate::findings::case::{Case, OFTEN, SETTLED};
 use crate::findings::finder::{Finder, Layer, Needs, Rank, Seeks, When};
-use crate::findings::finding::Finding;
+use crate::findings::finding::{Finding, Origin};
 use crate::sort;
 
 /// Messages that did not fit a follower's log, each with its call.
@@ -362,19 +362,24 @@ fn earlier_answer_counted(case: &Case<'_>) -> Option<Finding> {
         Some((call.to, sent.term, call.heard?))
     });
     let (follower, then, heard) = earlier.max_by_key(|(.., heard)| heard.number)?;
-    let text = if heard.number > elected.number {
-        format!(
+    let (text, arrival) = if heard.number > elected.number {
+        let text = format!(
             "the answer of server {follower} to a message of term {then} arrived only at {}, in term \
              {term}: ignore an answer if its request is from an earlier term (section 5.1)",
             seconds(heard.at)
-        )
+        );
+        (text, Some(heard.number))
     } else {
-        format!(
+        let text = format!(
             "the answer of server {follower} arrived in term {then}, before the last election: match_index \
              must start at 0 after each election (figure 2, volatile state on leaders)"
-        )
+        );
+        let is_vote =
+            |call: &&Call<'_>| call.from == leader && call.asked_vote().is_some_and(|(_, granted)| granted);
+        (text, case.history.calls.iter().filter(is_vote).filter_map(|vote| Some(vote.heard?.number)).max())
     };
-    Some(Finding::cause(text))
+    let origin = arrival.map_or(Origin::Unknown, |arrival| case.origin(Origin::Handler, arrival));
+    Some(Finding::cause(text).shown_in(leader, origin))
 }
 
 pub(crate) const MANY_HEARTBEATS: Finder = Finder {

@@ -5,10 +5,11 @@ use labcluster::oracles::rules;
 use labcluster::text::seconds;
 
 use super::links::stopped_after_snapshot;
+use crate::facts::action::Action;
 use crate::facts::history::{gets_snapshot, snapshot_for};
 use crate::findings::case::Case;
 use crate::findings::finder::{Finder, Layer, Needs, Rank, Seeks, When};
-use crate::findings::finding::Finding;
+use crate::findings::finding::{Finding, Origin};
 
 pub(crate) const SNAPSHOT_NOT_APPLIED: Finder = Finder {
     name: "snapshots::snapshot_not_applied",
@@ -75,15 +76,18 @@ fn lost_by_snapshot(case: &Case<'_>) -> Option<Finding> {
         Some((from, Content::InstallSnapshot(sent))) if from == server => Some(sent.last_included_index),
         _ => snapshot_for(server, event),
     };
-    let older = since().rev().find_map(|it| Some((handled(it).filter(|upto| *upto < index)?, it.at)));
+    let older = since().rev().find_map(|it| Some((handled(it).filter(|upto| *upto < index)?, *it)));
     let restart = case.history.starts(server).rfind(|start| start.number > acknowledged);
-    if let Some((upto, at)) = older {
-        return Some(Finding::cause(format!(
+    if let Some((upto, event)) = older {
+        let found = Finding::cause(format!(
             "at {} it handled a snapshot that ends before this entry, at index {upto}{}. It must keep the \
              entries after such a snapshot (figure 13, InstallSnapshot receiver 6).",
-            seconds(at),
+            seconds(event.at),
             if restart.is_some() { ", and it has also restarted" } else { "" }
-        )));
+        ));
+        return Some(
+            found.shown_in(server, Action::behind(event, case.history).map_or(Origin::Unknown, Origin::from)),
+        );
     }
     let restart = restart?.number;
     let ends_here = |event: &&Event| event.number < restart && gets_snapshot(server, index, event);

@@ -2,7 +2,7 @@
 
 use std::mem;
 
-use labcluster::events::Events;
+use labcluster::events::{Content, Events, Number};
 use labcluster::rule::Rule;
 use labcluster::run::Failure;
 use labcluster::text::seconds;
@@ -10,10 +10,10 @@ use labcluster::text::seconds;
 use super::checks::{CHECKS, Check, Omissions, Recovery, Relevance, Severity, Wrong};
 use super::step::{Knowledge, Message, Step, Trace};
 use crate::facts::message_text;
-use crate::facts::variable::before_and_after;
+use crate::facts::variable::{Variable, before_and_after};
 use crate::findings::case::Case;
 use crate::findings::finder::{Finder, Layer, Needs, Rank, Seeks, When};
-use crate::findings::finding::{Finding, Kind, Origin, RejectedStep};
+use crate::findings::finding::{Blame, Finding, Kind, Origin, RejectedStep};
 
 /// How many of a step's inputs are shown.
 const INPUTS: usize = 2;
@@ -95,6 +95,7 @@ pub(crate) fn first(
     }
     let Some(mut found) = certain.or_else(|| suspects.best()) else { return Ok(None) };
     found.evidence.extend(omissions.note());
+    found.has_right_inputs &= !found.rule.is_some_and(|rule| omissions.hide_input_of(rule));
     Ok(Some(found))
 }
 
@@ -139,9 +140,32 @@ fn finding(check: &Check, step: &Step<'_>, action: &str, origin: Origin, events:
         event: step.transition.to.event,
         evidence: evidence(check, step, &origin, events),
         rule: Some(check.rule),
+        has_right_inputs: !has_unseen_input(&origin, step),
+        // A save may get its snapshot from a copy in memory, which no variable shows.
+        last_right: previous_snapshot_save(step, events).filter(|_| matches!(origin, Origin::Save(_))),
         step: Some(RejectedStep { check: check.name, sentence, paper: check.paper }),
         ..Finding::new(Kind::WrongStep, &name, Some(step.me), text, origin)
     }
+}
+
+/// Whether the action depends on more than the variables and the paper's fields, which the checks have judged.
+fn has_unseen_input(origin: &Origin, step: &Step<'_>) -> bool {
+    let is_refusal =
+        |input: &Message<'_>| matches!(input.content, Content::AppendEntriesReply(reply) if !reply.success);
+    match *origin {
+        // A value that was saved is lost by the save or by the restore.
+        Origin::Write(position, _, Blame::Lost) => !step.trace.steps[position].saves.is_empty(),
+        // A refusal may carry a hint.
+        Origin::Write(_, Variable::Next, _) => step.arrived.iter().any(is_refusal),
+        _ => false,
+    }
+}
+
+fn previous_snapshot_save(step: &Step<'_>, events: &Events) -> Option<Number> {
+    let mut sizes = events.origins().snapshot_sizes(step.me);
+    sizes
+        .rfind(|(save, bytes)| *bytes > 0 && save.before < step.transition.to.event)
+        .map(|(save, _)| save.before)
 }
 
 /// The check's name, and the message or the write that it objects to. One check can find several mistakes.

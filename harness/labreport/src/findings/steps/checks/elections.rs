@@ -431,9 +431,10 @@ fn majority_ignored(step: &Step<'_>) -> Option<Wrong> {
             || message.is_sent() && message.request.is_none() && *message.content == Content::Other
     };
     let mut messages = step.following().flat_map(|later| &later.events).filter_map(Message::of);
+    let lack = if step.after.role.is_some() { "does not lead" } else { "sends no heartbeat" };
     (keeps_waiting && !messages.any(may_lead)).then(|| Wrong {
         origin: vote.handler(),
-        action: format!("has {votes} votes of {servers} in term {term}, and does not lead"),
+        action: format!("has {votes} votes of {servers} in term {term}, and {lack}"),
     })
 }
 

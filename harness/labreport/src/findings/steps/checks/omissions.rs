@@ -5,6 +5,8 @@
 //! sets the variable looks the same, and the report says so.
 
 use labcluster::events::{Content, EventKind, Transition};
+use labcluster::oracles::rules;
+use labcluster::rule::Rule;
 use labcluster::text::seconds;
 use labnode::Role;
 
@@ -120,6 +122,17 @@ impl Omissions {
         let names = list(misleading.iter().map(|(field, _)| field.name))?;
         let unset = if misleading.len() == 1 { "it" } else { first.name };
         Some(format!("leaves out {names}, or your code never sets {unset}, although {occasion}"))
+    }
+
+    /// Whether the decisions under this rule read a variable that is left out. It may have been wrong already.
+    pub(in crate::findings::steps) fn hide_input_of(&self, rule: &Rule) -> bool {
+        let inputs = [
+            (&rules::ELECTION_MAJORITY, "votes"),
+            (&rules::ELECTION_MAJORITY, "role"),
+            (&rules::COMMIT, "match_index"),
+            (&rules::APPLIED_IN_ORDER, "last_applied"),
+        ];
+        self.fields.iter().any(|(field, _)| inputs.contains(&(rule, field.name)))
     }
 
     /// A line for a wrong step, because an earlier one may hide in a variable that is left out.

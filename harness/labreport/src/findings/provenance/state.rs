@@ -1,0 +1,65 @@
+//! Decides whether the state of a server was right when an action began.
+//!
+//! The checks of the variables have judged every earlier action. Without variables, any action since the server's last
+//! right output may have damaged the state.
+
+use labcluster::events::Number;
+use labcluster::oracles::rules;
+use labcluster::text::seconds;
+
+use super::triggers;
+use crate::facts::action::{Action, Trigger, summary};
+use crate::findings::case::Case;
+use crate::findings::finding::{Finding, Kind, Origin};
+
+/// The server's actions after its last right output, and before the blamed one.
+pub(super) fn since_last_right<'a>(finding: &Finding, case: &Case<'a>) -> Vec<Action<'a>> {
+    let Some((server, last_right)) = finding.server.zip(finding.last_right) else { return Vec::new() };
+    Action::all(server, last_right + 1..finding.event.saturating_sub(1), case.history)
+}
+
+/// A restart replaces the whole state, so a value that was right before it and wrong after it points there.
+pub(super) fn restart(finding: &Finding, case: &Case<'_>) -> Option<Finding> {
+    if matches!(finding.origin, Origin::Restart(_)) {
+        return None;
+    }
+    let replaces_state =
+        |action: &Action<'_>| [Trigger::Restart, Trigger::INSTALL_SNAPSHOT].contains(&action.trigger);
+    let last = since_last_right(finding, case).into_iter().rfind(replaces_state)?;
+    if last.trigger != Trigger::Restart {
+        return None;
+    }
+    let mut moved = finding.clone();
+    judge(&mut moved, case);
+    // The text of a decision is about its own function.
+    moved.kind = if moved.kind == Kind::Decision { Kind::Cause } else { moved.kind };
+    Some(Finding { last_right: None, ..moved.shown_in(last.server, last.into()) })
+}
+
+/// Calls the blamed action the cause if no other code has run since the server was right. Otherwise lists that code.
+pub(super) fn judge(finding: &mut Finding, case: &Case<'_>) {
+    let Some((server, right)) =
+        finding.server.zip(finding.last_right.and_then(|event| case.events.get(event)))
+    else {
+        return;
+    };
+    let between = since_last_right(finding, case);
+    let is_only = |trigger| between.iter().all(|action| action.trigger == trigger);
+    // The last right action counts too, because it may have answered rightly and stored nothing.
+    let earlier = Action::behind(right, case.history).map(|action| action.trigger);
+    finding.has_right_inputs =
+        matches!(triggers(finding, case)[..], [own] if earlier == Some(own.trigger) && is_only(own.trigger));
+    let Some(last) = between.last().filter(|_| !finding.has_right_inputs) else { return };
+    finding.evidence.push(format!(
+        "server {server} was last seen right at {}. Since then it has handled {}",
+        seconds(right.at),
+        summary(&between)
+    ));
+    if between.iter().any(|action| action.trigger == Trigger::INSTALL_SNAPSHOT) {
+        finding.rule = Some(&rules::SNAPSHOT_BOUNDARY);
+    }
+    // Something that the server has failed to do shows in no action.
+    if finding.event == Number::MAX && matches!(finding.origin, Origin::Unknown) && is_only(last.trigger) {
+        *finding = finding.clone().shown_in(server, (*last).into());
+    }
+}
