@@ -1,54 +1,65 @@
-//! The remote procedure calls that clerks make on servers.
-//!
-//! The tests do not use these messages, so you may change, add and rename them. Keep the service's name,
-//! `"kv"`, and the names `KvService` and `KvClient`.
+//! The messages between clerks and servers. A [`Request`] is also the command in Raft's log.
 
 use serde::{Deserialize, Serialize};
 
 labrpc::service! {
-    /// The calls that clerks make on servers. This generates
-    /// - the trait `KvService`, which your `KvServer` implements: one handler per call;
-    /// - the struct `KvClient`, with a method per call that sends it to one server.
+    /// The calls that a server accepts from clerks.
     pub service "kv" {
         trait KvService; client KvClient;
-        rpc get(GetArgs) -> GetReply;
-        rpc put_append(PutAppendArgs) -> PutAppendReply;
+        /// Executes an operation, and replies when its effect is permanent. A repeated request is not executed again.
+        async rpc execute(Request) -> Reply;
     }
 }
 
-/// A clerk's request for the value of a key.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct GetArgs {
-    pub key: String,
-    /// Who asks, and which of its operations this is: the same however often it is sent.
-    pub clerk: u64,
-    pub number: u64,
-    // 3A: an id that distinguishes this request from all others, of this clerk and of other clerks.
+/// An operation, and the clerk that requests it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Request {
+    /// Identifies the clerk and its operation.
+    pub id: RequestId,
+    /// The operation to execute.
+    pub op: Op,
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct GetReply {
-    /// This server is not the leader, and `value` means nothing.
-    pub wrong_leader: bool,
-    /// Empty if the key has no value.
-    pub value: String,
+/// Identifies an operation, so that servers can tell a repeated request from a new one: "each client assigns unique
+/// serial numbers to every command" (Raft, section 8).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RequestId {
+    /// The clerk's unique number.
+    pub client: u64,
+    /// The operation's number, counted from 1 by each clerk. A repeated request has the same number.
+    pub seq: u64,
 }
 
-/// A clerk's request to change the value of a key.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct PutAppendArgs {
-    pub key: String,
-    pub value: String,
-    /// Append `value` to the value of the key, instead of replacing it.
-    pub append: bool,
-    /// As in `GetArgs`.
-    pub clerk: u64,
-    pub number: u64,
-    // 3A: an id that distinguishes this request from all others, so that a repeated request is executed once.
+/// An operation on one key.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Op {
+    /// Returns the value of `key`.
+    Get {
+        /// The key.
+        key: String,
+    },
+    /// Sets the value of `key`.
+    Put {
+        /// The key.
+        key: String,
+        /// Its new value.
+        value: String,
+    },
+    /// Appends to the value of `key`.
+    Append {
+        /// The key.
+        key: String,
+        /// The text to append.
+        value: String,
+    },
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct PutAppendReply {
-    /// This server is not the leader. The request may or may not have been executed.
-    pub wrong_leader: bool,
+/// The answer to a [`Request`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Reply {
+    /// The operation was executed. The string is the value for a `Get`, and empty otherwise.
+    Done(String),
+    /// This server does not lead, or stopped leading before it could answer: ask another one. The operation may have
+    /// been executed nevertheless, or may be executed later.
+    WrongLeader,
 }
