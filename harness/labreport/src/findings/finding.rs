@@ -3,6 +3,7 @@
 use std::ops::RangeInclusive;
 
 use labcluster::events::{Event, Number, Place};
+use labcluster::oracles::rules;
 use labcluster::rule::Rule;
 use labcluster::text::seconds;
 
@@ -268,6 +269,12 @@ impl Finding {
 
     pub(crate) fn taught_by(self, rule: &'static Rule) -> Finding {
         Finding { rule: Some(rule), ..self }
+    }
+
+    /// Whether a value was right before a restart and wrong after it. That includes the harness's trial restarts.
+    pub(crate) fn is_of_restart(&self) -> bool {
+        matches!(self.origin, Origin::Write(.., Blame::Lost) | Origin::Restart(_))
+            || self.kind == Kind::Decision && self.name == rules::PERSIST_BEFORE_ANSWER.id
     }
 
     /// The link, if a command is stuck at one.

@@ -189,12 +189,17 @@ mod tests {
 
     use super::*;
 
-    /// The question is `? RULE`. The answer has the name of the cause's finder, the lead with its origin, and the rule
-    /// that chooses the step of the guide.
+    /// The question is `? RULE [server 1] [index 2] [term 3] [since 9] [until 12]`, where the last two are events that
+    /// the failure cites. The answer has the name of the cause's finder, the lead with its origin, and the rule that
+    /// chooses the step of the guide.
     fn found(script: &Script, question: &str) -> String {
-        let events = &script.recorder;
+        let (events, value) = (&script.recorder, |name| script::value(question, name));
         let mut failure = Failure::new("it is wrong", script.events.last().expect("an event").at);
-        failure.objection.rule = Some(rules::named(question).expect("a rule"));
+        let objection = &mut failure.objection;
+        objection.rule = Some(question.split(' ').find_map(rules::named).expect("a rule"));
+        objection.servers.extend(value("server").map(|server| server as usize));
+        (objection.index, objection.term) = (value("index"), value("term"));
+        objection.evidence.extend(value("since").into_iter().chain(value("until")));
         let stored = History::with(events, |history| cause(&Case::of(&failure, events, history)));
         stored.into_iter().for_each(|cause| failure.explain(cause));
         let findings = Findings::of(events, Some(&failure), &Stuck::default(), false, None);
@@ -202,7 +207,10 @@ mod tests {
         lines.extend(findings.fault.clone());
         if let Some(lead) = &findings.lead {
             lines.extend(lead.headline());
-            lines.push(format!("origin: {}", origin(&lead.origin)));
+            let part = if lead.has_right_inputs { "caused by" } else { "showed in" };
+            let machine = lead.server.map(|server| format!(" on server {server}")).unwrap_or_default();
+            lines.push(format!("{part}: {}{machine}", origin(&lead.origin)));
+            lines.extend(lead.evidence.iter().filter(|line| line.starts_with("server ")).cloned());
         }
         lines.extend(findings.rule().map(|rule| format!("step: {}", rule.id)));
         lines.join("\n")
@@ -215,6 +223,9 @@ mod tests {
             Origin::Sender(event) => format!("the sender of event {}", event.number),
             Origin::Call(event) => format!("the call of event {}", event.number),
             Origin::Write(_, variable, _) => format!("the write of {}", variable.name()),
+            Origin::Restart(event) => format!("the restart of event {}", event.number),
+            Origin::Function(name) => format!("`{name}`"),
+            Origin::Save(_) => "a save".to_owned(),
             _ => "other".to_owned(),
         }
     }
@@ -258,6 +269,11 @@ mod tests {
         for file in ["answers.txt", "effects.txt", "shards.txt", "progress.txt"] {
             script::check(&format!("requests/{file}"), followed);
         }
+    }
+
+    #[test]
+    fn an_action_is_blamed_only_if_its_inputs_were_right() {
+        script::check("provenance.txt", found);
     }
 
     #[test]

@@ -20,6 +20,9 @@ pub(crate) fn text(places: &Places, detail: Detail, style: Style) -> String {
         _ if places.all.is_empty() => {}
         true if lines.is_empty() => lines.push("the cause in your code:".to_owned()),
         true => {}
+        false if places.is_restart() => {
+            lines.push("the bug showed after a restart, in which this code had a part:".to_owned())
+        }
         false => lines.push("the bug showed here, and its cause may be in other code:".to_owned()),
     }
     for (position, Place { at, function, code, did, basis, call }) in places.all.iter().enumerate() {

@@ -13,7 +13,7 @@ use super::request::{Request, Watchpoint};
 use super::sources::{Function, Sources};
 use crate::facts::basis::Basis;
 use crate::facts::variable::Variable;
-use crate::findings::{Blame, Finding, Origin, WINDOW};
+use crate::findings::{Blame, Finding, Link, Origin, WINDOW};
 
 /// For how many events lines are recorded from a request to its reply.
 const WINDOW_MAX: Number = 1000;
@@ -89,7 +89,9 @@ pub(super) fn request(finding: &Finding, events: &Events) -> Request {
     } else {
         None
     };
-    let threads = finding.server.filter(|_| finding.link().is_some());
+    // Handlers decide these links, so the server's other threads rightly wait.
+    let needs_thread = |link| ![Link::Accepted, Link::Counted].contains(&link);
+    let threads = finding.server.filter(|_| finding.link().is_some_and(needs_thread));
     Request { lines: window(&finding.origin, events), threads, watchpoint, ..Request::default() }
 }
 
@@ -315,11 +317,21 @@ impl<'a> Execution<'a> {
         self.recording.sources.functions.iter().filter(|it| is_wanted(it) && lines(it) > 0).max_by_key(lines)
     }
 
+    /// The further suspects for a promise that a trial restart has lost, if its handler has saved something.
+    pub(super) fn trial_restart(&self, lead: &Finding) -> Vec<Found> {
+        let mut saves = self.events.origins().saves();
+        let save = saves.rfind(|save| Some(save.server) == lead.server && save.before >= lead.event);
+        match (&lead.origin, save) {
+            (Origin::Handler(_), Some(save)) if lead.is_of_restart() => self.save_and_restore(save.place),
+            _ => Vec::new(),
+        }
+    }
+
     /// Only the student's code can read its disk, so either of these may lose a value.
     fn save_and_restore(&self, save: labcluster::events::Place) -> Vec<Found> {
         let sources = &self.recording.sources;
         let saved =
-            sources.known_line(&save.to_string()).map(|line| Found::observed(line, "saved after the change"));
+            sources.known_line(&save.to_string()).map(|line| Found::observed(line, "saved in this action"));
         let decodes = sources.functions.iter().find_map(|it| sources.find(it, "labcodec::decode"));
         saved.into_iter().chain(decodes.map(|line| Found::guessed(line, "reads the disk"))).collect()
     }

@@ -97,7 +97,8 @@ fn unsaved_state(
     let paper = "figure 2: \"Updated on stable storage before responding to RPCs\"";
     let unsaved =
         finding.caused_by(restart.server, change.action.event, change.action.into(), &action, paper);
-    Some(unsaved.taught_by(&rules::PERSIST_BEFORE_ANSWER))
+    // If the server has never saved, the action may have called a function that saves nothing.
+    Some(Finding { has_right_inputs: last_save > 0, ..unsaved.taught_by(&rules::PERSIST_BEFORE_ANSWER) })
 }
 
 fn unsaved_snapshot(
@@ -125,7 +126,8 @@ fn unsaved_snapshot(
     let paper = "section 7: save the snapshot before the shortened log, or both in one call";
     let unsaved =
         finding.caused_by(restart.server, change.action.event, change.action.into(), &action, paper);
-    Some(unsaved.taught_by(&rules::LOG_TRIMMED))
+    // The function that saves may have dropped the snapshot.
+    Some(unsaved.symptom().taught_by(&rules::LOG_TRIMMED))
 }
 
 /// The changes of a server before one of its restarts, oldest first.

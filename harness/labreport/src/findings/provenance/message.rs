@@ -5,11 +5,12 @@ use labcluster::events::{Content, Number};
 use labcluster::oracles::rules;
 use labcluster::text::{count, seconds};
 
-use super::{disk, triggers};
+use super::disk;
 use crate::facts::history::{Call, gets_snapshot};
 use crate::findings::case::Case;
 use crate::findings::finding::{Finding, Link, Origin};
 use crate::findings::raft::log::cell;
+use crate::findings::steps::step::Message;
 
 /// The last snapshot that the server got, if its data is missing or is that of an earlier snapshot. It stays an input
 /// until the next one comes, because the server saves it and hands it on.
@@ -75,8 +76,14 @@ pub(super) fn needless_refusal(finding: &Finding, case: &Case<'_>) -> Option<Fin
     if finding.link() != Some(Link::Accepted) {
         return None; // A single refusal does no harm.
     }
-    let heard = triggers(finding, case).pop()?.event.number;
-    let call = case.history.calls.iter().rfind(|call| call.heard.is_some_and(|at| at.number == heard))?;
+    // The leader has handled the refusal, or has sent the same request again.
+    let (Origin::Handler(event) | Origin::Sender(event)) = &finding.origin else { return None };
+    let peer = Message::of(event)?.peer;
+    let is_input = |call: &&Call<'_>| {
+        (Some(call.from), call.to) == (finding.server, peer)
+            && call.heard.is_some_and(|at| at.number <= event.number)
+    };
+    let call = case.history.calls.iter().rfind(is_input)?;
     let (request, arrived, follower) = (call.refused()?, call.arrived?, call.to);
     let (index, term) = (request.prev_log_index, request.prev_log_term);
     let then = case.history.picture_until(|event| event.number >= arrived.number);

@@ -16,7 +16,7 @@ mod disk;
 mod message;
 mod state;
 
-use labcluster::events::{Content, EventKind};
+use labcluster::events::{Content, Event, EventKind};
 use labcluster::oracles::rules;
 use labcluster::rule::Rule;
 
@@ -60,24 +60,45 @@ fn triggers<'a>(finding: &'a Finding, case: &Case<'a>) -> Vec<Action<'a>> {
     events.iter().filter_map(Action::of).collect()
 }
 
-/// The guide teaches snapshots in steps of their own, whichever rule they have broken. The same holds for the fields
-/// of a request.
+/// The rule of the step in which the guide teaches the blamed action, where the broken rule would lead to another one.
 fn rule_of_action(finding: &Finding, case: &Case<'_>) -> Option<&'static Rule> {
-    if let Origin::Sender(event) = &finding.origin {
-        return match (&event.what, event.seen().sent) {
-            (EventKind::ApplySnapshot { .. }, _) | (_, Some((.., Content::InstallSnapshot(_)))) => {
-                Some(&rules::SNAPSHOT_BOUNDARY)
-            }
-            _ if finding.rule != Some(&rules::CONSISTENCY_CHECK) => None,
-            (_, Some((.., Content::RequestVote(_)))) => Some(&rules::ELECTION_RESTRICTION),
-            _ => Some(&rules::APPEND_ONLY),
-        };
+    let rule = finding.rule.or(case.objection.rule);
+    match &finding.origin {
+        Origin::Sender(event) => rule_of_sender(event, rule),
+        Origin::Function("state" | "start") if finding.rule.is_none() => Some(&rules::START_AND_STATE),
+        _ => match triggers(finding, case)[..] {
+            [only] => rule_of_trigger(only, rule),
+            _ => None,
+        },
     }
-    let [action] = triggers(finding, case)[..] else { return None };
-    match (action.trigger, &action.event.what) {
-        (Trigger::Request("InstallSnapshot") | Trigger::Reply("InstallSnapshot"), _)
-        | (_, EventKind::Start { snapshot_bytes: 1.., .. }) => Some(&rules::SNAPSHOT_BOUNDARY),
-        (Trigger::Restart, _) => Some(&rules::PERSIST_BEFORE_ANSWER),
+}
+
+fn rule_of_sender(event: &Event, broken: Option<&Rule>) -> Option<&'static Rule> {
+    let misquotes_log = broken == Some(&rules::CONSISTENCY_CHECK);
+    match event.seen().sent {
+        Some((.., Content::InstallSnapshot(_))) => Some(&rules::SNAPSHOT_BOUNDARY),
+        Some((.., Content::RequestVote(_))) if misquotes_log => Some(&rules::ELECTION_RESTRICTION),
+        Some(_) if misquotes_log => Some(&rules::APPEND_ONLY),
+        None if matches!(event.what, EventKind::ApplySnapshot { .. }) => Some(&rules::SNAPSHOT_BOUNDARY),
+        _ => None,
+    }
+}
+
+fn rule_of_trigger(action: Action<'_>, broken: Option<&Rule>) -> Option<&'static Rule> {
+    let is_of_timer = broken == Some(&rules::ELECTION_TIMEOUT);
+    let has_snapshot = matches!(action.event.what, EventKind::Start { snapshot_bytes: 1.., .. });
+    match action.trigger {
+        Trigger::INSTALL_SNAPSHOT | Trigger::Reply("InstallSnapshot") => Some(&rules::SNAPSHOT_BOUNDARY),
+        Trigger::Restart if has_snapshot => Some(&rules::SNAPSHOT_BOUNDARY),
+        Trigger::Restart => Some(&rules::PERSIST_BEFORE_ANSWER),
+        // Only votes make a leader. On any other message, the server has failed to step down.
+        Trigger::Request(_) | Trigger::Reply("AppendEntries")
+            if broken == Some(&rules::ELECTION_MAJORITY) =>
+        {
+            Some(&rules::STEP_DOWN)
+        }
+        Trigger::Request("RequestVote") if is_of_timer => Some(&rules::ONE_VOTE),
+        Trigger::Request("AppendEntries") if is_of_timer => Some(&rules::HEARTBEATS),
         _ => None,
     }
 }

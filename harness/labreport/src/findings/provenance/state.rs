@@ -51,7 +51,7 @@ pub(super) fn judge(finding: &mut Finding, case: &Case<'_>) {
         matches!(triggers(finding, case)[..], [own] if earlier == Some(own.trigger) && is_only(own.trigger));
     let Some(last) = between.last().filter(|_| !finding.has_right_inputs) else { return };
     finding.evidence.push(format!(
-        "server {server} was last seen right at {}. Since then it has handled {}",
+        "server {server} was last seen right at {}. Until the bug showed, it handled {}",
         seconds(right.at),
         summary(&between)
     ));

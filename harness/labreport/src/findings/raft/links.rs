@@ -195,13 +195,12 @@ impl<'a> Chain<'a> {
                 matches!(event.what, EventKind::State { life, term: said, is_leader: true, .. }
                     if (life.server, said) == (server, term))
             };
-            let origin = self.origin(Origin::Handler, last_vote);
-            if self.history.events.iter().any(says_so) {
-                let text =
-                    format!("server {server} won the election of term {term} and led, but sent no heartbeat");
-                return self.missing(Link::Sent, &rules::HEARTBEATS, server, origin, text);
-            }
-            return no_leader(origin, "got the votes of a majority, and sent no heartbeat");
+            let (did, rule) = match self.history.events.iter().any(says_so) {
+                true => ("led", &rules::HEARTBEATS),
+                false => ("got the votes of a majority in", &rules::ELECTION_MAJORITY),
+            };
+            let text = format!("server {server} {did} term {term}, but sent no heartbeat in it");
+            return self.missing(Link::Sent, rule, server, self.origin(Origin::Handler, last_vote), text);
         }
         let call_site = self.origin(Origin::Call, Some(begun));
         if let Some(other) = candidacy.voters.iter().find(|voter| asked.iter().all(|(to, _)| to != *voter)) {
@@ -246,8 +245,9 @@ impl<'a> Chain<'a> {
         let refused = Vec::from_iter(heard.map_while(|it| Some((it.heard, it.refused()?.prev_log_index))));
         let next = self.values(leader).and_then(|it| it.next_index.get(follower).copied());
         // There, the handler cannot go back any further.
-        let is_at_snapshot =
-            next.zip(self.values(leader)).is_some_and(|(next, it)| next <= it.snapshot_index + 1);
+        let base =
+            self.values(leader).map_or(self.then.servers[leader].log.base().0, |own| own.snapshot_index);
+        let is_at_snapshot = |prev_log_index| base > 0 && next.unwrap_or(prev_log_index + 1) <= base + 1;
         if refused.len() >= REFUSALS {
             let (last, same) = (refused[0].1, refused.iter().take_while(|it| it.1 == refused[0].1).count());
             let refusals = count(refused.len(), "message");
@@ -255,13 +255,14 @@ impl<'a> Chain<'a> {
                 "server {follower} refused {refusals} in a row from server {leader}, the last {same} with \
                  prev_log_index {last}"
             );
-            return self.missing(
-                Link::Accepted,
-                &rules::NO_AGREEMENT,
-                leader,
-                if is_at_snapshot { Origin::Unknown } else { self.origin(Origin::Handler, refused[0].0) },
-                text,
-            );
+            let (rule, origin) = match is_at_snapshot(last) {
+                true => (
+                    &rules::SNAPSHOT_BOUNDARY,
+                    self.origin(Origin::Sender, calls.last().map(|call| call.sent)),
+                ),
+                false => (&rules::NO_AGREEMENT, self.origin(Origin::Handler, refused[0].0)),
+            };
+            return self.missing(Link::Accepted, rule, leader, origin, text);
         }
         let is_offered = |it: &&Call<'_>| it.sent.at >= self.due && last_index(it) > Some(matched);
         let latest = calls

@@ -18,7 +18,7 @@ pub(crate) const SNAPSHOT_NOT_APPLIED: Finder = Finder {
     when: When::Rule(&rules::APPLIED_IN_ORDER),
     needs: Needs::Events,
     rank: Rank::WrongStep,
-    find: snapshot_not_applied,
+    find: |case| Some(snapshot_not_applied(case)?.taught_by(&rules::SNAPSHOT_BOUNDARY)),
 };
 
 /// A server that applied an index too early: it was sent a snapshot, but did not pass it to its service.
@@ -150,9 +150,9 @@ fn snapshot_mislabelled(case: &Case<'_>) -> Option<Finding> {
         _ => None,
     });
     let named = named.filter(|named| *named != data)?;
-    let leader = case.history.calls.iter().rev().find_map(|call| match call.request {
+    let (leader, sent) = case.history.calls.iter().rev().find_map(|call| match call.request {
         Content::InstallSnapshot(sent) if sent.last_included_index == named => {
-            (call.to == server && call.arrived.is_some()).then_some(call.from)
+            (call.to == server && call.arrived.is_some()).then_some((call.from, call.sent.number))
         }
         _ => None,
     })?;
@@ -162,9 +162,10 @@ fn snapshot_mislabelled(case: &Case<'_>) -> Option<Finding> {
         (false, true) => format!("server {leader} sent the data of its snapshot {data} with index {named}"),
         (false, false) => return None,
     };
-    Some(Finding::cause(format!(
+    let found = Finding::cause(format!(
         "{fact}: keep a snapshot's data and index together, and read both under one lock"
-    )))
+    ));
+    Some(if has_had(server) { found } else { found.shown_in(leader, case.origin(Origin::Sender, sent)) })
 }
 
 pub(crate) const WRONG_END_OF_SNAPSHOT: Finder = Finder {

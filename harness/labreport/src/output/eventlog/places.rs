@@ -46,7 +46,7 @@ pub(super) fn places<'a>(object: Object<'a>, places: &Places) -> Object<'a> {
     if places.all.is_empty() {
         return object;
     }
-    let object = object.plain("clear", true).list("places", &places.all, |out, place| {
+    let object = object.plain("clear", places.names_cause()).list("places", &places.all, |out, place| {
         let object =
             Object::new(out).text("at", &place.at).text("function", &place.function).text("did", &place.did);
         let object = object.text("basis", place.basis.name());
