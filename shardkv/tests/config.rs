@@ -12,7 +12,6 @@ pub(crate) mod limits;
 mod message_control;
 mod owners;
 mod probe;
-mod shard_trace;
 mod waiting_report;
 
 use std::collections::BTreeMap;
@@ -32,10 +31,10 @@ use shardctrler::{Config as Configuration, SHARDS};
 
 use adapter::{Admin, CONTRACT, configuration};
 pub(crate) use clerk::TestClerk;
+use hand_overs::LastContact;
 pub(crate) use hand_overs::ask_each_shard;
 pub(crate) use message_control::{End, Letter};
 use owners::Owners;
-use shard_trace::{ShardTrace, with_findings};
 use waiting_report::WaitingReport;
 
 /// The ids of the groups.
@@ -62,7 +61,7 @@ pub(crate) struct Config {
     history: Arc<ClerkHistory<KvStore>>,
     owners: Arc<Owners>,
     waiting: Arc<WaitingReport>,
-    trace: Arc<ShardTrace>,
+    last_contact: Arc<LastContact>,
     /// The clerk of the controller with which the test changes the configuration.
     admin: Arc<Mutex<Admin>>,
     limit: Option<usize>,
@@ -116,12 +115,12 @@ impl Config {
         let watchdog = Watchdog::start(run);
         let owners = Owners::watch(testbed.network());
         let waiting = WaitingReport::watch(run, testbed.network(), &configurations);
-        let trace = ShardTrace::watch(run, testbed.network());
+        let last_contact = LastContact::watch(run, testbed.network());
         let history = ClerkHistory::new(&testbed, name, |_| None);
         let clerk = adapter::controller_clerk(&testbed.other_host("admin"));
         let admin = Admin::new("the test".to_owned(), clerk, CONTRACT, &configurations, &watchdog);
         let admin = Arc::new(Mutex::new(admin));
-        Config { testbed, configurations, watchdog, history, owners, waiting, trace, admin, limit }
+        Config { testbed, configurations, watchdog, history, owners, waiting, last_contact, admin, limit }
     }
 
     /// Records an event next to the history of the clerks, and as a note that the timeline shows.
@@ -204,7 +203,7 @@ impl Config {
         self.cluster().crash(server);
     }
 
-    /// Says which group owns a shard, and where messages and disks show the last write to it.
+    /// Says which group owns a shard, and whether it has been served.
     pub(crate) fn whereabouts(&self, shard: usize) -> String {
         let latest = self.configurations.all().pop_last().unwrap_or_default().1;
         let mut text = match latest.shards.get(shard) {
@@ -217,20 +216,7 @@ impl Config {
         if self.owners.was_unassigned(shard) {
             text += ". All groups have left since its last write";
         }
-        let read = |server| {
-            let disk = self.cluster().disk(server);
-            [disk.state(), disk.snapshot()].concat()
-        };
-        let disks: Vec<Vec<u8>> = self.all().map(read).collect();
-        let stores = |id, text: &str| {
-            members(id).filter(|&server| shard_trace::contains(&disks[server], text)).count() > EACH / 2
-        };
-        match self.trace.with(|seen| seen.of_shard(shard, stores)) {
-            Some((key, findings)) => {
-                with_findings(&format!("{text}. The shard's last write was to {key:?}"), &findings)
-            }
-            None => text,
-        }
+        text
     }
 
     /// The server that leads a group. Fails if there is no leader within [`LEADER`].

@@ -13,6 +13,7 @@ use labkit::{
 };
 use labnode::Persister;
 use labrpc::{Fate, Kind, RpcError};
+use labtest::events::Suspect;
 use labtest::{Node, NodeContext, Run, TestName};
 use linearizability::Model;
 use parking_lot::Mutex;
@@ -284,4 +285,20 @@ fn the_event_log_says_where_the_page_opens_and_what_repeats() {
     for part in [r#""event":"#, r#""times":30"#, r#""raft":false"#] {
         assert!(focus.contains(part), "{part} is missing in: {focus}");
     }
+}
+
+#[test]
+fn a_suspect_is_recorded_with_the_stack_of_its_thread() {
+    labtest::run(|run| {
+        let clone = run.clone();
+        let _sleeper = run.spawn("a thread with a long name", move || clone.sleep(Duration::from_secs(9)));
+        run.sleep(Duration::from_millis(1));
+        run.suspect(&Suspect::Waiting("a thread with a long name".into()));
+        run.suspect(&Suspect::Caller);
+        let suspicions = labtest::observe(|| run.shared.events.lock().suspicions().to_vec());
+        for (position, name) in ["a thread with a long name", "test"].into_iter().enumerate() {
+            let thread = suspicions[position].thread.as_ref().filter(|thread| !thread.stack.is_empty());
+            assert_eq!(thread.map(|thread| &*thread.name), labtest::is_simulated().then_some(name));
+        }
+    });
 }

@@ -31,6 +31,12 @@ pub fn current() -> Option<Node> {
     platform::current_node().map(|(id, name)| Node { id, name })
 }
 
+/// The newest living thread with this name, on any node or on none, with its stack. Without a name, the calling thread.
+/// Always `None` in real time. The first stack of a process takes tens of milliseconds of CPU time.
+pub fn find_thread(name: Option<&str>) -> Option<ThreadDump> {
+    platform::find_thread(name)
+}
+
 /// Starts a thread on `node`, as [`Node::spawn`] does.
 pub fn spawn_on<T, F>(node: &Node, name: String, f: F) -> io::Result<JoinHandle<T>>
 where

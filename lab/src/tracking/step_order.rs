@@ -94,7 +94,8 @@ impl StepOrder {
         let Some(rule) = failure.rule_to_teach() else { return reached };
         let package = self.lab(reached).package();
         let steps = self.all().filter(|at| at.lab <= reached.lab && self.lab(*at).package() == package);
-        match Vec::from_iter(steps.filter(|at| self.step(*at).rules.iter().any(|taught| taught == rule)))[..] {
+        match Vec::from_iter(steps.filter(|at| self.step(*at).rules.iter().any(|taught| taught == rule)))[..]
+        {
             [only] => only.min(reached),
             _ => reached,
         }

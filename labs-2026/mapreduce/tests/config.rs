@@ -19,7 +19,7 @@ use std::time::Duration;
 
 use labrpc::{Client, Faults, Network, NetworkOptions};
 use labswarm::{Fault, Swarm};
-use labtest::events::{Actor, Cast, Content, Endpoint};
+use labtest::events::{Actor, Cast, Content, Endpoint, Suspect};
 use labtest::{Cluster, Limit, Node, NodeContext, Run, TestName};
 use mapreduce::{Coordinator, CoordinatorClient, CoordinatorService};
 use rand::rngs::StdRng;
@@ -36,6 +36,9 @@ const COORDINATOR: usize = 0;
 
 /// How often the supervisor calls `done`.
 const POLL: Duration = Duration::from_millis(250);
+
+/// A free worker that has made no call for this long hangs.
+const SILENCE: Duration = Duration::from_secs(5);
 
 /// A job under test. Clones refer to the same one.
 #[derive(Clone)]
@@ -164,6 +167,7 @@ impl Job {
         let Some(event) = event else {
             let again =
                 if nth > 1 { " again: after 10 s without a result, another worker must get it" } else { "" };
+            self.suspect_idleness();
             self.fail(format!("within {JOB}, no worker has begun {point}{again}"))
         };
         event
@@ -216,8 +220,29 @@ impl Job {
         self.check(self.is_done_within(Duration::ZERO), || self.why_not_done(waited));
     }
 
-    /// The failure of a job that the test has `waited` for.
+    /// Points the report to the reason why no work gets done, as the worker that has called last shows it.
+    pub(crate) fn suspect_idleness(&self) {
+        let workers = 1..self.cluster.servers();
+        if let Some(worker) = workers.max_by_key(|worker| self.contacts.of(*worker).last_call) {
+            self.suspect_idle_worker(worker);
+        }
+    }
+
+    /// A worker that keeps asking does what the coordinator says.
+    fn suspect_idle_worker(&self, worker: usize) {
+        self.suspect(&match self.contacts.of(worker).last_call + SILENCE < self.elapsed() {
+            true => Suspect::Waiting(format!("worker {worker}")),
+            false => Suspect::AnswerTo(worker),
+        });
+    }
+
+    /// The failure of a job that the test has `waited` for. It also names the suspect.
     pub(crate) fn why_not_done(&self, waited: Duration) -> String {
+        if self.shared.state(|state| state.running.is_empty()) {
+            self.suspect(&Suspect::Function("done"));
+        } else {
+            self.suspect_idleness();
+        }
         let why = self.shared.check_outputs().err().unwrap_or("the output is complete".into());
         format!("`done` is still false after {} s: {why}", waited.as_secs())
     }
@@ -235,6 +260,7 @@ impl Job {
         self.wait_until(stalls, have_returned);
         self.within(EXIT, have_returned);
         if let Some(worker) = running() {
+            self.suspect_idle_worker(worker);
             self.fail(format!("worker {worker} has not returned {EXIT} after the end of the job"));
         }
         if let Err(what) = self.shared.check_outputs() {
@@ -253,8 +279,13 @@ impl Job {
         let Some((Server::Worker(client), life)) = self.cluster.node(worker) else { return };
         self.shared.state(|state| state.running.insert(worker));
         let replies = self.replies_to(&Endpoint::Server(worker).to_string());
-        let machine = Machine { shared: self.shared.clone(), life: life.clone(), replies };
-        life.spawn("worker".into(), move || machine.run(CoordinatorClient::new(client)));
+        let machine = Machine {
+            shared: self.shared.clone(),
+            contacts: self.contacts.clone(),
+            life: life.clone(),
+            replies,
+        };
+        life.spawn(format!("worker {worker}"), move || machine.run(CoordinatorClient::new(client)));
     }
 
     /// Crashes and replaces each worker whose fate is `Crash`, and calls the coordinator's `done` regularly.
@@ -281,9 +312,13 @@ impl Job {
         let Some((Server::Coordinator(coordinator), life)) = self.cluster.node(COORDINATOR) else { return };
         let was_done = self.shared.state(|state| state.is_done);
         let Some(is_done) = self.calling(&life, "done()", || coordinator.done()) else { return };
-        self.check(is_done || !was_done, || "`done` is false, although it was true before");
+        self.check(is_done || !was_done, || {
+            self.suspect(&Suspect::Function("done"));
+            "`done` is false, although it was true before"
+        });
         if is_done && !was_done {
             if let Err(what) = self.shared.check_outputs() {
+                self.suspect(&Suspect::Function("done"));
                 self.fail(format!("`done` is true before the job is done: {what}"));
             }
             self.shared.state(|state| state.is_done = true);

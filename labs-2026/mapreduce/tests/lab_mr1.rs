@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use labrpc::Faults;
+use labtest::events::Suspect;
 use labtest::{Violation, seconds, shielded};
 use parking_lot::Mutex;
 use rand::RngExt;
@@ -46,6 +47,7 @@ fn finish_after_faults(job: &Job) {
 #[track_caller]
 fn check_no_task_ran_twice(job: &Job) {
     if let Some(again) = job.history().iter().find(|event| event.attempt > 1) {
+        job.suspect(&Suspect::AnswerTo(again.worker));
         job.fail(format!("{} ran twice, although no worker crashed or needed 10 s", again.point));
     }
 }
@@ -57,10 +59,12 @@ fn check_parallel(job: &Job, kind: &str, is_of_kind: fn(Point) -> bool) {
     job.start(move |event| if is_of_kind(event.point) { Fate::Hold } else { Fate::Go });
     let tasks = || job.history().into_iter().filter(move |event| is_of_kind(event.point));
     let Some(first) = job.within(JOB, || tasks().next()) else {
+        job.suspect_idleness();
         job.fail(format!("within {JOB}, no worker has begun a {kind} task"))
     };
     let second = job.within(DUE_TASK, || tasks().find(|event| event.worker != first.worker));
     job.check(second.is_some(), || {
+        job.suspect_idleness();
         format!("the two workers never ran {kind} tasks at the same time, although the first took {DUE_TASK}")
     });
     job.calm();
@@ -174,6 +178,7 @@ fn task_timeout_MR1() {
             let waited = second.at - first.at;
             let is_early = waited < TASK_TIMEOUT - SECOND;
             job.check(!is_early && job.is_in_time(DUE_TASK, waited.saturating_sub(TASK_TIMEOUT)), || {
+                job.suspect(&Suspect::AnswerTo(second.worker));
                 format!("{lost} began again {} after its first attempt, instead of 10 s", seconds(waited))
             });
         }
@@ -181,6 +186,7 @@ fn task_timeout_MR1() {
         let is_needless =
             |event: &Event| event.attempt > 1 && !matches!(event.point, Point::Map(1) | Point::Reduce(1));
         if let Some(again) = job.history().into_iter().find(is_needless) {
+            job.suspect(&Suspect::AnswerTo(again.worker));
             job.fail(format!("{} ran twice, although its worker needed less than 10 s", again.point));
         }
     });

@@ -12,6 +12,7 @@ use labkit::limits::LEADER;
 pub(crate) use labkit::{ELECTION, NO_SNAPSHOTS};
 use labkit::{Net, Setup, Testbed, raft_decoder};
 use labnode::State;
+use labtest::events::Suspect;
 use labtest::{Node, NodeContext, Run, TestName, Violation, rules, servers};
 use raft::{Raft, RaftClient, RaftService};
 use rsm::Rsm;
@@ -145,6 +146,7 @@ impl Config {
             let advice =
                 "every server must apply each command and each snapshot, whether or not a `submit` waits";
             self.check_under(&rules::NO_AGREEMENT, !demand.is_overdue(), || {
+                self.suspect(&Suspect::Restorer(server));
                 Violation::new(format!("{straggler}: {advice}")).server(server)
             });
             // A new leader commits nothing before it has an entry of its own term.

@@ -55,8 +55,7 @@ impl kv::Store for Supervised {
         let message = move |pending| clone.overdue(number, &asked, pending);
         let answer = cfg.watchdog.call(&rules::SHARDS_SERVED, message, || log.record(input, || clerk(input)));
         cfg.waiting.end(number);
-        if let Some(text) = written {
-            cfg.trace.written(key, text);
+        if written.is_some() {
             cfg.owners.end(number);
         }
         answer

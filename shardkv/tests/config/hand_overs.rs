@@ -3,18 +3,49 @@
 //! A group serves a shard until it hears of the change. So an answer to a clerk that knows an earlier configuration
 //! does not show that the shard has moved.
 
+use std::sync::Arc;
 use std::time::Duration;
 
+use labrpc::{Event, Network, Observer, Step};
+use labtest::{Run, observe};
+use parking_lot::Mutex;
 use shardctrler::SHARDS;
 
 use super::limits::{DELETION, SERVED};
-use super::{Config, TestClerk, shard_of};
+use super::{Config, End, Letter, TestClerk, shard_of};
 
 /// How long a test waits for a stage that it only prepares.
 const PATIENCE: Duration = SERVED.duration();
 
 /// Time between two looks at the disks.
 const DISK_POLL: Duration = Duration::from_millis(500);
+
+/// The time of the last message from one group to another.
+pub(super) struct LastContact {
+    run: Run,
+    /// Only observers lock this field.
+    sent: Mutex<Duration>,
+}
+
+impl LastContact {
+    pub(super) fn watch(run: &Run, network: &Network) -> Arc<LastContact> {
+        let contact = Arc::new(LastContact { run: run.clone(), sent: Mutex::default() });
+        network.observe(contact.clone());
+        contact
+    }
+}
+
+impl Observer for LastContact {
+    fn observe(&self, event: &Event<'_>) {
+        if event.step != Step::Sent {
+            return;
+        }
+        let Letter { from, to, .. } = Letter::of(&event.envelope);
+        if matches!((from, to), (End::Member(from, _), End::Member(to, _)) if from != to) {
+            observe(|| *self.sent.lock() = self.run.elapsed());
+        }
+    }
+}
 
 impl Config {
     /// Demands that the shard's owner in the latest configuration serves it. A new clerk knows no other owner.
@@ -52,7 +83,7 @@ impl Config {
 
     /// Whether a group has sent a message to another after this time.
     pub(crate) fn groups_have_talked_since(&self, time: Duration) -> bool {
-        self.trace.with(|seen| seen.last_sent()).is_some_and(|sent| sent > time)
+        observe(|| *self.last_contact.sent.lock()) > time
     }
 
     /// Waits until no group has called another for `ms`. A hand-over goes on after its shard has arrived, because the

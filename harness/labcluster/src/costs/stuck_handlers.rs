@@ -7,6 +7,7 @@
 //! - The server has answered a much later call of the same procedure from the same caller. Raft's handlers wait for no
 //!   other machine, so for them any procedure counts.
 //! - If it belongs to a service on top of Raft, the server has also learnt of a commit that much later.
+//! - Without Raft, its caller is a client. A worker's old call may wait for a task although a later one has got one.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -106,8 +107,13 @@ impl Server {
     }
 
     fn stuck(&self) -> impl Iterator<Item = &Handler> {
-        let has_committed = |it: &Handler| self.commit.is_none_or(|(_, at)| it.since + MUCH_LATER <= at);
-        self.running.iter().filter(move |it| it.is_overtaken && (it.is_of_raft || has_committed(it)))
+        let is_due = |handler: &Handler| match self.commit {
+            Some((_, at)) => handler.since + MUCH_LATER <= at,
+            None => handler.caller.0 == Party::Client,
+        };
+        self.running
+            .iter()
+            .filter(move |handler| handler.is_overtaken && (handler.is_of_raft || is_due(handler)))
     }
 }
 

@@ -37,6 +37,7 @@ pub mod script;
 pub mod seen_log;
 mod server_set;
 mod spare_vote;
+mod suspect;
 mod transcript;
 mod undecoded;
 
@@ -72,6 +73,7 @@ pub use recorder::{Consequences, Hook, Watcher};
 pub use recorder::{Events, Promise, Promised};
 pub use server_set::ServerSet;
 pub use spare_vote::is_vote_spare;
+pub use suspect::{Suspect, Suspicion};
 pub use transcript::{Outcome, SavedSnapshot, Transcript, WholeOperation};
 
 /// The number of an event: its place in the stream. An effect always has a greater number than its cause.

@@ -65,6 +65,7 @@ pub struct Events {
     /// `None` unless it was asked for, and if it has grown too large.
     pub(crate) transcript: Option<Box<Transcript>>,
     activities: VecDeque<Activity>,
+    pub(crate) suspicions: Vec<super::Suspicion>,
     /// Whether an oracle has objected.
     has_objection: bool,
     /// The commands that the test has given to `start`, whatever the answer was.
@@ -217,6 +218,11 @@ impl Events {
     /// The latest activities, oldest first.
     pub fn activities(&self) -> impl DoubleEndedIterator<Item = &Activity> {
         self.activities.iter()
+    }
+
+    /// The code that failed checks have pointed to, oldest first.
+    pub fn suspicions(&self) -> &[super::Suspicion] {
+        &self.suspicions
     }
 
     /// Whether an oracle has objected to an event.

@@ -21,6 +21,8 @@
 //! | `saves 1`, `saves 1 abc` | server 1 writes to its disk, which then has no snapshot, or this one |
 //! | `service`, `service 3 3` | first line of a service's history: it has a [`Transcript`], and these Raft groups |
 //! | `clerk1>0 id 7,2`, `clerk1<0 Done ab` | in a service: the request has this id, and not the clerk's own; the reply is of this kind, with a value |
+//! | `clerk1>0 id 7,2,5` | in a service: the request also names configuration 5 |
+//! | `suspect answer 1`, `suspect restorer 1`, `suspect waiting` | the test names a [`Suspect`] |
 //! | `0>3 ask shard 1`, `0>3 carries k=ab`, `0<3 Taken [k=ab]` | in a service: a request names a shard, or carries data; its reply, with data |
 //! | `saves 1 k=ab keeps k=cd` | in a service: the new snapshot, and the commands that stay in the log |
 //! | `for i 9..5`, `... {i} {i-1} ...`, `end` | the lines in between, repeated for each number |
@@ -72,8 +74,12 @@ const EXTENDED: Method = Method::new::<(Content, Added), Content>("script", "ask
 #[derive(Clone, Default, serde::Serialize, serde::Deserialize)]
 struct Said {
     kind: String,
-    numbers: Vec<u64>,
-    texts: Vec<String>,
+    /// The id of a clerk, or the number of a shard.
+    number: Option<i64>,
+    /// The serial number. Its name contains `gid`, which must not make it the number of a group.
+    msgid: Option<i64>,
+    config_num: Option<i64>,
+    texts: [Option<String>; 2],
     data: Vec<u8>,
 }
 
@@ -81,16 +87,22 @@ impl fmt::Debug for Said {
     #[inline]
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut tuple = f.debug_tuple(&self.kind);
-        self.numbers.iter().for_each(|number| _ = tuple.field(number));
-        self.texts.iter().for_each(|text| _ = tuple.field(text));
+        [self.number, self.msgid, self.config_num]
+            .iter()
+            .flatten()
+            .for_each(|number| _ = tuple.field(number));
+        self.texts.iter().flatten().for_each(|text| _ = tuple.field(text));
         tuple.finish()
     }
 }
 
 const OF_SERVICE: Method = Method::new::<Said, Said>("script", "ask");
 
-/// The id of clerk 0. A real one is random, and so it is large.
-const FIRST_ID: u64 = 7_000_000_000;
+/// The id of a clerk. A real one is random, and so it is far from zero.
+#[inline]
+fn clerk_id(clerk: i64) -> i64 {
+    clerk + if clerk < 0 { -7_000_000_000 } else { 7_000_000_000 }
+}
 
 #[inline]
 fn neutral(_: &Method, message: &dyn AnyMessage) -> Content {
@@ -203,7 +215,7 @@ fn parse_bytes(word: &str) -> Vec<u8> {
         let item = |item: &str| match item.split_once('=') {
             Some((key, "?")) => labcodec::encode(&key),
             Some(pair) => labcodec::encode(&pair),
-            None => labcodec::encode(&(FIRST_ID + number::<u64>(&item[1..]))),
+            None => labcodec::encode(&clerk_id(number(&item[1..]))),
         };
         return word.split(',').flat_map(|text| item(text).expect("it has a small size")).collect();
     }
@@ -294,6 +306,15 @@ impl Script {
                 self.variables.resize(number(count), Default::default());
                 (0..number(count))
                     .for_each(|server| self.record(|events, at| events.start(at, server, 0, 0)));
+            }
+            ["suspect", ref what @ ..] => {
+                let suspect = match what {
+                    ["answer", server] => Suspect::AnswerTo(number(server)),
+                    ["restorer", server] => Suspect::Restorer(number(server)),
+                    _ => Suspect::Waiting("test".to_owned()),
+                };
+                let (checker, thread) = ("test".to_owned(), Some(labsim::ThreadDump::default()));
+                self.recorder.suspicions.push(Suspicion { suspect, checker, thread });
             }
             ["wait", ms] => self.now += Duration::from_millis(number(ms)),
             ["phase", ..] => {
@@ -489,17 +510,18 @@ impl Script {
         match (what, own.last()) {
             (["carries", data, ..], _) => said.data = parse_bytes(data),
             (["ask", noun, part, ..], _) => {
-                (said.kind, said.numbers) = ((*noun).to_owned(), vec![number(part)])
+                (said.kind, said.number) = ((*noun).to_owned(), Some(number(part)))
             }
             (_, Some((_, asked))) => {
                 let operation = transcript.operation(*asked)?;
-                said.texts = [&operation.key].into_iter().chain(&operation.value).cloned().collect();
-                said.numbers = match what {
+                said.texts = [Some(operation.key.clone()), operation.value.clone()];
+                let numbers = match what {
                     ["id", "-", ..] => Vec::new(),
                     ["id", id, ..] => id.split(',').map(number).collect(),
-                    _ => vec![Endpoint::of(from).clerk()? as u64, own.len() as u64],
+                    _ => vec![Endpoint::of(from).clerk()? as i64, own.len() as i64],
                 };
-                said.numbers.iter_mut().take(1).for_each(|clerk| *clerk += FIRST_ID);
+                said.number = numbers.first().copied().map(clerk_id);
+                [said.msgid, said.config_num] = [1, 2].map(|at| numbers.get(at).copied());
             }
             _ => {}
         }
@@ -541,8 +563,8 @@ impl Script {
                 let (data, texts): (Vec<&str>, _) =
                     rest.iter().filter(is_content).partition(|word| word.contains('='));
                 let (kind, data) = ((*kind).to_owned(), parse_bytes(&data.concat()));
-                let texts = texts.into_iter().map(str::to_owned).collect();
-                labcodec::encode(&Said { kind, numbers: Vec::new(), texts, data })
+                let texts = [0, 1].map(|at| texts.get(at).copied().map(str::to_owned));
+                labcodec::encode(&Said { kind, texts, data, ..Said::default() })
             }
             _ => labcodec::encode(&reply),
         };

@@ -3,6 +3,7 @@
 use std::panic::Location;
 
 use super::{Failure, Incarnation, Run, threads, unwind};
+use crate::events::{Suspect, Suspicion};
 use crate::rule::{Rule, Violation};
 
 impl Run {
@@ -65,6 +66,23 @@ impl Run {
         if !holds {
             self.fail_under(rule, message());
         }
+    }
+
+    /// Tells the report which code the next failure of this thread is about. Call it directly before that failure.
+    /// The thread's first suspect counts.
+    pub fn suspect(&self, suspect: &Suspect) {
+        labsim::observe(|| {
+            if self.shared.events.lock().closed {
+                return;
+            }
+            let thread = match suspect {
+                Suspect::Waiting(name) => labsim::node::find_thread(Some(name)),
+                Suspect::Caller => labsim::node::find_thread(None),
+                _ => None,
+            };
+            let suspicion = Suspicion { suspect: suspect.clone(), checker: threads::current_name(), thread };
+            self.shared.events.lock().suspicions.push(suspicion);
+        });
     }
 
     /// Lets the run fail at its end if a thread has delayed a call of the test by waiting while it held a lock. Other

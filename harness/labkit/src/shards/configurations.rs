@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use labtest::events::Suspect;
 use labtest::{Rule, Run, count, no_preempt, rules};
 use parking_lot::Mutex;
 
@@ -49,6 +50,9 @@ impl Configurations {
         let broken = no_preempt(|| {
             let mut seen = self.seen.lock();
             let objection = objection(&seen, &config);
+            if objection.is_some() && config.number > 0 {
+                self.run.suspect(&Suspect::Executor(change_behind(&seen, &config)));
+            }
             if seen.keys().next_back().is_none_or(|&latest| latest < config.number) {
                 show_owners(&self.run, &config.shards);
             }
@@ -84,6 +88,15 @@ pub fn show_owners(run: &Run, owners: &[u64]) {
                 run.begin_activity(&format_args!("shard {shard}"), &format_args!("assigned to group {group}"))
             }
         }
+    }
+}
+
+/// The kind of request that has made a configuration. Without the one before it, that is most likely a join.
+fn change_behind(seen: &BTreeMap<u64, Configuration>, config: &Configuration) -> &'static str {
+    match seen.range(..config.number).next_back() {
+        Some((_, before)) if before.groups.len() > config.groups.len() => "leave",
+        Some((_, before)) if before.groups == config.groups => "move",
+        _ => "join",
     }
 }
 

@@ -1,5 +1,6 @@
 //! [`TestClerk`]: the operations and checks with which tests use a store with versions.
 
+use std::fmt::Display;
 use std::ops::Deref;
 use std::sync::Arc;
 
@@ -121,12 +122,7 @@ impl TestClerk {
         if !matches!(result, Ok(()) | Err(PutError::Maybe)) {
             let why = "the key had this version, and no other clerk wrote it. If an earlier request of this put \
                        was executed, the result is `Maybe`";
-            self.fail(
-                &put(key, value, version),
-                VersionedOutput::Put(result),
-                VersionedOutput::Put(Ok(())),
-                why,
-            );
+            self.fail(&put(key, value, version), VersionedOutput::Put(result), &"Ok or Maybe", why);
         }
     }
 
@@ -153,7 +149,7 @@ impl TestClerk {
             self.fail(
                 &put(key, value, version),
                 VersionedOutput::Put(result),
-                VersionedOutput::Put(expected),
+                &VersionedOutput::Put(expected),
                 why,
             );
         }
@@ -179,12 +175,12 @@ impl TestClerk {
         if read != expected {
             let [read, expected] = [read, expected]
                 .map(|entry| VersionedOutput::Get(entry.map(|(value, version)| (value.into(), version))));
-            self.fail(&VersionedInput::Get { key: key.into() }, read, expected, why);
+            self.fail(&VersionedInput::Get { key: key.into() }, read, &expected, why);
         }
     }
 
     #[track_caller]
-    fn fail(&self, input: &VersionedInput, got: VersionedOutput, expected: VersionedOutput, why: &str) -> ! {
+    fn fail(&self, input: &VersionedInput, got: VersionedOutput, expected: &dyn Display, why: &str) -> ! {
         let text = format!("{} returned {got}, expected {expected}: {why}", self.describe(input));
         self.run().fail_under(&rules::LINEARIZABLE, text)
     }

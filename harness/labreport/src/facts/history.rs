@@ -93,7 +93,6 @@ pub(crate) struct Operation<'a> {
 
 /// A client's request to a server.
 pub(crate) struct Request {
-    pub(crate) method: &'static str,
     pub(crate) server: usize,
     pub(crate) sent: Moment,
     /// The arrivals of the request and its copies at the server.
@@ -177,9 +176,8 @@ impl<'a> History<'a> {
                 };
                 let requests = &mut self.operations[at].requests;
                 places.insert(message.call, (at, requests.len()));
-                let (method, server) = (message.method, to.server);
                 let (arrived, answered, heard) = (Vec::new(), None, None);
-                requests.push(Request { method, server, sent: now, arrived, answered, heard });
+                requests.push(Request { server: to.server, sent: now, arrived, answered, heard });
             }
             (Party::Client, _) | (_, Party::Client) => {
                 let operation = place.and_then(|(at, _)| self.operations.get_mut(at));

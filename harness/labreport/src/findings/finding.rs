@@ -109,6 +109,8 @@ pub(crate) enum Origin {
     Function(&'static str),
     /// The line at which a thread waits within the function of this name.
     Thread(String),
+    /// The lines in this thread's stack.
+    Stack(labsim::ThreadDump),
 }
 
 /// The work of a function in the life of a request.

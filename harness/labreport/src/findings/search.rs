@@ -250,7 +250,7 @@ mod tests {
             Findings::of(events, (kind != "passed").then_some(&failure), &Stuck::default(), false, None);
         let Some(lead) = findings.lead else { return String::new() };
         if lead.life.is_none() {
-            return format!("no request is followed: {}", lead.name);
+            return format!("no request is followed: {}; {}", lead.text, origin(&lead.origin));
         }
         let machine = lead.server.map_or("the client".to_owned(), |server| format!("server {server}"));
         let owner = match &lead.origin {
@@ -259,14 +259,16 @@ mod tests {
             Origin::Call(_) => "the call".to_owned(),
             other => origin(other),
         };
-        let summary = format!("{}: {owner} on {machine}, step {}", lead.name, lead.rule.expect("a rule").id);
+        let part = if lead.has_right_inputs { "caused by" } else { "showed in" };
+        let summary =
+            format!("{}: {part} {owner} on {machine}, step {}", lead.name, lead.rule.expect("a rule").id);
         let evidence = lead.evidence.into_iter().filter(|_| kind != question);
         Vec::from_iter([lead.text, summary].into_iter().chain(evidence)).join("\n")
     }
 
     #[test]
     fn a_request_is_followed_to_the_first_rule_that_it_breaks() {
-        for file in ["answers.txt", "effects.txt", "shards.txt", "progress.txt"] {
+        for file in ["answers.txt", "effects.txt", "shards.txt", "progress.txt", "ids.txt", "suspects.txt"] {
             script::check(&format!("requests/{file}"), followed);
         }
     }

@@ -5,7 +5,7 @@ use super::finder::{Finder, Rank};
 use super::finding::Finding;
 use super::raft::{decision, elections, heartbeats, links, log, races, replication, snapshots};
 use super::requests::{answers, lost_write, progress, reads, second_copy};
-use super::services::{calls, clients, shards};
+use super::services::{calls, clients, shards, suspect};
 use super::steps::wrong_step;
 use super::threads::{blocker, slow_code};
 use crate::sort;
@@ -50,9 +50,12 @@ pub(super) const FINDERS: &[&Finder] = &[
     // The failure of a service may follow from one of Raft.
     &answers::UNCOMMITTED,
     &answers::DOUBT_IGNORED,
+    &answers::RESULT_CHANGED,
     &reads::UNCONFIRMED_READ,
     &second_copy::EXECUTED_TWICE,
     &lost_write::LOST_WRITE,
+    &suspect::ACTING_SUSPECT,
+    &progress::RESULT_IGNORED,
     &progress::NOT_LOGGED,
     &progress::NOT_WOKEN,
     &progress::NOT_REDIRECTED,
@@ -64,6 +67,7 @@ pub(super) const FINDERS: &[&Finder] = &[
     &clients::NO_RESULT,
     &shards::NO_LEADER,
     &shards::NOT_REPEATED,
+    &suspect::WAITING_SUSPECT,
     &calls::WRONG_RESULT,
 ];
 

@@ -55,7 +55,7 @@ fn message(event: &Event) -> Option<&MessageStep> {
 /// The events before which the origin's code runs.
 fn window(origin: &Origin, events: &Events) -> Range<Number> {
     let (first, last) = match origin {
-        Origin::Unknown | Origin::Thread(_) => return 0..0,
+        Origin::Unknown | Origin::Thread(_) | Origin::Stack(_) => return 0..0,
         Origin::Write(at, ..) => {
             let step = &events.inspection().steps[*at];
             (step.from.event, step.to.event)
@@ -157,7 +157,7 @@ impl<'a> Execution<'a> {
                 .map(|line| Found::observed(line, "saved")),
             Origin::Call(_) => self.call_site().map(|line| Found::inferred(line, "made the call")),
             Origin::Stage(stage, _) => return self.owners(stage),
-            Origin::Unknown | Origin::Thread(_) => None,
+            Origin::Unknown | Origin::Thread(_) | Origin::Stack(_) => None,
         };
         Vec::from_iter(found)
     }

@@ -1,12 +1,15 @@
 //! Finds the function of a service that owns a [`Stage`] of a request, among those that ran.
 //!
 //! The guides fix few names, so the search goes by what a function does: it takes messages from the apply channel,
-//! builds a message, or has the loop of a clerk.
+//! builds a message, or has the loop of a clerk. A choice that rests only on a name or on a count of lines is a guess.
 
-use labsim::coverage::Line;
+use std::collections::BTreeSet;
+
+use labsim::coverage::{Line, Stretch};
 
 use super::locate::{Execution, Found};
 use super::sources::{Function, Sources, words};
+use crate::facts::basis::Basis::{self, Guessed, Inferred};
 use crate::findings::Stage;
 
 const LOOPS: [&str; 3] = ["loop", "while", "for"];
@@ -19,42 +22,96 @@ struct Thread<'a> {
     lines: Vec<Line>,
 }
 
-impl<'a> Execution<'a> {
+/// The code that one machine ran during a stage.
+struct Machine<'a> {
+    sources: &'a Sources,
+    stretches: &'a [&'a Stretch],
+    /// The lines that have machine code.
+    compiled: &'a BTreeSet<Line>,
+}
+
+type Choice = Option<(Line, Basis)>;
+
+impl Execution<'_> {
     /// The best place first.
     pub(super) fn owners(&self, stage: &Stage) -> Vec<Found> {
-        let head = |function: Option<&Function>| function.map(|function| function.first);
-        let of_clerk = |keywords| head(self.last_thread()?.outermost_with(keywords));
-        let executor = |words| head(self.applier()?.executor(words));
+        Machine { sources: self.sources(), stretches: &self.stretches, compiled: self.compiled }.owners(stage)
+    }
+}
+
+/// Where a line of code last calls the function with this name.
+pub(super) fn call_at(code: &str, name: &str) -> Option<usize> {
+    let is_call = |(at, word): &(usize, &str)| *word == name && code[at + name.len()..].starts_with('(');
+    words(code).filter(is_call).last().map(|(at, _)| at)
+}
+
+/// The line at which a function takes this variant of `ApplyMsg`, under any path.
+fn takes(function: &Function, variant: &str, sources: &Sources) -> Option<Line> {
+    function.body().find(|line| {
+        let code = &sources.line(*line).code;
+        words(code).filter(|(_, word)| *word == variant).any(|(at, _)| {
+            let (before, after) = (&code[..at], &code[at + variant.len()..]);
+            let has_field = words(after)
+                .next()
+                .is_some_and(|(_, field)| ["index", "command", "term", "data"].contains(&field));
+            before.ends_with("ApplyMsg::") || after.starts_with(" {") && has_field && after.contains(" =")
+        })
+    })
+}
+
+fn inferred(line: Option<Line>) -> Choice {
+    line.map(|line| (line, Inferred))
+}
+
+fn guessed(line: Option<Line>) -> Choice {
+    line.map(|line| (line, Guessed))
+}
+
+impl<'a> Machine<'a> {
+    fn owners(&self, stage: &Stage) -> Vec<Found> {
+        let of_clerk = |keywords| Some((self.last_thread()?.outermost_with(keywords)?.first, Inferred));
+        let executor = |words| self.applier()?.executor(words);
         let places = match stage {
-            Stage::Creates => vec![(self.constructor(), "gives each clerk its id")],
+            Stage::Creates => vec![(guessed(self.constructor()), "gives each clerk its id")],
             Stage::Builds(literal) => vec![(self.builder(literal), "built the message")],
             Stage::Retries => vec![(of_clerk(&LOOPS), "repeats the request")],
-            Stage::Returns => vec![(of_clerk(&BRANCHES), "chose the result")],
+            Stage::Returns => {
+                vec![(of_clerk(&BRANCHES).or_else(|| guessed(self.last_line())), "chose the result")]
+            }
             Stage::Proposes(method) => {
-                vec![(self.named(method), "got the request"), (self.proposer(), PROPOSES)]
+                vec![(inferred(self.named(method)), "got the request"), (inferred(self.proposer()), PROPOSES)]
             }
             // Either side may compare the command with the one that the handler waits for.
             Stage::Answers(method) => vec![
-                (self.named(method), "answered"),
-                (self.proposer(), PROPOSES),
+                (inferred(self.named(method)), "answered"),
+                (inferred(self.proposer()), PROPOSES),
                 (executor(&[]), "applied a command meanwhile"),
             ],
             Stage::Executes(words) if words.is_empty() && self.applier().is_none() => {
-                vec![(self.idle_applier(), "takes commands from the apply channel, and did not run")]
+                vec![(
+                    inferred(self.idle_applier()),
+                    "takes commands from the apply channel, and did not run",
+                )]
             }
             Stage::Executes(words) => vec![(executor(words), "executed the command")],
             Stage::Restores => vec![
                 (self.all_threads().restorer(), "must restore the state"),
-                (self.all_threads().line_with("restore("), "must keep the result"),
+                (guessed(self.all_threads().line_with("restore(")), "must keep the result"),
             ],
             Stage::Snapshots => vec![(self.all_threads().snapshot_maker(), "made the snapshot")],
         };
         // The later places only explain the first.
-        let has_owner = places[0].0.is_some();
-        places
-            .into_iter()
-            .filter_map(|(line, did)| Some(Found::inferred(line.filter(|_| has_owner)?, did)))
-            .collect()
+        if places[0].0.is_none() {
+            return Vec::new();
+        }
+        let found = |(choice, did): (Choice, &str)| {
+            choice.map(|(line, basis)| Found { line, did: did.to_owned(), basis })
+        };
+        places.into_iter().filter_map(found).collect()
+    }
+
+    fn last_line(&self) -> Option<Line> {
+        self.last_thread()?.lines.pop()
     }
 
     /// The handler of a procedure. A state machine may have a function of the same name, but no trait of a service.
@@ -71,13 +128,17 @@ impl<'a> Execution<'a> {
 
     /// The line that gives a command to Raft, in a function that ran.
     fn proposer(&self) -> Option<Line> {
-        let sources = self.sources();
-        let mut lines = self.lines().filter(|line| !sources.is_of_raft(*line));
+        let sources = self.sources;
+        let mut lines = self
+            .stretches
+            .iter()
+            .flat_map(|stretch| stretch.lines.iter().copied())
+            .filter(|line| !sources.is_of_raft(*line));
         lines.find_map(|line| sources.find(sources.function_of(line), ".start("))
     }
 
     fn thread(&self, is_wanted: &dyn Fn(u32) -> bool) -> Thread<'a> {
-        let sources = self.sources();
+        let sources = self.sources;
         let lines = self
             .stretches
             .iter()
@@ -98,10 +159,9 @@ impl<'a> Execution<'a> {
     /// The code that the apply channel's commands have run. Its thread may have other work, and belong to an
     /// earlier lab.
     fn applier(&self) -> Option<Thread<'a>> {
-        let sources = self.sources();
+        let sources = self.sources;
         let applies = |line: &&Line| {
-            !sources.is_of_raft(**line)
-                && sources.find(sources.function_of(**line), "ApplyMsg::Command").is_some()
+            !sources.is_of_raft(**line) && takes(sources.function_of(**line), "Command", sources).is_some()
         };
         let (applier, root) = self
             .stretches
@@ -124,27 +184,25 @@ impl<'a> Execution<'a> {
 
     /// The tested lab's function that should take the commands from the apply channel.
     fn idle_applier(&self) -> Option<Line> {
-        let sources = self.sources();
+        let sources = self.sources;
         let mut compiled = self
             .compiled
             .iter()
             .filter(|line| sources.is_tested(**line))
             .map(|line| sources.function_of(*line));
-        compiled
-            .find(|function| sources.find(function, "ApplyMsg::Command").is_some())
-            .map(|function| function.first)
+        compiled.find(|function| takes(function, "Command", sources).is_some()).map(|function| function.first)
     }
 
     /// The contract's `new` in the file of the clerk that has made a call.
     fn constructor(&self) -> Option<Line> {
-        let file = self.call_site()?.file;
+        let file = self.last_line()?.file;
         let is_it = |function: &&Function| function.first.file == file && function.name == "new";
-        self.sources().functions.iter().find(is_it).map(|function| function.first)
+        self.sources.functions.iter().find(is_it).map(|function| function.first)
     }
 
     /// The line that builds a value. A shard may have been built long before it is sent, so that need not have run.
-    fn builder(&self, literal: &str) -> Option<Line> {
-        let sources = self.sources();
+    fn builder(&self, literal: &str) -> Choice {
+        let sources = self.sources;
         let builds = |line: &Line| {
             let Some((before, after)) = sources.line(*line).code.split_once(literal) else { return false };
             let is_pattern = after.contains("=>") || before.ends_with("let ") || before.contains("fn ");
@@ -154,7 +212,7 @@ impl<'a> Execution<'a> {
         let own = self.last_thread().and_then(|thread| thread.lines.into_iter().rfind(builds));
         let mut compiled =
             self.compiled.iter().map(|line| sources.function_of(*line)).flat_map(Function::body);
-        own.or_else(|| compiled.find(builds)).or_else(|| self.call_site())
+        inferred(own).or_else(|| guessed(compiled.find(builds).or_else(|| self.last_line())))
     }
 }
 
@@ -175,7 +233,8 @@ impl<'a> Thread<'a> {
     }
 
     fn calls(&self, caller: &Function, callee: &Function) -> bool {
-        caller != callee && self.sources.find(caller, &format!("{}(", callee.name)).is_some()
+        caller != callee
+            && caller.body().any(|line| call_at(&self.sources.line(line).code, &callee.name).is_some())
     }
 
     /// Of the functions with one of these keywords, the one that no other of them leads to.
@@ -206,7 +265,7 @@ impl<'a> Thread<'a> {
 
     /// The first function that names the kind of the command. If it only dispatches, the one that it calls for this
     /// kind. Without such a name, the function that ran most lines.
-    fn executor(&self, names: &[&str]) -> Option<&'a Function> {
+    fn executor(&self, names: &[&str]) -> Choice {
         // A function such as `key_of` names every kind of command, but cannot change the state.
         let can_write = |function: &Function| {
             let mut lines =
@@ -231,10 +290,9 @@ impl<'a> Thread<'a> {
             let lines = || function.body().filter(names_it);
             lines().find(|line| self.lines.contains(line)).or_else(|| lines().next())
         };
-        let Some(line) = names.iter().find_map(naming) else { return self.busiest() };
+        let Some(line) = names.iter().find_map(naming) else { return Some((self.busiest()?.first, Guessed)) };
         let (function, code) = (self.sources.function_of(line), &self.sources.line(line).code);
-        let called_at =
-            |callee: &&Function| code.rfind(&format!("{}(", callee.name)).filter(|_| *callee != function);
+        let called_at = |callee: &&Function| call_at(code, &callee.name).filter(|_| *callee != function);
         let callee = self
             .functions()
             .into_iter()
@@ -242,14 +300,14 @@ impl<'a> Thread<'a> {
             .filter(|callee| called_at(callee).is_some())
             .max_by_key(called_at);
         let only_dispatches = code.contains("=>") && !self.has_word(function, &["if"]);
-        Some(callee.filter(|_| only_dispatches).unwrap_or(function))
+        Some((callee.filter(|_| only_dispatches).unwrap_or(function).first, Inferred))
     }
 
     /// The function with most lines that ran, apart from the loop over the apply channel.
     fn busiest(&self) -> Option<&'a Function> {
         let weight = |function: &&Function| {
             let is_loop =
-                self.sources.find(function, "ApplyMsg::").is_some() && self.has_word(function, &LOOPS);
+                takes(function, "Command", self.sources).is_some() && self.has_word(function, &LOOPS);
             (!is_loop, function.body().filter(|line| self.lines.contains(line)).count())
         };
         self.functions().into_iter().max_by_key(weight)
@@ -261,25 +319,79 @@ impl<'a> Thread<'a> {
     }
 
     /// The function that the starter files call `restore`. If it has not run, the code that should have called it.
-    fn restorer(&self) -> Option<Line> {
+    fn restorer(&self) -> Choice {
         let functions = self.functions();
         let named = |name: &str| {
             functions.iter().find(|function| function.name == name).map(|function| function.first)
         };
-        let with = |code| self.line_with(code);
-        named("restore")
-            .or_else(|| with("Raft::new").and(named("new")))
-            .or_else(|| with("ApplyMsg::Snapshot"))
-            .or_else(|| named("new"))
+        let starts = self.line_with("Raft::new").map(|line| self.sources.function_of(line).first);
+        let receives = || functions.iter().find_map(|function| takes(function, "Snapshot", self.sources));
+        guessed(named("restore"))
+            .or_else(|| inferred(starts.or_else(receives)))
+            .or_else(|| guessed(named("new")))
     }
 
     /// The line that gives a snapshot to Raft. If an earlier lab does that, the function that encodes the state.
-    fn snapshot_maker(&self) -> Option<Line> {
+    fn snapshot_maker(&self) -> Choice {
         let gives = |line: &&Line| {
             let code = &self.sources.line(**line).code;
             code.split_once(".snapshot(").is_some_and(|(_, arguments)| !arguments.starts_with(')'))
         };
         let encoder = || self.functions().into_iter().rfind(|function| function.name.contains("snapshot"));
-        self.lines.iter().rfind(gives).copied().or_else(|| encoder().map(|function| function.first))
+        inferred(self.lines.iter().rfind(gives).copied()).or_else(|| Some((encoder()?.first, Guessed)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The first owner of a stage in this code, all of which has run on one thread.
+    fn owner(stage: Stage, code: &str) -> String {
+        let mut sources = Sources::at("".into());
+        let file = sources.add("labreport/src/a.rs".into(), code);
+        let lines = Vec::from_iter(sources.statements(file).into_iter().map(|number| Line { file, number }));
+        let (compiled, stretch) = (lines.iter().copied().collect(), Stretch { lines, ..Stretch::default() });
+        let found = Machine { sources: &sources, stretches: &[&stretch], compiled: &compiled }.owners(&stage);
+        let Some(Found { line, basis, .. }) = found.first() else { return String::new() };
+        format!("{} ({})", sources.function_of(*line).name, basis.name())
+    }
+
+    #[test]
+    fn a_call_is_a_whole_word() {
+        let code = "fn append() { loop { put_append() } }
+                    fn put_append() { for server in all { try_append() } }";
+        assert_eq!(owner(Stage::Retries, code), "append (inferred)");
+        assert_eq!(["try_send(1)", "sender.send(1)"].map(|code| call_at(code, "send")), [None, Some(7)]);
+    }
+
+    #[test]
+    fn the_applier_is_found_under_any_path_of_its_message() {
+        for path in ["ApplyMsg::", "Msg::", ""] {
+            let code = "fn run() { for m in all { if let PATHCommand { index, command } = m { apply() } } }
+                        fn apply(&mut self) { match op { Op::Append(text) => self.add(text) } }
+                        fn add(&mut self) { self.push() }";
+            assert_eq!(owner(Stage::Executes(vec!["append"]), &code.replace("PATH", path)), "add (inferred)");
+        }
+        assert_eq!(
+            owner(Stage::Executes(vec!["append"]), "fn append(&mut self) { start(Command { index }) }"),
+            ""
+        );
+    }
+
+    #[test]
+    fn a_choice_by_a_name_alone_is_a_guess() {
+        assert_eq!(owner(Stage::Restores, "fn restore() { decode() }"), "restore (guessed)");
+        assert_eq!(owner(Stage::Restores, "fn open() { Raft::new() }"), "open (inferred)");
+        assert_eq!(owner(Stage::Snapshots, "fn needs_snapshot() { true }"), "needs_snapshot (guessed)");
+        assert_eq!(owner(Stage::Snapshots, "fn trim() { raft.snapshot(index, data) }"), "trim (inferred)");
+        assert_eq!(owner(Stage::Creates, "fn new() { 7 }\nfn get() { call() }"), "new (guessed)");
+    }
+
+    #[test]
+    fn a_pattern_builds_no_message_and_a_proposer_alone_is_no_owner() {
+        let code = "fn ask() {\n send(Args { key })\n}\nfn show() {\n let Args { key } = args;\n}";
+        assert_eq!(owner(Stage::Builds("Args {".into()), code), "ask (inferred)");
+        assert_eq!(owner(Stage::Answers("put"), "fn propose() { raft.start(command) }"), "");
     }
 }

@@ -7,7 +7,8 @@ use labsim::coverage::Line;
 
 use super::locate::Found;
 use super::place::Place;
-use super::sources::Sources;
+use super::sources::{Function, Sources};
+use super::stages::call_at;
 use crate::facts::backtrace;
 use crate::facts::ending::ran_last;
 
@@ -20,10 +21,11 @@ pub(super) fn stops(
     is_unwritten: bool,
 ) -> Vec<Place> {
     let (Err(ended), mut stops) = (&report.result, Vec::new()) else { return Vec::new() };
-    let panic =
-        failure.map_or(report.panics.first().map(|it| &*it.location), |it| it.objection.place.as_deref());
+    let panic = failure.map_or(report.panics.first().map(|panic| &*panic.location), |failure| {
+        failure.objection.place.as_deref()
+    });
     if let Some((at, line)) = panic.and_then(|at| Some((at, sources.line_at(at)?))) {
-        let did = match failure.and_then(|it| it.objection.rule) {
+        let did = match failure.and_then(|failure| failure.objection.rule) {
             _ if is_unwritten => "is not written yet",
             Some(_) => "broke the rule",
             None => "panicked",
@@ -31,13 +33,13 @@ pub(super) fn stops(
         stops.push(Place { at: at.replace('\\', "/"), ..Place::at(sources, Found::observed(line, did)) });
     }
     // Threads that wait do not explain a wrong message.
-    let is_safety = failure.and_then(|it| it.objection.rule).is_some_and(rules::is_of_safety);
+    let is_safety = failure.and_then(|failure| failure.objection.rule).is_some_and(rules::is_of_safety);
     for thread in ran_last(ended).map(backtrace::of_thread).iter().chain(stuck.iter().filter(|_| !is_safety))
     {
         let did = format!("is where thread `{}` stopped", thread.name);
         // The thread of an earlier lab goes on because the tested one has not ended it.
-        let outlives = failure.is_some_and(|it| it.objection.rule == Some(&rules::KILL_ENDS));
-        let line = lines_of(thread, sources).into_iter().find(|it| !outlives || sources.is_tested(*it));
+        let outlives = failure.is_some_and(|failure| failure.objection.rule == Some(&rules::KILL_ENDS));
+        let line = lines_of(thread, sources).into_iter().find(|line| !outlives || sources.is_tested(*line));
         stops.extend(line.map(|line| Place::at(sources, Found::observed(line, did))));
     }
     stops
@@ -46,4 +48,67 @@ pub(super) fn stops(
 /// The student's lines in a thread's stack, the innermost first.
 pub(super) fn lines_of(thread: &ThreadDump, sources: &mut Sources) -> Vec<Line> {
     thread.stack.iter().filter_map(|frame| sources.line_at(frame.rsplit_once(" at ")?.1)).collect()
+}
+
+/// The places in the stack of a thread that the test has sent into the solution, the best first.
+pub(super) fn of_stack(thread: &ThreadDump, did: &str, sources: &mut Sources) -> Vec<Place> {
+    let mut lines = Vec::new();
+    for frame in thread.stack.iter().rev().map(|frame| backtrace::tidy(frame)) {
+        // A lock calls its clerk through the test, which has checked the clerk's answers.
+        if !lines.is_empty() && frame.contains("/tests/") {
+            break;
+        }
+        let line = frame.rsplit_once(" at ").and_then(|(_, place)| sources.line_at(place));
+        lines.extend(line.filter(|line| sources.is_tested(*line)));
+    }
+    lines.reverse();
+    // A helper with several callers only does what this one has asked for.
+    let first = lines.iter().position(|line| !is_helper(sources.function_of(*line), sources));
+    if let Some(first) = first.or(lines.len().checked_sub(1)) {
+        lines[..=first].reverse();
+    }
+    let did = |position| if position == 0 { did } else { "is on the same stack" };
+    lines
+        .iter()
+        .enumerate()
+        .map(|(position, line)| Place::at(sources, Found::observed(*line, did(position))))
+        .collect()
+}
+
+fn is_helper(function: &Function, sources: &Sources) -> bool {
+    let others =
+        sources.functions.iter().filter(|other| *other != function && sources.is_tested(other.first));
+    others
+        .flat_map(Function::body)
+        .filter(|line| call_at(&sources.line(*line).code, &function.name).is_some())
+        .nth(1)
+        .is_some()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The functions that are named for a stack with these lines of one file. Line 0 is in the suite.
+    fn named(stack: &[u32]) -> Vec<String> {
+        let mut sources = Sources::at("".into());
+        let code = "fn acquire() { poll() }\nfn poll() { insist() }\nfn get() { insist() }\nfn insist() {}";
+        sources.add("labreport/src/a.rs".into(), code);
+        let frame =
+            |line: &u32| format!("f at labreport/{}/a.rs:{line}:1", if *line == 0 { "tests" } else { "src" });
+        let thread = ThreadDump { stack: stack.iter().map(frame).collect(), ..ThreadDump::default() };
+        of_stack(&thread, "waits", &mut sources).into_iter().map(|place| place.function).collect()
+    }
+
+    #[test]
+    fn a_call_waits_in_its_innermost_function_that_is_no_shared_helper() {
+        assert_eq!(named(&[4, 2, 1, 0]), ["poll", "insist", "acquire"]);
+        assert_eq!(named(&[4, 0]), ["insist"]);
+    }
+
+    #[test]
+    fn code_that_was_called_through_the_test_is_not_named() {
+        assert_eq!(named(&[4, 3, 0, 1, 0]), ["acquire"]);
+        assert!(named(&[0]).is_empty());
+    }
 }

@@ -131,6 +131,10 @@ pub(crate) fn plan_node_stall(_node: u32, _nth: u32, _duration: Duration) {}
 
 pub(crate) fn watch_node_locks(_: u32) {}
 
+pub(crate) fn find_thread(_: Option<&str>) -> Option<ThreadDump> {
+    None
+}
+
 pub(crate) fn threads_on(_: u32) -> Vec<ThreadDump> {
     Vec::new()
 }

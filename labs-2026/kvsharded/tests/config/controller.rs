@@ -8,6 +8,7 @@ use kvsharded::{Config as Configuration, ConfigError, Controller};
 use labkit::shards::show_owners;
 use labkit::{Endpoint, Pending, RecentCalls, Testbed, Watchdog};
 use labrpc::Client;
+use labtest::events::Suspect;
 use labtest::{Limit, Task, no_preempt, observe, rules};
 use parking_lot::Mutex;
 
@@ -62,7 +63,14 @@ impl Config {
         let clients = self.other_host(&name);
         let (store, make_end) = connections(&clients, |server| server);
         let controller = Controller::new(store, make_end);
-        TestController { cfg: self.clone(), name, clients, controller, has_time_limit: true }
+        TestController {
+            cfg: self.clone(),
+            name,
+            clients,
+            controller,
+            has_time_limit: true,
+            last_proposer: "",
+        }
     }
 
     /// The newest configuration that a call has shown to be published.
@@ -85,6 +93,8 @@ pub(crate) struct TestController {
     clients: Vec<Client>,
     controller: Controller,
     has_time_limit: bool,
+    /// The last function that was called with a configuration.
+    last_proposer: &'static str,
 }
 
 impl TestController {
@@ -119,6 +129,7 @@ impl TestController {
     pub(crate) fn check_result(&self, result: Outcome, expected: Outcome, why: &str) {
         let rule = if expected.is_ok() { &rules::CHANGES_FINISH } else { &rules::ONE_CONFIGURATION };
         self.cfg.check_under(rule, result == expected, || {
+            self.cfg.suspect(&Suspect::Function(self.last_proposer));
             format!("{} returned {result:?}, expected {expected:?}: {why}", self.name)
         });
     }
@@ -147,6 +158,7 @@ impl TestController {
         self.cfg.begin_activity(&self.name, &format_args!("{function} {}", config.num));
         let result = self.supervise(function, |controller| call(controller, config));
         self.cfg.end_activity(&self.name);
+        self.last_proposer = function;
         self.cfg.note(format!("{} returns {result:?}", self.name));
         if result.is_ok() {
             // Newer configurations may have been published before this call returned, so its number has no lower limit.
@@ -174,6 +186,12 @@ impl TestController {
             self.cfg.controllers.published(|published| published.add(function, config, before))
         {
             let text = format!("{}'s {event} {}, {objection}", self.name, describe(config));
+            // A query only reads the configuration that a change has published.
+            self.cfg.suspect(&Suspect::Function(if function == "query" {
+                "change_config_to"
+            } else {
+                function
+            }));
             self.cfg.fail_under(&rules::ONE_CONFIGURATION, text);
         }
         self.cfg
@@ -213,6 +231,7 @@ impl Background {
     #[track_caller]
     pub(crate) fn must_return(&self, limit: Limit, why: &str) {
         self.cfg.check_under(&rules::CHANGES_FINISH, self.cfg.finishes(&self.task, limit), || {
+            self.cfg.suspect(&Suspect::Waiting(self.name.clone()));
             let calls = self.cfg.controllers.last_calls();
             format!("{} has not returned within {limit}, although {why}.\n{calls}", self.name)
         });

@@ -8,6 +8,7 @@ use std::time::Duration;
 use kvsingle::{Lock, LockError, PutError, Store};
 use labkit::versioned::{self, TestClerk};
 use labkit::{Endpoint, Pending, Watchdog};
+use labtest::events::Suspect;
 use labtest::{Task, no_preempt, rules};
 use parking_lot::Mutex;
 use rand::RngExt;
@@ -30,6 +31,8 @@ pub(crate) struct Locks {
     releasing: Arc<AtomicU64>,
     /// Whether a `release` was seen to wait for the next holder.
     release_waits: Arc<AtomicBool>,
+    /// Whether the last `release` has returned although none of its puts took effect.
+    release_failed: Arc<AtomicBool>,
     /// Whether a put of any lock has returned `Maybe`.
     had_maybe: Arc<AtomicBool>,
 }
@@ -72,6 +75,7 @@ impl Locks {
             holders: Arc::default(),
             releasing: Arc::default(),
             release_waits: Arc::default(),
+            release_failed: Arc::default(),
             had_maybe: Arc::default(),
         }
     }
@@ -143,11 +147,13 @@ impl TestLock {
         let TestLock { name, clerk, store, locks, .. } = self;
         locks.cfg.begin_activity(&format_args!("lock {name:?}"), &format_args!("held by clerk {clerk}"));
         if let Some(other) = no_preempt(|| locks.holders.lock().insert(name.clone(), *clerk)) {
+            locks.cfg.suspect(&Suspect::Function("acquire"));
             locks
                 .cfg
                 .fail(format!("clerk {clerk} has acquired the lock {name:?} while clerk {other} holds it"));
         }
         locks.cfg.check_under(&rules::ANSWERS_HAVE_CAUSES, store.writes.load(Ordering::SeqCst) > writes, || {
+            locks.cfg.suspect(&Suspect::Function("acquire"));
             format!("clerk {clerk} has acquired the lock {name:?}, although no put of this `acquire` has taken effect")
         });
         locks.cfg.warn_if(*store.last_key.lock() != *name, "a lock must be kept in the key with its name");
@@ -169,7 +175,9 @@ impl TestLock {
         self.locks.cfg.end_activity(&format_args!("lock {:?}", self.name));
         no_preempt(|| self.locks.holders.lock().remove(&self.name));
         self.locks.releasing.fetch_add(1, Ordering::SeqCst);
+        let writes = self.store.writes.load(Ordering::SeqCst);
         self.check_release(Ok(()));
+        self.locks.release_failed.store(self.store.writes.load(Ordering::SeqCst) == writes, Ordering::SeqCst);
         self.locks.releasing.fetch_sub(1, Ordering::SeqCst);
         self.locks.cfg.notify();
     }
@@ -198,19 +206,27 @@ impl TestLock {
     #[track_caller]
     fn check(
         &mut self,
-        what: &str,
+        function: &'static str,
         call: fn(&mut Lock) -> Result<(), LockError>,
         expected: Result<(), LockError>,
     ) {
-        let what =
-            format!("clerk {}'s `{what}` of the lock {}", self.clerk, labtest::show(self.name.as_bytes()));
-        let late = what.clone();
+        let what = format!(
+            "clerk {}'s `{function}` of the lock {}",
+            self.clerk,
+            labtest::show(self.name.as_bytes())
+        );
+        let (late, locks) = (what.clone(), self.locks.clone());
         let overdue = move |pending: Pending| {
+            if locks.release_failed.load(Ordering::SeqCst) {
+                locks.cfg.suspect(&Suspect::Function("release"));
+                return pending.overdue(&late, "no put of the last `release` took effect");
+            }
             pending.overdue(&late, "it must return once no other clerk holds the lock")
         };
         let result = self.locks.watchdog.call(&rules::CLERKS_ANSWERED, overdue, || call(&mut self.lock));
-        self.locks
-            .cfg
-            .check(result == expected, || format!("{what} returned {result:?}, expected {expected:?}"));
+        self.locks.cfg.check(result == expected, || {
+            self.locks.cfg.suspect(&Suspect::Function(function));
+            format!("{what} returned {result:?}, expected {expected:?}")
+        });
     }
 }

@@ -6,10 +6,11 @@ use std::time::Duration;
 use std::{io, thread};
 
 use labrpc::{Event, Kind, Observer, Step};
-use labtest::events::Endpoint;
+use labtest::events::{Endpoint, Suspect};
 use labtest::{Incarnation, RepliesSoFar, Run, Violation, seconds};
 use mapreduce::{Application, CoordinatorClient, FileSystem};
 
+use super::contacts::Contacts;
 use super::journal::{Fate, Point};
 use super::shared::{Shared, State, task_of_output};
 
@@ -39,6 +40,7 @@ impl Observer for TaskEnds {
 /// A worker from its start until it crashes or returns.
 pub(super) struct Machine {
     pub(super) shared: Arc<Shared>,
+    pub(super) contacts: Arc<Contacts>,
     pub(super) life: Arc<Incarnation>,
     /// How many replies the worker had been sent before this start. Its tasks must come from later replies.
     pub(super) replies: RepliesSoFar,
@@ -48,22 +50,43 @@ impl Machine {
     /// Runs the worker, and checks that it returns only when the job is done.
     pub(super) fn run(&self, coordinator: CoordinatorClient) {
         if let Err(error) = mapreduce::worker(coordinator, self, self) {
-            self.fail(&format!("returned an error: {error}"));
+            self.fail_in(&self.source_of_files(), &format!("returned an error: {error}"));
         }
         self.stop_if_crashed();
         if let Err(what) = self.shared.check_outputs() {
-            self.fail(&format!(
-                "returned before the job was done: {what}. A worker without a task must wait"
-            ));
+            self.fail_in(&self.last_answer(), &format!("returned before the job was done: {what}"));
         }
         self.shared.state(|state| state.running.remove(&self.life.server()));
         self.life.run().notify();
     }
 
-    /// Fails the run. `what` completes a sentence about this worker.
+    fn last_answer(&self) -> Suspect {
+        Suspect::AnswerTo(self.life.server())
+    }
+
+    /// The code behind missing or wrong intermediate data. A worker that gets a reduce task before all maps are
+    /// reported cannot have the right data. Otherwise the code of either kind of task may be wrong.
+    fn source_of_files(&self) -> Suspect {
+        let events = self.shared.state(|state| state.journal.events.clone());
+        let is_reported = |input| {
+            let mut attempts = events.iter().filter(|event| event.point == Point::Map(input));
+            attempts.any(|map| map.fate != Fate::Crash && self.contacts.of(map.worker).last_call > map.at)
+        };
+        let has_inputs = IS_IN_TASK.get() || (0..self.shared.workload.inputs.len()).all(is_reported);
+        if has_inputs { Suspect::Function("worker") } else { self.last_answer() }
+    }
+
+    /// Fails the run for the call that the worker is making.
     #[track_caller]
     fn fail(&self, what: &str) -> ! {
+        self.fail_in(&Suspect::Caller, what)
+    }
+
+    /// Fails the run. `what` completes a sentence about this worker.
+    #[track_caller]
+    fn fail_in(&self, suspect: &Suspect, what: &str) -> ! {
         self.stop_if_crashed();
+        self.life.run().suspect(suspect);
         let worker = self.life.server();
         self.life.run().fail(Violation::new(format!("worker {worker} {what}")).server(worker))
     }
@@ -90,7 +113,7 @@ impl Machine {
             });
         }
         if point.is_task() && event.attempt == ATTEMPTS_MAX {
-            self.fail(&format!("runs {point} for the {ATTEMPTS_MAX}th time"));
+            self.fail_in(&self.last_answer(), &format!("runs {point} for the {ATTEMPTS_MAX}th time"));
         }
         if point.is_task() || event.fate != Fate::Go {
             log::info!(target: "suite::config", "{event}");
@@ -141,9 +164,12 @@ impl Application for Machine {
     fn reduce(&self, key: &str, values: &[String]) -> String {
         let workload = &self.shared.workload;
         if let Some(input) = self.shared.unmapped() {
-            self.fail(&format!("called reduce before {input:?} was mapped: reducing must wait for all maps"));
+            let what = format!("called reduce before {input:?} was mapped: reducing must wait for all maps");
+            self.fail_in(&self.last_answer(), &what);
         }
-        workload.check_values(key, values).unwrap_or_else(|what| self.fail(&what));
+        workload
+            .check_values(key, values)
+            .unwrap_or_else(|what| self.fail_in(&self.source_of_files(), &what));
         if let Some(task) = workload.task_led_by(key) {
             self.reach(Point::Reduce(task));
         }

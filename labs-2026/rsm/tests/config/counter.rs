@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::sync::Arc;
 
-use labtest::events::Endpoint;
+use labtest::events::{Endpoint, Suspect};
 use labtest::{Incarnation, Rule, Violation, no_preempt, observe, rules};
 use parking_lot::Mutex;
 use rsm::StateMachine;
@@ -123,7 +123,8 @@ impl Counter {
         });
     }
 
-    fn object(&self, rule: &'static Rule, text: String) {
+    fn object(&self, rule: &'static Rule, suspect: &Suspect, text: String) {
+        self.server.run().suspect(suspect);
         let server = self.server.server();
         let objection: Violation = rule.broken(format!("server {server} {text}"));
         self.server.run().object(objection.server(server));
@@ -150,10 +151,13 @@ impl StateMachine for Counter {
                 "counted to {count} with operation {number}, but operation {expected} did so before: all \
                  servers must apply the same operations in the same order"
             );
-            self.object(&rules::STATE_MACHINE, text);
+            // Raft skips the operations that a snapshot covers.
+            let has_skipped = first.is_none_or(|first| first >= count);
+            let suspect = if has_skipped { Suspect::Restorer(self.server.server()) } else { Suspect::Caller };
+            self.object(&rules::STATE_MACHINE, &suspect, text);
         } else if first != Some(count - 1) {
             let text = format!("applied operation {number} twice, but it was submitted once");
-            self.object(&rules::EXECUTED_ONCE, text);
+            self.object(&rules::EXECUTED_ONCE, &Suspect::Caller, text);
         }
         self.set(count);
         Counted { number: increment.number }
@@ -175,7 +179,7 @@ impl StateMachine for Counter {
                     "called `restore` with {} bytes that `snapshot` has not returned",
                     snapshot.len()
                 );
-                self.object(&rules::STATE_MACHINE, text);
+                self.object(&rules::STATE_MACHINE, &Suspect::Caller, text);
             }
         }
     }

@@ -3,6 +3,7 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use labtest::events::Suspect;
 use labtest::{Demand, Incarnation, Limit, no_preempt, rules};
 use rsm::SubmitError;
 
@@ -20,6 +21,10 @@ pub(crate) struct Submit<'a> {
     /// The term in which the server led at the call, if it did.
     term: Option<u64>,
     result: Arc<OnceLock<Result<Counted, SubmitError>>>,
+}
+
+fn thread_name(operation: u64) -> String {
+    format!("submit {operation}")
 }
 
 impl Config {
@@ -45,7 +50,7 @@ impl Config {
         let result = Arc::new(OnceLock::new());
         let (slot, run) = (result.clone(), incarnation.run().clone());
         log::info!("operation {number} is submitted to server {server}");
-        incarnation.spawn(format!("submit {number}"), move || {
+        incarnation.spawn(thread_name(number), move || {
             let result = node.rsm.submit(Increment { number, padding: "x".repeat(bytes) });
             no_preempt(|| {
                 slot.get_or_init(|| result);
@@ -61,7 +66,7 @@ impl Config {
         self.kill(server);
         let (number, result) = (self.ledger.next_number(), Arc::new(OnceLock::new()));
         let slot = result.clone();
-        drop(self.spawn(format!("submit {number}"), move || {
+        drop(self.spawn(thread_name(number), move || {
             let result = node.rsm.submit(Increment { number, padding: String::new() });
             slot.get_or_init(|| result);
         }));
@@ -92,10 +97,12 @@ impl Submit<'_> {
         let Some(&result) = self.result.get() else {
             let text =
                 format!("`submit` of operation {number} on server {server} has not returned, although {why}");
+            cfg.suspect(&Suspect::Waiting(thread_name(number)));
             cfg.fail_under(&rules::CLERKS_ANSWERED, text)
         };
         let other = result?.number;
         cfg.check_under(&rules::LINEARIZABLE, other == number, || {
+            cfg.suspect(&Suspect::Function("submit"));
             format!(
                 "`submit` of operation {number} on server {server} returned the reply to operation {other}"
             )
@@ -111,6 +118,7 @@ impl Submit<'_> {
         let Err(error) = self.result(&cfg.demand(SUBMIT), &why) else { return true };
         let is_deposed = term.is_none() || cfg.led_term(server) != term;
         cfg.check(error == SubmitError::WrongLeader && is_deposed, || {
+            cfg.suspect(&Suspect::Function("submit"));
             format!(
                 "`submit` of operation {number} returned {error:?}, although server {server} leads and can \
                  commit it"
@@ -133,6 +141,7 @@ impl Submit<'_> {
         let Submit { cfg, server, number, .. } = *self;
         let result = self.result(demand, why);
         cfg.check(result == Err(expected), || {
+            cfg.suspect(&Suspect::Function("submit"));
             format!(
                 "`submit` of operation {number} on server {server} returned {result:?}, expected \
                  {expected:?}: {why}"

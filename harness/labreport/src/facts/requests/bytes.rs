@@ -34,10 +34,19 @@ fn text_at(bytes: &[u8]) -> Option<&str> {
     (text.len() < 2 || !text[..].contains('\0')).then_some(text)
 }
 
-/// Whether the bytes have this number, in any type that is large enough. `None` if it could occur by chance.
+/// The first encoded text with this length, and the bytes after it.
+pub(crate) fn next_text(bytes: &[u8], length: usize) -> Option<(&str, &[u8])> {
+    (0..bytes.len()).find_map(|start| {
+        // A serial number may equal the length, and the byte after it is then the next small number.
+        let is_it = |text: &&str| text.len() == length && !text.starts_with(char::is_control);
+        Some((text_at(&bytes[start..]).filter(is_it)?, &bytes[start + LENGTH + length..]))
+    })
+}
+
+/// Whether the bytes have this number, in any signed or unsigned type. `None` if it could occur by chance.
 pub(crate) fn has_number(bytes: &[u8], number: u64) -> Option<bool> {
     const BYTES_MIN: usize = 3;
-    let significant = LENGTH - number.leading_zeros() as usize / 8;
+    let significant = LENGTH - number.leading_zeros().max(number.leading_ones()) as usize / 8;
     (significant >= BYTES_MIN).then(|| rfind(bytes, &number.to_le_bytes()[..significant]).is_some())
 }
 
@@ -73,5 +82,7 @@ mod tests {
             [3_000_000_000, 3_000_000_001, 5].map(|id| has_number(&table, id)),
             [Some(true), Some(false), None]
         );
+        let table = labcodec::encode(&(-123_456_789_i32, 5_u64)).unwrap();
+        assert_eq!([-123_456_789_i64, -1].map(|id| has_number(&table, id as u64)), [Some(true), None]);
     }
 }

@@ -3,11 +3,11 @@
 
 use labcluster::events::{Number, Partitioning};
 
+use super::exchange::{Exchange, Sent};
 use super::logs::Entry;
+use super::topic::names_part;
 use super::{Operation, Requests, bytes, server_of};
 use crate::facts::history::Moment;
-use crate::facts::trail::exchange::{Exchange, Sent};
-use crate::facts::trail::topic::names_part;
 use crate::sort;
 
 /// How many of a leader's last messages may be the source of an entry. It bounds the work for a busy key.

@@ -5,10 +5,10 @@ use labcluster::text::{count, seconds, servers};
 use labrpc::CallId;
 
 use super::Requests;
+use super::exchange::Exchange;
 use super::key::Followed;
 use super::logs::Entry;
 use crate::facts::history::Moment;
-use crate::facts::trail::exchange::Exchange;
 use crate::sort;
 
 /// How many attempts of an operation get rows of their own: the first ones, and the last two.

@@ -1,19 +1,12 @@
-//! Reads the `Debug` form of a service's messages: the id in a request, and the kind of a reply.
+//! Tells the results among a service's replies from its refusals, by their words and by what clerks did after them.
 
 use labcluster::events::Outcome;
 
+use super::exchange::{Exchange, Sent};
 use super::{Operation, Requests};
-use crate::facts::trail::exchange::{Exchange, Sent};
 
 /// How many operations are compared to learn the kinds of reply. Each takes the decoding of some messages.
 const COMPARED: usize = 300;
-
-/// The numbers and texts of a request, apart from its key, its value and its configuration.
-#[derive(PartialEq, Eq)]
-pub(crate) struct Id(Vec<String>);
-
-/// Words in the name of a field that holds the number of a configuration, and no part of an id.
-const OF_CONFIGURATION: [&str; 4] = ["config", "cfg", "group", "gid"];
 
 /// The ends of a field that says that a key is missing. Such a result is unlike that of other reads.
 const MISSING_KEY: [&str; 6] = ["None", "None)", "NoKey", "NoKey)", "NotFound", "Missing"];
@@ -36,28 +29,15 @@ type Shape = String;
 /// The sign for a number or a text in a shape.
 const LEAF: char = '#';
 
-impl Id {
-    pub(crate) fn of(attempt: &Exchange<'_>, operation: &Operation<'_>) -> Option<Id> {
-        let (shape, mut leaves) = split(&attempt.request.whole()?);
-        let mut fields = shape.split(LEAF).map(str::to_lowercase);
-        leaves.retain(|_| {
-            fields.next().is_some_and(|field| !OF_CONFIGURATION.iter().any(|word| field.contains(word)))
-        });
-        for text in [operation.key].into_iter().chain(operation.value) {
-            let quoted = format!("{text:?}");
-            leaves.remove(leaves.iter().position(|leaf| *leaf == quoted)?);
-        }
-        Some(Id(leaves))
-    }
-
-    /// Whether it has a number, or a text that is long enough to be a name.
-    pub(crate) fn can_identify(&self) -> bool {
-        self.0.iter().any(|leaf| !leaf.starts_with('"') || leaf.contains(|sign: char| sign.is_ascii_digit()))
-    }
-
-    /// The clerk's own number. It is random, so it is the largest.
-    pub(crate) fn clerk(&self) -> Option<u64> {
-        self.0.iter().filter_map(|leaf| leaf.parse().ok()).max()
+/// The result that a reply states in the words of the contract, if it has no other words that could contradict them.
+pub(crate) fn stated_outcome(reply: &Sent<'_>) -> Option<Outcome> {
+    let shape = shape(reply)?;
+    let [only] = Vec::from_iter(fields(&shape))[..] else { return None };
+    match only.split(|sign: char| !sign.is_alphabetic()).rfind(|word| !word.is_empty())? {
+        "Ok" => Some(Outcome::Done),
+        "Version" => Some(Outcome::Conflict),
+        "NoKey" | "TooLarge" => Some(Outcome::Refused),
+        _ => None,
     }
 }
 
@@ -124,16 +104,6 @@ impl<'a> Requests<'a> {
         })
     }
 
-    /// An earlier operation whose request has the same id as this attempt's.
-    pub(crate) fn namesake(&self, id: &Id, operation: &Operation<'_>) -> Option<&Operation<'a>> {
-        let end = operation.returned.map_or(u64::MAX, |returned| returned.number);
-        let others = self.operations.iter().take_while(|other| other.asked.number < end);
-        others.filter(|other| other.asked.number != operation.asked.number).find(|other| {
-            let attempt = other.last_heard().or(other.attempts.first());
-            attempt.and_then(|attempt| Id::of(attempt, other)).as_ref() == Some(id)
-        })
-    }
-
     /// Whether the server led when it got the request, and a majority answered it before its own reply.
     pub(crate) fn is_confirmed(&self, attempt: &Exchange<'_>) -> bool {
         let Some((arrived, reply)) = attempt.arrived.zip(attempt.reply) else { return false };
@@ -157,7 +127,7 @@ impl<'a> Requests<'a> {
 }
 
 /// The replies after which the clerk sent its request again, although it was still waiting for them.
-fn retried<'a, 'b>(operation: &'b Operation<'a>) -> impl Iterator<Item = &'b Sent<'a>> {
+pub(crate) fn retried<'a, 'b>(operation: &'b Operation<'a>) -> impl Iterator<Item = &'b Sent<'a>> {
     operation.attempts.windows(2).filter_map(|pair| {
         let is_awaited = pair[0].heard?.number < pair[1].request.moment.number;
         pair[0].reply.as_ref().filter(|_| is_awaited)
@@ -165,7 +135,7 @@ fn retried<'a, 'b>(operation: &'b Operation<'a>) -> impl Iterator<Item = &'b Sen
 }
 
 fn shape(reply: &Sent<'_>) -> Option<Shape> {
-    reply.whole().map(|whole| split(&whole).0)
+    reply.whole().map(|whole| without_values(&whole))
 }
 
 /// The fields of a shape, without the name of its type.
@@ -180,9 +150,9 @@ fn contradicts(one: &Shape, other: &Shape) -> bool {
     named(one).any(|(name, value)| named(other).any(|(its, other)| name == its && value != other))
 }
 
-/// Splits a `Debug` form into its shape, and its numbers and quoted texts.
-fn split(whole: &str) -> (Shape, Vec<String>) {
-    let (mut shape, mut leaves, mut rest) = (String::new(), Vec::new(), whole);
+/// Replaces the numbers and quoted texts in a `Debug` form.
+fn without_values(whole: &str) -> Shape {
+    let (mut shape, mut rest) = (String::new(), whole);
     while let Some(first) = rest.chars().next() {
         let is_of_word = |sign: char| sign.is_alphanumeric() || sign == '_';
         let length = match first {
@@ -192,14 +162,13 @@ fn split(whole: &str) -> (Shape, Vec<String>) {
         };
         let (token, after) = rest.split_at(length);
         if first == '"' || first.is_ascii_digit() {
-            leaves.push(token.to_owned());
             shape.push(LEAF);
-        } else {
+        } else if first != '-' {
             shape += token;
         }
         rest = after;
     }
-    (shape, leaves)
+    shape
 }
 
 /// The length of the quoted text with which `text` begins, with its quotes.
@@ -221,9 +190,8 @@ mod tests {
 
     #[test]
     fn a_shape_keeps_words_and_drops_numbers_and_texts() {
-        let (shape, leaves) = split(r#"Put2 { id: (7, 12), key: "a \" 3", append: true }"#);
+        let shape = without_values(r#"Put2 { id: (-7, 12), key: "a \" 3", append: true }"#);
         assert_eq!(shape, "Put2 { id: (#, #), key: #, append: true }");
-        assert_eq!(leaves, ["7", "12", r#""a \" 3""#]);
-        assert_eq!(split("\"no end").1, ["\"no end"]);
+        assert_eq!(without_values("\"no end"), "#");
     }
 }

@@ -5,19 +5,25 @@
 //!
 //! | module | reads |
 //! |---|---|
+//! | [`exchange`] | each call, with its fate and its reply |
+//! | [`topic`] | the operations and the key that a failure is about |
 //! | [`logs`] | the entries of each group, and when they were committed |
 //! | [`snapshots`] | who made each snapshot, how far it reaches, and who loaded it |
-//! | [`messages`] | the id in a request, and whether a reply is a refusal |
+//! | [`id`] | the id in a request |
+//! | [`messages`] | whether a reply is a result or a refusal |
 //! | [`key`] | all that concerns one key: its operations, their entries, and the messages that moved it |
 //! | [`values`] | the first read whose value lacks a write or has one twice |
 //! | [`life`] | tells the way of one request |
 
 pub(crate) mod bytes;
+pub(crate) mod exchange;
+pub(crate) mod id;
 pub(crate) mod key;
 pub(crate) mod life;
 pub(crate) mod logs;
 pub(crate) mod messages;
 pub(crate) mod snapshots;
+pub(crate) mod topic;
 pub(crate) mod values;
 
 use std::collections::BTreeSet;
@@ -30,7 +36,7 @@ use labcluster::text::show;
 
 use super::history::Moment;
 use super::message_text::cut;
-use super::trail::exchange::{Exchange, exchanges_among};
+use exchange::{Exchange, exchanges_among};
 use logs::Logs;
 use snapshots::Snapshots;
 

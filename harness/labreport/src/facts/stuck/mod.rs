@@ -44,13 +44,14 @@ pub fn stuck(report: &labsim::RunReport<String>, overdue: &[(String, String)]) -
 /// Selects the threads that hang from those that have waited long for a lock (`at_lock`) or for something else
 /// (`waiting`).
 fn hanging(at_lock: &[ThreadDump], waiting: &[ThreadDump]) -> Stuck {
+    let [at_lock, waiting] = [at_lock, waiting].map(|all| all.iter().filter(|thread| runs_own_code(thread)));
     // The harness's own threads, which make the report, only wait because others hang.
-    let (own, others): (Vec<_>, Vec<_>) = at_lock.iter().partition(|thread| thread.name == OWN);
+    let (own, others): (Vec<_>, Vec<_>) = at_lock.partition(|thread| thread.name == OWN);
     let at_lock = if others.is_empty() { own } else { others };
     // Most threads that wait for something else rightly wait for work. The exceptions are threads that make others
     // wait, and calls that should return at once.
     let holds = |thread: &ThreadDump| at_lock.iter().any(|waits| is_kept_by(waits, thread));
-    let (holders, others): (Vec<_>, Vec<_>) = waiting.iter().partition(|&thread| holds(thread));
+    let (holders, others): (Vec<_>, Vec<_>) = waiting.partition(|&thread| holds(thread));
     let in_calls = others.into_iter().filter(|thread| is_within_a_call(thread));
     // If the thread that holds the lock is shown, the harness's own thread adds nothing.
     let is_explained = |thread: &ThreadDump| holders.iter().any(|holder| is_kept_by(thread, holder));
@@ -191,6 +192,12 @@ fn circle<'a>(first: &'a ThreadDump, others: &'a [ThreadDump]) -> Option<Vec<&'a
     }
 }
 
+/// Whether a thread has a frame outside of libraries. The idle threads of a pool have none: one of them waits for work
+/// while it holds the lock of the queue, and that harms nobody.
+fn runs_own_code(thread: &ThreadDump) -> bool {
+    thread.stack.iter().any(|frame| !backtrace::is_of_library(frame))
+}
+
 /// Whether both have the same name and node, and so are probably the same thread.
 fn is_same(one: &ThreadDump, other: &ThreadDump) -> bool {
     (&one.node, &one.name) == (&other.node, &other.name)
@@ -232,6 +239,15 @@ mod tests {
 
     fn blocker(threads: &[ThreadDump]) -> String {
         hanging(threads, &[]).blocker().unwrap_or_default()
+    }
+
+    #[test]
+    fn the_idle_threads_of_a_pool_explain_nothing() {
+        for stack in [vec![], vec!["work at futures-executor-0.3.31/src/thread_pool.rs:1:2".to_owned()]] {
+            let idle = |name, holder| ThreadDump { stack: stack.clone(), ..thread(name, holder, "") };
+            let stuck = hanging(&[idle("#8", Some("#7"))], &[idle("#7", None)]);
+            assert_eq!((stuck.blocker(), stuck.all()), (None, vec![]));
+        }
     }
 
     /// The frame inside `labrpc` is the same for every call, so the report names its caller.

@@ -3,14 +3,15 @@
 use labcluster::events::Outcome;
 use labcluster::text::count;
 
-use super::demands::{AWAITS_RESULT, KNOWS_DOUBT, OWN_COMMAND, OWN_ID};
+use super::demands::{AWAITS_RESULT, KNOWS_DOUBT, OWN_COMMAND, OWN_ID, PASSES_RESULT};
 use super::owners::Owner;
 use super::{Inquiry, earliest, safety};
 use crate::facts::requests::Requests;
+use crate::facts::requests::exchange::Exchange;
+use crate::facts::requests::id::Id;
 use crate::facts::requests::key::{Followed, Key};
 use crate::facts::requests::life::Life;
-use crate::facts::requests::messages::{Id, Meaning};
-use crate::facts::trail::exchange::Exchange;
+use crate::facts::requests::messages::{Meaning, stated_outcome};
 use crate::findings::finder::Finder;
 use crate::findings::finding::Finding;
 
@@ -79,7 +80,11 @@ pub(super) fn answered_early(
     let text = format!("{} answered {} {although}", requests.name(accepted.server), followed.operation);
     let mut life = Life::of(followed, requests);
     life.marks.push(reply.number);
-    Some(OWN_COMMAND.broken(reply.number, text, Owner::waiter(accepted, reply.number), life))
+    // The reply may be a refusal that the clerk has misread, and the applier may have passed on a rival's result.
+    let is_result = requests.meaning(accepted, followed.operation) == Meaning::Result;
+    let owner = Owner::waiter(accepted, reply.number)
+        .cause_if(is_result && own.is_some_and(|entry| !is_replaced(entry)));
+    Some(OWN_COMMAND.broken(reply.number, text, owner, life))
 }
 
 /// A clerk that returned although it had got no reply, or only a refusal.
@@ -103,15 +108,16 @@ pub(super) fn without_result(followed: &Followed<'_, '_>, requests: &Requests<'_
         (text, Owner::retry_loop(operation, returned))
     };
     let (text, owner) = match accepted.and_then(|accepted| Some((accepted, accepted.reply?.text(None)))) {
-        None if attempts == 0 => {
-            (format!("{operation} returned without a request"), Owner::result(operation, returned))
-        }
+        None if attempts == 0 => (
+            format!("{operation} returned, although its clerk sent no request with it"),
+            Owner::result(operation, returned),
+        ),
         None => gave_up("got no reply"),
         Some((accepted, reply)) => match requests.meaning(accepted, operation) {
             Meaning::KnownRefusal => gave_up(&format!("got the refusal {reply}")),
             Meaning::Refusal => (
                 format!("{operation} took the refusal {reply} for its result"),
-                Owner::caller(accepted, requests),
+                Owner::caller(accepted, requests).cause_if(requests.is_like_a_followers(accepted, operation)),
             ),
             Meaning::Result | Meaning::Unknown => return None,
         },
@@ -122,14 +128,15 @@ pub(super) fn without_result(followed: &Followed<'_, '_>, requests: &Requests<'_
 }
 
 /// A write whose request has the id of another operation, so that servers must take it for a repetition.
-pub(super) fn shared_id(
+pub(super) fn shared_id<'a>(
     write: &Followed<'_, '_>,
-    attempt: &Exchange<'_>,
-    requests: &Requests<'_>,
+    attempt: &Exchange<'a>,
+    requests: &Requests<'a>,
 ) -> Option<Finding> {
     let id = Id::of(attempt, write.operation).filter(|id| id.can_identify() && requests.needs_ids())?;
-    let other = requests.namesake(&id, write.operation)?;
-    let text = format!("{} was sent with the same id as {other}, and so it had no effect", write.operation);
+    let other = requests.with_same_id(&id, write.operation)?;
+    let text =
+        format!("{} was sent with the same id as {other}, so it looks like a repetition", write.operation);
     let mut life = Life::of(write, requests);
     let its = other.last_heard().or(other.attempts.first())?;
     life.add(its.request.moment, format!("{} sends {}", other.client, its.request_text(None)));
@@ -168,4 +175,39 @@ fn doubt_ignored(Inquiry { key, .. }: &Inquiry<'_, '_>) -> Option<Finding> {
         life.marks.push(returned);
         Some(KNOWS_DOUBT.broken(returned, text, Owner::result(operation, returned), life))
     })
+}
+
+pub(crate) const RESULT_CHANGED: Finder = safety("requests::result_changed", |case| {
+    earliest(case, &|inquiry| {
+        inquiry.blamed().find_map(|followed| result_changed(followed, inquiry.key.requests))
+    })
+});
+
+/// An operation that did not return the result which its server had given, or that had got none.
+fn result_changed(followed: &Followed<'_, '_>, requests: &Requests<'_>) -> Option<Finding> {
+    let operation = followed.operation;
+    let (outcome, returned) = (operation.outcome?, operation.returned?.number);
+    let last = operation.attempts.iter().max_by_key(|attempt| attempt.request.moment.number)?;
+    if operation.last_query.is_some_and(|query| query.number > last.request.moment.number) {
+        // The clerk may have found the result by another call.
+        return None;
+    }
+    let Some(accepted) = operation.last_heard() else { return without_result(followed, requests) };
+    let reply = accepted.reply.filter(|_| accepted.call() == last.call() && !requests.needs_ids())?;
+    let is_repeated = operation.attempts.iter().any(|attempt| attempt.call() != last.call());
+    let result = match (stated_outcome(&reply)?, outcome) {
+        (stated, _) if stated == *outcome => return None,
+        (Outcome::Conflict, Outcome::Uncertain) if is_repeated => return None,
+        (_, Outcome::Read(_)) => return None,
+        (_, Outcome::Done) => "`Ok`",
+        (_, Outcome::Conflict) => "`Version`",
+        (_, Outcome::Uncertain) => "`Maybe`",
+        (_, Outcome::Refused) => "a refusal",
+    };
+    let which = if is_repeated { "last" } else { "only" };
+    let text =
+        format!("{operation} returned {result}, although its {which} attempt got {}", reply.text(None));
+    let mut life = Life::of(followed, requests);
+    life.marks.push(returned);
+    Some(PASSES_RESULT.broken(returned, text, Owner::result(operation, returned), life))
 }

@@ -71,6 +71,18 @@ pub(super) const KNOWS_DOUBT: Demand = Demand {
     taught_by: &rules::UNCERTAIN_PUT,
 };
 
+pub(super) const PASSES_RESULT: Demand = Demand {
+    name: "passes the result on",
+    says: "A clerk returns the server's result. Only `Version` after an attempt without a result becomes `Maybe`.",
+    taught_by: &rules::UNCERTAIN_PUT,
+};
+
+pub(super) const ACCEPTS_RESULT: Demand = Demand {
+    name: "accepts the result",
+    says: "A clerk asks again only if it has no result. A missing key or a wrong version is a result.",
+    taught_by: &rules::CLERKS_ANSWERED,
+};
+
 pub(super) const CONFIRMED_READ: Demand = Demand {
     name: "confirmed read",
     says: "A read goes through the log, or waits until a majority has confirmed its leader and all that is committed \
@@ -125,6 +137,7 @@ impl Demand {
     pub(super) fn broken(&self, event: Number, text: String, owner: Owner, life: Life) -> Finding {
         let evidence = [self.says.to_owned()].into_iter().chain(life.lines()).collect();
         let finding = Finding::new(Kind::WrongStep, self.name, owner.server, text, owner.origin);
+        let finding = if owner.has_right_inputs { finding.with_right_inputs() } else { finding.symptom() };
         Finding { event: event + 1, evidence, life: Some(life), ..finding.taught_by(self.taught_by) }
     }
 }

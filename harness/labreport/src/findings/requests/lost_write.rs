@@ -12,11 +12,11 @@ use super::reads::{is_logged, unconfirmed_read};
 use super::{Inquiry, earliest, safety};
 use crate::facts::history::Moment;
 use crate::facts::requests::Requests;
+use crate::facts::requests::exchange::Exchange;
 use crate::facts::requests::key::{Followed, Key, Transfer};
 use crate::facts::requests::life::Life;
 use crate::facts::requests::logs::Entry;
 use crate::facts::requests::values::Flaw;
-use crate::facts::trail::exchange::Exchange;
 use crate::findings::finder::Finder;
 use crate::findings::finding::Finding;
 
@@ -57,9 +57,12 @@ fn lost_write(inquiry: &Inquiry<'_, '_>) -> Option<Finding> {
     }
     let lost = Lost::of(inquiry, inquiry.wrong_read?.write, read)?;
     if let Some(accepted) = write.operation.last_heard().filter(|_| write.operation.is_done()) {
-        if let Some(finding) =
-            without_result(write, requests).or_else(|| shared_id(write, accepted, requests))
-        {
+        // A write that a read or a snapshot has shown was not taken for a repetition.
+        let snapshot = requests.snapshots.behind(answer.server, answered);
+        let was_executed = lost.was_read_before(answered)
+            || snapshot.is_some_and(|(_, snapshot)| lost.is_kept(snapshot.bytes) == Some(true));
+        let by_id = || shared_id(write, accepted, requests).filter(|_| !was_executed);
+        if let Some(finding) = without_result(write, requests).or_else(by_id) {
             return Some(finding);
         }
     }
@@ -169,7 +172,7 @@ impl<'i, 'r, 'a> Lost<'i, 'r, 'a> {
         let server = self.requests.name(witness.server);
         let is_applied = has_answered_it || is_logged(self.read, self.answer);
         if is_applied && self.requests.snapshots.is_known(witness.server, witness.at) {
-            let text = format!("{operation} was committed at {index}, and had no effect on {server}");
+            let text = format!("{operation} was committed at {index}, and a later read on {server} lacks it");
             // If only other servers have answered it, this one may have skipped the command before executing it.
             let owner = match has_answered_it {
                 true => Owner::executor(self.entry, operation),
@@ -177,9 +180,8 @@ impl<'i, 'r, 'a> Lost<'i, 'r, 'a> {
             };
             return self.finding(&FIRST_COPY, text, owner, None);
         }
-        let text = format!(
-            "{operation} was committed at {index}, and had not taken effect on {server} when it answered a read"
-        );
+        let text =
+            format!("{operation} was committed at {index}, and {server} lacked it when it answered a read");
         self.finding(&FIRST_COPY, text, Owner::unknown(witness.server), None)
     }
 
@@ -221,7 +223,7 @@ impl<'i, 'r, 'a> Lost<'i, 'r, 'a> {
         };
         let (group, operation) = (entry.group, self.write.operation);
         let text = format!(
-            "group {group} installed an old copy of a shard again at {}, which undid {operation}",
+            "group {group} committed an old copy of a shard again at {}, and then lacked {operation}",
             install.index
         );
         let row = (
@@ -240,13 +242,16 @@ impl<'i, 'r, 'a> Lost<'i, 'r, 'a> {
         if self.is_kept(snapshot.bytes)? {
             let source = if load.is_restart { "on its disk" } else { "of its leader" };
             let text =
-                format!("{} did not restore {operation} from the snapshot {source}", requests.name(server));
-            return self.finding(&WHOLE_SNAPSHOT, text, Owner::restorer(load), row);
+                format!("{} lacks {operation}, although the snapshot {source} has it", requests.name(server));
+            // In a sharded store, a later command may have deleted the key.
+            let owner = Owner::restorer(load).cause_if(requests.groups.is_single());
+            return self.finding(&WHOLE_SNAPSHOT, text, owner, row);
         }
         self.in_snapshot(snapshot.maker, snapshot.saved.number.min(load.moment.number), entry).or_else(|| {
             let (maker, index) = (requests.name(snapshot.maker), entry.index);
             let text = format!("a snapshot of {maker} replaced entry {index}, but lacks {operation}");
-            self.finding(&WHOLE_SNAPSHOT, text, Owner::maker(snapshot), row)
+            let was_in_state = requests.groups.is_single() && self.was_read_before(snapshot.saved.number);
+            self.finding(&WHOLE_SNAPSHOT, text, Owner::maker(snapshot).cause_if(was_in_state), row)
         })
     }
 

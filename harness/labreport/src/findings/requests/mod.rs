@@ -2,6 +2,7 @@
 //!
 //! The clerk sends a request, a handler gets it, it enters the log, it is committed, it takes effect, the handler
 //! answers, and the clerk returns. Each [`Demand`](demands::Demand) is the rule of one stage, and has one owner.
+//! The owner is the cause only if the run shows that its inputs were right.
 //!
 //! | module | asks |
 //! |---|---|
@@ -29,16 +30,16 @@ use super::finding::Finding;
 use crate::facts::history::History;
 use crate::facts::requests::Requests;
 use crate::facts::requests::key::{Followed, Key};
+use crate::facts::requests::topic::Topic;
 use crate::facts::requests::values::{Flaw, Writes, WrongRead};
-use crate::facts::trail::topic::Topic;
 
 /// A key that a failure is about, with its first wrong read.
 pub(crate) struct Inquiry<'r, 'a> {
     key: Key<'r, 'a>,
     writes: Writes<'a>,
     wrong_read: Option<WrongRead>,
-    /// The operation that the failure is about, if it has not returned. It is a position in the key's operations.
-    hanging: Option<usize>,
+    /// The operations that the failure is about, as positions in the key's operations.
+    blamed: Vec<usize>,
 }
 
 impl<'r, 'a> Inquiry<'r, 'a> {
@@ -52,16 +53,16 @@ impl<'r, 'a> Inquiry<'r, 'a> {
         let inquiry = |name| {
             let key = Key::of(name, requests);
             let mut writes = Writes::of(&key);
-            let hanging = (key.operations.iter().map(|followed| followed.operation))
-                .position(|operation| operation.returned.is_none() && is_blamed(operation.asked.number));
-            Inquiry { wrong_read: writes.first_wrong_read(&key), key, writes, hanging }
+            let blamed = (0..key.operations.len())
+                .filter(|at| is_blamed(key.operations[*at].operation.asked.number))
+                .collect();
+            Inquiry { wrong_read: writes.first_wrong_read(&key), key, writes, blamed }
         };
         keys.into_iter().map(inquiry).collect()
     }
 
-    /// Whether the suite has told the values that clients read.
-    pub(super) fn has_reads(&self) -> bool {
-        self.key.operations.iter().any(|followed| followed.operation.result().is_some())
+    fn blamed(&self) -> impl Iterator<Item = &Followed<'r, 'a>> {
+        self.blamed.iter().map(|position| &self.key.operations[*position])
     }
 
     /// The first wrong read and the write that it is wrong about, if it has this flaw.

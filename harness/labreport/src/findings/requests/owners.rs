@@ -2,11 +2,11 @@
 
 use labcluster::events::Number;
 
+use crate::facts::requests::exchange::{Exchange, Sent};
 use crate::facts::requests::key::Transfer;
 use crate::facts::requests::logs::Entry;
 use crate::facts::requests::snapshots::{Load, Snapshot};
 use crate::facts::requests::{Operation, Requests};
-use crate::facts::trail::exchange::{Exchange, Sent};
 use crate::findings::finding::{Origin, Stage, WINDOW};
 
 /// For how many events of a long operation the code of its clerk or its handler is recorded.
@@ -16,21 +16,33 @@ pub(super) struct Owner {
     /// `None` for a clerk or a controller.
     pub(super) server: Option<usize>,
     pub(super) origin: Origin,
+    /// Whether the run shows that its inputs were right. Those of a clerk are messages. A server's code also reads its
+    /// state, which no event shows.
+    pub(super) has_right_inputs: bool,
 }
 
 impl Owner {
+    pub(super) fn new(server: Option<usize>, origin: Origin) -> Owner {
+        Owner { server, origin, has_right_inputs: server.is_none() }
+    }
+
+    /// Makes it the cause if the run shows that its inputs were right, and otherwise the place where the bug showed.
+    pub(super) fn cause_if(self, has_right_inputs: bool) -> Owner {
+        Owner { has_right_inputs, ..self }
+    }
+
     /// The run does not tell which of two stages is at fault.
     pub(super) fn unknown(server: usize) -> Owner {
-        Owner { server: Some(server), origin: Origin::Unknown }
+        Owner::new(Some(server), Origin::Unknown)
     }
 
     fn of(server: Option<usize>, stage: Stage, first: Number, last: Number) -> Owner {
-        Owner { server, origin: Origin::Stage(stage, first..=last) }
+        Owner::new(server, Origin::Stage(stage, first..=last))
     }
 
     /// The clerk's function that sends a request and reads its reply.
     pub(super) fn caller(attempt: &Exchange<'_>, requests: &Requests<'_>) -> Owner {
-        Owner { server: None, origin: Origin::Call(requests.event(attempt.request.moment.number).clone()) }
+        Owner::new(None, Origin::Call(requests.event(attempt.request.moment.number).clone()))
     }
 
     /// The clerk's loop over its attempts, up to this event.
@@ -71,7 +83,7 @@ impl Owner {
 
     pub(super) fn handler(attempt: &Exchange<'_>, requests: &Requests<'_>) -> Owner {
         let arrival = attempt.arrived.map(|arrived| requests.event(arrived.number).clone());
-        Owner { server: Some(attempt.server), origin: arrival.map_or(Origin::Unknown, Origin::Handler) }
+        Owner::new(Some(attempt.server), arrival.map_or(Origin::Unknown, Origin::Handler))
     }
 
     /// The handler of an attempt, when it gets the request.

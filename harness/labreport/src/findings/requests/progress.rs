@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use labcluster::text::{count, seconds};
 
-use super::demands::{ENTERS_LOG, FINDS_LEADER, HANDS_OVER, LIMITS_CALLS, WAKES_HANDLER};
+use super::demands::{ACCEPTS_RESULT, ENTERS_LOG, FINDS_LEADER, HANDS_OVER, LIMITS_CALLS, WAKES_HANDLER};
 use super::owners::Owner;
 use super::{Inquiry, earliest, liveness};
+use crate::facts::requests::exchange::{Exchange, LATE};
 use crate::facts::requests::key::Followed;
 use crate::facts::requests::life::Life;
-use crate::facts::requests::messages::Meaning;
+use crate::facts::requests::messages::{Meaning, retried, stated_outcome};
 use crate::facts::requests::{Operation, Requests, server_of};
-use crate::facts::trail::exchange::{Exchange, LATE};
 use crate::findings::case::{OFTEN, PATIENCE, RECENT};
 use crate::findings::finder::Finder;
 use crate::findings::finding::Finding;
@@ -21,7 +21,7 @@ const AT_LEADER: usize = 3;
 
 impl<'r, 'a> Inquiry<'r, 'a> {
     fn hanging(&self) -> Option<(&Followed<'r, 'a>, &'r Requests<'a>)> {
-        Some((&self.key.operations[self.hanging?], self.key.requests))
+        Some((self.blamed().find(|followed| followed.operation.returned.is_none())?, self.key.requests))
     }
 }
 
@@ -47,6 +47,21 @@ fn at_last_leader<'r, 'a>(operation: &'r Operation<'a>, requests: &Requests<'_>)
 /// Whether a handler has let its caller wait beyond this time.
 fn waits_beyond(attempt: &Exchange<'_>, time: Duration) -> bool {
     attempt.reply.is_none_or(|reply| reply.moment.at >= time + LATE)
+}
+
+pub(crate) const RESULT_IGNORED: Finder =
+    liveness("requests::result_ignored", |case| earliest(case, &result_ignored));
+
+/// A clerk that keeps asking although it gets results.
+fn result_ignored(inquiry: &Inquiry<'_, '_>) -> Option<Finding> {
+    let (followed, requests) = inquiry.hanging()?;
+    let operation = followed.operation;
+    let mut results = retried(operation).filter(|reply| stated_outcome(reply).is_some());
+    let reply = results.nth(OFTEN)?;
+    let text = format!("{operation} keeps asking, although it has got the answer {}", reply.text(None));
+    // A group may use the same words for a shard that it lacks.
+    let owner = Owner::retry_loop(operation, reply.moment.number).cause_if(requests.groups.is_single());
+    Some(ACCEPTS_RESULT.broken(reply.moment.number, text, owner, Life::of(followed, requests)))
 }
 
 pub(crate) const NOT_LOGGED: Finder = liveness("requests::not_logged", |case| earliest(case, &not_logged));
@@ -228,7 +243,7 @@ fn not_handed_over(inquiry: &Inquiry<'_, '_>) -> Option<Finding> {
     let text = format!(
         "a shard has left group {group} and is no longer sent, although no other group has committed it"
     );
-    let owner = Owner { server: caller, ..Owner::caller(call, requests) };
+    let owner = Owner::new(caller, Owner::caller(call, requests).origin).cause_if(false);
     Some(HANDS_OVER.broken(sent.number, text, owner, life))
 }
 

@@ -4,11 +4,11 @@ use super::answers::{answered_early, without_result};
 use super::demands::{AWAITS_RESULT, CONFIRMED_READ};
 use super::owners::Owner;
 use super::{Inquiry, earliest, safety};
+use crate::facts::requests::exchange::Exchange;
 use crate::facts::requests::key::Followed;
 use crate::facts::requests::life::Life;
 use crate::facts::requests::values::Flaw;
 use crate::facts::requests::{Requests, bytes};
-use crate::facts::trail::exchange::Exchange;
 use crate::findings::finder::Finder;
 use crate::findings::finding::Finding;
 
@@ -45,7 +45,12 @@ pub(super) fn unconfirmed_read(inquiry: &Inquiry<'_, '_>) -> Option<Finding> {
     }
     life.marks.push(reply.moment.number);
     let text = format!("{} answered {operation} from its own state, {lack}", requests.name(accepted.server));
-    Some(CONFIRMED_READ.broken(reply.moment.number, text, Owner::handler(accepted, requests), life))
+    Some(CONFIRMED_READ.broken(
+        reply.moment.number,
+        text,
+        Owner::handler(accepted, requests).cause_if(true),
+        life,
+    ))
 }
 
 /// Whether a read's own entry was committed before this reply.

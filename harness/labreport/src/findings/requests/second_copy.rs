@@ -8,9 +8,9 @@ use super::owners::Owner;
 use super::{Inquiry, earliest, safety};
 use crate::facts::history::Moment;
 use crate::facts::requests::bytes;
+use crate::facts::requests::id::Id;
 use crate::facts::requests::key::{Followed, LogCopy};
 use crate::facts::requests::life::Life;
-use crate::facts::requests::messages::Id;
 use crate::facts::requests::values::Flaw;
 use crate::findings::finder::Finder;
 use crate::findings::finding::Finding;
@@ -77,7 +77,10 @@ impl Twice<'_, '_, '_> {
             |copy: &&&LogCopy<'_, '_>| Id::of(copy.attempt, operation).is_some_and(|other| other != id);
         let other = self.copies.iter().find(differs)?;
         let text = format!("{operation} was sent again with another id, and both requests took effect");
-        self.finding(&SAME_REQUEST, text, Owner::builder(&other.attempt.request, None), None)
+        // In a sharded store, the number that differs may be that of a configuration.
+        let owner = Owner::builder(&other.attempt.request, None)
+            .cause_if(self.inquiry.key.requests.groups.is_single());
+        self.finding(&SAME_REQUEST, text, owner, None)
     }
 
     /// Whether a snapshot or a shard has the id of the write's clerk.
@@ -93,14 +96,13 @@ impl Twice<'_, '_, '_> {
             let is_between = first.order() < install.order() && install.order() < last.order();
             is_between && self.inquiry.is_kept(transfer.bytes) == Some(true)
         })?;
-        let (group, again) = (last.group, format!("so it executed {operation} again at {}", last.index));
+        let (group, again) = (last.group, format!("and executed {operation} again at {}", last.index));
         let row = Some((
             install.committed?,
             format!("group {group} commits the shard with this write at {}", install.index),
         ));
         if self.has_clerk(transfer.bytes)? {
-            let text =
-                format!("group {group} got a shard with its clerks' numbers but did not keep them, {again}");
+            let text = format!("group {group} got a shard with the number of {}, {again}", operation.client);
             return self.finding(&TABLE_KEPT, text, Owner::installer(install, transfer), row);
         }
         let text = format!("group {group} got a shard without the number of {}, {again}", operation.client);
@@ -129,11 +131,12 @@ impl Twice<'_, '_, '_> {
         let (name, row) = (requests.name(load.server), Some(load.row(snapshot, requests)));
         let again = format!("executed {operation} again at {}", last.index);
         if self.has_clerk(snapshot.bytes)? {
-            let text = format!("{name} did not take the clerks' numbers from a snapshot, so it {again}");
+            let text =
+                format!("{name} had a snapshot with the number of {}, and still {again}", operation.client);
             return self.finding(&TABLE_KEPT, text, Owner::restorer(load), row);
         }
         let text =
-            format!("a snapshot lacks the number of {}, so {name} loaded it and {again}", operation.client);
+            format!("a snapshot lacks the number of {}, and {name} loaded it and {again}", operation.client);
         self.finding(&TABLE_KEPT, text, Owner::maker(snapshot), row)
     }
 
@@ -149,11 +152,20 @@ impl Twice<'_, '_, '_> {
         let text = format!("{operation} is in the log {places}, and {which} took effect on {server}");
         // Between two groups, the move of the shard may be at fault too.
         let owner = if is_one_log {
-            Owner::executor(self.last.entry, operation)
+            Owner::executor(self.last.entry, operation).cause_if(self.has_whole_table())
         } else {
             Owner::unknown(self.reader.0)
         };
         self.finding(&SECOND_COPY, text, owner, None)
+    }
+
+    /// Whether the copies have an id, and no snapshot or shard can have damaged the reader's table of requests.
+    fn has_whole_table(&self) -> bool {
+        let (requests, (server, at)) = (self.inquiry.key.requests, self.reader);
+        Id::of(self.first.attempt, self.write.operation).is_some()
+            && requests.groups.is_single()
+            && requests.snapshots.is_known(server, at)
+            && requests.snapshots.behind(server, at).is_none()
     }
 
     /// One entry has taken effect twice.

@@ -5,19 +5,26 @@ use labcluster::events::{Endpoint, Number};
 use labcluster::oracles::rules;
 use labcluster::text::{count, seconds};
 
-use crate::facts::history::{Call, History, Operation, Request};
-use crate::facts::trail::Trail;
-use crate::facts::trail::exchange::{Exchange, exchanges};
+use super::suspect::suspicion;
+use crate::facts::history::Operation;
+use crate::facts::requests::exchange::{Exchange, exchanges};
 use crate::findings::case::{Case, PATIENCE};
 use crate::findings::finder::{Finder, Layer, Needs, Rank, Seeks, When};
 use crate::findings::finding::{Finding, Link, Origin};
-use crate::findings::requests::Inquiry;
+use crate::findings::requests::blamed_operations;
 
 /// A call that repeats this often is a loop.
 const LOOP: usize = 8;
 
-fn blamed<'a>(trail: &Trail, history: &'a History<'a>) -> impl DoubleEndedIterator<Item = &'a Operation<'a>> {
-    history.operations.iter().filter(|it| trail.operations.contains(&it.asked.number))
+/// The operations that the failure is about.
+fn blamed<'a>(case: &Case<'a>) -> impl Iterator<Item = &'a Operation<'a>> {
+    let numbers = blamed_operations(case.failure, case.events);
+    case.history.operations.iter().filter(move |operation| numbers.contains(&operation.asked.number))
+}
+
+/// The operation that the failure is about, if it has not returned.
+pub(super) fn hanging<'a>(case: &Case<'a>) -> Option<&'a Operation<'a>> {
+    blamed(case).find(|operation| operation.returned.is_none())
 }
 
 pub(crate) const UNANSWERED: Finder = Finder {
@@ -30,30 +37,44 @@ pub(crate) const UNANSWERED: Finder = Finder {
     find: unanswered,
 };
 
-/// An operation that does not return, because a handler hangs or because the client has stopped asking.
+/// A call that does not return, because a handler hangs or because the client has stopped asking.
 fn unanswered(case: &Case<'_>) -> Option<Finding> {
-    let history = case.history;
-    let trail = Trail::of(case.failure, case.events)?;
-    let operation = blamed(&trail, history).find(|operation| operation.returned.is_none())?;
-    let hangs = |request: &&Request| {
-        let is_alive = history.now.servers[request.server].life.is_some()
-            && !history.starts_between(request.server, request.sent.number, Number::MAX);
-        let is_overdue = request.arrived.first().is_some_and(|arrived| arrived.at + PATIENCE < case.at);
-        is_alive && is_overdue && request.answered.is_none()
-    };
-    if let Some(Request { method, server, arrived, .. }) = operation.requests.iter().find(hangs) {
-        let text =
-            format!("`{method}` of server {server} has had {operation} since {}", seconds(arrived[0].at));
+    let (operation, suspicion) = (hanging(case), suspicion(case));
+    if operation.is_none() && suspicion.is_none() {
+        return None;
+    }
+    let mut calls = exchanges(case.events);
+    calls.retain(|call| call.operation == operation.map(|operation| operation.asked.number));
+    let is_last = |call: &Exchange<'_>| calls.last().is_some_and(|last| last.call() == call.call());
+    if let Some(call) = calls.iter().find(|call| hangs(call, is_last(call), case)) {
+        let (method, server) = (call.request.message.method, case.history.now.actor(call.server).name);
+        let request = operation.map_or_else(|| call.request.text(None), ToString::to_string);
+        let text = format!("`{method}` of {server} has had {request} since {}", seconds(call.moment().at));
         return Some(Finding::stuck(
             Link::Answered,
-            Some(*server),
+            Some(call.server),
             text,
-            Origin::Thread((*method).to_owned()),
+            Origin::Thread(method.to_owned()),
         ));
     }
-    let last = operation.requests.last().filter(|request| request.sent.at + PATIENCE < case.at)?;
-    let text = format!("{operation} has sent no request since {}", seconds(last.sent.at));
-    Some(Finding::stuck(Link::Asked, None, text, case.origin(Origin::Call, last.sent.number)))
+    let (operation, last) = (operation?, calls.last().map(|call| call.request.moment));
+    let since = last.unwrap_or(operation.asked);
+    let text = format!("{operation} has sent no request since {}", seconds(since.at));
+    let origin = match suspicion.and_then(|suspicion| suspicion.thread.clone()) {
+        Some(thread) => Origin::Stack(thread),
+        None => case.origin(Origin::Call, last?.number),
+    };
+    (since.at + PATIENCE < case.at).then(|| Finding::stuck(Link::Asked, None, text, origin))
+}
+
+/// Whether the handler of a call has run for long. One of a deposed leader matters only if its caller still waits.
+fn hangs(call: &Exchange<'_>, is_awaited: bool, case: &Case<'_>) -> bool {
+    let (history, server) = (case.history, &case.history.now.servers[call.server]);
+    call.reply.is_none()
+        && call.arrived.is_some_and(|arrived| arrived.at + PATIENCE < case.at)
+        && server.life.is_some()
+        && (is_awaited || server.is.role == Role::Leader || !history.now.actor(call.server).has_raft)
+        && !history.starts_between(call.server, call.request.moment.number, Number::MAX)
 }
 
 pub(crate) const LEFT_BEHIND: Finder = Finder {
@@ -70,18 +91,22 @@ pub(crate) const LEFT_BEHIND: Finder = Finder {
 fn left_behind(case: &Case<'_>) -> Option<Finding> {
     let Case { failure, events, history, .. } = *case;
     let (groups, mut calls) = (events.groups()?, exchanges(events));
-    let server = |it: &Exchange<'_>| Endpoint::of(&it.caller()).server();
-    calls.retain(|it| it.reply.is_some() && server(it).is_some());
-    let group = |it: &Exchange<'_>| server(it).map(|it| groups.id_of(it));
-    let recent = Vec::from_iter(calls.iter().rev().take_while(|it| it.moment().at + PATIENCE > failure.at));
+    let server = |exchange: &Exchange<'_>| Endpoint::of(&exchange.caller()).server();
+    calls.retain(|exchange| exchange.reply.is_some() && server(exchange).is_some());
+    let group = |exchange: &Exchange<'_>| server(exchange).map(|server| groups.id_of(server));
+    let recent = Vec::from_iter(
+        calls.iter().rev().take_while(|exchange| exchange.moment().at + PATIENCE > failure.at),
+    );
     recent.iter().find_map(|call| {
-        let same = Vec::from_iter(calls.iter().filter(|it| call.repeats(it)));
-        let times = 1 + same.iter().filter(|it| it.asks_as(call)).count();
+        let same = Vec::from_iter(calls.iter().filter(|exchange| call.repeats(exchange)));
+        let times = 1 + same.iter().filter(|exchange| exchange.asks_as(call)).count();
         let goes_on = |other: &&&Exchange<'_>| {
-            let is_its = |it: &Exchange<'_>| group(it) == group(other);
-            same.iter().filter(|it| is_its(it)).nth(LOOP).is_none()
-                && server(other).is_some_and(|it| history.now.servers[it].is.role != Role::Dead)
-                && !recent.iter().any(|it| is_its(it) && it.request.bytes() == call.request.bytes())
+            let is_its = |exchange: &Exchange<'_>| group(exchange) == group(other);
+            same.iter().filter(|exchange| is_its(exchange)).nth(LOOP).is_none()
+                && server(other).is_some_and(|server| history.now.servers[server].is.role != Role::Dead)
+                && !recent
+                    .iter()
+                    .any(|exchange| is_its(exchange) && exchange.request.bytes() == call.request.bytes())
         };
         let other = same.iter().take(LOOP * LOOP).find(goes_on).filter(|_| times >= LOOP)?;
         let text = format!(
@@ -107,38 +132,11 @@ pub(crate) const WRONG_RESULT: Finder = Finder {
     find: wrong_result,
 };
 
-/// The handler behind a wrong result, if the service has no log, or if the handler has not used it.
+/// The handler behind a wrong result of a service without a log. An earlier request may have damaged its state.
 fn wrong_result(case: &Case<'_>) -> Option<Finding> {
-    let Case { failure, events, history, .. } = *case;
-    let trail = Trail::of(failure, events)?;
-    let decision = |server, did: &str, origin| Some(Finding::decision(Some(server), did, origin));
-    let answers = || {
-        let answers =
-            blamed(&trail, history).rev().filter_map(|operation| Some((operation, operation.answer()?)));
-        answers.filter_map(|(operation, it)| {
-            Some((operation, it.server, it.arrived.first()?.number..it.answered?.number))
-        })
-    };
-    let (_, server, last) = answers().max_by_key(|(.., events)| events.end)?;
-    if !history.now.actor(server).has_raft {
-        return decision(server, "gave this answer", case.origin(Origin::Handler, last.start));
-    }
-    // The finders that follow requests know more, and have found nothing.
-    if case.inquiries.iter().any(Inquiry::has_reads) {
-        return None;
-    }
-    for (operation, server, during) in answers() {
-        let is_heard =
-            |it: &Call<'_>| it.from == server && it.heard.is_some_and(|it| during.contains(&it.number));
-        if operation.requests.iter().filter(|it| it.server == server).count() == 1
-            && !history.calls.iter().any(is_heard)
-        {
-            return decision(
-                server,
-                "answered before any other server had answered it",
-                case.origin(Origin::Handler, during.start),
-            );
-        }
-    }
-    None
+    let answers = blamed(case).filter_map(Operation::answer);
+    let last = answers.max_by_key(|request| request.answered.map(|answered| answered.number))?;
+    let origin = case.origin(Origin::Handler, last.arrived.first()?.number);
+    let has_log = case.history.now.actor(last.server).has_raft;
+    (!has_log).then(|| Finding::decision(Some(last.server), "answered this request", origin))
 }

@@ -94,7 +94,7 @@ fn no_result(case: &Case<'_>) -> Option<Finding> {
         0 if since + SETTLED < case.at => format!("has not answered {operation} since {}", seconds(since)),
         times @ OFTEN.. => {
             format!(
-                "has answered {operation} {} since {} without a result",
+                "has answered {operation} {} since {}, and the clerk keeps asking",
                 count(times, "time"),
                 seconds(since)
             )

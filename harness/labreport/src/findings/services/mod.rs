@@ -3,3 +3,4 @@
 pub(super) mod calls;
 pub(super) mod clients;
 pub(super) mod shards;
+pub(super) mod suspect;

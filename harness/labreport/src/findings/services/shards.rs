@@ -122,8 +122,7 @@ mod tests {
         // Both groups have answered a clerk.
         history.operations = Vec::from_iter([1, 4].map(|server| {
             let (sent, heard) = (now(0, 0), Some(now(1, 0)));
-            let request =
-                Request { method: "execute", server, sent, arrived: vec![sent], answered: heard, heard };
+            let request = Request { server, sent, arrived: vec![sent], answered: heard, heard };
             let (asked, returned, requests) = (sent, Some(now(2, 0)), vec![request]);
             Operation {
                 client: "clerk 0",

@@ -253,6 +253,19 @@ pub(crate) fn threads_on(node: u32) -> Vec<ThreadDump> {
     alive(&inside, node).into_iter().map(dump).collect()
 }
 
+pub(crate) fn find_thread(name: Option<&str>) -> Option<ThreadDump> {
+    let inside = Inside::enter()?;
+    let id = match name {
+        None => inside.thread.id,
+        Some(name) => {
+            let scheduler = inside.scheduler();
+            let mut ids = (0..scheduler.threads().len() as u32).map(ThreadId);
+            ids.rfind(|id| scheduler.shows_stack(*id) && scheduler.thread(*id).name == name)?
+        }
+    };
+    Some(diagnosis::dump(inside.runtime(), id, inside.stack_of(id).as_ref()))
+}
+
 /// The names of the node's threads that have neither ended nor been stopped.
 pub(crate) fn alive_on(node: u32) -> Vec<String> {
     let Some(inside) = Inside::enter() else { return Vec::new() };

@@ -19,9 +19,9 @@ pub(crate) struct Topic {
     /// The operations that contradict each other, gave a wrong result, or hang.
     pub(crate) operations: Vec<Number>,
     /// When the last of them returned. Later events did not lead to the failure.
-    pub(super) until: Option<Number>,
+    pub(crate) until: Option<Number>,
     /// The key, as `Debug` shows it.
-    pub(super) key: Option<String>,
+    pub(crate) key: Option<String>,
     /// The part that has the key, such as shard 3.
     part: Option<(&'static str, usize)>,
 }
@@ -52,13 +52,13 @@ impl Topic {
     }
 
     /// `key "k3", shard 3`.
-    pub(super) fn name(&self) -> Option<String> {
+    pub(crate) fn name(&self) -> Option<String> {
         let part = self.part.map_or_else(String::new, |(noun, number)| format!(", {noun} {number}"));
         Some(format!("key {}{part}", self.key.as_ref()?))
     }
 
     /// Whether a message or a lane names the key or its part.
-    pub(super) fn is_in(&self, text: &str) -> bool {
+    pub(crate) fn is_in(&self, text: &str) -> bool {
         self.key.as_ref().is_some_and(|key| text.contains(key))
             || self.part.is_some_and(|(noun, number)| names_part(text, noun, number))
     }

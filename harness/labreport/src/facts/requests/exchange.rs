@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use labcluster::events::{Endpoint, Event, EventKind, Events, MessageStep, Number, Party, Payload};
+use labcluster::run::panic_message;
 use labcluster::text::{count, seconds};
-use labrpc::{CallId, Reason, Step};
+use labrpc::{CallId, Field, Reason, Step};
 use litemap::LiteMap;
 
 use crate::facts::history::Moment;
@@ -108,6 +109,13 @@ impl<'a> Sent<'a> {
 
     pub(crate) fn whole(&self) -> Option<String> {
         whole(self.payload?)
+    }
+
+    /// The values in the message. `None` if it was not kept, or if the student's code for it panics.
+    pub(crate) fn fields(&self) -> Option<Vec<Field>> {
+        let (payload, mut fields) = (self.payload?, None);
+        panic_message(|| fields = payload.message().map(|message| message.fields()));
+        fields
     }
 
     pub(crate) fn text(&self, wanted: Option<&str>) -> String {

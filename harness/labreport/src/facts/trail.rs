@@ -1,12 +1,9 @@
-//! [`Trail`]: the calls, activities and faults that led to the failure of a service. It knows no lab's
-//! messages.
+//! [`Trail`]: the calls, activities and faults that led to the failure of a service. It only chooses the rows
+//! that a report shows, and no finder reads it.
 //!
 //! It follows the failure's key back through the content of the calls, and folds those that repeat. If the
 //! rest does not fit, each [`Strand`] in turn gives its newest row, so that busy clerks cannot crowd out one
 //! late message.
-
-pub(crate) mod exchange;
-pub(crate) mod topic;
 
 use std::time::Duration;
 
@@ -17,10 +14,10 @@ use labcluster::text::{self, list, seconds};
 
 use super::history::{History, Moment};
 use super::relevant_events;
+use super::requests::exchange::{self, Exchange, exchanges};
+use super::requests::topic::Topic;
 use super::rows::{Row, Strand, select};
 use crate::sort;
-use exchange::{Exchange, exchanges};
-use topic::Topic;
 
 /// How many rows a short report shows.
 pub(crate) const FEW: usize = 10;
@@ -42,8 +39,6 @@ pub(crate) struct Trail {
     pub(crate) subject: Option<String>,
     /// Whether the operations that the failure is about have not returned.
     hangs: bool,
-    /// The operations that the failure is about.
-    pub(crate) operations: Vec<Number>,
     /// Oldest first.
     rows: Vec<Row>,
 }
@@ -90,7 +85,7 @@ impl Trail {
         rows.retain(|row| topic.until.is_none_or(|until| row.moment.number <= until));
         sort::by_key(&mut rows, |row| row.moment.number);
         let (subject, hangs) = (topic.name(), topic.until.is_none());
-        Some(Trail { subject, hangs, operations: topic.operations, rows })
+        Some(Trail { subject, hangs, rows })
     }
 
     /// Stars the row of the request that arrived at this event.
