@@ -38,6 +38,10 @@ impl Limit {
         ["ending all threads after `kill`", "`kill` 之后结束所有线程"],
     );
 
+    /// MIT's limit for an election among a connected majority, which may take several terms.
+    pub const ELECTION: Limit =
+        Limit::time("election", Duration::from_secs(5), ["electing a leader", "选出领导者"]);
+
     /// A limit of time. `name` is a word or two for `make margins`. `subject` is a noun phrase for guides and warnings,
     /// in English and in Chinese, such as "electing a leader".
     pub const fn time(name: &'static str, time: Duration, subject: Bilingual) -> Limit {

@@ -9,7 +9,7 @@ pub const OPERATION: Limit =
     Limit::time("operation", Duration::from_secs(30), ["a clerk's operation", "clerk 的一次操作"]);
 
 /// The time for an election among a connected majority, as in lab 2A.
-pub const LEADER: Limit = Limit::time("leader", Duration::from_secs(5), ["electing a leader", "选出领导者"]);
+pub const LEADER: Limit = Limit::ELECTION;
 
 /// The limit of [`MessageControl::wait`](crate::MessageControl::wait). It outlasts a call without a timeout of its own.
 pub const MESSAGE: Limit = Limit::time(
@@ -63,8 +63,4 @@ pub const SNAPSHOT: Limit = Limit::count(
 );
 
 /// The time after which [`check_killed_threads_ended`](crate::Testbed::check_killed_threads_ended) objects to a thread.
-pub const THREADS_END: Limit = Limit::time(
-    "threads end",
-    Duration::from_secs(10),
-    ["ending all threads after `kill`", "`kill` 之后结束所有线程"],
-);
+pub const THREADS_END: Limit = Limit::KILL;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use labtest::Limit;
 
 /// MIT's limit for an election, which may take several terms.
-pub const ELECT: Limit = Limit::time("election", Duration::from_secs(5), ["electing a leader", "选出领导者"]);
+pub const ELECT: Limit = Limit::ELECTION;
 
 /// This is enough for a loop that looks at replies once in each heartbeat. It is shorter than an election timeout,
 /// after which a leader may step down for other reasons.
