@@ -8,7 +8,8 @@
 //! | `check_no_leader()` | fails if a connected server claims to lead |
 //! | `check_terms()` | returns the term of the connected servers. Fails if they keep differing |
 //! | `one(command, n)` | gives a command to the leader, waits until `n` servers have applied it, and returns its index |
-//! | `one_retry(command, n)` | the same, but it gives the command again if it is not applied soon |
+//! | `one_retry(command, n)` | the same, but it repeats a command that is not applied soon, even in the same term |
+//! | `index_of_command(n)` | `n`, unless an election has made `one` repeat a command |
 //! | `start(server, command)` | calls `start` of one server, and does not wait |
 //! | `wait(index, n)` | waits until `n` servers have applied `index`, and returns the command |
 //! | `check_applied_nowhere(index)` | fails if any server has applied `index` |

@@ -14,7 +14,7 @@ fn basic_agree_2B() {
     raft_test(3, Net::Reliable, |cfg| {
         for index in 1..=3 {
             cfg.phase(format!("agree on index {index}"));
-            cfg.check_applied_nowhere(index);
+            cfg.check_applied_nowhere(cfg.index_of_command(index));
             cfg.one_at(index, 100 * index, 3);
         }
     });
@@ -75,14 +75,15 @@ fn follower_failure_2B() {
 
         cfg.phase("a command given to the leader alone is not committed");
         let index = cfg.start_on_leader(leader, 104).index;
-        cfg.check_under(&rules::START_AND_STATE, index == 4, || {
+        let next = cfg.index_of_command(4);
+        cfg.check_under(&rules::START_AND_STATE, index == next, || {
             format!(
-                "server {leader} put `104` at index {index}, expected index 4: three commands were committed \
-                     before"
+                "server {leader} put `104` at index {index}, expected index {next}: three commands were committed \
+                 before"
             )
         });
         cfg.sleep(2 * ELECTION);
-        cfg.check_applied_nowhere(4);
+        cfg.check_applied_nowhere(next);
     });
 }
 
@@ -107,7 +108,7 @@ fn leader_failure_2B() {
             let _ = cfg.start(server, 104);
         }
         cfg.sleep(2 * ELECTION);
-        cfg.check_applied_nowhere(4);
+        cfg.check_applied_nowhere(cfg.index_of_command(4));
     });
 }
 
@@ -151,21 +152,25 @@ fn fail_no_agree_2B() {
 
         cfg.phase("a command given to the leader is not committed");
         let index = cfg.start_on_leader(leader, 20).index;
-        cfg.check_under(&rules::START_AND_STATE, index == 2, || {
+        let next = cfg.index_of_command(2);
+        cfg.check_under(&rules::START_AND_STATE, index == next, || {
             format!(
-                "server {leader} put `20` at index {index}, expected index 2: one command was committed before"
+                "server {leader} put `20` at index {index}, expected index {next}: one command was committed before"
             )
         });
         cfg.sleep(2 * ELECTION);
-        cfg.check_applied_nowhere(2);
+        cfg.check_applied_nowhere(next);
 
         cfg.phase("the three reconnect");
         away.iter().for_each(|&server| cfg.connect(server));
         // Those three may have elected a leader of their own and lost index 2, or `20` may still be there.
         let leader = cfg.check_one_leader();
         let index = cfg.start_on_leader(leader, 30).index;
-        cfg.check_under(&rules::START_AND_STATE, (2..=3).contains(&index), || {
-            format!("server {leader} put `30` at index {index}, expected index 2, or 3 if `20` is at index 2")
+        cfg.check_under(&rules::START_AND_STATE, (next..=next + 1).contains(&index), || {
+            let later = next + 1;
+            format!(
+                "server {leader} put `30` at index {index}, expected index {next}, or {later} behind `20`"
+            )
         });
         cfg.one_retry(1000, 5);
     });

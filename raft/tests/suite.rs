@@ -13,6 +13,7 @@
 //! | `mixed_faults`, `misuse` | random mixes of faults; wrong use and hostile input |
 //! | `advice`, `speed` | tests that only warn or measure |
 //! | `watched`, `wire` | check that observing a run does not change it, and how messages are decoded |
+//! | `lapses` | checks that the harness demands nothing of a leader that has lost its term |
 //! | `play` | your own scenarios, which no grade counts |
 //!
 //! | harness | content |
@@ -39,6 +40,7 @@ mod lab_2a;
 mod lab_2b;
 mod lab_2c;
 mod lab_2d;
+mod lapses;
 mod misuse;
 mod mixed_faults;
 mod play;
