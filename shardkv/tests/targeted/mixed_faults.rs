@@ -5,6 +5,7 @@ use std::time::Duration;
 use labkit::mixed_faults::{Client, STORM, kv_operations};
 use labswarm::{Fault, Operation, Swarm, ask_each_replica, warn_of_growth};
 use rand::RngExt;
+use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use shardctrler::SHARDS;
 
@@ -20,17 +21,23 @@ const CHANGES: &[Operation<(Config, Vec<u64>)>] = &[
         } else if joined.len() > 1 {
             *joined = cfg.leave(&[id]).groups.into_keys().collect();
         }
-        cfg.sleep_ms(random.random_range(0..CHANGE_PAUSE_MS));
+        pause_after_change(cfg, random);
     }),
     ("move a shard", |(cfg, joined), random| {
         cfg.move_shard(random.random_range(0..SHARDS), *joined.choose(random).expect("one group stays"));
-        cfg.sleep_ms(random.random_range(0..CHANGE_PAUSE_MS));
+        pause_after_change(cfg, random);
     }),
 ];
 
 /// The longest pause after a change. Groups take changes one by one, and clerks wait until they have caught
 /// up.
 const CHANGE_PAUSE_MS: u64 = 1500;
+
+/// A change may take away the shard for which a clerk waits, so the clerk's time counts from the last change.
+fn pause_after_change(cfg: &Config, random: &mut StdRng) {
+    cfg.note_fault();
+    cfg.sleep_ms(random.random_range(0..CHANGE_PAUSE_MS));
+}
 
 fn swarm(cfg: &Config) -> Swarm<'_, Server> {
     cfg.join(&GROUPS[..2]);
@@ -64,7 +71,10 @@ fn all_at_once_4B() {
         let appenders = Appenders::start(cfg, 20);
         swarm.storm(STORM);
         let appends = cfg.spawn("the end of the appends", move |cfg| appenders.stop(cfg));
-        work_with_majorities(cfg, &mut swarm, |_, limit| appends.is_done_within(limit));
+        // The changes must end first. A slow group would never catch up with them.
+        work_with_majorities(cfg, &mut swarm, |swarm, limit| {
+            swarm.clients_finish_within(limit) && appends.is_done_within(limit)
+        });
         appends.join();
     });
 }
