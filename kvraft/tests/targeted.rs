@@ -7,7 +7,7 @@
 
 use std::time::{Duration, Instant};
 
-use labkit::limits::THREADS_END;
+use labkit::limits::{RAFT_STATE, THREADS_END};
 use labrpc::{Fate, Kind, Notice};
 use labtest::{Task, rules};
 
@@ -576,13 +576,21 @@ fn stalled_snapshots_3B() {
 }
 
 /// The limit is for the whole Raft state on the disk, including the part that was there at the start.
+///
+/// Harm: a server that counts only the growth since its start, and always restarts before that reaches the limit, never
+/// makes a snapshot. Its log grows until the disk is full (section 7).
 #[test]
 fn short_lives_3B() {
+    const LONG_LOG_BYTES: usize = MAX_RAFT_STATE.unwrap() * RAFT_STATE.amount() as usize / 2;
     targeted_test(3, MAX_RAFT_STATE, |cfg| {
         let mut clerk = cfg.clerk();
         for life in 0..15 {
             cfg.phase(format!("life {life}: the log grows by less than the limit, and all servers restart"));
             clerk.put("k", &"x".repeat(600));
+            // A life may be too short for a follower to hear of the commit, or for a thread that polls the size. So
+            // the servers get time for a snapshot well before their logs are too long.
+            let is_short = |server| cfg.cluster().disk(server).state_size() < LONG_LOG_BYTES;
+            let _ = cfg.demand(SAVED).wait(&mut || cfg.all().all(is_short));
             cfg.check_log_sizes();
             cfg.all().for_each(|server| cfg.shut_down(server));
             cfg.all().for_each(|server| cfg.start(server));
