@@ -258,7 +258,13 @@ fn read_across_reigns_3A() {
             control.next(Kind::Request, End::Server(leader), End::Server(last), Fate::Deliver);
             has_led = cfg.leads_within(300, ELECTION / 100, last);
         }
-        cfg.sleep(ELECTION / 50);
+        // It cannot win without the put that it has missed. Some leaders go back by one entry with each heartbeat.
+        for _ in 0..50 {
+            cfg.sleep(ELECTION / 50);
+            if cfg.cluster().disk(leader).state().windows(3).any(|bytes| bytes == b"new") {
+                break;
+            }
+        }
         cfg.phase(format!("server {leader} leads again"));
         cfg.set_drift(last, -500_000);
         control.calm();

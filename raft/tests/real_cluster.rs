@@ -236,11 +236,16 @@ fn entries_in_new_term_2C() {
         let stage = Stage::on(cfg);
         cfg.check_every_promise();
         cfg.one_retry("first", 3);
-        const ROUNDS: u32 = 8;
-        let (mut missed, mut came_about) = (0, false);
-        for round in 1..=ROUNDS {
+        // In some designs a command must win a race with the first heartbeat, which may take many rounds.
+        const ROUNDS_MIN: u32 = 6;
+        const ROUNDS_MAX: u32 = 30;
+        let mut came_about = false;
+        for round in 1..=ROUNDS_MAX {
+            if (came_about && round > ROUNDS_MIN) || cfg.elapsed() > Limit::TEST.duration() / 2 {
+                break;
+            }
             let leader = cfg.check_one_leader();
-            let away = cfg.after(leader, 1);
+            let away = cfg.after(leader, 1 + cfg.random_below(2) as usize);
             cfg.phase(format!(
                 "round {round}: server {away} has a slow clock and learns of an election from AppendEntries \
                  with entries"
@@ -253,27 +258,10 @@ fn entries_in_new_term_2C() {
             }
             cfg.bring_back(leader);
             // Hold the votes until the test is ready to give commands to the winner.
-            let vote = pattern("vote-reply * -> C granted held");
             stage.rule(pattern("vote-reply * -> *"), &names, Fate::Hold);
-            if let Some(elected) = stage.wait(std::slice::from_ref(&vote), &names, Duration::from_secs(3)) {
-                let candidate = elected.servers["C"];
-                cfg.set_stalls(candidate, 1, Duration::from_millis(20));
-                stage.release(Some(&vote), &elected);
-                let givers = [1, 2, 3, 4, 5, 6, 7, 8].map(|giver| {
-                    cfg.spawn(format!("client {giver} of server {candidate}"), move |cfg| {
-                        for number in 0..4 {
-                            let _ = cfg.start(candidate, format!("{giver}.{number} of round {round}"));
-                            cfg.sleep(Duration::from_millis(2));
-                        }
-                    })
-                });
-                // A server with a single thread lets the commands wait while it answers other candidates.
-                let until = Instant::now() + Duration::from_secs(2);
-                givers.iter().all(|giver| giver.is_done_within(until - Instant::now()));
-                cfg.set_stalls(candidate, 0, Duration::ZERO);
-                givers.into_iter().for_each(|giver| giver.join());
-            } else {
-                missed += 1;
+            let vote = pattern("vote-reply * -> C granted held");
+            if let Some(elected) = stage.wait(&[vote], &names, 3 * ELECTION) {
+                race_first_heartbeat(cfg, &stage, &elected, round);
             }
             // A leader may first need an answer to a message without entries.
             let entries = pattern("append * -> A after T entries delivered");
@@ -285,15 +273,34 @@ fn entries_in_new_term_2C() {
             cfg.bring_back(away);
             cfg.one_retry(format!("after {round}"), 3);
         }
-        if missed == ROUNDS {
-            cfg.not_exercised("the planned schedule did not happen: no leader was elected in time");
-        } else if !came_about {
-            cfg.check_relaxed(
-                &rules::PERSIST_BEFORE_ANSWER,
-                "no new leader sent entries in its first message to a follower",
-            );
-        }
+        cfg.reached(came_about, "no new leader sent entries in its first message to a follower");
     });
+}
+
+/// Delivers the held votes for the candidate `C`, and gives it commands in the instant in which it wins.
+fn race_first_heartbeat(cfg: &Config, stage: &Stage, names: &Names, round: u32) {
+    /// How often a client lets other threads run while the candidate counts the vote.
+    const TURNS: usize = 20;
+    let candidate = names.servers["C"];
+    let givers = [1, 2, 3, 4, 5, 6, 7, 8].map(|giver| {
+        let (stage, names) = (stage.clone(), names.clone());
+        cfg.spawn(format!("client {giver} of server {candidate}"), move |cfg| {
+            let command = format!("{giver} of round {round}");
+            stage.release(Some(&pattern("vote-reply * -> C granted")), &names);
+            // Clients that came together would all wait for the lock, behind the senders of the heartbeats.
+            (0..cfg.random_below(giver)).for_each(|_| std::thread::yield_now());
+            for _ in 0..TURNS {
+                if cfg.start(candidate, &command).is_ok() {
+                    return;
+                }
+                std::thread::yield_now();
+            }
+            // A candidate that polls its replies wins later.
+            cfg.sleep(ELECTION / 50);
+            let _ = cfg.start(candidate, &command);
+        })
+    });
+    givers.into_iter().for_each(|giver| giver.join());
 }
 
 /// A server that was cut off for a while, and stood for election all the time, causes only a few elections

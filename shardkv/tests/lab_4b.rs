@@ -348,9 +348,15 @@ fn unaffected_shards_4B() {
         cfg.demand_all_shards();
         let keys = keys_of(&config, 101);
         keys.iter().for_each(|key| clerk.put(key, "101"));
+        // A group may take no further configuration until the old copies of its shards are deleted.
+        cfg.prepare_silence(1000);
         cfg.phase("group 100 is down for good and leaves: group 101 still serves its own shards");
         cfg.shut_down(100);
+        // No clerk is at work, so the next entry in the group's log is the new configuration.
+        let logs = || Vec::from_iter(members(101).map(|server| cfg.cluster().disk(server).state()));
+        let before = logs();
         cfg.leave(&[100]);
+        cfg.prepare_stage("group 101 did not begin the change", &mut || logs() != before);
         cfg.sleep_ms(1000);
         for key in &keys {
             check_served(cfg, key, "101");

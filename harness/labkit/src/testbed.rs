@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use labrpc::{Network, NetworkOptions};
-use labtest::events::Cast;
+use labtest::events::{Cast, Endpoint};
 use labtest::{Cluster, Limit, Node, NodeContext, Run, Task, observe, rules, servers};
 use parking_lot::Mutex;
 use rand::RngExt;
@@ -276,6 +276,15 @@ impl<N: Node> Testbed<N> {
             self.sleep(pause);
             self.cluster.leader(self.cluster.groups().id_of(server)) == Some(server)
         })
+    }
+
+    /// Runs `operation`, in which a clerk is meant to ask `old`, a leader that is cut off from its group. The run
+    /// counts as not exercised if that server has stepped down before, or gets no request.
+    pub fn ask_old_leader(&self, old: usize, operation: impl FnOnce()) {
+        let requests = || self.network().counts(&Endpoint::Server(old).to_string()).delivered;
+        let (leads, before) = (self.cluster.state(old).is_some_and(|state| state.is_leader), requests());
+        operation();
+        self.reached(leads && requests() > before, "no clerk asked the old leader before it stepped down");
     }
 
     /// Returns a majority of the servers without the leader, and the other servers with the leader.

@@ -90,8 +90,9 @@ fn silent_leader_KV4() {
         cfg.clerk_at(&majority).write("k", "new", 1);
 
         cfg.phase("the clerks ask the old leader first");
-        getter.check_get("k", Some(("new", 2)), "a get must see every put that has returned");
-        putter.write("k", "newest", 2);
+        let why = "a get must see every put that has returned";
+        cfg.ask_old_leader(minority[0], || getter.check_get("k", Some(("new", 2)), why));
+        cfg.ask_old_leader(minority[0], || putter.write("k", "newest", 2));
         getter.check("k", "newest", 3);
     });
 }

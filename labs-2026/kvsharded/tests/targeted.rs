@@ -188,10 +188,11 @@ fn cut_off_leader_5A() {
         let mut keys = Keys::in_shards(&mut clerks[0], [MOVING]);
         clerks.iter_mut().for_each(|clerk| keys.check(clerk));
         cfg.phase("both leaders are cut off from their groups: one clerk writes, and another reads");
-        cfg.cut_off(cfg.leader(1));
+        let old = cfg.leader(1);
+        cfg.cut_off(old);
         cfg.cut_off(cfg.leader(2));
         keys.write(&mut clerks[0]);
-        keys.check(&mut clerks[1]);
+        cfg.ask_old_leader(old, || keys.check(&mut clerks[1]));
         cfg.phase("the shard moves, and a third clerk still knows only the old leader of the old group");
         cfg.change(&cfg.swapped(&[MOVING]));
         keys.write(&mut clerks[0]);

@@ -111,7 +111,8 @@ fn leader_behind_4B() {
 fn one_is_behind(cfg: &Config, is_leader: bool) {
     let shard = two_groups(cfg);
     cfg.clerk().put(KEY, "earlier");
-    // Give group 101 the time to enter the configuration in which the shard is not its own.
+    // Group 101 enters a configuration in which the shard is not its own, and its followers hear of that.
+    cfg.demand_all_shards();
     cfg.sleep_ms(1000);
     let leader = cfg.leader(101);
     let mut servers = Vec::from_iter(members(101).filter(|&server| (server == leader) == is_leader));
@@ -120,7 +121,8 @@ fn one_is_behind(cfg: &Config, is_leader: bool) {
     cfg.cut_off_from_group(behind);
     cfg.move_shard(shard, 101);
     // The clerk reaches the other servers only after it has tried this one.
-    let was_asked = AtomicBool::new(false);
+    let was_asked = Arc::new(AtomicBool::new(false));
+    let has_request = was_asked.clone();
     cfg.decide(move |letter| match (letter.from, letter.to) {
         (End::Clerk(_), End::Member(101, server)) if server == behind => {
             was_asked.store(true, Ordering::SeqCst);
@@ -136,13 +138,22 @@ fn one_is_behind(cfg: &Config, is_leader: bool) {
         clerk.put(KEY, "later");
         clerk.check(KEY, "later");
     });
+    let leads = || cfg.cluster().state(behind).is_some_and(|state| state.is_leader);
+    let role_when_asked = || has_request.load(Ordering::SeqCst).then(leads);
+    let missed = "the clerk did not ask the server that was cut off";
+    if let Some(has_led) = cfg.prepare(SERVED.duration(), missed, role_when_asked) {
+        cfg.reached(
+            has_led == is_leader,
+            "the server that was cut off changed its role before the clerk asked it",
+        );
+    }
     if !cfg.finishes(&put, PAST_A_FAULT) {
         let text = format!(
             "a put and a get have not returned within {PAST_A_FAULT}, although only server {behind} of group 101 \
              is cut off"
         );
         // A clerk may believe a leader that refuses a shard: the guide of earlier releases asked for no more.
-        if !cfg.cluster().state(behind).is_some_and(|state| state.is_leader) {
+        if !leads() {
             cfg.fail_under(
                 &rules::SHARDS_SERVED,
                 format!("{text}, which does not lead: {}", cfg.whereabouts(shard)),
