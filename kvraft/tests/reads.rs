@@ -43,6 +43,17 @@ fn spawn_get(cfg: &Config, control: &MessageControl, mut clerk: TestClerk, serve
     get
 }
 
+/// Waits up to 2 s until `server` has saved the put of `value`, without which it cannot win an election. Its leader may
+/// first wait for a lost call, or go back by only one entry with each heartbeat.
+fn let_catch_up(cfg: &Config, server: usize, value: &str) {
+    for _ in 0..100 {
+        cfg.sleep(ELECTION / 50);
+        if cfg.cluster().disk(server).state().windows(value.len()).any(|bytes| bytes == value.as_bytes()) {
+            return;
+        }
+    }
+}
+
 fn all_together(cfg: &Config, control: &MessageControl) {
     cfg.phase("all servers are connected again");
     control.calm();
@@ -196,6 +207,7 @@ fn late_refusal_3A() {
         let mut writer = cfg.clerk_at(&[friend, other]);
         writer.put("k", "between");
         control.calm();
+        let_catch_up(cfg, leader, "between");
         if !cfg.reached(make_leader(cfg, cfg.cluster(), 0, leader), "the deposed leader did not lead again") {
             return clerk.check("k", "between");
         }
@@ -258,13 +270,7 @@ fn read_across_reigns_3A() {
             control.next(Kind::Request, End::Server(leader), End::Server(last), Fate::Deliver);
             has_led = cfg.leads_within(300, ELECTION / 100, last);
         }
-        // It cannot win without the put that it has missed. Some leaders go back by one entry with each heartbeat.
-        for _ in 0..50 {
-            cfg.sleep(ELECTION / 50);
-            if cfg.cluster().disk(leader).state().windows(3).any(|bytes| bytes == b"new") {
-                break;
-            }
-        }
+        let_catch_up(cfg, leader, "new");
         cfg.phase(format!("server {leader} leads again"));
         cfg.set_drift(last, -500_000);
         control.calm();

@@ -365,9 +365,12 @@ fn stalled_answers_2B() {
             cfg.phase(format!("round {round}: server {leader} leads again, without server {friend}"));
             cfg.set_drift(leader, 2_000_000);
             [a, b, c].iter().for_each(|&server| cfg.set_drift(server, -500_000));
+            // A fast clock alone does not make a long election timeout expire between two heartbeats.
+            stage.rule(pattern("append * -> L"), &names, Fate::Drop(Notice::AtOnce));
             let again = pre_vote::favour(stage, leader, || {
                 cfg.wait_for_leader(Duration::from_secs(2), |server| server == leader)
             });
+            stage.calm();
             came_about |= successor.is_some() && again.is_some();
             cfg.disconnect(b);
             cfg.disconnect(c);
