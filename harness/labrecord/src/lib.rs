@@ -13,6 +13,7 @@ mod compat;
 pub mod page;
 pub mod play;
 pub mod rules;
+mod source_location;
 pub mod story;
 mod trim;
 
@@ -25,6 +26,7 @@ use serde::{Deserialize, Serialize};
 pub use compat::Course;
 #[doc(hidden)]
 pub use compat::Objection;
+pub use source_location::{NoLocation, SourceLocation};
 pub use trim::{Name, NoTrim, Part, Trim, TrimmedRun, name_of};
 
 /// The file, beside the reports, with the test and the seed of the last failure that was shown.

@@ -108,12 +108,6 @@ impl Place {
         let occasion = self.call.as_ref().map(|call| format!(" ({})", call.occasion)).unwrap_or_default();
         format!("`{}` {}{occasion}", self.function, self.did)
     }
-
-    /// The file and the line.
-    pub(crate) fn line(&self) -> Option<(&str, u32)> {
-        let (file, line) = self.at.rsplit_once(':')?.0.rsplit_once(':')?;
-        Some((file, line.parse().ok()?))
-    }
 }
 
 impl Call {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use labrecord::Violation;
+use labrecord::{SourceLocation, Violation};
 
 use super::cause::Signature;
 use super::run::{FinishedRun, RunResult};
@@ -174,8 +174,8 @@ impl FirstFailure {
 
     /// File and line of the failure, if it is in the student's code.
     pub(crate) fn student_line(&self) -> Option<String> {
-        let place = self.place.as_ref()?.replace('\\', "/");
-        is_student_file(&place).then(|| Vec::from_iter(place.split(':').take(2)).join(":"))
+        let location: SourceLocation = self.place.as_ref()?.parse().ok()?;
+        is_student_file(&location.file).then(|| location.without_column().to_string())
     }
 
     /// If one report is enough for both failures, the feature that they share, in words.

@@ -7,6 +7,7 @@ use labcluster::events::{EventKind, Events};
 use labcluster::oracles::rules;
 use labcluster::rule::{Rule, Violation};
 use labcluster::run::Run;
+use labrecord::SourceLocation;
 use labrecord::story::{self, Chronicle, Fault, Nature, Needs, Story, WrongStep};
 
 use super::style::Style;
@@ -49,6 +50,7 @@ pub(super) fn fault(run: &Run, objection: &Violation, places: &Places) -> Option
         Some((_, step)) => vec![step.sentence.clone()],
         None => [objection.headline().to_owned()].into_iter().chain(places.headline()).collect(),
     };
+    let location = places.all.first().and_then(|place| place.at.parse::<SourceLocation>().ok());
     Some(Fault {
         wrong_step: wrong_step
             .map(|(first, step)| WrongStep { check: step.check.to_owned(), event: first.event }),
@@ -59,7 +61,7 @@ pub(super) fn fault(run: &Run, objection: &Violation, places: &Places) -> Option
             ..needs(&events)
         },
         ending,
-        place: places.all.first().map(|place| without_column(&place.at).to_owned()),
+        place: location.map(|location| location.without_column().to_string()),
         chronicle: chronicle(run),
     })
 }
@@ -74,10 +76,6 @@ fn needs(events: &Events) -> Needs {
         snapshots: servers.iter().any(|server| server.log.base().0 > 0),
         ..Needs::default()
     }
-}
-
-fn without_column(place: &str) -> &str {
-    place.match_indices(':').nth(1).map_or(place, |(end, _)| &place[..end])
 }
 
 fn chronicle(run: &Run) -> Chronicle {

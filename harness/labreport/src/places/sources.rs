@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
+use labrecord::SourceLocation;
 use labsim::coverage::Line;
 
 pub(super) struct Sources {
@@ -107,15 +108,14 @@ impl Sources {
 
     /// The line of a place such as `raft/src/raft.rs:12:9`, if it is in one of the student's functions.
     pub(super) fn line_at(&mut self, place: &str) -> Option<Line> {
-        self.open(Path::new(&place[..place.find(".rs:")? + ".rs".len()]))?;
+        self.open(Path::new(&place.parse::<SourceLocation>().ok()?.file))?;
         self.known_line(place)
     }
 
     /// The same, for a file that is open already.
     pub(super) fn known_line(&self, place: &str) -> Option<Line> {
-        let (path, rest) = place.split_at(place.find(".rs:")? + ".rs".len());
-        let number: u32 = rest.split(':').nth(1)?.parse().ok()?;
-        let file = self.files.iter().position(|file| file.path == path.replace('\\', "/"))?;
+        let SourceLocation { file: path, line: number, .. } = place.parse().ok()?;
+        let file = self.files.iter().position(|file| file.path == path)?;
         self.files[file].lines.get((number as usize).checked_sub(1)?)?.function?;
         Some(Line { file, number })
     }
@@ -171,7 +171,7 @@ impl Sources {
     /// File, line and column, as the compiler writes them.
     pub(super) fn place(&self, line: Line) -> String {
         let indent = self.line(line).text.chars().take_while(|it| it.is_whitespace()).count();
-        format!("{}:{}:{}", self.path(line), line.number, indent + 1)
+        SourceLocation::new(self.path(line), line.number, Some(indent as u32 + 1)).to_string()
     }
 }
 

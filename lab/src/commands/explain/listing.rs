@@ -3,6 +3,8 @@
 use std::fmt::Write as _;
 use std::ops::RangeInclusive;
 
+use labrecord::SourceLocation;
+
 use crate::commands::debug::gdb::Values;
 use crate::outcome::places::{Call, Diagnosis, Located, Place, Save};
 use crate::terminal::text::{counted, folded, one_line};
@@ -29,9 +31,8 @@ impl Listing {
         }
         for (rank, place) in located.places.iter().enumerate() {
             listing.text += &format!("\n{}\n  --> {}\n", folded(&place.sentence(), 2), place.at);
-            let Some(((file, line), source)) = place.line().and_then(|it| Some((it, read(it.0)?))) else {
-                continue;
-            };
+            let Ok(SourceLocation { file, line, .. }) = place.at.parse() else { continue };
+            let Some(source) = read(&file) else { continue };
             let source = Vec::from_iter(source.lines());
             let shown = window(place, line, LINES[rank.min(1)], source.len() as u32);
             listing.text += &excerpt(&source, shown.clone(), line, place.call.as_ref());
@@ -39,8 +40,7 @@ impl Listing {
             if let Some((call, stop)) = stop.filter(|_| rank == 0) {
                 let mut lines = Vec::from_iter(shown.filter(|&it| it == line || call.has_run(it)));
                 lines.sort_by_key(|it| it.abs_diff(line));
-                listing.values =
-                    Some(Values { file: file.to_owned(), function: place.function.clone(), stop, lines });
+                listing.values = Some(Values { file, function: place.function.clone(), stop, lines });
             }
         }
         if located.places.iter().any(|it| it.call.is_some()) {
