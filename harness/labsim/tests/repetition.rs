@@ -114,6 +114,22 @@ fn the_first_failure_is_announced_and_the_shortest_run_is_reported_last() {
 }
 
 #[test]
+fn bad_lost_process() {
+    bad("bad_lost_process", || {
+        // SAFETY: ends the process of this run.
+        unsafe { libc::raise(libc::SIGKILL) };
+    });
+}
+
+#[test]
+fn a_run_that_has_lost_its_process_is_counted_among_the_causes() {
+    if labsim::unsupported().is_none() {
+        let [out, _] = output_of(&["bad_odd", "bad_lost_process"]);
+        assert!(out.contains("3 tests failed, with 2 causes"), "{out}");
+    }
+}
+
+#[test]
 fn no_report_comes_from_a_draft() {
     for arguments in [&["bad_odd"][..], &["bad_odd_again"], &["--exact", "bad_odd", "bad_odd_again"]] {
         let [out, _] = output_of(arguments);

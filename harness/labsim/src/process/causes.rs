@@ -6,6 +6,9 @@ use std::cmp::Reverse;
 
 use super::failure::Failure;
 
+/// Further causes get one line each, so that the output fits on a screen or two.
+pub(super) const DETAILED_MAX: usize = 4;
+
 /// Failures that are reported once.
 #[derive(Debug)]
 pub(super) struct Cause {
@@ -30,6 +33,8 @@ enum Rank {
 /// The causes of these failures, the most useful first. `examine` completes the finding of one failure. It is called
 /// at most once for each symptom, because it repeats the run. A long run is left as it is if a shorter one has already
 /// shown a mistake: it is most likely a consequence, and the user would wait for it.
+///
+/// The cause with the most tests is always among the first [`DETAILED_MAX`]. Those after them are ordered by size.
 pub(super) fn of(mut failures: Vec<Failure>, mut examine: impl FnMut(&mut Failure)) -> Vec<Cause> {
     failures.sort_by(|one, other| one.length().cmp(&other.length()));
     let mut symptoms = merge(failures.into_iter().map(Cause::new), Cause::has_same_symptom);
@@ -45,7 +50,15 @@ pub(super) fn of(mut failures: Vec<Failure>, mut examine: impl FnMut(&mut Failur
     symptoms.sort_by_key(Cause::rank);
     let mut causes = merge(symptoms.into_iter(), Cause::includes);
     causes.sort_by_key(|cause| (cause.rank(), Reverse(cause.tests)));
+    bring_largest_forward(&mut causes);
     causes
+}
+
+fn bring_largest_forward(causes: &mut [Cause]) {
+    let Some((detailed, others)) = causes.split_at_checked(DETAILED_MAX) else { return };
+    let largest = |causes: &[Cause]| causes.iter().map(|cause| cause.tests).max();
+    let kept = DETAILED_MAX - usize::from(largest(others) > largest(detailed));
+    causes[kept..].sort_by_key(|cause| Reverse(cause.tests));
 }
 
 /// Adds each cause to the first earlier one to which it `belongs`.

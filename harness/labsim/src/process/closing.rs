@@ -4,11 +4,10 @@
 
 use std::fmt::Write as _;
 use std::io::Write as _;
-use std::path::Path;
 use std::sync::{Mutex, MutexGuard, Once, PoisonError};
 use std::{fs, io, mem};
 
-use super::causes::{self, Cause};
+use super::causes::{self, Cause, DETAILED_MAX};
 use super::failure::Failure;
 use super::finding::Finding;
 use super::terminal::{interrupts_line_of_test, show};
@@ -16,10 +15,12 @@ use super::terminal::{interrupts_line_of_test, show};
 /// Whether a process can print after the last line of the test harness. On Windows, it ends without calling back.
 pub(super) const IS_POSSIBLE: bool = cfg!(unix);
 
-/// Further causes are only counted, so that the output fits on a screen or two.
-const CAUSES_MAX: usize = 4;
-/// The maximum length of a headline that is not part of a report, in characters.
-const HEADLINE_MAX: usize = 240;
+/// How many further causes get a line of their own. The smaller ones share one line.
+const LISTED_MAX: usize = 8;
+/// How many lines are shown from the end of a run's own output.
+const OUTPUT_LINES_MAX: usize = 12;
+/// The maximum length of a headline that is not part of a report, or of a line of output, in characters.
+const LINE_MAX: usize = 240;
 
 /// The facts that the tests have left for the end.
 struct Collected {
@@ -109,9 +110,13 @@ fn outline(failure: &Failure, remark: &str) -> String {
 }
 
 pub(super) fn headline(finding: &Finding) -> String {
-    match finding.headline.char_indices().nth(HEADLINE_MAX) {
-        Some((end, _)) => format!("{}...", &finding.headline[..end]),
-        None => finding.headline.clone(),
+    cut(&finding.headline)
+}
+
+fn cut(line: &str) -> String {
+    match line.char_indices().nth(LINE_MAX) {
+        Some((end, _)) => format!("{}...", &line[..end]),
+        None => line.to_owned(),
     }
 }
 
@@ -125,14 +130,12 @@ extern "C" fn close() {
     }
     let mut causes = causes::of(failures, Failure::examine);
     causes[0].example.retell();
-    for position in 1..causes.len().min(CAUSES_MAX) {
+    for position in 1..causes.len().min(DETAILED_MAX) {
         if gets_report(&causes, position) {
             causes[position].example.write_files();
         }
     }
-    if let Some((file, contents)) = &causes[0].example.finding().bookmark {
-        write_bookmark(file, contents);
-    }
+    write_bookmark(causes[0].example.finding());
     // An error cannot be reported anywhere.
     let mut out = io::stdout();
     let _ = out.write_all(text(&causes).as_bytes()).and_then(|()| out.flush());
@@ -159,16 +162,14 @@ fn text(causes: &[Cause]) -> String {
     if let [Cause { example, tests: 1, .. }] = causes {
         return output_of(example) + &example.whole_report();
     }
-    let shown = || causes.iter().enumerate().take(CAUSES_MAX).rev();
+    let shown = || causes.iter().enumerate().take(DETAILED_MAX).rev();
     // The runs may have printed much, so that comes before all reports.
     let reported = shown().filter(|(position, _)| gets_report(causes, *position));
     let mut text = String::from_iter(reported.map(|(_, cause)| output_of(&cause.example)));
     let tests = causes.iter().map(|cause| cause.tests).sum();
     text += &format!("{} failed, with {}", counted(tests, "test"), counted(causes.len(), "cause"));
-    if causes.len() > CAUSES_MAX {
-        text += &format!(", of which {CAUSES_MAX} are shown");
-    }
     text += if causes.len() > 1 { ". Begin with cause 1, which comes last\n" } else { "\n" };
+    text += &further_causes(causes);
     for (position, cause) in shown() {
         let Cause { example, tests, .. } = cause;
         let _ = writeln!(text, "\n==== cause {}, in {} ====", position + 1, counted(*tests, "test"));
@@ -182,21 +183,44 @@ fn text(causes: &[Cause]) -> String {
     text
 }
 
-/// The output of a run with a heading, unless it is empty.
-fn output_of(failure: &Failure) -> String {
-    match failure.output.trim_end() {
-        "" => String::new(),
-        output => {
-            format!("---- output of {}, seed {} ----\n{output}\n\n", failure.short_name(), failure.seed)
-        }
+/// The lines for the causes without details, so that every failed test is counted somewhere.
+fn further_causes(causes: &[Cause]) -> String {
+    let mut text = String::from(if causes.len() > DETAILED_MAX { "\n" } else { "" });
+    let (named, smallest) = causes.split_at(causes.len().min(DETAILED_MAX + LISTED_MAX));
+    if !smallest.is_empty() {
+        let tests = smallest.iter().map(|cause| cause.tests).sum();
+        let _ = writeln!(text, "{}, in {}", counted(smallest.len(), "more cause"), counted(tests, "test"));
     }
+    for (position, Cause { example, tests, .. }) in named.iter().enumerate().skip(DETAILED_MAX).rev() {
+        let (tests, name) = (counted(*tests, "test"), example.short_name());
+        let _ = writeln!(text, "cause {}, in {tests}: {name}: {}", position + 1, headline(example.finding()));
+    }
+    text
+}
+
+/// The end of a run's output with a heading, unless it is empty.
+fn output_of(failure: &Failure) -> String {
+    match end_of(&failure.output).as_str() {
+        "" => String::new(),
+        end => format!("---- output of {}, seed {} ----\n{end}\n", failure.short_name(), failure.seed),
+    }
+}
+
+/// The last lines of a run's output. Code that prints at each message would otherwise bury the reports.
+pub(super) fn end_of(output: &str) -> String {
+    let lines = output.trim_end().lines();
+    let hidden = lines.clone().count().saturating_sub(OUTPUT_LINES_MAX);
+    let gap = (hidden > 0).then(|| format!("[{}: add `-- --nocapture`]", counted(hidden, "earlier line")));
+    gap.into_iter().chain(lines.skip(hidden).map(cut)).map(|line| line + "\n").collect()
 }
 
 fn counted(number: usize, noun: &str) -> String {
     format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }
 
-fn write_bookmark(file: &Path, contents: &str) {
+/// Notes that this failure is the last one that was shown.
+pub(super) fn write_bookmark(finding: &Finding) {
+    let Some((file, contents)) = &finding.bookmark else { return };
     let beside = file.with_extension(std::process::id().to_string());
     // Without the file, the command needs its arguments.
     if fs::write(&beside, contents).and_then(|()| fs::rename(&beside, file)).is_err() {
@@ -240,11 +264,30 @@ next: explain m::c
     }
 
     #[test]
-    fn many_causes_do_not_fill_the_terminal() {
-        let names = "abcdefg".chars().map(String::from);
+    fn many_causes_account_for_all_tests_and_do_not_fill_the_terminal() {
+        let names = ('a'..='z').map(String::from);
         let text = closing(names.map(|name| failure(&name, 1, &name, &name)).collect());
-        assert!(text.starts_with("7 tests failed, with 7 causes, of which 4 are shown"), "{text}");
-        assert_eq!(text.matches("==== cause").count(), CAUSES_MAX, "{text}");
+        let counts = text.split(", in ").filter_map(|rest| rest.split_once(" test")?.0.parse::<usize>().ok());
+        assert_eq!(Vec::from_iter(counts), [&[26, 14][..], &[1; 12]].concat(), "{text}");
+        assert_eq!(text.matches("==== cause").count(), DETAILED_MAX, "{text}");
+    }
+
+    #[test]
+    fn the_largest_cause_is_shown_however_little_is_known_about_it() {
+        let small = ["a", "b", "c", "d", "e"].map(|name| failure(name, 1, name, name));
+        let large = ["x", "y", "z"].map(|name| failure(name, 1, "order", ""));
+        let text = closing([&small[..], &large].concat());
+        assert!(text.contains("==== cause 4, in 3 tests ====\nx FAILED: order is wrong\n"), "{text}");
+        assert!(text.contains("\ncause 5, in 1 test: d: d is wrong\n"), "{text}");
+    }
+
+    #[test]
+    fn only_the_end_of_a_long_output_is_shown() {
+        let mut talks = failure("a", 1, "term", "");
+        talks.output = "printed\n".repeat(9000) + &"ä".repeat(9000) + "\nthe last line";
+        let text = closing(vec![talks]);
+        assert!(text.len() < 1000, "{} bytes", text.len());
+        assert!(text.contains("[8990 earlier lines") && text.contains("the last line\n"), "{text}");
     }
 
     #[test]

@@ -25,18 +25,24 @@ pub(super) struct Failure {
 }
 
 impl Failure {
-    /// Returns `None` if the run has no finding.
-    pub(super) fn new(seeds: &Seeds<'_>, seed: u64, finished: &Finished) -> Option<Failure> {
-        finished.finding.as_ref()?;
-        Some(Failure {
+    /// A run that has lost its process has no finding. It is grouped by the first line of its report.
+    pub(super) fn new(seeds: &Seeds<'_>, seed: u64, finished: &Finished) -> Failure {
+        let mut finished = finished.clone();
+        if finished.finding.is_none() {
+            let headline = finished.text.lines().next().unwrap_or_default().to_owned();
+            finished.finding = Some(Finding { symptom: headline.clone(), headline, ..Finding::default() });
+            // A repetition would add nothing.
+            finished.is_draft = false;
+        }
+        Failure {
             test: seeds.test.to_owned(),
             seed,
             output: String::new(),
-            finished: finished.clone(),
+            finished,
             wall_max: seeds.wall_max,
             real: seeds.real,
             variables: seeds.variables.to_vec(),
-        })
+        }
     }
 
     pub(super) fn finding(&self) -> &Finding {
@@ -103,7 +109,7 @@ impl Failure {
         let seeds = Seeds { test, wall_max: Duration::MAX, real: false, check: false, variables: &[] };
         let text = format!("the report of {test}\n");
         let finished = Finished { switches, text, finding: Some(finding), ..Finished::default() };
-        Failure::new(&seeds, 7, &finished).expect("it has a finding")
+        Failure::new(&seeds, 7, &finished)
     }
 
     pub(super) fn finding_mut(&mut self) -> &mut Finding {

@@ -19,7 +19,7 @@ pub struct Finding {
     /// The command that the user should try next.
     pub next: Option<String>,
     /// A file and its contents, by which that command finds this failure without arguments. It is written if the
-    /// output ends with the command.
+    /// output ends with this report, or if the test prints the report itself.
     pub bookmark: Option<(PathBuf, String)>,
     /// If this is set and the failure will be shown, the seed is run again, and [`repetition`](crate::repetition)
     /// returns this text there. If that run is the same, its report and its finding are shown.

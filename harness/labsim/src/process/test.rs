@@ -380,30 +380,29 @@ fn report_failure(seeds: &Seeds<'_>, seed: u64, ended: &mut Ended, reports: Repo
     let Ended { finished, output, .. } = ended;
     // Two mistakes may have the same symptom, until a repetition tells them apart. A root already names its mistake.
     seeds.repeat(seed, finished, &|finding| finding.is_provisional && !finding.is_root);
-    let shared = Failure::new(seeds, seed, finished).filter(|failure| match reports {
-        Reports::All => false,
-        Reports::ByCause => closing::IS_POSSIBLE || !closing::is_new_symptom(failure.finding()),
-    });
-    let Some(mut failure) = shared else {
+    let mut failure = Failure::new(seeds, seed, finished);
+    // A user who asks for output gets all of it, from every test.
+    let wants_output = reports == Reports::All || !is_captured() || std::env::var_os("LAB_LOG").is_some();
+    if wants_output {
+        print_output(output);
+    } else if closing::IS_POSSIBLE {
+        failure.output = std::mem::take(output);
+    } else {
+        print_output(&closing::end_of(output));
+    }
+    if reports == Reports::All || !closing::IS_POSSIBLE && closing::is_new_symptom(failure.finding()) {
         seeds.repeat(seed, finished, &|_| true);
         seeds.retell(seed, finished);
         write_result_file(seed, finished);
-        print_output(output);
+        finished.finding.iter().for_each(closing::write_bookmark);
         return shown(seeds, seed, 1, finished);
-    };
+    }
     write_result_file(seed, finished);
     let line = format!("{}: FAILED with seed {seed}: {}", seeds.test, closing::headline(failure.finding()));
-    // A user who asks for output gets it from every test.
-    let speaks = !is_captured() || std::env::var_os("LAB_LOG").is_some() || !closing::IS_POSSIBLE;
-    if speaks {
-        print_output(output);
-    } else {
-        failure.output = std::mem::take(output);
-    }
     if closing::IS_POSSIBLE {
         closing::add_failure(failure);
     }
-    if speaks { line } else { String::new() }
+    if wants_output || !closing::IS_POSSIBLE { line } else { String::new() }
 }
 
 /// The warnings of the runs of a test that passed, each only once: those in their notes, and the lines of

@@ -1,5 +1,7 @@
 //! The tests that failed, in the order of the guides' steps, and their overview.
 
+use std::cmp::Reverse;
+
 use crate::course::steps::Language;
 use crate::engine::workspace::{Selection, Test};
 use crate::outcome::cause::Signature;
@@ -43,7 +45,8 @@ pub(super) fn in_order<'a>(
     failed.into_iter().map(|(_, failed)| failed).collect()
 }
 
-/// One entry for each rule and line of the student's code, with the number of its tests and the earliest one.
+/// One entry for each rule and line of the student's code, with the number of its tests and the earliest one. The
+/// entry of the report comes first, and then the largest.
 pub(super) fn overview(failed: &[FailedTest<'_>]) -> String {
     let mut entries: Vec<(String, &str, usize)> = Vec::new();
     for FailedTest { name, first, .. } in failed {
@@ -52,6 +55,9 @@ pub(super) fn overview(failed: &[FailedTest<'_>]) -> String {
             Some((.., count)) => *count += 1,
             None => entries.push((title, name, 1)),
         }
+    }
+    if let [_reported, others @ ..] = &mut entries[..] {
+        others.sort_by_key(|(.., count)| Reverse(*count));
     }
     let mut text = format!("{} failed:\n", counted(failed.len(), "test"));
     for (title, test, count) in entries.iter().take(ENTRIES_MAX) {
@@ -114,17 +120,18 @@ mod tests {
         ]);
         let expected = "8 tests failed:
    3 x  rule a at raft/src/x.rs:7, first in t0_2A
+   2 x  rule a, first in t5_2A
    1 x  rule a at raft/src/x.rs:8, first in t1_2A
    1 x  rule b at raft/src/x.rs:7, first in t2_2A
-   2 x  rule a, first in t5_2A
    1 x  failure without a rule, first in t7_2A
 ";
         assert_eq!(text, expected);
     }
 
     #[test]
-    fn entries_beyond_the_limit_are_counted() {
+    fn only_the_smallest_entries_are_counted_together() {
         let text = overview_of(&["a", "b", "c", "d", "e", "f", "g", "h", "h"].map(|rule| (Some(rule), "")));
-        assert!(text.ends_with("rule f, first in t5_2A\n   3 x  something else\n"), "{text}");
+        assert!(text.contains("2 x  rule h"), "{text}");
+        assert!(text.ends_with("rule e, first in t4_2A\n   2 x  something else\n"), "{text}");
     }
 }
