@@ -187,6 +187,12 @@ def failed_tests(output: str) -> list[str]:
     return "".join(re.findall(r"\nfailures:\n((?:    \S+\n)+)", output)).split()
 
 
+def reported_runs(output: str) -> list[tuple[str, str]]:
+    """The test and the seed of each run that a report or its command names."""
+    named = r"(\S+): FAILED with seed (\d+)|cargo lab explain (\S+) (\d+)|next: .*LAB_SEED=(\d+).* --exact (\S+)"
+    return [(run[1] or run[3] or run[6], run[2] or run[4] or run[5]) for run in re.finditer(named, output)]
+
+
 def clear_environment() -> None:
     """Removes the user's settings that would change a run or its report."""
     for name in list(os.environ):

@@ -18,6 +18,12 @@ pub const USUAL_WALKS: u32 = 150;
 pub const LAST_STORY: &str = "last-story.txt";
 /// The labs whose failures have stories, from the first to the last.
 pub const LABS: [&str; 4] = ["2A", "2B", "2C", "2D"];
+/// The notice before a search, which may take a minute on a busy machine.
+pub const SEARCHING: &str = "searching for a story: a few moves that show this failure";
+/// The notice after a search without a result.
+pub const NONE_FOUND: &str = "no story was found";
+/// The command that opens the last story that was shown.
+pub const PLAY_LAST: &str = "cargo lab play --story";
 
 const EXPLORATION: &str = "LABTEST_EXPLORATION";
 const EXPLORATION_FILE: &str = "LABTEST_EXPLORATION_FILE";

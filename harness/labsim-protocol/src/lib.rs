@@ -78,6 +78,8 @@ pub mod variable {
     /// The program wants [`Message::Waiting`](crate::Message::Waiting). With the value `all`, the output of each
     /// run also ends with its report, as on a terminal. A failed run may be repeated to complete that report.
     pub const SHOWS: &str = "LABSIM_SHOWS";
+    /// With [`SHOWS`] set to `all`: the report of a failure is the excerpt with which `cargo test` would end.
+    pub const EXCERPT: &str = "LABSIM_EXCERPT";
     /// The limit of CPU time for a run, in seconds. A run that reaches its limit of real time first is
     /// [`Starved`](crate::Status::Starved).
     pub const CPU: &str = "LABSIM_CPU";

@@ -52,6 +52,8 @@ struct QueuedTest {
     /// Whether the test failed when it last ran.
     failed_before: bool,
     has_begun: bool,
+    /// The seed whose failure was printed before the test had ended.
+    announced_seed: Option<u64>,
     is_reported: bool,
 }
 
@@ -91,6 +93,7 @@ impl Queue {
                 units: 0,
                 failed_before: false,
                 has_begun: false,
+                announced_seed: None,
                 is_reported: false,
             }
         };
@@ -130,11 +133,12 @@ impl Queue {
     /// Prints the failure of a test without waiting for its other seeds. Prints each rule or place only once,
     /// because one bug often fails many tests.
     fn announce(&mut self, test: usize) {
-        let QueuedTest { name, tally, .. } = &self.tests[test];
+        let QueuedTest { name, tally, announced_seed, .. } = &mut self.tests[test];
         let (Some(board), Some(first)) = (&mut self.board, &tally.first) else { return };
         if self.announced.insert(first.key.clone()) && tally.tried() < tally.wanted {
             let FailedSeed { seed, headline, .. } = &first.failure;
             board.print(&one_line(&format!("failing {name} with seed {seed}: {headline}")));
+            *announced_seed = Some(*seed);
         }
     }
 
@@ -151,7 +155,12 @@ impl Queue {
                 .printed
                 .iter()
                 .find_map(|(known, test)| Some(format!("{} as {test}", first?.shared_with(known)?)));
-            board.print(&line(&test.tally, &name, likeness.as_deref()));
+            let is_announced = first.is_some_and(|first| test.announced_seed == Some(first.failure.seed));
+            board.print(&line(
+                &test.tally,
+                &name,
+                likeness.as_deref().or(is_announced.then_some("see above")),
+            ));
             self.printed.extend(first.filter(|_| likeness.is_none()).map(|first| (first.clone(), name)));
         } else if test.units > 0 {
             board.doing(&name, progress(&test.tally, &name));

@@ -4,7 +4,7 @@ use std::fs;
 use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 
-use labrecord::story::{self, Story, USUAL_WALKS, WALKS};
+use labrecord::story::{self, LABS, Story, USUAL_WALKS, WALKS};
 use labsim_protocol::variable;
 
 use crate::engine::launch::Running;
@@ -82,9 +82,22 @@ impl Recording<'_> {
     }
 
     /// Like [`make`](Recording::make), but prints a message on standard error if the run has to wait for
-    /// other test runs.
+    /// other test runs, or searches for a story.
     pub(crate) fn make_with_notice(&self) -> io::Result<Recorded> {
-        self.make_with(|| eprintln!("{WAITING}"))
+        if self.searches() {
+            eprintln!("{}", story::SEARCHING);
+        }
+        let recorded = self.make_with(|| eprintln!("{WAITING}"))?;
+        if self.searches() && recorded.story.is_none() {
+            eprintln!("{}", story::NONE_FOUND);
+        }
+        Ok(recorded)
+    }
+
+    /// Whether the run is asked for its story, and its lab has stories.
+    fn searches(&self) -> bool {
+        LABS.iter().any(|lab| self.test.ends_with(lab))
+            && self.variables.iter().any(|(name, value)| *name == WALKS && value != "0")
     }
 
     fn make_with(&self, waits: impl Fn()) -> io::Result<Recorded> {
@@ -94,8 +107,9 @@ impl Recording<'_> {
         let stem = file_stem(test, seed);
         let file = |kind: &str| reports.join(format!("{stem}{kind}"));
         let (log, page, report) = (file(".ndjson"), file(".timeline.html"), file(".txt"));
-        // Remove the files of an earlier run, which may come from another build.
+        // Remove the files of an earlier run, which may come from another build. Only a search replaces a story.
         let stories = [true, false].map(|is_same| (is_same, file(Story::file_kind(is_same))));
+        let stories = if self.searches() { stories.to_vec() } else { Vec::new() };
         for old in [&log, &page, &report].into_iter().chain(stories.iter().map(|(_, path)| path)) {
             match fs::remove_file(old) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
@@ -150,6 +164,11 @@ impl Recorded {
     /// Whether a story shows the run's own fault, so that no other short run is needed.
     pub(crate) fn has_own_story(&self) -> bool {
         self.story.as_ref().is_some_and(|story| story.is_same)
+    }
+
+    /// Whether `cargo lab explain` has more to say than the report: the lines that ran.
+    pub(crate) fn has_lines_that_ran(&self) -> bool {
+        self.located.places.iter().any(|place| place.call.is_some())
     }
 
     /// The paths of the files, one per line. Scripts find them by their labels, so the timeline stays `page`.

@@ -29,8 +29,13 @@ pub struct ViolationSummary {
 
 /// The command that repeats a failure that came `after` slips under these rules.
 pub fn replay_command(test: &str, seed: &str, after: &[String]) -> String {
+    command_for_run("replay", test, seed, after)
+}
+
+/// Like [`replay_command`], with any command that takes a test and a seed.
+pub(crate) fn command_for_run(command: &str, test: &str, seed: &str, after: &[String]) -> String {
     let without = if after.is_empty() { String::new() } else { format!("{WITHOUT}={} ", after.join(",")) };
-    format!("{without}cargo lab replay {test} {seed}")
+    format!("{without}cargo lab {command} {test} {seed}")
 }
 
 /// The violations of a test, each with the position of its example's seed among the test's seeds.

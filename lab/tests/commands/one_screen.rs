@@ -64,3 +64,22 @@ fn the_earliest_step_has_the_screen_and_the_rest_is_in_files() {
     fs::remove_dir_all(root.join("docs/steps")).unwrap();
     assert!(!run(root, &[], "a_2A").contains("  guide "));
 }
+
+#[test]
+fn a_failure_has_one_line_of_progress_one_report_and_one_command() {
+    let (said, _) = lab(tree(WAITS).path(), &["run", "a_2A", "--first-seed", "3", "--seeds", "2"]);
+    // The second seed may end first.
+    assert_eq!(said.matches("seed 3: waited").count(), 1, "{said}");
+    assert_eq!(said.matches("cargo lab ").count(), 1, "{said}");
+    assert_says(&said, &["searching for a story", "no story was found", "\nnext: cargo lab replay a_2A 3@"]);
+}
+
+#[test]
+fn only_a_new_search_removes_the_story_of_a_run() {
+    let (place, story) = (tree(WAITS), "target/lab-reports/lab.a_2A-seed-3.story.txt");
+    put(place.path(), story, "servers 3\n");
+    for (command, is_kept) in [("explain", true), ("replay", true), ("simplify", false)] {
+        let (said, _) = lab(place.path(), &[command, "a_2A", "3"]);
+        assert_eq!(place.path().join(story).exists(), is_kept, "{command}: {said}");
+    }
+}

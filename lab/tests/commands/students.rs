@@ -64,7 +64,7 @@ fn a_failure_is_recorded_and_can_be_replayed() {
         &said,
         &["2A        1       1       0        0       11", "2B        1       0       1        0       11"],
     );
-    assert_says(&said, &["---- b_2B with seed 5 ----", "replay  cargo lab replay b_2B 5@ab12"]);
+    assert_says(&said, &["---- b_2B with seed 5 ----", "\nnext: cargo lab replay b_2B 5@ab12\n"]);
     let reports = place.path().join("target/lab-reports");
     let page = reports.join("lab.b_2B-seed-5.timeline.html");
     assert_says(&said, &[&format!("page    {}", page.display())]);

@@ -2,6 +2,7 @@
 
 use labcluster::rule::Violation;
 use labcluster::run::{Failure, Run};
+use labrecord::story::PLAY_LAST;
 use labsim::{Finding, ThreadDump};
 
 use super::eventlog::{self, explain_command};
@@ -50,16 +51,15 @@ pub fn complete(
     if let Some(mut notes) = run.lock_after_end(&run.shared.notes) {
         notes.taught_rule = places.findings.rule().map(|rule| rule.id.to_owned());
     }
-    let finding = finding(run, &objection, places, report.simulated);
-    Some(Finding { excerpt, next: next.or(finding.next), ..finding })
+    // Only the tests of a harness ask for the full length, and they fail on purpose.
+    let bookmark = if length == Length::Short { eventlog::bookmark(run) } else { None };
+    Some(Finding { excerpt, next, bookmark, ..finding(run, &objection, places) })
 }
 
-fn finding(run: &Run, objection: &Violation, places: Places, is_simulated: bool) -> Finding {
+fn finding(run: &Run, objection: &Violation, places: Places) -> Finding {
     let mut finding = Finding {
         symptom: objection.key(),
         headline: objection.headline().to_owned(),
-        next: explain_command(run).filter(|_| is_simulated),
-        bookmark: eventlog::bookmark(run),
         facts: story::fault(run, objection, &places).map(|fault| labrecord::story::encode(&fault)),
         ..Finding::default()
     };
@@ -82,7 +82,7 @@ struct Output {
     log: Option<String>,
     /// The report without a command: its shortest form if the full one is in a file.
     excerpt: Option<String>,
-    /// The command that the user should try next, if it is not the usual one.
+    /// The command that the user should try next, unless it is the one that repeats the run.
     next: Option<String>,
 }
 
@@ -153,16 +153,17 @@ fn write_output(
     report.stuck.clear();
     // The end of the output names the next command itself.
     let mut excerpt = forms.full.clone() + &style.paint(&written);
-    if let Some(command) = explain_command(run).filter(|_| report.simulated && !places.all.is_empty()) {
+    let mut next = explain_command(run, &places);
+    if let Some(command) = &next {
         written += &format!("the lines that ran, and your values: {command}\n");
     }
-    let (mut story_line, mut next) = (String::new(), None);
+    let mut story_line = String::new();
     if let Some((story, path)) = story.and_then(|story| story::write(run, &story).map(|path| (story, path))) {
         written += &format!("the story, move by move: cargo lab play {}\n", path.display());
         if story.is_same {
-            next = Some(story::PLAY_LAST.to_owned());
+            next = Some(PLAY_LAST.to_owned());
         } else {
-            story_line = format!("the other fault, move by move: {}\n", story::PLAY_LAST);
+            story_line = format!("the other fault, move by move: {PLAY_LAST}\n");
         }
     }
     let mut failure_report = forms.full;

@@ -14,9 +14,6 @@ use super::style::Style;
 use crate::findings::Kind;
 use crate::places::Places;
 
-/// The command that opens the last story that was shown.
-pub(super) const PLAY_LAST: &str = "cargo lab play --story";
-
 /// The rules of [`Nature::OfThreads`].
 const OF_THREADS: [&Rule; 5] = [
     &rules::CALLS_RETURN,

@@ -25,7 +25,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use labsim_protocol::variable::{CPU, JUDGE, REVIEW, SHOWS};
+use labsim_protocol::variable::{CPU, EXCERPT, JUDGE, REVIEW, SHOWS};
 use labsim_protocol::{MISMATCH, Message, Nonce, Request, SeedResult, Status, VERSION};
 
 use super::child::{Ended, ExitKind};
@@ -132,7 +132,11 @@ impl Socket<'_> {
                 }
             },
         };
-        if self.shows.as_deref() == Some("all") {
+        let excerpt = finished.finding.take().and_then(|finding| finding.excerpt);
+        if let Some(excerpt) = excerpt.filter(|_| std::env::var_os(EXCERPT).is_some()) {
+            output = format!("{}\n\n{excerpt}", output.trim_end());
+            finished.text = excerpt;
+        } else if self.shows.as_deref() == Some("all") {
             output += &shown(self.seeds, seed, 1, &finished);
         }
         SeedResult { status, output, ..result(seed, &finished) }

@@ -35,9 +35,14 @@ pub(crate) fn success(name: &str, seed: u64, runs: u32, finished: &Finished) -> 
 }
 
 pub(crate) fn failure(name: &str, seed: u64, real: bool, text: &str) -> String {
+    let report = format!("{name}: FAILED with seed {seed}\n{}\n", text.trim_end());
+    if std::env::var_os(variable::SHOWS).is_some() {
+        // The program that shows this has its own commands. Ours may not work there, as outside of its container.
+        return report;
+    }
     let doubt = if real { " (in real time the system orders the threads: it may not come back)" } else { "" };
     let command = replay_command(name, seed, real);
-    format!("{name}: FAILED with seed {seed}\n{}\nto see it again{doubt}:\n  {command}\n", text.trim_end())
+    format!("{report}to see it again{doubt}:\n  {command}\n")
 }
 
 /// The command that repeats a test with this seed, the current trim, and the same kind of time.

@@ -3,13 +3,16 @@
 use std::path::Path;
 use std::{env, io};
 
+use labrecord::story::PLAY_LAST;
+use labsim_protocol::variable::EXCERPT;
+
 use super::failed_tests::{FailedTest, overview};
 use crate::engine::recorded_run::{Recorded, Recording, with_story, without_colours};
 use crate::engine::time::Time;
 use crate::engine::workspace::Selection;
 use crate::grading::policy::Policy;
 use crate::outcome::verdict::TestVerdict;
-use crate::outcome::violation_summary::replay_command;
+use crate::outcome::violation_summary::command_for_run;
 use crate::system::files::write_whole;
 use crate::terminal::text::counted;
 use crate::tracking::saved_results::Progress;
@@ -33,18 +36,23 @@ pub(super) struct Reports<'a> {
 }
 
 impl Reports<'_> {
-    /// Prints the overview and the first report, and writes all reports to a file. Returns whether that report has the
-    /// story of its failure.
-    pub(super) fn print_earliest(&self, failed: &[FailedTest<'_>]) -> io::Result<bool> {
-        let Some(earliest) = failed.first() else { return Ok(false) };
+    /// Prints the overview, the excerpt of the first report and one next command. Writes all reports to a file. Without
+    /// a story, `simpler_run` may find a better command.
+    pub(super) fn print_earliest(
+        &self,
+        failed: &[FailedTest<'_>],
+        simpler_run: impl FnOnce(&FailedTest<'_>) -> io::Result<Option<String>>,
+    ) -> io::Result<()> {
+        let Some(earliest) = failed.first() else { return Ok(()) };
         let file = self.selection.suite(earliest.test).reports().join("failures.txt");
-        let all: String = failed.iter().map(|it| describe(it, it.first.report.trim(), None)).collect();
+        let all: String = failed.iter().map(|one| in_full(one, None)).collect();
         let written = write_whole(&file, without_colours(all.trim_start()));
         if let Err(error) = &written {
             eprintln!("warning: the reports were not stored: {error}");
         }
-        let recorded = self.record(earliest, self.tells_stories)?;
-        let has_story = recorded.as_ref().is_some_and(Recorded::has_own_story);
+        let mut variables = vec![(EXCERPT, "1".to_owned())];
+        variables.extend(self.tells_stories.then(with_story));
+        let recorded = self.record(earliest, variables)?;
         let (text, output_lines) = text_of(earliest, recorded.as_ref());
         // A user who sets `LAB_LOG` wants to read the output.
         let is_whole = written.is_err() || env::var_os("LAB_LOG").is_some_and(|it| !it.is_empty());
@@ -53,10 +61,18 @@ impl Reports<'_> {
             print!("\n{}", overview(failed));
         }
         print!("{}", describe(earliest, &text, recorded.as_ref()));
-        if written.is_ok() && (failed.len() > 1 || recorded.filter(has_failed).is_none()) {
+        if written.is_ok() && (failed.len() > 1 || !recorded.as_ref().is_some_and(has_failed)) {
             println!("  all     {}, or run with --all-reports", file.display());
         }
-        Ok(has_story)
+        let next = if recorded.as_ref().is_some_and(Recorded::has_own_story) {
+            PLAY_LAST.to_owned()
+        } else {
+            let has_lines = recorded.as_ref().is_some_and(Recorded::has_lines_that_ran);
+            let usual = command(if has_lines { "explain" } else { "replay" }, earliest, recorded.as_ref());
+            simpler_run(earliest)?.unwrap_or(usual)
+        };
+        println!("next: {next}");
+        Ok(())
     }
 
     /// Prints the uncut report of each failure that is unlike those before it.
@@ -64,8 +80,8 @@ impl Reports<'_> {
         let mut shown: Vec<&FailedTest<'_>> = Vec::new();
         for one in failed {
             if shown.iter().all(|known| known.first.shared_with(one.first).is_none()) {
-                let recorded = if shown.len() < RECORDED_MAX { self.record(one, false)? } else { None };
-                print!("{}", describe(one, text_of(one, recorded.as_ref()).0, recorded.as_ref()));
+                let recorded = if shown.len() < RECORDED_MAX { self.record(one, Vec::new())? } else { None };
+                print!("{}", in_full(one, recorded.as_ref()));
                 shown.push(one);
             }
         }
@@ -76,10 +92,9 @@ impl Reports<'_> {
     fn record(
         &self,
         FailedTest { test, name, first, .. }: &FailedTest<'_>,
-        tells_story: bool,
+        mut variables: Vec<(&'static str, String)>,
     ) -> io::Result<Option<Recorded>> {
-        let mut variables = vec![("LAB_TIME", self.time.to_string())];
-        variables.extend(tells_story.then(with_story));
+        variables.push(("LAB_TIME", self.time.to_string()));
         variables.extend(self.policy.iter().flat_map(|policy| policy.variables_of_replay(&first.after)));
         let suite = self.selection.suite(test);
         let recording = Recording { suite, test: &test.name, seed: first.failure.seed.into(), variables };
@@ -121,35 +136,49 @@ fn shortened(text: &str, output_lines: usize) -> String {
     Vec::from_iter([gap(from), Some(kept), gap(lines.len() - to)].into_iter().flatten()).join("\n")
 }
 
-/// `text` with a heading and the replay command. Adds the guide's step and the run's files where `text` lacks
-/// them, because it was cut or comes from the harness of an earlier release.
+/// The uncut report, with the command that replays its run.
+fn in_full(failed: &FailedTest<'_>, recorded: Option<&Recorded>) -> String {
+    let report = describe(failed, text_of(failed, recorded).0, recorded);
+    format!("{report}  replay  {}\n", command("replay", failed, recorded))
+}
+
+/// The command of this name for the failed run.
+fn command(name: &str, failed: &FailedTest<'_>, recorded: Option<&Recorded>) -> String {
+    let build = recorded.and_then(|recorded| Some(format!("@{}", recorded.build.as_ref()?)));
+    let seed = format!("{}{}", failed.first.failure.seed, build.unwrap_or_default());
+    command_for_run(name, failed.name, &seed, &failed.first.after)
+}
+
+/// `text` with a heading. Adds the guide's step and the run's files where `text` lacks them, because it was cut or
+/// comes from the harness of an earlier release.
 fn describe(failed: &FailedTest<'_>, text: &str, recorded: Option<&Recorded>) -> String {
     let (name, seed) = (failed.name, failed.first.failure.seed);
-    let mut text = format!("\n---- {name} with seed {seed} ----\n{text}\n\n");
+    let mut text = format!("\n---- {name} with seed {seed} ----\n{text}\n");
     match recorded.map(|recorded| &recorded.verdict) {
         Some(TestVerdict::Passed) => {
-            text += "The second run did not fail. In virtual time, that should not happen: \
+            text += "\nThe second run did not fail. In virtual time, that should not happen: \
                      see docs/troubleshooting.md.\n\n";
         }
         Some(TestVerdict::Unknown(why)) => {
-            text += &format!("The second run, which writes the log, was inconclusive: {why}.\n\n")
+            text += &format!("\nThe second run, which writes the log, was inconclusive: {why}.\n\n")
         }
         Some(TestVerdict::Failed(_)) | None => {}
     }
+    // A whole report ends with its timeline. If it cites no step, it has found none that helps.
+    let page = recorded.and_then(|recorded| recorded.page.as_ref());
+    let is_whole = page.is_some_and(|page| text.contains(&*page.to_string_lossy()));
     // The report may cite the guide of an earlier lab.
-    if !text.contains("docs/lab-") {
+    if !is_whole && !text.contains("docs/lab-") {
         text.extend(failed.guide.iter().map(|guide| format!("  guide   {guide}\n")));
     }
     if let Some(mut files) = recorded.cloned() {
         files.report.take_if(|_| text.contains(&files.shown));
-        for file in [&mut files.log, &mut files.page] {
-            file.take_if(|path| text.contains(&*path.to_string_lossy()));
+        if is_whole {
+            (files.log, files.page) = (None, None);
         }
         text += &files.places();
     }
-    let build = recorded.and_then(|recorded| Some(format!("@{}", recorded.build.as_ref()?)));
-    let seed = format!("{seed}{}", build.unwrap_or_default());
-    text + &format!("  replay  {}\n", replay_command(name, &seed, &failed.first.after))
+    text
 }
 
 #[cfg(test)]
@@ -193,7 +222,7 @@ mod tests {
             Vec::from_iter(all.lines().filter_map(|it| it.strip_prefix("  ")?.split(' ').next())).join(" ")
         };
         assert!(!added("step 4 of docs/lab-2a.md").contains("guide"));
-        assert_eq!([added(&recorded.shown), added("cut")], ["log replay", "guide report log page replay"]);
+        assert_eq!([added(&recorded.shown), added("cut")], ["", "guide report log page"]);
     }
 
     #[test]

@@ -32,12 +32,13 @@ use crate::terminal::progress_display::Board;
 use crate::terminal::text::folded;
 use crate::tracking::saved_results::{Progress, Sources};
 use crate::tracking::step_order::StepOrder;
+use failed_tests::FailedTest;
 use failures::Reports;
 
 /// Runs tests over many seeds, with progress and a summary
 ///
 /// Shows a line for each test, and a table at the end. If tests fail, it prints one report: that of the
-/// earliest step in the guide, with the command that replays the run and the path of its timeline.
+/// earliest step in the guide, with the path of its timeline and one next command.
 /// The other reports go to a file. It also prints the warnings of runs that passed, and whatever the grader
 /// would refuse or ignore in this tree. If a speed test has passed and no run has failed, it shows your costs
 /// beside those of the reference solution.
@@ -130,17 +131,20 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
         // Slow failures are not simplified, because that needs many runs.
         let simplifies = time == Time::Sim && !args.no_simplify && slow_failures.is_none();
         // The search enforces all rules, so it cannot reach a failure that follows another broken rule in its run.
-        let first_in_their_runs = failed.iter().filter(|it| it.first.after.is_empty());
-        let runs = first_in_their_runs.map(|it| (it.test, it.first.failure.seed, &*it.first.key));
-        let mut to_simplify = runs.filter(|_| simplifies);
+        let is_simplified = |failed: &FailedTest<'_>| simplifies && failed.first.after.is_empty();
         if args.all_reports {
             reports.print_all(&failed)?;
-            simplify::first_of_each_symptom(&selection, to_simplify, engine.interrupts)?;
+            let chosen = failed.iter().filter(|failed| is_simplified(failed));
+            let runs = chosen.map(|failed| (failed.test, failed.first.failure.seed, &*failed.first.key));
+            simplify::first_of_each_symptom(&selection, runs, engine.interrupts)?;
         } else {
-            let has_story = reports.print_earliest(&failed)?;
-            if let Some((test, seed, _)) = to_simplify.next().filter(|_| !has_story) {
-                simplify::in_one_line(&selection, test, seed, engine.interrupts)?;
-            }
+            reports.print_earliest(&failed, |earliest| {
+                if !is_simplified(earliest) {
+                    return Ok(None);
+                }
+                let seed = earliest.first.failure.seed;
+                simplify::command_of_simpler_run(&selection, earliest.test, seed, engine.interrupts)
+            })?;
         }
     }
     print!("\n{}", table::by_lab(&selection, &tallies, &workspace.names()?));

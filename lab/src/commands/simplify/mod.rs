@@ -231,15 +231,15 @@ pub(crate) fn first_of_each_symptom<'a>(
     Ok(())
 }
 
-/// Simplifies one failure. If there is a simpler run, records it and prints only the command that replays it.
-pub(crate) fn in_one_line(
+/// Simplifies one failure. If there is a simpler run, records it and returns the command that replays it.
+pub(crate) fn command_of_simpler_run(
     selection: &Selection,
     test: &Test,
     seed: u64,
     interrupts: &Receiver<()>,
-) -> io::Result<()> {
+) -> io::Result<Option<String>> {
     let found = simplify(selection, test, &seed.into(), Limits::automatic(AUTOMATIC_TIME), interrupts)?;
-    let Some(simplest) = found.ok().filter(Simplest::is_simpler) else { return Ok(()) };
+    let Some(simplest) = found.ok().filter(Simplest::is_simpler) else { return Ok(None) };
     let build = simplest.record(selection, test)?.build;
     let Simplest { first, best, .. } = simplest;
     let gain = if best.trimmed_run.messages < first.trimmed_run.messages {
@@ -248,8 +248,7 @@ pub(crate) fn in_one_line(
         "fewer faults".to_owned()
     };
     let seed = Seed { number: best.seed, trim: Some(best.trim), build };
-    println!("  simpler cargo lab replay {} {seed}   # {gain}", selection.name_of(test));
-    Ok(())
+    Ok(Some(format!("cargo lab replay {} {seed}   # a simpler run, with {gain}", selection.name_of(test))))
 }
 
 impl Simplest {

@@ -28,7 +28,7 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 use std::{fs, io};
 
-use labcluster::run::Run;
+use labcluster::run::{Run, TimelineSetting};
 use labrecord::play::Order;
 use labsim::ThreadDump;
 
@@ -55,10 +55,14 @@ fn arguments(run: &Run) -> String {
 }
 
 /// The command that explains the failure of this run. In a grade, it names the compiler and the processor. `None` for
-/// a scenario that is played, because a test and a seed do not repeat it.
-pub(crate) fn explain_command(run: &Run) -> Option<String> {
+/// a scenario that is played, because a test and a seed do not repeat it. Also `None` if no line is known to have
+/// run, because the command would then say no more than the report.
+pub(crate) fn explain_command(run: &Run, places: &Places) -> Option<String> {
+    if is_played() || places.all.iter().all(|place| place.call.is_none()) {
+        return None;
+    }
     let origin = if labsim::is_reviewed() { format!("@{}", labsim::seed_origin()) } else { String::new() };
-    (!is_played()).then(|| labsim::with_settings(&format!("cargo lab explain {}{origin}", arguments(run))))
+    Some(labsim::with_settings(&format!("cargo lab explain {}{origin}", arguments(run))))
 }
 
 /// Whether the run is one of a student's own scenario.
@@ -71,12 +75,23 @@ pub(crate) fn title(run: &Run) -> String {
     labsim::observe(|| Order::received().map_or_else(|| run.shared.name.to_string(), |order| order.file))
 }
 
-/// The file by which `cargo lab explain` finds this failure, and its contents. `None` if reports go to another
-/// directory.
+/// Whether `cargo lab` or the grader has started this run.
+fn is_started_by_command() -> bool {
+    [labsim::variable::JUDGE, labsim::variable::WITNESS].iter().any(|name| std::env::var_os(name).is_some())
+}
+
+/// The file by which `cargo lab explain` finds this failure of `cargo test`, and its contents. It ignores
+/// `LAB_TIMELINE`, or an older failure would pass for the last one.
 pub(crate) fn bookmark(run: &Run) -> Option<(PathBuf, String)> {
-    let directory =
-        run.shared.files.directory(true)?.ok().filter(|it| it.ends_with("lab-reports") && !is_played())?;
-    Some((directory.join(labrecord::LAST_FAILURE), format!("{}@{}\n", arguments(run), labsim::build_id())))
+    if is_played() || is_started_by_command() {
+        return None;
+    }
+    let directory = TimelineSetting::OnFailure.directory(true)?.ok()?;
+    Some((directory.join(labrecord::LAST_FAILURE), bookmark_text(run)))
+}
+
+fn bookmark_text(run: &Run) -> String {
+    format!("{}@{}\n", arguments(run), labsim::build_id())
 }
 
 /// Writes the event log of a finished run and its page, if they are wanted, and returns their paths. Returns `None` if
@@ -95,8 +110,8 @@ pub(crate) fn write(
             fs::write(directory.join("stops.ndjson"), stops)?;
         }
         let log = run.keep(&directory, ".ndjson", &text)?;
-        if let Some((_, last)) = bookmark(run).filter(|_| has_failed && places.is_final()) {
-            run.keep_as(&directory, labrecord::LAST_FAILURE, &last)?;
+        if has_failed && places.is_final() && directory.ends_with("lab-reports") && !is_played() {
+            run.keep_as(&directory, labrecord::LAST_FAILURE, &bookmark_text(run))?;
         }
         if Order::received().is_some_and(|order| order.pauses) {
             return Ok(Written { log, page: None });
@@ -156,7 +171,16 @@ fn render(
         let debug = format!("cargo lab debug {}@{}", arguments(run), labsim::seed_origin());
         let play = format!("cargo lab play {} --at", arguments(run));
         header.build = labsim::build_id().to_string();
-        header.replay = labsim::replay_command(name, seed, !simulated);
+        header.replay = if is_started_by_command() {
+            let time = if simulated { "" } else { " --time real" };
+            labsim::with_settings(&format!(
+                "cargo lab replay {}@{}{time}",
+                arguments(run),
+                labsim::seed_origin()
+            ))
+        } else {
+            labsim::replay_command(name, seed, !simulated)
+        };
         header.debug = simulated.then(|| labsim::with_settings(&debug));
         header.play =
             (simulated && Path::new("tests/play.rs").is_file()).then(|| labsim::with_settings(&play));
