@@ -71,6 +71,7 @@ const KEPT_BACK: &[&str] = &[
     "harness/labsim/tests/",
     "harness/labcluster/tests/",
     "harness/labkit/tests/",
+    "harness/labraft/tests/",
     "harness/labreport/tests/",
     "harness/labswarm/tests/",
     "harness/labtest/tests/",

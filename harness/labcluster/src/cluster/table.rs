@@ -22,7 +22,7 @@ const CUT: &str = ".. ";
 /// The servers' own variables, as far as they replace what is inferred from messages.
 #[derive(Default)]
 struct Own<'a> {
-    /// The values after each server's last step.
+    /// The values of each server, unless they are out of date.
     last: Vec<Option<&'a Values>>,
     /// A variable that never leaves its default may be missing in `inspect`, so its column stays inferred.
     has_vote: bool,
@@ -36,11 +36,13 @@ impl<'a> Own<'a> {
             return Own::default();
         }
         let steps = &inspection.steps;
-        let last =
-            |server| steps.iter().rfind(|step| step.life.server == server).map(|step| &*step.to.values);
+        let last = Vec::from_iter((0..servers).map(|server| inspection.present_values(server)));
+        if last.iter().all(Option::is_none) {
+            return Own::default();
+        }
         let is_shown = |is_set: fn(&Values) -> bool| steps.iter().any(|step| is_set(&step.to.values));
         Own {
-            last: (0..servers).map(last).collect(),
+            last,
             has_vote: is_shown(|values| values.voted_for.is_some()),
             has_commit: is_shown(|values| values.commit_index > 0),
             has_log: is_shown(|values| !values.log.is_empty()),
@@ -51,11 +53,19 @@ impl<'a> Own<'a> {
     fn legend(&self) -> String {
         let columns = [("vote", self.has_vote), ("commit", self.has_commit), ("log", self.has_log)];
         let own = Vec::from_iter(columns.iter().filter(|(_, is_own)| *is_own).map(|(name, _)| *name));
+        let unread = Vec::from_iter((0..self.last.len()).filter(|server| self.last[*server].is_none()));
+        let exception = match unread.is_empty() {
+            true => String::new(),
+            false => format!(
+                ".\nFor {}, all three are inferred: `inspect` could not be called",
+                crate::text::servers(&unread)
+            ),
+        };
         match own.len() {
             0 => "(vote, commit and log are inferred from messages)".to_owned(),
-            3 => "(vote, commit and log are your own variables)".to_owned(),
+            3 => format!("(vote, commit and log are your own variables{exception})"),
             _ => format!(
-                "(from your own variables: {}. The rest is inferred from messages)",
+                "(from your own variables: {}. The rest is inferred from messages{exception})",
                 own.join(" and ")
             ),
         }
@@ -199,7 +209,7 @@ mod tests {
 
     use super::*;
     use crate::events::cluster_state::Standing;
-    use crate::events::{Command, Entry, IdleState, Life, Transition};
+    use crate::events::{Command, Entry, IdleState, Life, Transition, script};
 
     fn peer(server: usize, role: Role, terms: &[u64]) -> Peer {
         let entries: Vec<Entry> =
@@ -273,11 +283,19 @@ state() of server 1 does not answer
 server  state              term  vote  commit  log: index(term)
 0       follower              0     1       1  1-2(1)
 1       follower              0     -       0  1(1)
-(from your own variables: vote and log. The rest is inferred from messages)
+(from your own variables: vote and log. The rest is inferred from messages.
+For server 1, all three are inferred: `inspect` could not be called)
 ";
         assert_eq!(table_with_variables(&picture, &[], &inspection), expected);
         inspection.fault = Some("panicked".into());
         assert_eq!(table_with_variables(&picture, &[], &inspection), table(&picture, &[]));
+    }
+
+    #[test]
+    fn old_variables_are_not_shown() {
+        script::check("table.txt", |script, _| {
+            table_with_variables(&script.recorder.picture(), &[], script.recorder.inspection())
+        });
     }
 
     /// Regression test: in lab 4B the table showed all logs as empty.

@@ -81,7 +81,7 @@ pub struct Standing {
 /// A leader's progress with one follower.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct FollowerProgress {
-    /// The index after the last entry that the leader has sent; 0 if it has sent nothing.
+    /// The `nextIndex` of figure 2, which only an answer raises; 0 if the leader has sent nothing.
     pub next: u64,
     /// The highest index that the follower has acknowledged.
     pub matched: u64,
@@ -273,7 +273,7 @@ impl ClusterState {
                 peer.is.commit = peer.is.commit.max(*leader_commit);
                 let changed = peer.log.has(*prev_log_index, *prev_log_term, entries);
                 changes.logs.extend(changed.map(|from| (server, from)));
-                self.sent(server, to, append.last_index(), changes);
+                self.sends_from(server, to, prev_log_index.saturating_add(1), changes);
             }
             Content::InstallSnapshot(install) => {
                 let InstallSnapshot { term, last_included_index: index, last_included_term, .. } = *install;
@@ -285,7 +285,7 @@ impl ClusterState {
                 if peer.log.compact(index, Some(last_included_term)) {
                     changes.compacted.push(server);
                 }
-                self.sent(server, to, index, changes);
+                self.sends_from(server, to, index, changes);
             }
             _ => {}
         }
@@ -380,12 +380,11 @@ impl ClusterState {
         true
     }
 
-    /// Notes that a leader has sent a follower its log up to `last`.
-    fn sent(&mut self, server: usize, to: usize, last: u64, changes: &mut Changes) {
+    /// Notes that a leader sends a follower its log from `first` on, or a snapshot that covers `first`.
+    fn sends_from(&mut self, server: usize, to: usize, first: u64, changes: &mut Changes) {
         let progress = self.servers[server].progress_of(to);
-        let next = last.saturating_add(1);
-        if progress.next != next {
-            progress.next = next;
+        if progress.next == 0 || first < progress.next {
+            progress.next = first;
             changes.progress.push((server, to));
         }
     }
@@ -451,12 +450,15 @@ mod tests {
     use crate::events::script;
 
     /// The question `? 1` asks for the state of server 1, and `? compacted` for the servers whose logs the last event
-    /// compacted.
+    /// compacted. `? progress` asks for server 0's progress with server 1.
     #[test]
     fn the_picture_follows_the_events() {
         script::check("picture.txt", |script, question| {
             let (mut picture, mut changes) = (ClusterState::default(), Changes::default());
             script.events.iter().for_each(|event| picture.see(event, &mut changes));
+            if question == "progress" {
+                return format!("{:?}", picture.servers[0].progress[1]);
+            }
             let Some(peer) = question.parse().ok().and_then(|server: usize| picture.servers.get(server))
             else {
                 return format!("{:?}", changes.compacted);

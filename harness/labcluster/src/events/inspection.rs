@@ -133,6 +133,16 @@ impl Inspection {
         self.servers.get(server).map_or(0, |it| it.saves.len())
     }
 
+    /// A server's values after its last step. `None` if it has acted since, as when a thread has kept its lock.
+    pub(crate) fn present_values(&self, server: usize) -> Option<&Values> {
+        let is_unread = |record: &Server| {
+            !record.saves.is_empty()
+                || record.events.iter().any(|event| !matches!(event.what, EventKind::State { .. }))
+        };
+        let last = self.steps.iter().rfind(|step| step.life.server == server)?;
+        (!self.servers.get(server).is_some_and(is_unread)).then_some(&last.to.values)
+    }
+
     /// The living server on a node.
     pub(crate) fn inspector_on(&self, node: &labsim::node::Node) -> Option<(usize, Inspector)> {
         self.servers.iter().enumerate().find_map(|(server, it)| {
@@ -150,7 +160,7 @@ impl Inspection {
     /// Ends the record. The cluster still has its own handles, so no server is dropped here.
     pub(crate) fn end(&mut self) {
         self.is_on = false;
-        self.servers.clear();
+        self.servers.iter_mut().for_each(|server| server.inspector = None);
     }
 
     pub(super) fn see(&mut self, event: Event, entries: usize) {

@@ -109,20 +109,23 @@ impl Marks {
         let (term, is_leader) = standing(events, server, event);
         let inspection = events.inspection();
         let steps = if inspection.fault.is_none() { &inspection.steps[..] } else { &[] };
+        // The service's side has a name of its own, because `last_applied` may differ from it.
+        let received = last_received(events, server, event).map(|index| ("last ApplyMsg", index.to_string()));
         let Some(step) = steps.iter().rfind(|step| step.life.server == server && step.to.at <= at) else {
-            let values =
-                vec![("term", term.to_string()), ("applied", applied(events, server, event).to_string())];
+            let values = [("term", term.to_string())].into_iter().chain(received).collect();
             return View { term, is_leader, values, details: Vec::new() };
         };
         let own = &step.to.values;
-        let values = vec![
+        let mut values = vec![
             ("term", own.current_term.to_string()),
             ("vote", own.voted_for.map_or("none".to_owned(), |candidate| candidate.to_string())),
             ("snapshot", own.snapshot_index.to_string()),
             ("log", self.log(own)),
             ("commit", own.commit_index.to_string()),
-            ("applied", applied(events, server, event).to_string()),
         ];
+        // A variable that never leaves its default may be missing in `inspect`.
+        let shows_applied = steps.iter().any(|step| step.to.values.last_applied > 0);
+        values.extend(if shows_applied { Some(("applied", own.last_applied.to_string())) } else { received });
         let details = vec![
             ("role", own.role.map(|role| format!("{role:?}").to_lowercase()).unwrap_or_default()),
             ("votes", own.votes.unwrap_or(0).to_string()),
@@ -160,8 +163,8 @@ pub(crate) fn standing(events: &Events, server: usize, event: Number) -> (u64, b
     answer.unwrap_or_default()
 }
 
-/// The last index that a server has applied in its present life, before an event.
-fn applied(events: &Events, server: usize, event: Number) -> u64 {
+/// The last index that a server's service has received in its present life, before an event.
+fn last_received(events: &Events, server: usize, event: Number) -> Option<u64> {
     let index =
         events.kept().rev().filter(|earlier| earlier.number < event).find_map(|earlier| match earlier.what {
             EventKind::Apply { life, index, .. } | EventKind::ApplySnapshot { life, index, .. }
@@ -172,5 +175,20 @@ fn applied(events: &Events, server: usize, event: Number) -> u64 {
             EventKind::Start { life, .. } if life.server == server => Some(0),
             _ => None,
         });
-    index.unwrap_or(0)
+    index.filter(|index| *index > 0)
+}
+
+#[cfg(test)]
+mod tests {
+    use labtest::events::script;
+
+    use super::*;
+
+    #[test]
+    fn a_story_shows_no_value_that_the_server_does_not_have() {
+        script::check("values.txt", |script, _| {
+            let View { values, .. } = Marks::default().view(&script.recorder, 0, END);
+            Vec::from_iter(values.iter().map(|(name, value)| format!("{name}: {value}"))).join(", ")
+        });
+    }
 }
