@@ -91,7 +91,7 @@ starter: ## DIR=../my-raft: a tree for a student to work in, without the solutio
 	@echo "Building the command that makes the tree, which takes some minutes the first time:"
 	@$(CARGO) run -p labgrade -- handout --out "$(DIR)"
 
-check: lint test_interface test_all check_handout ## lints and tests; changes no file. NO_SKIP=1: fails if a check lacks a program
+check: lint test_interface test_all check_handout check_stories ## lints and tests; changes no file. NO_SKIP=1: fails if a check lacks a program
 	LAB_TIME=real $(CARGO) test --quiet basic_agree
 	$(CARGO) test --quiet --package raft 3A 2>&1 | grep 'no test of the crate raft matches'
 	$(call with,npm,check_page)
@@ -100,7 +100,7 @@ check: lint test_interface test_all check_handout ## lints and tests; changes no
 
 SLOW_CHECKS := audit test_fresh check_packages check_term check_update check_earlier check_steps check_play check_store fuzz_store check_class \
     check_replay check_layout check_targets test_real test_elsewhere check_patches check_docs check_aarch64 check_attacks \
-    check_pictures site lint_peers check_solutions check_releases check_all_mutants
+    check_pictures site lint_peers check_solutions check_releases check_blame check_all_mutants
 
 # LAB_CONTAINER names the engine for the grader's image here. It must not move the other checks into a container.
 $(filter-out check_replay,$(SLOW_CHECKS)): override export LAB_CONTAINER = no

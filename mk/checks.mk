@@ -49,7 +49,15 @@ check_browser: ## CHROMIUM=program: opens the page of a large history in a brows
 	CHROMIUM="$(CHROMIUM)" $(CARGO) test $(BROWSER_TEST)
 
 check_debugger: ## runs `cargo lab explain` and `debug` with a real gdb on the example of docs/debugging.md
-	$(CARGO) test $(DEBUGGER_TEST)
+	$(CARGO) test $(DEBUGGER_TEST) -- --skip stories::
+
+check_stories: ## follows the same example from `cargo test` to its saved story, without gdb
+	$(CARGO) test $(DEBUGGER_TEST) stories::
+
+check_blame: ## checks that no correct solution gets a wrong action, a broken request or a story
+	$(MAKE) bench_localization HALF=correct
+	$(MAKE) bench_localization HALF=correct-services
+	$(MAKE) bench_stories HALF=correct
 
 build_checks: cargo_lab ## builds the programs of `check_page`, `check_browser` and `check_debugger`, and runs nothing
 	$(CARGO) test --no-run $(BROWSER_TEST)

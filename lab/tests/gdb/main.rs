@@ -3,6 +3,7 @@
 #![forbid(unsafe_code)]
 #![cfg(target_os = "linux")]
 
+mod stories;
 mod values;
 
 use std::io::Write as _;
@@ -138,70 +139,12 @@ fn assert_says_as_guide(text: &str, page: &str, examples: Range<usize>) {
 }
 
 #[test]
-fn the_last_lines_of_cargo_test_lead_to_the_line() {
-    let tree = tree();
-    let mut cargo = Command::new("env");
-    cargo.args([
-        "LAB_SEED=1",
-        env!("CARGO"),
-        "test",
-        "-p",
-        "raft",
-        "--test",
-        "suite",
-        "--",
-        "--test-threads=1",
-    ]);
-    let (output, _) = run(&tree, cargo.args([TEST, "stalled_answers_2B"]), "");
-    assert_says_as_guide(&output, "debugging.md", 0..1);
-    assert_says_as_guide(&output, "../README.md", 0..1);
-    assert_eq!(output.matches("the full report: ").count(), 1, "{output}");
-    let (played, code) = run(&tree, &mut lab(&["play", "--story"]), "");
-    assert_eq!(code, Some(1), "{played}");
-    assert_says_as_guide(&played, "debugging.md", 1..2);
-    // Without arguments, the command takes that failure.
-    let (shown, code) = run(&tree, &mut lab(&["explain"]), "");
-    assert_eq!(code, Some(0), "{shown}");
-    assert_says_as_guide(&shown, "debugging.md", 3..4);
-    assert!(!shown.contains("the values in") && shown.lines().count() <= 46, "{shown}");
-    // Without the variables, the place comes from the messages, and its values from gdb.
-    let (shown, _) = run(&tree, lab(&["explain"]).env("LABREPORT_INSPECT", "never"), "");
+fn without_variables_the_place_comes_from_the_messages_and_its_values_from_gdb() {
+    let (shown, _) = run(&tree(), lab(&["explain", TEST, "1"]).env("LABREPORT_INSPECT", "never"), "");
     assert_says(
         &shown,
         &["`handle_append_reply` handled the last answer", "the values in `handle_append_reply`"],
     );
-    let (passes, code) = run(&tree, &mut lab(&["explain", "second_vote_2A", "1"]), "");
-    assert!(code == Some(0) && passes.contains("second_vote_2A 1 passes"), "{passes}");
-}
-
-#[test]
-fn a_saved_story_fails_for_its_mistake_and_passes_only_if_its_moves_were_made() {
-    let tree = tree();
-    let (said, code) =
-        run(&tree, &mut lab(&["simplify", TEST, "1", "--walks", "150", "--save", "reign"]), "");
-    assert_eq!(code, Some(1), "{said}");
-    let file = tree.join("raft/scenarios/reign.txt");
-    let story = fs::read_to_string(&file).unwrap();
-    assert_says_as_guide(&story, "debugging.md", 2..3);
-    let assert_verdict = |text: &str, inspects: &str, code: i32, words: &str| {
-        fs::write(&file, text).unwrap();
-        let (played, its_code) =
-            run(&tree, lab(&["play", "raft/scenarios/reign.txt"]).env("LABREPORT_INSPECT", inspects), "");
-        assert_eq!(its_code, Some(code), "{played}");
-        let mut cargo = Command::new(env!("CARGO"));
-        cargo
-            .args(["test", "-p", "raft", "--test", "suite", "own_scenarios"])
-            .env("LABREPORT_INSPECT", inspects);
-        let (tested, its_code) = run(&tree, &mut cargo, "");
-        assert!((its_code == Some(0)) == (code == 0) && tested.contains(words), "{tested}");
-    };
-    assert_verdict(&story, "", 1, "the story fails because of this action");
-    assert_verdict(&story, "never", 1, "the story cannot be judged");
-    // Without its last move, the mistake does not show.
-    let (beginning, _) = story.trim_end().rsplit_once('\n').unwrap();
-    assert_verdict(beginning, "", 0, "1 passed");
-    assert_verdict(&format!("{beginning}\ndeliver snapshot 0 -> 1\n"), "", 3, "the story no longer applies");
-    fs::remove_file(file).unwrap();
 }
 
 #[test]

@@ -314,11 +314,7 @@ impl Drawer<'_, '_> {
     /// A server that believes that it leads: mostly the one with the highest term.
     fn leader(&mut self) -> Option<usize> {
         let leaders = Vec::from_iter((0..self.servers).filter(|server| self.walker.standing(*server).1));
-        if self.chance(75) {
-            leaders.into_iter().max_by_key(|leader| self.walker.standing(*leader).0)
-        } else {
-            self.one_of(&leaders)
-        }
+        if self.chance(75) { self.walker.newest_leader() } else { self.one_of(&leaders) }
     }
 
     fn newest(&self, is_meant: impl Fn(Address) -> bool) -> Option<Waiting> {

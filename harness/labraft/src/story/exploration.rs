@@ -7,11 +7,12 @@ use std::ops::Range;
 use std::path::Path;
 
 use labrecord::story::{Fault, Needs, Story};
-use labtest::{Trial, count};
+use labtest::count;
 
 use super::moves::Plan;
+use super::recovery::with_decisive_moves;
 use super::search::{OTHER_SEEDS, recipe, shrunk, text};
-use super::trials::{SEED, Setting, Trials, Walk, fault_of, is_lost, symptom_of};
+use super::trials::{Job, Outcome, SEED, Setting, Trials, Walk, in_process};
 
 /// The last seed with which a scenario is tried. Its threads do not run in the same order as those of its walk.
 const SEED_MAX: u64 = 200;
@@ -31,7 +32,9 @@ pub(super) fn first_fault(needs: Needs, mut numbers: Range<u32>, notes: &Path) -
         let recipe = recipe(None, needs, number);
         let (setting, plan) = (Setting::new(recipe.needs, None), Plan::Draw(recipe));
         let make_walk = || {
-            let trial = Trials::noting_in(notes).run(&setting.scenario(SEED, &[]), SEED, Some(&plan));
+            let beginning = setting.scenario(SEED, &[]);
+            let trial =
+                in_process(Job { plan: Some(&plan), notes: Some(notes), ..Job::new(&beginning, SEED) });
             // A walk that hangs before its first move leaves no file.
             let statements = fs::read_to_string(notes).unwrap_or_default();
             _ = fs::remove_file(notes);
@@ -40,7 +43,7 @@ pub(super) fn first_fault(needs: Needs, mut numbers: Range<u32>, notes: &Path) -
         let (mut trial, statements) = make_walk();
         if has_hung(&trial) {
             // A busy loop takes seconds each time, so it is not shrunk, and one repetition is enough.
-            let (repeats, _) = try_scenario(&setting, &statements, symptom_of(&trial), &[]);
+            let repeats = try_scenario(&setting, &statements, trial.symptom(), &[]);
             if repeats == Repeats::Never {
                 // The machine may have ended the walk, and not the code.
                 (trial, _) = make_walk();
@@ -54,42 +57,41 @@ pub(super) fn first_fault(needs: Needs, mut numbers: Range<u32>, notes: &Path) -
 }
 
 /// Whether a walk was ended from outside, and so could not attach its moves. After a deadlock it still has a fault.
-fn has_hung(walk: &Trial) -> bool {
-    is_lost(walk) || fault_of(walk).is_some_and(|(_, fault)| fault.chronicle.walked.is_empty())
+fn has_hung(walk: &Outcome) -> bool {
+    walk.is_lost() || walk.fault().is_some_and(|(_, fault)| fault.chronicle.walked.is_empty())
 }
 
 fn shortest_story(walk: Walk) -> Story {
-    let walk = shrunk(walk, &mut Trials::default());
+    let shrunk = |walk| shrunk(walk, &in_process);
+    let walk = shrunk(walk);
+    let walk = with_decisive_moves(&walk, &mut Trials::new(&in_process), shrunk).unwrap_or(walk);
     let statements = walk.statements();
-    let (repeats, trial) =
-        try_scenario(&walk.setting, &statements, Some(&walk.finding.symptom), &OTHER_SEEDS);
-    let mut trial = trial.unwrap_or_else(|| {
-        Trials::default().run(&walk.setting.scenario(SEED, &[]), SEED, Some(&Plan::Replay(walk.moves())))
-    });
-    trial.examine();
-    story(&walk.setting, &statements, repeats, fault_of(&trial).map_or(walk.fault, |(_, fault)| fault))
+    let repeats = try_scenario(&walk.setting, &statements, Some(&walk.finding.symptom), &OTHER_SEEDS);
+    let (seed, written, plan) = match repeats {
+        Repeats::Reliably => (SEED, &statements[..], None),
+        Repeats::WithSeed(seed) => (seed, &statements[..], None),
+        Repeats::Never => (SEED, &[][..], Some(Plan::Replay(walk.moves()))),
+    };
+    let scenario = walk.setting.scenario(seed, written);
+    let examined = in_process(Job { plan: plan.as_ref(), finds_places: true, ..Job::new(&scenario, seed) });
+    story(&walk.setting, &statements, repeats, examined.fault().map_or(walk.fault, |(_, fault)| fault))
 }
 
-/// Runs the scenario of a walk until it fails with the walk's symptom, and returns that run too.
+/// Runs the scenario of a walk until it fails with the walk's symptom.
 fn try_scenario(
     setting: &Setting,
     statements: &[String],
     symptom: Option<&str>,
     other_seeds: &[u64],
-) -> (Repeats, Option<Trial>) {
-    let (mut trials, mut first) = (Trials::default(), None);
-    let repeats = Repeats::find(other_seeds, &mut |seed| {
+) -> Repeats {
+    let mut trials = Trials::new(&in_process);
+    Repeats::find(other_seeds, &mut |seed| {
         if trials.has_lost_run {
             return false;
         }
-        let trial = trials.run(&setting.scenario(seed, statements), seed, None);
-        let is_same = !trial.has_passed() && symptom_of(&trial) == symptom;
-        if is_same {
-            first.get_or_insert(trial);
-        }
-        is_same
-    });
-    (repeats, first)
+        let outcome = trials.run(Job::new(&setting.scenario(seed, statements), seed));
+        !outcome.has_passed && outcome.symptom() == symptom
+    })
 }
 
 impl Repeats {
@@ -103,13 +105,13 @@ impl Repeats {
 }
 
 /// The fault of a run that was ended from outside, with its first place.
-fn fault_of_hang(trial: &Trial) -> Fault {
-    let ending = match trial.finding() {
+fn fault_of_hang(trial: &Outcome) -> Fault {
+    let ending = match &trial.finding {
         Some(finding) => {
             let place = finding.places.first().map(|(_, words)| words.clone());
             [finding.headline.clone()].into_iter().chain(place).collect()
         }
-        None => trial.text().lines().map(str::to_owned).collect(),
+        None => trial.text.lines().map(str::to_owned).collect(),
     };
     Fault { ending, ..Fault::default() }
 }

@@ -11,6 +11,7 @@
 //! | [`draw`] | the walk | chooses the moves of a new walk |
 //! | [`trials`] | the test's process | starts the runs, and counts their work |
 //! | [`shrink`] | the test's process | removes moves and servers |
+//! | [`recovery`] | both | gives moves to the messages that a fault needs and the final recovery would hide |
 //! | [`search`] | the test's process | the search for the fault of a failed test |
 //! | [`exploration`] | the test's process | the search for any fault |
 //!
@@ -19,12 +20,14 @@
 mod draw;
 mod exploration;
 mod moves;
+mod recovery;
 mod search;
 mod shrink;
 mod trials;
 mod walker;
 
 use std::fs;
+use std::io::{self, Write as _};
 
 use labrecord::play::Order;
 use labrecord::story::{self, Exploration, Fault, LABS, Nature, Needs, USUAL_WALKS};
@@ -43,10 +46,11 @@ const SERVERS_MAX: usize = 5;
 pub(crate) fn retell(test: &str, finding: &RunFinding) -> Option<String> {
     let lab = LABS.into_iter().find(|lab| test.ends_with(lab))?;
     // A program that runs the tests, such as the grader, gets no story unless it asks for one.
-    let usual = if std::env::var_os(variable::JUDGE).is_some() { 0 } else { USUAL_WALKS };
+    let is_for_program = std::env::var_os(variable::JUDGE).is_some();
+    let usual = if is_for_program { 0 } else { USUAL_WALKS };
     let walks = story::walks().ok()?.unwrap_or(usual);
     let fault: Fault = story::decode(finding.facts.as_ref()?)?;
-    if !matches!(fault.nature, Nature::Wrong | Nature::Stall) {
+    if walks == 0 || !matches!(fault.nature, Nature::Wrong | Nature::Stall) {
         return None;
     }
     let (run, allowed) = (fault.needs, needs_of(lab));
@@ -57,8 +61,18 @@ pub(crate) fn retell(test: &str, finding: &RunFinding) -> Option<String> {
         snapshots: run.snapshots && allowed.snapshots,
         ..run
     };
-    let found = search::search(&Target { finding, fault: &fault }, needs, walks)?;
-    Some(story::encode(&found))
+    // A program prints these notices itself. `eprintln` would show nothing until the test has ended.
+    let notify = |notice: &str| {
+        if !is_for_program {
+            _ = writeln!(io::stderr(), "{notice}");
+        }
+    };
+    notify(story::SEARCHING);
+    let found = search::search(&Target { finding, fault: &fault }, needs, walks, &trials::in_process);
+    if found.is_none() {
+        notify(story::NONE_FOUND);
+    }
+    found.as_ref().map(story::encode)
 }
 
 /// Searches for any fault, and writes the file that the order names.
@@ -84,6 +98,7 @@ pub(crate) fn walk(cfg: &Testbed, mut scene: Scene<'_>, order: &Order, plan: &Pl
     let mut walker = Walker::new(cfg, scene, order.notes.as_deref());
     match plan {
         Plan::Draw(recipe) => draw::walk(&mut walker, recipe),
+        Plan::SpellOut(moves) => recovery::spell_out(&mut walker, moves, cfg.servers()),
         Plan::Replay(moves) => moves.iter().for_each(|one| _ = walker.replay(*one)),
     }
     // The variables of the servers are read while all threads wait.

@@ -17,6 +17,8 @@ pub(crate) enum Plan {
     Draw(Recipe),
     /// These moves, as far as they apply.
     Replay(Vec<Move>),
+    /// These moves, then the beginning of a recovery as single moves, and then [`Deed::RecoverAfterLoss`].
+    SpellOut(Vec<Move>),
 }
 
 /// The ingredients of a random walk.
@@ -53,6 +55,8 @@ pub(super) enum Deed {
     Discard(Address),
     Duplicate(Address),
     Recover,
+    /// A recovery in which the messages that wait are lost, so that none of them can act unseen. No story has it.
+    RecoverAfterLoss,
 }
 
 /// Selects a waiting message: the one that was sent during the move `origin`, or else the newest of its kind.
@@ -102,7 +106,7 @@ impl Move {
             Deed::Deliver(old) => Deed::Deliver(address(old)?),
             Deed::Discard(old) => Deed::Discard(address(old)?),
             Deed::Duplicate(old) => Deed::Duplicate(address(old)?),
-            Deed::Recover => Deed::Recover,
+            Deed::Recover | Deed::RecoverAfterLoss => self.deed,
         };
         Some(Move { deed, ..self })
     }

@@ -4,8 +4,9 @@ use labrecord::story::{Fault, Nature, Needs, Story};
 use labtest::{RunFinding, count};
 
 use super::moves::{Deed, Plan, Recipe};
+use super::recovery::with_decisive_moves;
 use super::shrink::{Candidate, shrink};
-use super::trials::{SEED, Setting, Trials, Walk, fault_of, symptom_of};
+use super::trials::{Job, Runner, SEED, Setting, Trials, Walk};
 
 /// The size of the cluster in most walks.
 const USUAL_SERVERS: usize = 3;
@@ -45,8 +46,8 @@ enum Fit {
 }
 
 /// Makes up to this number of walks. A walk that takes more work counts several times.
-pub(super) fn search(target: &Target<'_>, needs: Needs, walks: u32) -> Option<Story> {
-    let (mut trials, budget) = (Trials::default(), u64::from(walks));
+pub(super) fn search(target: &Target<'_>, needs: Needs, walks: u32, runner: Runner<'_>) -> Option<Story> {
+    let (mut trials, budget) = (Trials::new(runner), u64::from(walks));
     let mut runs_max = budget;
     let (mut stories, mut attempts_left) = (Vec::new(), ATTEMPTS);
     let mut second_best: Option<(Fit, Walk)> = None;
@@ -64,7 +65,7 @@ pub(super) fn search(target: &Target<'_>, needs: Needs, walks: u32) -> Option<St
         };
         if fit == Fit::Wanted {
             // Shrinking has a budget of its own.
-            match finish(target, walk) {
+            match finish(target, walk, runner) {
                 Some(story) => {
                     stories.push(story);
                     runs_max = runs_max.min(trials.runs + budget / PATIENCE_ONE_IN);
@@ -79,10 +80,10 @@ pub(super) fn search(target: &Target<'_>, needs: Needs, walks: u32) -> Option<St
         }
     }
     let best = stories.into_iter().min_by_key(|(moves, story)| (!story.is_same, *moves));
-    best.or_else(|| finish(target, second_best?.1)).map(|(_, story)| story)
+    best.or_else(|| finish(target, second_best?.1, runner)).map(|(_, story)| story)
 }
 
-fn draw(trials: &mut Trials, target: &Target<'_>, recipe: Recipe) -> Option<Walk> {
+fn draw(trials: &mut Trials<'_>, target: &Target<'_>, recipe: Recipe) -> Option<Walk> {
     let Needs { promises, stalls, .. } = recipe.needs;
     let check = target.fault.wrong_step.as_ref().map(|step| step.check.clone());
     // The first stall of a process searches the program for locks, and each promise takes a copy of the process.
@@ -146,23 +147,30 @@ fn symptom(finding: &RunFinding) -> &str {
 
 /// Shrinks a walk, and returns its number of moves and its story. Returns `None` if its scenario does not fail
 /// reliably, or says nothing.
-fn finish(target: &Target<'_>, walk: Walk) -> Option<(usize, Story)> {
-    let mut trials = Trials::default();
-    let walk = shrunk(walk, &mut trials);
+fn finish(target: &Target<'_>, walk: Walk, runner: Runner<'_>) -> Option<(usize, Story)> {
+    let mut trials = Trials::new(runner);
+    let walk = shrunk(walk, runner);
     let usual = Setting { servers: USUAL_SERVERS, ..walk.setting.clone() };
     let is_bare = walk.made.iter().all(|one| one.what.deed == Deed::Recover);
     if is_bare && trials.walk(&usual, &Plan::Replay(walk.moves())).is_some() {
         // An ordinary cluster fails without any move, so the test has shown no less.
         return None;
     }
+    let clearer = with_decisive_moves(&walk, &mut trials, |long| shrunk(long, runner));
+    clearer.iter().chain([&walk]).find_map(|walk| checked_story(target, walk, runner))
+}
+
+/// The number of moves and the story of a walk, if its scenario has the same symptom with [`OTHER_SEEDS`]. Another
+/// failure proves nothing: a scenario also fails if one of its moves does not apply.
+fn checked_story(target: &Target<'_>, walk: &Walk, runner: Runner<'_>) -> Option<(usize, Story)> {
     let scenario = walk.setting.scenario(SEED, &walk.statements());
-    let mut trial = trials.run(&scenario, SEED, None);
-    let symptom_with = |seed| symptom_of(&trials.run(&scenario, seed, None)).map(str::to_owned);
-    if !is_reliable(&fault_of(&trial)?.0.symptom, symptom_with) {
+    let first = runner(Job::new(&scenario, SEED));
+    let is_alike = |seed| runner(Job::new(&scenario, seed)).symptom() == first.symptom();
+    if first.fault().is_none() || !OTHER_SEEDS.into_iter().all(is_alike) {
         return None;
     }
-    trial.examine();
-    let (finding, fault) = fault_of(&trial)?;
+    let examined = runner(Job { finds_places: true, ..Job::new(&scenario, SEED) });
+    let (finding, fault) = examined.fault()?;
     let is_same = target.is_shown_by(finding, &fault) || target.has_place_of(finding);
     let moves = format!("{} with {} servers", count(walk.statements().len(), "move"), walk.setting.servers);
     let heading = match is_same {
@@ -172,13 +180,8 @@ fn finish(target: &Target<'_>, walk: Walk) -> Option<(usize, Story)> {
     Some((walk.statements().len(), Story { is_same, text: text(&heading, fault), scenario }))
 }
 
-/// Whether a scenario has the same symptom with [`OTHER_SEEDS`]. Another failure proves nothing: a scenario also
-/// fails if one of its moves does not apply.
-fn is_reliable(symptom: &str, mut symptom_with: impl FnMut(u64) -> Option<String>) -> bool {
-    OTHER_SEEDS.into_iter().all(|seed| symptom_with(seed).as_deref() == Some(symptom))
-}
-
-pub(super) fn shrunk(walk: Walk, trials: &mut Trials) -> Walk {
+pub(super) fn shrunk(walk: Walk, runner: Runner<'_>) -> Walk {
+    let mut trials = Trials::new(runner);
     let whole = Candidate { servers: walk.setting.servers, moves: walk.moves() };
     let beginning = Candidate { moves: whole.moves[..walk.until_fault().len()].to_vec(), ..whole };
     let mut best = walk;
@@ -211,16 +214,125 @@ pub(super) fn text(heading: &str, Fault { chronicle, ending, place, .. }: Fault)
 
 #[cfg(test)]
 mod tests {
+    use std::cell::Cell;
+
+    use labrecord::story::{self, Chronicle};
+
     use super::*;
+    use crate::scene::message::Kind;
+    use crate::story::moves::{Address, Made, Move};
+    use crate::story::trials::Outcome;
+
+    const DELIVERY: Deed = Deed::Deliver(Address { kind: Kind::Append, from: 0, to: 1, origin: 1 });
+    /// The moves of every random walk.
+    const DRAWN: [Deed; 5] = [Deed::Timeout(0), Deed::Snapshot(0), Deed::Restart(1), DELIVERY, Deed::Recover];
+
+    /// An invented solution. It gets the statements so far and the seed, and returns its symptom if it fails now.
+    type Solution = fn(&[&str], u64) -> Option<&'static str>;
+
+    fn statement(deed: Deed) -> &'static str {
+        match deed {
+            Deed::Timeout(_) => "timeout",
+            Deed::Restart(_) => "restart",
+            Deed::Deliver(_) => "deliver",
+            Deed::Recover => "recover",
+            Deed::RecoverAfterLoss => "recover after loss",
+            _ => "other",
+        }
+    }
+
+    /// Makes a run of the invented solution, without a process.
+    fn run(job: Job<'_>, nature: Nature, solution: Solution) -> Outcome {
+        let deeds = |moves: &[Move]| Vec::from_iter(moves.iter().map(|one| one.deed));
+        let deeds = match job.plan {
+            Some(Plan::Draw(_)) => DRAWN.to_vec(),
+            Some(Plan::Replay(moves)) => deeds(moves),
+            Some(Plan::SpellOut(moves)) => [deeds(moves), vec![DELIVERY, Deed::RecoverAfterLoss]].concat(),
+            None => {
+                let deed = |line| DRAWN.into_iter().find(|deed| statement(*deed) == line);
+                job.scenario.lines().filter_map(deed).collect()
+            }
+        };
+        let (mut made, mut statements) = (Vec::new(), Vec::new());
+        for (id, deed) in (1..).zip(deeds) {
+            made.push(Made { what: Move { id, deed }, statement: statement(deed).into(), event: id.into() });
+            statements.push(statement(deed));
+            if let Some(symptom) = solution(&statements, job.seed) {
+                let chronicle = Chronicle { told: Vec::new(), walked: story::encode(&made) };
+                let facts = Some(story::encode(&Fault { nature, chronicle, ..Fault::default() }));
+                let finding = RunFinding { symptom: symptom.into(), facts, ..RunFinding::default() };
+                return Outcome { finding: Some(finding), ..Outcome::default() };
+            }
+        }
+        Outcome { has_passed: true, ..Outcome::default() }
+    }
+
+    /// Searches with 20 walks for the symptom "sought".
+    fn search_with(nature: Nature, runner: Runner<'_>) -> Option<Story> {
+        let finding = RunFinding { symptom: "sought".into(), ..RunFinding::default() };
+        let target = Target { finding: &finding, fault: &Fault { nature, ..Fault::default() } };
+        search(&target, Needs { servers: 3, ..Needs::default() }, 20, runner)
+    }
+
+    /// Whether the story has the same fault, and its statements.
+    fn story_of(nature: Nature, solution: Solution) -> Option<(bool, String)> {
+        let story = search_with(nature, &|job| run(job, nature, solution))?;
+        Some((story.is_same, story.scenario.split_once("pause\n")?.1.trim_end().replace('\n', ", ")))
+    }
 
     #[test]
-    fn a_story_is_reliable_only_if_each_seed_shows_the_same_fault() {
-        const SAME: &str = "rule commit-rule";
-        for (third, expected) in [(Some(SAME), true), (Some("failure at the story:9"), false), (None, false)]
-        {
-            let symptom_with =
-                |seed| if seed == 3 { third.map(str::to_owned) } else { Some(SAME.to_owned()) };
-            assert_eq!(is_reliable(SAME, symptom_with), expected, "{third:?}");
+    fn a_story_has_only_the_moves_that_its_fault_needs() {
+        let story =
+            story_of(Nature::Wrong, |made, _| matches!(made, ["timeout", .., "restart"]).then_some("sought"));
+        assert_eq!(story, Some((true, "timeout, restart".into())));
+    }
+
+    #[test]
+    fn another_fault_is_not_called_the_same() {
+        let story = story_of(Nature::Wrong, |made, _| made.contains(&"restart").then_some("another"));
+        assert_eq!(story, Some((false, "restart".into())));
+    }
+
+    #[test]
+    fn there_is_no_story_unless_each_seed_shows_the_same_fault() {
+        assert_eq!(story_of(Nature::Wrong, |_, seed| (seed != 3).then_some("sought")), None);
+        assert_eq!(
+            story_of(Nature::Wrong, |_, seed| Some(if seed == 3 { "another" } else { "sought" })),
+            None
+        );
+    }
+
+    #[test]
+    fn a_cluster_that_fails_without_any_move_has_no_story() {
+        assert_eq!(story_of(Nature::Stall, |made, _| made.contains(&"recover").then_some("sought")), None);
+    }
+
+    #[test]
+    fn the_message_that_leaves_a_cluster_stuck_keeps_its_move() {
+        let story = story_of(Nature::Stall, |made, _| {
+            matches!(made, ["timeout", .., "recover"] | ["timeout", .., "deliver", "recover after loss"])
+                .then_some("sought")
+        });
+        assert_eq!(story, Some((true, "timeout, deliver, recover".into())));
+    }
+
+    #[test]
+    fn a_wrong_action_during_the_recovery_gets_its_move() {
+        let story = story_of(Nature::Wrong, |made, _| {
+            matches!(made, ["timeout", .., "restart", "deliver", "deliver" | "recover"]).then_some("sought")
+        });
+        assert_eq!(story, Some((true, "timeout, restart, deliver, deliver".into())));
+    }
+
+    #[test]
+    fn a_search_ends_with_its_budget_or_with_a_lost_run() {
+        for (has_passed, switches, expected) in [(true, 0, 20), (true, 40_000, 2), (false, 0, 1)] {
+            let runs = Cell::new(0);
+            let story = search_with(Nature::Wrong, &|_| {
+                runs.set(runs.get() + 1);
+                Outcome { has_passed, switches, ..Outcome::default() }
+            });
+            assert_eq!((story, runs.get()), (None, expected));
         }
     }
 }

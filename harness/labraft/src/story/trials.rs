@@ -1,6 +1,6 @@
-//! [`Trials`]: starts the runs of a search, each in a process of its own, and counts their work.
+//! [`Trials`]: makes the runs of a search, and counts their work.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
 use labrecord::play::{Order, TEST};
@@ -37,64 +37,104 @@ pub(super) struct Walk {
     pub(super) fault: Fault,
 }
 
-#[derive(Default)]
-pub(super) struct Trials {
-    /// The work so far, in runs.
-    pub(super) runs: u64,
-    /// Whether a run [was lost](is_lost). That may take seconds, so the search ends.
-    pub(super) has_lost_run: bool,
-    notes: Option<PathBuf>,
+/// The order for one run.
+#[derive(Clone, Copy)]
+pub(super) struct Job<'a> {
+    /// A whole scenario, or the first lines before the walk of `plan`.
+    pub(super) scenario: &'a str,
+    pub(super) seed: u64,
+    pub(super) plan: Option<&'a Plan>,
+    /// Whether a failed run is repeated until its places are known.
+    pub(super) finds_places: bool,
+    /// A walk writes its statements to this file.
+    pub(super) notes: Option<&'a Path>,
 }
 
-impl Trials {
-    /// Trials whose walks write their statements to this file.
-    pub(super) fn noting_in(notes: &Path) -> Trials {
-        Trials { notes: Some(notes.to_owned()), ..Trials::default() }
+/// The result of one run.
+#[derive(Default)]
+pub(super) struct Outcome {
+    pub(super) has_passed: bool,
+    /// `None` if the run has passed, or has lost its process.
+    pub(super) finding: Option<RunFinding>,
+    pub(super) text: String,
+    pub(super) switches: u64,
+}
+
+/// Makes a run. Except in tests, it is [`in_process`].
+pub(super) type Runner<'a> = &'a dyn Fn(Job<'_>) -> Outcome;
+
+pub(super) struct Trials<'a> {
+    runner: Runner<'a>,
+    /// The work so far, in runs.
+    pub(super) runs: u64,
+    /// Whether a run [was lost](Outcome::is_lost). That may take seconds, so the search ends.
+    pub(super) has_lost_run: bool,
+}
+
+impl<'a> Job<'a> {
+    pub(super) fn new(scenario: &'a str, seed: u64) -> Job<'a> {
+        Job { scenario, seed, plan: None, finds_places: false, notes: None }
+    }
+}
+
+impl<'a> Trials<'a> {
+    pub(super) fn new(runner: Runner<'a>) -> Trials<'a> {
+        Trials { runner, runs: 0, has_lost_run: false }
     }
 
     /// Makes a walk. Returns it if it shows a fault.
     pub(super) fn walk(&mut self, setting: &Setting, plan: &Plan) -> Option<Walk> {
-        Walk::of(&self.run(&setting.scenario(SEED, &[]), SEED, Some(plan)), setting)
+        Walk::of(&self.run(Job { plan: Some(plan), ..Job::new(&setting.scenario(SEED, &[]), SEED) }), setting)
     }
 
-    /// Runs a scenario, or the first lines of one and then the walk of a plan.
-    pub(super) fn run(&mut self, scenario: &str, seed: u64, plan: Option<&Plan>) -> Trial {
-        let order = Order {
-            file: "the story".to_owned(),
-            text: scenario.to_owned(),
-            notes: self.notes.clone(),
-            pauses: true,
-        };
-        let of_order = order.variables().into_iter().flatten();
-        let mut variables =
-            Vec::from_iter(of_order.map(|(name, value)| (name, value.to_string_lossy().into_owned())));
-        variables.extend(plan.map(Plan::variable));
-        // These replace the user's settings for the run that has failed.
-        let quiet =
-            [("LAB_SEED", "1"), ("LAB_TIMELINE", "never"), ("LAB_LOG", "off"), ("RUST_BACKTRACE", "0")];
-        variables.extend(quiet.map(|(name, value)| (name, value.to_owned())));
-        let trial = Trial::run(TEST, seed, WALL_MAX, variables);
-        self.runs += 1 + trial.switches() / SWITCHES_PER_RUN;
-        self.has_lost_run |= is_lost(&trial);
-        trial
+    pub(super) fn run(&mut self, job: Job<'_>) -> Outcome {
+        let outcome = (self.runner)(job);
+        self.runs += 1 + outcome.switches / SWITCHES_PER_RUN;
+        self.has_lost_run |= outcome.is_lost();
+        outcome
     }
 }
 
-/// Whether a run has failed without leaving the facts of its fault, as in a busy loop.
-pub(super) fn is_lost(trial: &Trial) -> bool {
-    !trial.has_passed() && trial.finding().is_none_or(|finding| finding.facts.is_none())
+/// Makes a run in a process of its own.
+pub(super) fn in_process(Job { scenario, seed, plan, finds_places, notes }: Job<'_>) -> Outcome {
+    let notes = notes.map(Path::to_owned);
+    let order = Order { file: "the story".to_owned(), text: scenario.to_owned(), notes, pauses: true };
+    let of_order = order.variables().into_iter().flatten();
+    let mut variables =
+        Vec::from_iter(of_order.map(|(name, value)| (name, value.to_string_lossy().into_owned())));
+    variables.extend(plan.map(Plan::variable));
+    // These replace the user's settings for the run that has failed.
+    let quiet = [("LAB_SEED", "1"), ("LAB_TIMELINE", "never"), ("LAB_LOG", "off"), ("RUST_BACKTRACE", "0")];
+    variables.extend(quiet.map(|(name, value)| (name, value.to_owned())));
+    let mut trial = Trial::run(TEST, seed, WALL_MAX, variables);
+    if finds_places {
+        trial.examine();
+    }
+    Outcome {
+        has_passed: trial.has_passed(),
+        finding: trial.finding().cloned(),
+        text: trial.text().to_owned(),
+        switches: trial.switches(),
+    }
 }
 
-/// Runs with the same symptom have the same fault. A run has none if it has passed, or has lost its process.
-pub(super) fn symptom_of(trial: &Trial) -> Option<&str> {
-    trial.finding().map(|finding| finding.symptom.as_str())
-}
+impl Outcome {
+    /// Whether the run has failed without leaving the facts of its fault, as in a busy loop.
+    pub(super) fn is_lost(&self) -> bool {
+        !self.has_passed && self.finding.as_ref().is_none_or(|finding| finding.facts.is_none())
+    }
 
-/// The finding of a run and its fault, if it has failed in a way that a story can show.
-pub(super) fn fault_of(trial: &Trial) -> Option<(&RunFinding, Fault)> {
-    let finding = trial.finding()?;
-    let fault: Fault = story::decode(finding.facts.as_ref()?)?;
-    (fault.nature != Nature::Unjudged).then_some((finding, fault))
+    /// Runs with the same symptom have the same fault.
+    pub(super) fn symptom(&self) -> Option<&str> {
+        self.finding.as_ref().map(|finding| finding.symptom.as_str())
+    }
+
+    /// The finding and the fault, if the run has failed in a way that a story can show.
+    pub(super) fn fault(&self) -> Option<(&RunFinding, Fault)> {
+        let finding = self.finding.as_ref()?;
+        let fault: Fault = story::decode(finding.facts.as_ref()?)?;
+        (fault.nature != Nature::Unjudged).then_some((finding, fault))
+    }
 }
 
 impl Setting {
@@ -115,8 +155,8 @@ impl Setting {
 
 impl Walk {
     /// The walk of a run, if it shows a fault.
-    pub(super) fn of(trial: &Trial, setting: &Setting) -> Option<Walk> {
-        let (finding, fault) = fault_of(trial)?;
+    pub(super) fn of(outcome: &Outcome, setting: &Setting) -> Option<Walk> {
+        let (finding, fault) = outcome.fault()?;
         let made = story::decode(&fault.chronicle.walked)?;
         let check = fault.wrong_step.as_ref().map(|step| step.check.clone());
         Some(Walk { setting: Setting { check, ..setting.clone() }, made, finding: finding.clone(), fault })
@@ -129,8 +169,13 @@ impl Walk {
     /// Whether the moves end before the fault, which then occurs somewhere in the recovery. For a cluster that is
     /// stuck, the recovery is the fault.
     pub(super) fn is_incomplete(&self) -> bool {
-        self.until_fault().last().is_some_and(|last| last.what.deed == Deed::Recover)
-            && self.fault.nature != Nature::Stall
+        self.ends_in_recovery() && self.fault.nature != Nature::Stall
+    }
+
+    pub(super) fn ends_in_recovery(&self) -> bool {
+        self.until_fault()
+            .last()
+            .is_some_and(|last| matches!(last.what.deed, Deed::Recover | Deed::RecoverAfterLoss))
     }
 
     /// The moves that begin before the fault. Some checks need later ones as their evidence.

@@ -66,6 +66,11 @@ impl<'a> Walker<'a> {
         self.cfg.events(|events| standing(events, server, Number::MAX))
     }
 
+    /// Of the servers that believe that they lead, the one with the highest term.
+    pub(super) fn newest_leader(&self) -> Option<usize> {
+        self.cfg.all().filter(|server| self.standing(*server).1).max_by_key(|leader| self.standing(*leader).0)
+    }
+
     pub(super) fn last_applied(&self, server: usize) -> u64 {
         self.cfg.last_applied(server)
     }
@@ -87,7 +92,8 @@ impl<'a> Walker<'a> {
 
     /// Makes a new move. Returns whether it applied.
     pub(super) fn make(&mut self, deed: Deed) -> bool {
-        self.replay(Move { id: self.moves() as u32 + 1, deed })
+        let last = labtest::observe(|| self.made.lock().last().map_or(0, |last| last.what.id));
+        self.replay(Move { id: last + 1, deed })
     }
 
     /// Makes a move if it applies, and returns whether it did.
@@ -101,12 +107,24 @@ impl<'a> Walker<'a> {
             }
         });
         self.commands += usize::from(matches!(deed, Deed::Command(_) | Deed::Offer(_)));
+        if deed == Deed::RecoverAfterLoss {
+            self.lose_old_messages();
+        }
         self.is_over = self.scene.make(&statement).is_err();
         if self.is_over {
             labtest::observe(|| drop(self.made.lock().pop()));
         }
         self.note_messages(id);
         !self.is_over
+    }
+
+    /// Loses the messages that wait, and lets the newest leader send first, so that no deposed one sends again.
+    fn lose_old_messages(&mut self) {
+        self.waiting.iter().for_each(|(message, _)| _ = self.cfg.network().discard_now(message.id));
+        if let Some(leader) = self.newest_leader() {
+            // If it sends nothing, the recovery will show that.
+            _ = self.scene.make(&format!("timeout {leader}"));
+        }
     }
 
     /// The deed with the exact address of its message, and its statement. `None` if it does not apply now.
@@ -129,7 +147,7 @@ impl<'a> Walker<'a> {
             Deed::Offer(server) => format!("offer {server} {}", command_name(self.commands)),
             Deed::Preempt(server, nth) => format!("preempt {server} at {nth}"),
             Deed::Resume(server) => format!("resume {server}"),
-            Deed::Recover => "recover".to_owned(),
+            Deed::Recover | Deed::RecoverAfterLoss => "recover".to_owned(),
         };
         Some((deed, statement))
     }

@@ -43,9 +43,14 @@ pub(super) fn fault(run: &Run, objection: &Violation, places: &Places) -> Option
         None => Nature::Unjudged,
     };
     let stalls = run.lock_after_end(&run.shared.attached)?.has_stalls;
+    // A cluster gets stuck during its recovery, which has no moves. So the message at which it sticks is quoted.
+    let stuck_at = places.findings.lead.as_ref().filter(|_| nature == Nature::Stall);
+    let message = stuck_at.and_then(|lead| lead.evidence.first()).cloned();
     let ending = match wrong_step {
         Some((_, step)) => vec![step.sentence.clone()],
-        None => [objection.headline().to_owned()].into_iter().chain(places.headline()).collect(),
+        None => {
+            [objection.headline().to_owned()].into_iter().chain(places.headline()).chain(message).collect()
+        }
     };
     let location = places.all.first().and_then(|place| place.at.parse::<SourceLocation>().ok());
     Some(Fault {

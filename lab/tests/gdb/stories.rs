@@ -1,0 +1,96 @@
+//! From a failed test to its report and its story. These tests need no gdb: `make check_stories` runs them.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use crate::{TEST, assert_says, assert_says_as_guide, lab, run, tree};
+
+/// Another test that the mistake fails, with a longer run.
+const OTHER: &str = "stalled_answers_2B";
+
+/// The output of `cargo test` with seed 1 and these variables.
+fn cargo_test(tree: &Path, variables: &[&str], filters: &[&str]) -> String {
+    let mut cargo = Command::new("env");
+    cargo.arg("LAB_SEED=1").args(variables).arg(env!("CARGO"));
+    run(
+        tree,
+        cargo.args(["test", "-p", "raft", "--test", "suite", "--", "--test-threads=1"]).args(filters),
+        "",
+    )
+    .0
+}
+
+#[test]
+fn the_last_lines_of_cargo_test_lead_to_the_line() {
+    let tree = tree();
+    let output = cargo_test(&tree, &[], &[TEST, OTHER]);
+    assert_says_as_guide(&output, "debugging.md", 0..1);
+    assert_says_as_guide(&output, "../README.md", 0..1);
+    assert_eq!(output.matches("the full report: ").count(), 1, "{output}");
+    let (played, code) = run(&tree, &mut lab(&["play", "--story"]), "");
+    assert_eq!(code, Some(1), "{played}");
+    assert_says_as_guide(&played, "debugging.md", 1..2);
+    // Without arguments, the command takes that failure.
+    let (shown, code) = run(&tree, &mut lab(&["explain"]), "");
+    assert_eq!(code, Some(0), "{shown}");
+    assert_says_as_guide(&shown, "debugging.md", 3..4);
+    assert!(!shown.contains("the values in") && shown.lines().count() <= 46, "{shown}");
+    let (passes, code) = run(&tree, &mut lab(&["explain", "second_vote_2A", "1"]), "");
+    assert!(code == Some(0) && passes.contains("second_vote_2A 1 passes"), "{passes}");
+}
+
+#[test]
+fn a_saved_story_fails_for_its_mistake_and_passes_only_if_its_moves_were_made() {
+    let tree = tree();
+    let (said, code) =
+        run(&tree, &mut lab(&["simplify", TEST, "1", "--walks", "150", "--save", "reign"]), "");
+    assert_eq!(code, Some(1), "{said}");
+    let file = tree.join("raft/scenarios/reign.txt");
+    let story = fs::read_to_string(&file).unwrap();
+    assert_says_as_guide(&story, "debugging.md", 2..3);
+    let assert_verdict = |text: &str, inspects: &str, code: i32, words: &str| {
+        fs::write(&file, text).unwrap();
+        let (played, its_code) =
+            run(&tree, lab(&["play", "raft/scenarios/reign.txt"]).env("LABREPORT_INSPECT", inspects), "");
+        assert_eq!(its_code, Some(code), "{played}");
+        let mut cargo = Command::new(env!("CARGO"));
+        cargo
+            .args(["test", "-p", "raft", "--test", "suite", "own_scenarios"])
+            .env("LABREPORT_INSPECT", inspects);
+        let (tested, its_code) = run(&tree, &mut cargo, "");
+        assert!((its_code == Some(0)) == (code == 0) && tested.contains(words), "{tested}");
+    };
+    assert_verdict(&story, "", 1, "the story fails because of this action");
+    assert_verdict(&story, "never", 1, "the story cannot be judged");
+    // Without its last move, the mistake does not show.
+    let (beginning, _) = story.trim_end().rsplit_once('\n').unwrap();
+    assert_verdict(beginning, "", 0, "1 passed");
+    assert_verdict(&format!("{beginning}\ndeliver snapshot 0 -> 1\n"), "", 3, "the story no longer applies");
+    fs::remove_file(file).unwrap();
+}
+
+#[test]
+fn both_commands_end_with_the_same_report_and_one_command() {
+    let tree = tree();
+    let tested = cargo_test(&tree, &[], &[TEST, OTHER]);
+    let (ran, _) = run(&tree, &mut lab(&["run", TEST, "--first-seed", "1", "--seeds", "1"]), "");
+    let [of_test, of_run] = [&tested, &ran].map(|output| {
+        assert_says(output, &["searching for a story", " failed after ", "\nnext: cargo lab play --story\n"]);
+        assert!(output.matches("cargo lab ").count() == 1 && !output.contains("LAB_SEED"), "{output}");
+        output.split_once(" failed after ").unwrap().1.split_once("\nnext: ").unwrap().0
+    });
+    assert_eq!(of_test, of_run);
+    let (replayed, _) = run(&tree, &mut lab(&["replay", TEST, "1"]), "");
+    assert!(replayed.contains("cargo lab explain") && !replayed.contains("LAB_SEED"), "{replayed}");
+}
+
+#[test]
+fn the_last_failure_is_known_without_its_files_or_a_story() {
+    let tree = tree();
+    for test in [OTHER, TEST] {
+        let tested = cargo_test(&tree, &["LAB_TIMELINE=never", "LAB_WALKS=1"], &[test]);
+        assert_says(&tested, &["searching for a story", "no story was found"]);
+        assert_says(&run(&tree, &mut lab(&["explain"]), "").0, &[&format!("{test} 1: ")]);
+    }
+}
