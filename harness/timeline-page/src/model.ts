@@ -152,6 +152,8 @@ const NOBODY: State = {
 };
 /** The largest number of servers in any test. A larger number in the log is an error, and must not exhaust the memory. */
 const SERVERS_MAX = 64;
+/** An action takes hardly any virtual time. If its variables come later than this, a lock or a stall has held them up. */
+const ACTION_MAX_MICROS = 1000;
 
 class Builder {
   readonly run: Run;
@@ -160,6 +162,8 @@ class Builder {
   private readonly colours = new Map<string, number>();
   /** The servers that have accepted a command since their variables were last read. */
   private readonly unread = new Set<number>();
+  /** The variables of each server when they were last read, and when it first sent or applied something after that. */
+  private readonly reads = new Map<number, { own: Own; acted?: Moment }>();
   private now: Moment = { step: -1, t: 0 };
 
   constructor(log: Log) {
@@ -220,7 +224,7 @@ class Builder {
   private take(line: Line): void {
     const { run, now } = this;
     switch (line.kind) {
-      case "start": { const s = this.server(line.server); s?.own.set(now.step, undefined); s?.alive.set(now.step, true); s?.frozen.set(now.step, false); this.closeSpan(s?.dead); this.closeSpan(s?.still); break; }
+      case "start": { this.endRead(line.server); const s = this.server(line.server); s?.own.set(now.step, undefined); s?.alive.set(now.step, true); s?.frozen.set(now.step, false); this.closeSpan(s?.dead); this.closeSpan(s?.still); break; }
       case "crash": this.crash(line); break;
       case "freeze": { const s = this.server(line.server); s?.frozen.set(now.step, true); s?.still.push({ from: now.t, to: Infinity }); break; }
       case "thaw": { const s = this.server(line.server); s?.frozen.set(now.step, false); this.closeSpan(s?.still); break; }
@@ -249,7 +253,8 @@ class Builder {
       case "diagnosis": run.diagnosis = { line, step: this.stepBefore(line.event ?? line.n) }; break;
       case "end": run.end = line; break;
       case "says": if (Number(line.term) > 0) run.raft = true; break;
-      case "save": case "compact": case "apply": case "apply-snapshot": case "initial": break;
+      case "apply": case "apply-snapshot": this.acts(line.server); break;
+      case "save": case "compact": case "initial": break;
     }
   }
 
@@ -257,9 +262,23 @@ class Builder {
 
   /** The line has the number of the next event, but shows the effects of the earlier ones. */
   private variables({ kind: _, n, server, ...changed }: LineOf<"variables">): void {
-    const own = this.server(server)?.own;
-    own?.set(this.stepBefore(n), { ...UNSET, ...own.last, ...changed });
+    const own = { ...UNSET, ...this.reads.get(server)?.own, ...changed };
+    this.endRead(server, changed.t);
+    this.server(server)?.own.set(this.stepBefore(n), own);
+    this.reads.set(server, { own });
     this.unread.delete(server);
+  }
+
+  private acts(server: number): void {
+    const read = this.reads.get(server);
+    if (read && this.server(server)?.alive.last) read.acted ??= this.now;
+  }
+
+  /** Lets the inferred state replace variables from the moment at which they were out of date, unless the next ones follow at once. */
+  private endRead(server: number, nextAt = Infinity): void {
+    const acted = this.reads.get(server)?.acted;
+    if (acted && nextAt - acted.t > ACTION_MAX_MICROS) this.server(server)?.own.set(acted.step, undefined);
+    this.reads.delete(server);
   }
 
   private accept(line: LineOf<"accept">): void {
@@ -275,6 +294,7 @@ class Builder {
     server.frozen.set(now.step, false);
     this.closeSpan(server.still);
     server.dead.push({ from: now.t, to: Infinity, how: how ?? "" });
+    this.endRead(number);
     // After a crash right behind `start`, only the inferred log has the new entry. Figure 8 depends on that entry.
     if (this.unread.delete(number)) server.own.set(now.step, undefined);
   }
@@ -322,6 +342,7 @@ class Builder {
 
   private send(line: SendLine): void {
     for (const party of [line.from, line.to]) if (typeof party === "string") this.clients.add(party); else this.server(party);
+    if (typeof line.from === "number") this.acts(line.from);
     const reply = line.type.endsWith("Reply");
     if (/^(RequestVote|AppendEntries|InstallSnapshot)/.test(line.type)) this.run.raft = true;
     this.message({
@@ -419,11 +440,7 @@ class Builder {
 
   private finish(server: Server): void {
     for (const span of [...server.bands, ...server.dead, ...server.still, ...server.outside]) span.to = Math.min(span.to, this.run.duration);
-    // The variables end early in a long run. They are out of date once the server acts again.
-    const read = server.own.last && server.own.steps.at(-1);
-    const later = read !== undefined && this.run.messages.find(({ from, sent, original }) =>
-      from === server.number && sent.step > read && !original && server.alive.at(sent.step));
-    if (later) server.own.set(later.sent.step, undefined);
+    this.endRead(server.number);
     const { groups, log, raft } = this.run, actor = log.head.cast[server.number];
     server.raft = actor?.raft ?? raft;
     if (actor?.group == null) return;

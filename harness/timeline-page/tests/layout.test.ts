@@ -141,6 +141,20 @@ test("variables that have ended give way to the inferred state", () => {
   assert.deepEqual([1, 2].map(step => cellsOf(run, 500, { step, since: step }).rows[0]!.server.term), [7, 8]);
 });
 
+test("variables that cannot be read for a while give way to the inferred state until then", () => {
+  const commitsAfter = (micros: number) => {
+    const s = new Script(2);
+    s.send(1, 0, "AppendEntries", { term: 7 });
+    s.also("variables", { n: s.n + 1, server: 0, current_term: 7, commit_index: 2 });
+    s.line("apply", { server: 0, index: 9, command: "x" }).state(0, { commit: 9 }).line("phase", { title: "later" });
+    const run = runOf(s.wait(micros).also("variables", { n: s.n + 1, server: 0, commit_index: 10 }).end());
+    const servers = [2, 3, 4].map(step => cellsOf(run, 500, { step, since: step }).rows[0]!.server);
+    return servers.map(({ commit, own }) => [commit, own?.current_term]);
+  };
+  assert.deepEqual(commitsAfter(50_000), [[2, 7], [9, undefined], [10, 7]]);
+  assert.deepEqual(commitsAfter(5), [[2, 7], [2, 7], [10, 7]]);
+});
+
 test("a server that crashes right after accepting a command has that entry", () => {
   const lastAfterCrash = (isReadAgain: boolean) => {
     const s = new Script(2);

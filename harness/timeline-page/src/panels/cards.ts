@@ -6,7 +6,7 @@ import { type ServerNow, condition } from "../moment.ts";
 import { seconds } from "../words.ts";
 
 export function serverCard(server: ServerNow, t: number): HTMLElement {
-  const rows: [string, unknown][] = [["current_term", server.term], ["voted_for", server.voted_for ?? "not known"], ["leader", server.leader ?? "not known"],
+  const rows: [string, unknown][] = [["current_term", server.term], ["voted_for", server.voted_for ?? "not known"], [server.own ? "leader (inferred)" : "leader", server.leader ?? "not known"],
     ["log", server.last < server.first ? `empty${server.first > 1 ? `, snapshot up to ${server.first - 1}` : ""}` : `${server.first} to ${server.last}`],
     ["commit_index", server.commit], ["last_applied", server.applied ?? "not seen from outside"]];
   const { members } = server;

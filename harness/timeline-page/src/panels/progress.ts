@@ -36,7 +36,8 @@ export function progress(element: HTMLElement, app: App): void {
       const how = lacks !== undefined ? `lacks entry ${lacks}` : leader.members?.includes(server.number) === false ? "not a member"
         : !now.alive ? "crashed" : now.frozen ? "frozen" : now.group !== leader.group || now.group < 0 ? "cut off from it"
         : behind === undefined ? "" : behind <= 0 ? "up to date" : `${behind} unconfirmed`;
-      const cells = [`server ${server.number}`, known?.next ?? "?", known?.match ?? "?", lacks === undefined ? now.last : "?", now.commit, how];
+      const marked = (value: unknown) => leader.own && !now.own ? `${value} (inferred)` : value;
+      const cells = [`server ${server.number}`, known?.next ?? "?", known?.match ?? "?", lacks === undefined ? marked(now.last) : "?", marked(now.commit), how];
       return h("tr", {}, ...cells.map(text => h("td", {}, String(text))));
     }));
   element.replaceChildren(...members(run, step), ...leaders.flatMap(leader => [
