@@ -312,6 +312,7 @@ fn a_draft_finds_a_held_lock_and_is_the_same_run() {
         "{output}"
     );
     assert!(!output.contains("differed"), "{output}");
+    assert!(!output.contains("cargo lab explain"), "no line is known, so it has no more to say: {output}");
 }
 
 #[test]
