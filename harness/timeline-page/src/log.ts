@@ -87,7 +87,7 @@ export interface FailureLine extends Common {
   term?: Numeral; evidence?: number[]; core?: number[]; focus?: FocusFields; places?: Place[]; clear?: boolean;
 }
 /** A place in the student's code. */
-export interface Place { at: string; function: string; did: string; call?: { occasion?: string } }
+export interface Place { at: string; function: string; did: string; basis?: string; call?: { occasion?: string } }
 export interface FocusFields {
   event?: number | null; subject?: string | null; calls?: number[]; raft?: boolean;
   repeats?: { call: number; times: number }[];

@@ -32,7 +32,7 @@ pub(crate) struct Diagnosis {
 pub(crate) struct Located {
     /// The likeliest first.
     pub(crate) places: Vec<Place>,
-    /// Whether the evidence clearly points to the first place.
+    /// Whether the first place is the cause, and not only where the bug showed.
     pub(crate) clear: bool,
     pub(crate) saves: Vec<Save>,
     #[serde(skip)]
@@ -45,6 +45,8 @@ pub(crate) struct Place {
     pub(crate) at: String,
     pub(crate) function: String,
     did: String,
+    /// Logs of earlier releases have none.
+    basis: Option<String>,
     pub(crate) call: Option<Call>,
 }
 
@@ -106,7 +108,8 @@ impl Place {
     /// The function, what it did, and when.
     pub(crate) fn sentence(&self) -> String {
         let occasion = self.call.as_ref().map(|call| format!(" ({})", call.occasion)).unwrap_or_default();
-        format!("`{}` {}{occasion}", self.function, self.did)
+        let doubt = if self.basis.as_deref() == Some("guessed") { " (a guess)" } else { "" };
+        format!("`{}`{doubt} {}{occasion}", self.function, self.did)
     }
 }
 

@@ -287,7 +287,8 @@ impl Finding {
     /// The first line of a report, and the line in the list of causes.
     pub(crate) fn headline(&self) -> Option<String> {
         match self.kind {
-            Kind::WrongStep => Some(format!("first wrong action: {}", self.text)),
+            Kind::WrongStep if self.has_right_inputs => Some(format!("first wrong action: {}", self.text)),
+            Kind::WrongStep => Some(format!("first wrong result: {}", self.text)),
             Kind::StuckLink(link) => Some(format!("not {}: {}", link.name(), self.text)),
             Kind::HeldLock | Kind::SharedThread => Some(self.text.clone()),
             Kind::Decision | Kind::Cause => None,

@@ -11,6 +11,7 @@ use labsim::coverage::{Coverage, Line, Stretch};
 use super::recording::Recording;
 use super::request::{Request, Watchpoint};
 use super::sources::{Function, Sources};
+use super::stages::call_at;
 use crate::facts::basis::Basis;
 use crate::facts::variable::Variable;
 use crate::findings::{Blame, Finding, Link, Origin, WINDOW};
@@ -215,7 +216,8 @@ impl<'a> Execution<'a> {
     /// A line that calls this function, in another one that ran.
     fn call_of(&self, callee: &Function) -> Option<Line> {
         let mut others = self.functions().filter(|function| *function != callee);
-        others.find_map(|caller| self.sources().find(caller, &format!("{}(", callee.name)))
+        let calls = |line: &Line| call_at(&self.sources().line(*line).code, &callee.name).is_some();
+        others.find_map(|caller| caller.body().find(calls))
     }
 
     fn last_save(&self, restart: &Event) -> Option<Found> {

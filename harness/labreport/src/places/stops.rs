@@ -12,6 +12,9 @@ use super::stages::call_at;
 use crate::facts::backtrace;
 use crate::facts::ending::ran_last;
 
+/// A longer function does more than to use its arguments.
+const HELPER_LINES_MAX: usize = 10;
+
 /// The line that panicked, and those at which threads hang.
 pub(super) fn stops(
     report: &labsim::RunReport<String>,
@@ -75,6 +78,22 @@ pub(super) fn of_stack(thread: &ThreadDump, did: &str, sources: &mut Sources) ->
         .collect()
 }
 
+/// The call that has led to a panic in a short helper, such as the lookup of an entry. The helper's argument is then the
+/// likelier mistake. `ran` has the last lines of its thread.
+pub(super) fn call_before_panic(panic: Line, ran: &[Line], sources: &Sources) -> Option<Found> {
+    let helper = sources.function_of(panic);
+    let takes_index = ["u64", "usize"].iter().any(|number| sources.takes(helper, number));
+    if !takes_index || helper.body().count() > HELPER_LINES_MAX {
+        return None;
+    }
+    // Optimised code may leave no trace of the call's own line.
+    let caller = sources.function_of(*ran.iter().rfind(|line| !helper.has(**line))?);
+    let calls = || caller.body().filter(|line| call_at(&sources.line(*line).code, &helper.name).is_some());
+    let did = format!("called `{}`, which panicked", helper.name);
+    let only = calls().next().filter(|_| calls().count() == 1);
+    Some(Found::inferred(only.or(calls().next().and(Some(caller.first)))?, did))
+}
+
 fn is_helper(function: &Function, sources: &Sources) -> bool {
     let others =
         sources.functions.iter().filter(|other| *other != function && sources.is_tested(other.first));
@@ -104,6 +123,18 @@ mod tests {
     fn a_call_waits_in_its_innermost_function_that_is_no_shared_helper() {
         assert_eq!(named(&[4, 2, 1, 0]), ["poll", "insist", "acquire"]);
         assert_eq!(named(&[4, 0]), ["insist"]);
+    }
+
+    #[test]
+    fn a_panic_in_a_lookup_leads_to_the_function_that_chose_the_index() {
+        let mut sources = Sources::at("".into());
+        let code = "fn send() { term_at(7); last() }\nfn term_at(index: u64) {}\nfn last() {}\nfn other() {}";
+        let file = sources.add("labreport/src/a.rs".into(), code);
+        let caller = |ran: [u32; 2]| {
+            let ran = ran.map(|number| Line { file, number });
+            call_before_panic(ran[1], &ran, &sources).map(|found| found.line.number)
+        };
+        assert_eq!([[1, 2], [1, 3], [4, 2]].map(caller), [Some(1), None, None]);
     }
 
     #[test]

@@ -28,8 +28,8 @@ export function head(element: HTMLElement, app: App): void {
       h("summary", {}, h("button", { class: "chip", click: () => app.moveTo(diagnosis.step) }, diagnosis.line.text)), h("pre", {}, diagnosis.line.details?.join("\n"))),
     where !== "" && h("p", { class: "soft" }, where),
     places.length > 0 && h("details", { id: "places", open: true },
-      h("summary", {}, clear === true ? "in your code" : "in your code (no single place stands out)"),
-      ...places.map(it => h("div", {}, h("code", {}, it.at), " ", h("b", {}, it.function), ` ${it.did}`,
+      h("summary", {}, clear === true ? "in your code" : "where the bug showed: its cause may be in other code"),
+      ...places.map(it => h("div", {}, h("code", {}, it.at), " ", h("b", {}, it.function), `${it.basis === "guessed" ? " (a guess)" : ""} ${it.did}`,
         h("span", { class: "soft" }, it.call?.occasion === undefined ? "" : ` (${it.call.occasion})`)))),
     failure && failure.evidence.length > 0 && h("div", { id: "evidence" }, "Seen in:", ...failure.evidence.map((step, i) =>
       h("button", { class: "chip", click: () => app.moveTo(step) }, h("b", {}, `${i + 1} `), `event ${run.numbers[step]}, ${seconds(run.times[step]!)}  ${stepSentence(run, step)}`))),

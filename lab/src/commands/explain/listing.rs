@@ -28,6 +28,8 @@ impl Listing {
         if located.places.is_empty() {
             listing.text +=
                 "\nThe facts give no place in your code. The report shows what led to the failure.\n";
+        } else if !located.clear {
+            listing.text += "\nThe run does not show the cause, so this code may be healthy.\n";
         }
         for (rank, place) in located.places.iter().enumerate() {
             listing.text += &format!("\n{}\n  --> {}\n", folded(&place.sentence(), 2), place.at);
