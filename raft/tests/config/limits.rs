@@ -168,10 +168,11 @@ pub(crate) const TABLES: &[LimitTable] = &[
         [
             "The limits and timeouts of labs [2A](lab-2a.md#limits) and [2B](lab-2b.md#limits) hold too. \
              `figure8_unreliable_2C` demands agreement while most replies are up to 2.2 s late, so keep sending while \
-             you wait for one. If no leader keeps its term meanwhile, you get a warning and a reliable network.",
+             you wait for one. If no leader keeps its term meanwhile, or all followers accept entries but too slowly, \
+             you get a warning and a reliable network.",
             "实验 [2A](lab-2a.md#限额) 和 [2B](lab-2b.md#限额) 的限额和超时取值同样适用。\
              `figure8_unreliable_2C` 要求在多数回复最多迟到 2.2 s 的情况下达成一致，所以等待回复时也要继续发送。\
-             如果其间没有领导者能保住任期，测试会给出警告，并改用可靠的网络。",
+             如果其间没有领导者能保住任期，或者所有跟随者都在接受条目、只是太慢，测试会给出警告，并改用可靠的网络。",
         ],
     ),
     LimitTable::new(
