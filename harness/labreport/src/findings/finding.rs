@@ -33,6 +33,8 @@ pub(crate) struct Finding {
     pub(crate) has_right_inputs: bool,
     /// The last event in which the server was seen right in this matter. Its later actions are suspects too.
     pub(crate) last_right: Option<Number>,
+    /// Those actions in one line, which is in the evidence too.
+    pub(crate) suspects: Option<String>,
     /// The contract's type of the message that is due. If the thread that makes it still wakes, no wake-up was lost,
     /// and that thread is the first place.
     pub(crate) overdue: Option<&'static str>,
@@ -198,7 +200,7 @@ impl Finding {
     ) -> Finding {
         let event = origin.next_event();
         let name = name.to_owned();
-        let (evidence, rule, last_right, overdue, step, life) = Default::default();
+        let (evidence, rule, last_right, suspects, overdue, step, life) = Default::default();
         let has_right_inputs = matches!(kind, Kind::WrongStep | Kind::HeldLock | Kind::SharedThread);
         Finding {
             kind,
@@ -211,6 +213,7 @@ impl Finding {
             origin,
             has_right_inputs,
             last_right,
+            suspects,
             overdue,
             step,
             life,

@@ -7,7 +7,7 @@ use crate::places::{Place, Places};
 /// How much the part says about the run.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Detail {
-    /// Only the paper's demand follows the places, because a story has simpler messages and values.
+    /// Only the paper's demand and the other suspects follow, because a story has simpler messages and values.
     BesideStory,
     Evidence,
     /// The evidence, and the code of the first place.
@@ -35,7 +35,10 @@ pub(crate) fn text(places: &Places, detail: Detail, style: Style) -> String {
     }
     if let Some(lead) = places.findings.lead.as_ref().filter(|_| !lines.is_empty()) {
         match detail {
-            Detail::BesideStory => lines.extend(lead.step.iter().map(|step| format!("  {}", step.paper))),
+            Detail::BesideStory => {
+                let kept = lead.step.iter().map(|step| step.paper).chain(lead.suspects.as_deref());
+                lines.extend(kept.map(|line| format!("  {line}")))
+            }
             Detail::Evidence | Detail::Code => {
                 lines.extend(lead.evidence.iter().map(|line| format!("  {line}")))
             }

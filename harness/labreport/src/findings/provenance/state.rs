@@ -50,11 +50,12 @@ pub(super) fn judge(finding: &mut Finding, case: &Case<'_>) {
     finding.has_right_inputs =
         matches!(triggers(finding, case)[..], [own] if earlier == Some(own.trigger) && is_only(own.trigger));
     let Some(last) = between.last().filter(|_| !finding.has_right_inputs) else { return };
-    finding.evidence.push(format!(
+    finding.suspects = Some(format!(
         "server {server} was last seen right at {}. Until the bug showed, it handled {}",
         seconds(right.at),
         summary(&between)
     ));
+    finding.evidence.extend(finding.suspects.clone());
     if between.iter().any(|action| action.trigger == Trigger::INSTALL_SNAPSHOT) {
         finding.rule = Some(&rules::SNAPSHOT_BOUNDARY);
     }

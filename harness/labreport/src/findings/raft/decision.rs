@@ -1,5 +1,6 @@
 //! Finds, from the messages alone, the action in which a rule of Raft was broken.
 
+use labcluster::events::cluster_state::Role;
 use labcluster::events::{Event, EventKind, Number};
 use labcluster::oracles::rules::*;
 use labcluster::rule::Rule;
@@ -43,7 +44,7 @@ const DECISIONS: [(&[&Rule], Decided, &str); 6] = [
         "handled the last answer before the commit showed",
     ),
     (
-        &[&APPLY, &STATE_MACHINE],
+        &[&APPLY, &STATE_MACHINE, &LOG_MATCHING],
         Decided::On(&[Trigger::Request("AppendEntries"), Trigger::INSTALL_SNAPSHOT]),
         "handled the leader's last message before that",
     ),
@@ -111,7 +112,7 @@ fn behind(output: &Event, case: &Case<'_>) -> Option<(Origin, &'static str)> {
         (EventKind::Accept { .. }, _) => (Origin::Function("start"), "gave this result"),
         (EventKind::Message(message), _) if message.content.name().is_none() => return None,
         (_, Some(answer)) => (case.origin(Origin::Handler, answer.begun), "gave this answer"),
-        _ => (Origin::Sender(output.clone()), "made this message"),
+        _ => (Origin::Sender(output.clone()), "made the message that broke the rule"),
     })
 }
 
@@ -135,6 +136,7 @@ fn earlier_decision(rule: &Rule, server: usize, case: &Case<'_>) -> Option<(Orig
         .elections
         .iter()
         .any(|own| own.server == server && Some(own.term) == case.objection.term);
+    let leads = case.history.now.servers.get(server)?.is.role == Role::Leader;
     let handler_of = |answer: &Event| Action::of(case.events.get(answer.seen().answer?.begun)?);
     DECISIONS.iter().filter(|(rules, ..)| rules.contains(&rule)).find_map(|(_, decided, did)| {
         let action = match decided {
@@ -150,6 +152,8 @@ fn earlier_decision(rule: &Rule, server: usize, case: &Case<'_>) -> Option<(Orig
             }
             // A leader that has not stood in its term has counted nothing.
             Decided::On(_) if rule == &ELECTION_MAJORITY && !has_stood => return None,
+            // A leader writes its own log. Any other server only quotes what a leader's messages have made of it.
+            Decided::On(_) if rule == &LOG_MATCHING && leads => return None,
             Decided::On(triggers) => *actions.iter().rfind(|action| triggers.contains(&action.trigger))?,
         };
         Some((action.into(), *did))

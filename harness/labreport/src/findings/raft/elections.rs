@@ -12,7 +12,7 @@ use litemap::LiteMap;
 use crate::facts::history::{Call, Election, Moment};
 use crate::findings::case::{Case, ELECTIONS, OFTEN};
 use crate::findings::finder::{Finder, Layer, Needs, Rank, Seeks, When};
-use crate::findings::finding::{Finding, Origin};
+use crate::findings::finding::{Finding, Link, Origin};
 
 /// Elections that begin within this time of each other split the votes.
 const TOGETHER: Duration = Duration::from_millis(5);
@@ -177,8 +177,8 @@ fn idle(case: &Case<'_>) -> Option<Finding> {
         let waits = matches!(peer.is.role, Role::Follower | Role::Candidate) && !peer.frozen;
         let what = what.filter(|_| waits && case.at >= began.at + LONG)?.replace("TIME", &seconds(began.at));
         let text = format!("server {server} {what} (section 5.2){}", refusals(server, began, case));
-        let found =
-            Finding::cause(text).shown_in(server, Origin::Unknown).taught_by(&rules::ELECTION_TIMEOUT);
+        let found = Finding::stuck(Link::Appended, Some(server), text, Origin::Unknown)
+            .taught_by(&rules::ELECTION_TIMEOUT);
         Some(Finding { last_right: Some(began.number), ..found })
     })
 }

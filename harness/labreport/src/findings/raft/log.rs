@@ -10,6 +10,8 @@ use labcluster::text::seconds;
 use labrpc::Step;
 use litemap::LiteMap;
 
+use crate::facts::action::Action;
+use crate::facts::causal_messages::damage;
 use crate::facts::history::Call;
 use crate::findings::case::Case;
 use crate::findings::finder::{Finder, Layer, Needs, Rank, Seeks, When};
@@ -202,13 +204,18 @@ fn lost_after_answer(case: &Case<'_>) -> Option<Finding> {
     let acknowledges = |call: &&Call<'_>| call.appended().is_some_and(|(its, _)| std::ptr::eq(its, sent));
     let came = case.history.calls.iter().filter(accepted).rfind(acknowledges).and_then(|call| call.arrived);
     let came = came.map_or(since, |came| came.number);
-    let (_, late) = answers.iter().rfind(|(number, late)| *number > came && late.last_index() < index)?;
-    Some(Finding::cause(format!(
-        "after this entry had arrived, it accepted a message of the same leader that ends with entry {}. It \
+    let (answered, late) =
+        answers.iter().rfind(|(number, late)| *number > came && late.last_index() < index)?;
+    let found = Finding::cause(format!(
+        "after this entry had arrived, the server accepted a message of the same leader that ends with entry {}. It \
          may delete an entry only if a new one has another term at the same index (figure 2, AppendEntries \
          receiver 3).",
         late.last_index()
-    )))
+    ));
+    // Of several such messages, the disk may show the one that shortened the log.
+    let answer = case.history.event(damage(server, index, case.events).unwrap_or(*answered))?;
+    let origin = Action::behind(answer, case.history).map_or(Origin::Unknown, Origin::from);
+    Some(found.shown_in(server, origin))
 }
 
 pub(crate) const OWN_ENTRY_LOST: Finder = Finder {
