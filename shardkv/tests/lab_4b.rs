@@ -393,8 +393,8 @@ pub(crate) fn check_served(cfg: &Config, key: &str, expected: &str) {
     });
     cfg.check_under(&rules::SHARDS_SERVED, cfg.finishes(&served, SERVED), || {
         format!(
-            "key {key:?} in shard {} is not served within {SERVED}, although its group is running and has the \
-             shard: a group must serve each shard that it has, also while it waits for others",
+            "key {key:?} in shard {} is not served within {SERVED}, although the groups that it needs are \
+             running: a group must hand over or serve each shard that it has, also while it waits for others",
             shard_of(key)
         )
     });

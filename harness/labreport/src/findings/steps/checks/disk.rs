@@ -5,7 +5,7 @@ use labcluster::oracles::rules;
 
 use super::log::first_lost;
 use super::{Check, Severity, Wrong};
-use crate::facts::history::gets_snapshot;
+use crate::facts::history::{gets_snapshot, snapshot_for};
 use crate::facts::variable::Variable;
 use crate::findings::finding::{Blame, Origin};
 use crate::findings::steps::step::{Message, Step};
@@ -113,8 +113,11 @@ fn restart_without_snapshot(step: &Step<'_>) -> Option<Wrong> {
     if step.transition.snapshot_save.is_some() {
         return None; // A snapshot may have come since the restart.
     }
+    // The crash may have come before the server rested, so that no earlier step shows the write.
+    let is_install = |event: &&Event| snapshot_for(step.me, event) == Some(step.after.snapshot_index);
+    let install = step.transition.events.iter().find(is_install).cloned();
     (step.after.snapshot_index > 0).then(|| Wrong {
-        origin: step.write(Variable::Snapshot, Blame::Lost),
+        origin: install.map_or_else(|| step.write(Variable::Snapshot, Blame::Lost), Origin::Handler),
         action: "restarted with a log that was cut, and no snapshot on its disk".to_owned(),
     })
 }
