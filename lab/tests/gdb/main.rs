@@ -143,7 +143,7 @@ fn without_variables_the_place_comes_from_the_messages_and_its_values_from_gdb()
     let (shown, _) = run(&tree(), lab(&["explain", TEST, "1"]).env("LABREPORT_INSPECT", "never"), "");
     assert_says(
         &shown,
-        &["`handle_append_reply` handled the last answer", "the values in `handle_append_reply`"],
+        &["does not show the cause", "`count_vote` handled the message", "the values in `count_vote`"],
     );
 }
 

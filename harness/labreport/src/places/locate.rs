@@ -332,8 +332,7 @@ impl<'a> Execution<'a> {
     /// Only the student's code can read its disk, so either of these may lose a value.
     fn save_and_restore(&self, save: labcluster::events::Place) -> Vec<Found> {
         let sources = &self.recording.sources;
-        let saved =
-            sources.known_line(&save.to_string()).map(|line| Found::observed(line, "wrote the disk"));
+        let saved = sources.known_line(&save.to_string()).map(|line| Found::observed(line, "wrote the disk"));
         let decodes = sources.functions.iter().find_map(|it| sources.find(it, "labcodec::decode"));
         saved.into_iter().chain(decodes.map(|line| Found::guessed(line, "reads the disk"))).collect()
     }
