@@ -172,7 +172,8 @@ pub(crate) const TABLES: &[LimitTable] = &[
              you get a warning and a reliable network.",
             "实验 [2A](lab-2a.md#限额) 和 [2B](lab-2b.md#限额) 的限额和超时取值同样适用。\
              `figure8_unreliable_2C` 要求在多数回复最多迟到 2.2 s 的情况下达成一致，所以等待回复时也要继续发送。\
-             如果其间没有领导者能保住任期，或者所有跟随者都在接受条目、只是太慢，测试会给出警告，并改用可靠的网络。",
+             如果其间没有领导者能保住任期，或者所有跟随者都在接受条目、只是太慢，\
+             测试会给出警告，并改用可靠的网络。",
         ],
     ),
     LimitTable::new(

@@ -51,7 +51,7 @@ pub struct Origins {
     /// In the order of their ids.
     calls: VecDeque<(CallId, Place)>,
     saves: VecDeque<Save>,
-    /// For each server, the saves that have changed the size of its snapshot.
+    /// The saves that have changed the size of a snapshot, indexed by server.
     snapshot_sizes: Vec<VecDeque<(Save, usize)>>,
     /// `None` unless the run repeats a failed one.
     contents: Option<VecDeque<Saved>>,

@@ -227,7 +227,7 @@ mod tests {
     /// The moves of every random walk.
     const DRAWN: [Deed; 5] = [Deed::Timeout(0), Deed::Snapshot(0), Deed::Restart(1), DELIVERY, Deed::Recover];
 
-    /// An invented solution. It gets the statements so far and the seed, and returns its symptom if it fails now.
+    /// An invented solution. It gets the played statements and the seed, and returns its symptom if it fails.
     type Solution = fn(&[&str], u64) -> Option<&'static str>;
 
     fn statement(deed: Deed) -> &'static str {

@@ -235,7 +235,7 @@ impl Finding {
         Finding::new(Kind::Decision, "", server, did.to_owned(), origin)
     }
 
-    /// The same fact, with the code in which it showed.
+    /// Points this finding to the code in which the bug showed.
     pub(crate) fn shown_in(self, server: usize, origin: Origin) -> Finding {
         Finding { server: Some(server), event: origin.next_event(), origin, ..self.symptom() }
     }

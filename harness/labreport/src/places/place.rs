@@ -48,20 +48,26 @@ impl Place {
 impl Call {
     pub(super) fn of(stretches: &[&Stretch], sources: &Sources, line: Line, events: &Events) -> Option<Call> {
         let function = sources.function_of(line);
-        let ran = stretches.iter().flat_map(|stretch| stretch.lines.iter().map(move |it| (*stretch, *it)));
+        let ran =
+            stretches.iter().flat_map(|stretch| stretch.lines.iter().map(move |other| (*stretch, *other)));
         // The variables of a line exist from the next line on.
-        let distance =
-            |it: Line| (it.number <= line.number.max(function.open), it.number.abs_diff(line.number));
-        let (stretch, next) = ran.filter(|(_, it)| function.has(*it)).min_by_key(|(_, it)| distance(*it))?;
-        let machine =
-            stretch.node.as_deref().filter(|it| Endpoint::of(it) != Endpoint::Other).unwrap_or("a client");
+        let distance = |other: Line| {
+            (other.number <= line.number.max(function.open), other.number.abs_diff(line.number))
+        };
+        let (stretch, next) =
+            ran.filter(|(_, other)| function.has(*other)).min_by_key(|(_, other)| distance(*other))?;
+        let machine = stretch
+            .node
+            .as_deref()
+            .filter(|node| Endpoint::of(node) != Endpoint::Other)
+            .unwrap_or("a client");
         Some(Call {
             occasion: format!("{machine} at {}", seconds(stretch.at)),
             extent: [function.first.number, function.last],
             lines: function
                 .body()
-                .filter(|it| stretches.iter().any(|ran| ran.lines.contains(it)))
-                .map(|it| it.number)
+                .filter(|other| stretches.iter().any(|ran| ran.lines.contains(other)))
+                .map(|other| other.number)
                 .collect(),
             stop: (stretch.thread, next.number, stretch.label.min(events.next())),
         })

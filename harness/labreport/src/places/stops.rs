@@ -78,8 +78,8 @@ pub(super) fn of_stack(thread: &ThreadDump, did: &str, sources: &mut Sources) ->
         .collect()
 }
 
-/// The call that has led to a panic in a short helper, such as the lookup of an entry. The helper's argument is then the
-/// likelier mistake. `ran` has the last lines of its thread.
+/// The call that has led to a panic in a short helper, such as the lookup of an entry. The helper's argument is then
+/// the likelier mistake. `ran` has the last lines of its thread.
 pub(super) fn call_before_panic(panic: Line, ran: &[Line], sources: &Sources) -> Option<Found> {
     let helper = sources.function_of(panic);
     let takes_index = ["u64", "usize"].iter().any(|number| sources.takes(helper, number));

@@ -193,7 +193,7 @@ fn circle<'a>(first: &'a ThreadDump, others: &'a [ThreadDump]) -> Option<Vec<&'a
 }
 
 /// Whether a thread has a frame outside of libraries. The idle threads of a pool have none: one of them waits for work
-/// while it holds the lock of the queue, and that harms nobody.
+/// while it holds the lock of the queue, and that delays no task.
 fn runs_own_code(thread: &ThreadDump) -> bool {
     thread.stack.iter().any(|frame| !backtrace::is_of_library(frame))
 }

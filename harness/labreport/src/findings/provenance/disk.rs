@@ -73,7 +73,7 @@ fn unsaved_state(
     let saves = case.events.origins().saves();
     let mut own = saves.filter(|save| save.server == restart.server && save.before <= restart.event.number);
     let last_save = own.next_back().map_or(0, |save| save.before);
-    // A design may put off a save that nobody relies on, so only the variable of the broken promise counts.
+    // A design may put off a save until a promise needs it, so only the variable of the broken promise counts.
     let rule = case.objection.rule?;
     let (name, differs): (_, fn(Persistent, Persistent) -> bool) = if rule == &rules::ONE_VOTE {
         ("vote", |old, new| new.vote.is_some() && (old.term, old.vote) != (new.term, new.vote))

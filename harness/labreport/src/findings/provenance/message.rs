@@ -61,7 +61,7 @@ fn is_outdated(call: &Call<'_>, case: &Case<'_>) -> Option<bool> {
     let mut sizes = sizes.filter(|(save, _)| save.before <= call.sent.number).map(|(_, bytes)| *bytes);
     let is_earlier =
         sizes.next_back()? != snapshot.data_bytes && sizes.any(|bytes| bytes == snapshot.data_bytes);
-    // A service's own calls of `snapshot` are no events, so its newest snapshot is unknown.
+    // Only the tests of Raft record calls of `snapshot`, so the newest snapshot of a service is unknown.
     let is_newest = case.history.now.cast.is_none()
         && snapshot_index(call.from, call.sent.number, case)? == snapshot.last_included_index;
     Some(is_earlier && is_newest)

@@ -124,8 +124,8 @@ impl<'a> Chain<'a> {
     }
 
     fn origin(&self, kind: fn(Event) -> Origin, moment: Option<Moment>) -> Origin {
-        let event = moment.and_then(|it| self.history.event(it.number));
-        event.map_or(Origin::Unknown, |it| kind(it.clone()))
+        let event = moment.and_then(|moment| self.history.event(moment.number));
+        event.map_or(Origin::Unknown, |event| kind(event.clone()))
     }
 
     fn missing(

@@ -76,7 +76,7 @@ fn lost_by_snapshot(case: &Case<'_>) -> Option<Finding> {
         Some((from, Content::InstallSnapshot(sent))) if from == server => Some(sent.last_included_index),
         _ => snapshot_for(server, event),
     };
-    let older = since().rev().find_map(|it| Some((handled(it).filter(|upto| *upto < index)?, *it)));
+    let older = since().rev().find_map(|event| Some((handled(event).filter(|upto| *upto < index)?, *event)));
     let restart = case.history.starts(server).rfind(|start| start.number > acknowledged);
     if let Some((upto, event)) = older {
         let found = Finding::cause(format!(
