@@ -143,7 +143,10 @@ impl<'a> Execution<'a> {
                 return self.write(&self.events.inspection().steps[*at], *variable, *blame);
             }
             Origin::Handler(event) => {
-                self.handler(event).map(|function| Found::inferred(function.first, "handled the message"))
+                let did = "handled the message";
+                let handler = self.handler(event).map(|function| Found::inferred(function.first, did));
+                handler
+                    .or_else(|| self.first_to_run(event).map(|function| Found::guessed(function.first, did)))
             }
             Origin::Sender(event) => self.sender(event).map(|line| Found::inferred(line, "made the message")),
             Origin::Start(_) => return self.start(),
@@ -181,11 +184,15 @@ impl<'a> Execution<'a> {
         };
         let parameter = if message.is_reply { name.to_owned() } else { format!("{name}Args") };
         let result = if message.method == "request_vote" { ".vote_granted" } else { ".success" };
-        self.busiest(&|it| sources.takes(it, &parameter))
-            .or_else(|| {
-                self.busiest(&|it| message.method != "install_snapshot" && sources.find(it, result).is_some())
-            })
-            .or_else(|| self.functions().next().filter(|_| !self.publishes()))
+        self.busiest(&|it| sources.takes(it, &parameter)).or_else(|| {
+            self.busiest(&|it| message.method != "install_snapshot" && sources.find(it, result).is_some())
+        })
+    }
+
+    /// The first function that ran after a message of Raft arrived. It may only have passed the message on.
+    fn first_to_run(&self, arrival: &Event) -> Option<&'a Function> {
+        message(arrival)?.content.name()?;
+        self.functions().next().filter(|_| !self.publishes())
     }
 
     /// The line that builds the value which an event sends.
@@ -210,7 +217,7 @@ impl<'a> Execution<'a> {
         let call = self
             .call_of(sources.function_of(decodes))
             .map(|call| Found::inferred(call, "started the server"));
-        call.into_iter().chain([Found::inferred(decodes, "read the disk")]).collect()
+        call.into_iter().chain([Found::guessed(decodes, "read the disk")]).collect()
     }
 
     /// A line that calls this function, in another one that ran.
@@ -248,7 +255,7 @@ impl<'a> Execution<'a> {
             message(it).is_some_and(|it| it.step == Step::Delivered && it.from != Party::Client)
         };
         let mut handlers = Vec::from_iter(
-            step.events.iter().filter(is_input).take(INPUTS_MAX).filter_map(|it| self.handler(it)),
+            step.events.iter().filter(is_input).take(INPUTS_MAX).filter_map(|input| self.handler(input)),
         );
         handlers.dedup();
         let write = path.last().zip(*saves_before_write).filter(|_| !self.publishes());
