@@ -18,6 +18,14 @@ pub(crate) fn by<T>(items: &mut [T], compare: impl Fn(&T, &T) -> Ordering) {
     }
 }
 
+/// The different items in ascending order. Collecting them in a `BTreeSet` would compile a sort of its own.
+pub(crate) fn distinct<T: Ord>(items: impl IntoIterator<Item = T>) -> Vec<T> {
+    let mut items = Vec::from_iter(items);
+    by(&mut items, T::cmp);
+    items.dedup();
+    items
+}
+
 /// The position that each item has after sorting.
 fn ranks(len: usize, compare: &dyn Fn(usize, usize) -> Ordering) -> Vec<usize> {
     let (mut sorted, mut ranks) = (Vec::from_iter(0..len), vec![0; len]);

@@ -13,9 +13,11 @@ use crate::sort;
 const HARNESS: [&str; 4] =
     ["labrpc/src/", "harness/labreport/src/", "harness/labtest/src/", "harness/labcluster/src/"];
 
-fn is_harness(place: &str) -> bool {
-    let place = place.replace('\\', "/");
-    HARNESS.iter().any(|sources| place.contains(sources))
+/// Takes a frame, or its name or place. Students compile this crate without line tables, so its frames have only a name.
+fn is_harness(frame: &str) -> bool {
+    let frame = frame.replace('\\', "/");
+    frame.trim_start_matches('<').starts_with("labreport::")
+        || HARNESS.iter().any(|sources| frame.contains(sources))
 }
 
 /// Whether the frame is from the workspace or another local folder, but not from the harness. Such a frame has an
@@ -48,7 +50,7 @@ pub(crate) fn trimmed(backtrace: &str) -> String {
             shown.clear();
         } else if name.contains("__rust_begin_short_backtrace") {
             break;
-        } else if is_harness(place) {
+        } else if is_harness(name) || is_harness(place) {
             if !shown.is_empty() {
                 break;
             }
@@ -260,6 +262,15 @@ mod tests {
     }
 
     #[test]
+    fn a_frame_of_this_crate_needs_no_place() {
+        let backtrace = "   0: fmt
+             at ./src/raft.rs:7:9
+   1: <labreport::output::logger::Logger as log::Log>::log
+";
+        assert_eq!(trimmed(backtrace), "   0: fmt\n           at ./src/raft.rs:7:9\n");
+    }
+
+    #[test]
     fn a_package_has_a_version_and_not_a_year() {
         assert!(is_of_library("lock at lock_api-0.4.14/src/mutex.rs:213:18"));
         assert!(!is_of_library("submit at labs-2026/rsm/src/lib.rs:1:2"));
@@ -297,7 +308,7 @@ mod tests {
         let shown = trimmed(&whole);
         // This test is itself part of the harness, so its frames may have been removed as the harness's.
         let shown = if shown.is_empty() {
-            trimmed(&whole.replace("harness/labreport/src/", "raft/src/"))
+            trimmed(&whole.replace("harness/labreport/src/", "raft/src/").replace("labreport::", "raft::"))
         } else {
             shown
         };

@@ -2,7 +2,6 @@
 //! index and the term of the failure.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use labcluster::events::cluster_state::{Changes, ClusterState, Role, Standing};
@@ -414,11 +413,11 @@ fn elected_by((server, term): Reign, until: Number, history: &History<'_>) -> St
         let heard = call.from == server && call.heard.is_some_and(|heard| heard.number <= until);
         heard && call.asked_vote().is_some_and(|(asked, granted)| granted && asked.term == term)
     };
-    let voters = BTreeSet::from_iter(history.calls.iter().filter(has_voted).map(|call| call.to));
+    let voters = sort::distinct(history.calls.iter().filter(has_voted).map(|call| call.to));
     match voters.len() {
         0 => ", with no vote but its own".to_owned(),
-        1 => format!(", with the vote of {}", servers(&Vec::from_iter(voters))),
-        _ => format!(", with the votes of {}", servers(&Vec::from_iter(voters))),
+        1 => format!(", with the vote of {}", servers(&voters)),
+        _ => format!(", with the votes of {}", servers(&voters)),
     }
 }
 

@@ -1,7 +1,6 @@
 //! Finders for an entry of the leader that some servers do not execute.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use labcluster::events::cluster_state::{Peer, Role};
@@ -199,7 +198,7 @@ fn slow_search(case: &Case<'_>) -> Option<Finding> {
             searches.remove(&(call.from, call.to, asked.term));
         }
     }
-    let places = |tries: &[(u64, Duration)]| BTreeSet::from_iter(tries.iter().map(|(index, _)| *index));
+    let places = |tries: &[(u64, Duration)]| sort::distinct(tries.iter().map(|(index, _)| *index));
     let ((leader, follower, term), tries) =
         searches.into_iter().max_by_key(|(_, tries)| places(tries).len())?;
     let (places, took) = (places(&tries), tries.last()?.1 - tries.first()?.1);
@@ -316,7 +315,7 @@ fn unsent_entries_counted(case: &Case<'_>) -> Option<Finding> {
     });
     let heard: Vec<(usize, u64, u64)> = heard.collect();
     let since = || heard.iter().filter(|it| it.2 >= appended);
-    let followers = BTreeSet::from_iter(since().map(|(follower, ..)| *follower));
+    let followers = sort::distinct(since().map(|(follower, ..)| *follower));
     let last = since().map(|it| it.1).max()?;
     let is_unsent = last < index;
     (is_unsent && followers.len() >= case.history.now.servers.len() / 2).then(|| {

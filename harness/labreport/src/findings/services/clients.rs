@@ -1,7 +1,5 @@
 //! Finders for a client that gets no answer although the servers have a leader.
 
-use std::collections::BTreeSet;
-
 use labcluster::events::cluster_state::Role;
 use labcluster::text::{count, seconds, servers};
 
@@ -9,6 +7,7 @@ use crate::facts::history::{Operation, Request};
 use crate::findings::case::{Case, OFTEN, SETTLED};
 use crate::findings::finder::{Finder, Layer, Needs, Rank, Seeks, When};
 use crate::findings::finding::{Finding, Link, Origin};
+use crate::sort;
 
 /// The operation that has waited longest, with the latest leader and its term.
 fn longest<'a>(case: &Case<'a>) -> Option<(&'a Operation<'a>, usize, u64)> {
@@ -42,14 +41,14 @@ pub(crate) const MISSES_LEADER: Finder = Finder {
 fn misses_leader(case: &Case<'_>) -> Option<Finding> {
     let (Operation { client, requests, asked, .. }, leader, term) = longest(case)?;
     let call_site = case.origin(Origin::Call, requests.last()?.sent.number);
-    let whom = BTreeSet::from_iter(requests.iter().map(|request| request.server));
+    let whom = sort::distinct(requests.iter().map(|request| request.server));
     if requests.len() >= OFTEN && !whom.contains(&leader) {
         let is_silent = requests.iter().all(|request| request.heard.is_none());
         let also = if is_silent { ", also when a call fails or times out" } else { "" };
         let text = format!(
             "{client} has asked {} {} since {}, but never server {leader}, which leads term {term}: it must \
              try all servers in turn{also}",
-            servers(&Vec::from_iter(whom)),
+            servers(&whom),
             count(requests.len(), "time"),
             seconds(asked.at)
         );

@@ -1,7 +1,5 @@
 //! Finders for stores in which several Raft groups share the shards. These finders see no content of messages.
 
-use std::collections::BTreeSet;
-
 use labcluster::events::EventKind;
 use labcluster::oracles::rules;
 use labcluster::text::{count, seconds};
@@ -10,6 +8,7 @@ use crate::facts::history::Call;
 use crate::findings::case::{Case, OFTEN, RECENT};
 use crate::findings::finder::{Finder, Layer, Needs, Rank, Seeks, When};
 use crate::findings::finding::Finding;
+use crate::sort;
 
 pub(crate) const NO_LEADER: Finder = Finder {
     name: "shards::no_leader",
@@ -24,9 +23,8 @@ pub(crate) const NO_LEADER: Finder = Finder {
 /// A group whose servers keep asking each other for votes, and in which none has led recently.
 fn no_leader(case: &Case<'_>) -> Option<Finding> {
     let are_peers = |one, other| case.history.are_peers(one, other);
-    let led = BTreeSet::from_iter(
-        case.calls().filter(|call| call.method == "append_entries").map(|call| call.from),
-    );
+    let led =
+        sort::distinct(case.calls().filter(|call| call.method == "append_entries").map(|call| call.from));
     let is_vain = |call: &&Call<'_>| {
         call.method == "request_vote"
             && call.arrived.is_some()

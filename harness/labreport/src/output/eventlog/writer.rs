@@ -1,6 +1,5 @@
 //! Writes the recorded events as lines, in the format that `docs/event-log.md` defines.
 
-use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::time::Duration;
 
@@ -24,6 +23,7 @@ use crate::facts::relevant_events::line_of;
 use crate::facts::trail::{self, Trail};
 use crate::findings::is_of_raft;
 use crate::places::Places;
+use crate::sort;
 
 const SCHEMA: &str = "raft-labs-event-log";
 const VERSION: u32 = 1;
@@ -541,7 +541,7 @@ impl Writer<'_> {
             None => object,
         };
         let marks = places.life().into_iter().flat_map(|life| &life.marks);
-        let evidence = BTreeSet::from_iter(marks.filter(|mark| events.get(**mark).is_some()).chain(evidence));
+        let evidence = sort::distinct(marks.filter(|mark| events.get(**mark).is_some()).chain(evidence));
         let object = super::places::places(object, places).list("evidence", evidence, number);
         if core.is_empty() { object.end() } else { object.list("core", core, number).end() }
     }
