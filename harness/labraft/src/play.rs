@@ -102,12 +102,7 @@ fn run_file(path: &Path, file: &str) -> Result<(), String> {
     let text = read_scenario(path, file)?;
     let beginning = Beginning::of(file, &text)?;
     let order = Order { file: file.to_owned(), text, notes: None, pauses: false };
-    if order.text.lines().filter_map(labrecord::play::words).any(|words| words[0] == "pause") {
-        if let Some(why) = labtest::unsupported() {
-            warn(&format!("{file} is skipped, because a pause needs virtual time: {why}"));
-            return Ok(());
-        }
-    }
+    check_can_run(&order, &beginning, labtest::unsupported())?;
     let mut suite = Command::new(std::env::current_exe().map_err(|error| error.to_string())?);
     suite
         .args(["--exact", beginning.test(), "--nocapture"])
@@ -125,7 +120,36 @@ fn run_file(path: &Path, file: &str) -> Result<(), String> {
     }
 }
 
+/// Returns an error if the scenario needs virtual time, and that is `unsupported`. A pass would say that its fault is
+/// repaired.
+fn check_can_run(order: &Order, beginning: &Beginning, unsupported: Option<&str>) -> Result<(), String> {
+    let pauses = order.text.lines().filter_map(labrecord::play::words).any(|words| words[0] == "pause");
+    match unsupported.filter(|_| pauses || beginning.take_over.is_some()) {
+        Some(why) => Err(format!("{} has no verdict, because it cannot run in real time: {why}", order.file)),
+        None => Ok(()),
+    }
+}
+
 /// `eprintln` is not shown for a test that passes.
 fn warn(text: &str) {
     let _ = writeln!(std::io::stderr(), "warning: {text}");
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_scenario_that_cannot_run_is_no_pass() {
+        for (text, runs_in_real_time) in [
+            ("servers 3\n", true),
+            ("servers 3\npause\n", false),
+            ("seed 1\ntake-over a::b_2B at 5\n", false),
+        ] {
+            let order = Order { file: "a.txt".into(), text: text.into(), notes: None, pauses: false };
+            let beginning = Beginning::of(&order.file, text).unwrap();
+            assert_eq!(check_can_run(&order, &beginning, None), Ok(()));
+            assert_eq!(check_can_run(&order, &beginning, Some("a Mac")).is_ok(), runs_in_real_time, "{text}");
+        }
+    }
 }

@@ -224,6 +224,15 @@ pub struct Warning {
 }
 
 impl Warning {
+    /// Marks a failure in real time that delays can explain, such as a missed deadline. If other runs were in progress,
+    /// its seed runs again alone. Any other failure is final.
+    pub fn busy_machine() -> Warning {
+        Warning {
+            kind: WarningKind::NotExercised,
+            text: "a busy machine can explain this failure".to_owned(),
+        }
+    }
+
     /// The line that shows the warning `text` of a test. The run and its supervisor both print it, and equal lines are
     /// shown only once.
     pub fn line(test: &str, text: &str) -> String {

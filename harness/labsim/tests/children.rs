@@ -330,61 +330,6 @@ fn in_process_and_in_real_time_the_same_test_passes() {
     assert!(real.passed && real.text.contains("s of real time, seed=9"), "{}", real.text);
 }
 
-/// The environment variable that passes a directory to the two tests below.
-const PLACE: &str = "LABSIM_TEST_PLACE";
-
-fn place() -> std::path::PathBuf {
-    std::env::var_os(PLACE).unwrap().into()
-}
-
-/// Runs until the next test has failed.
-#[test]
-fn bad_beside_others_waits() {
-    bad("bad_beside_others_waits", |_| {
-        std::fs::write(place().join("begun"), "").unwrap();
-        assert!(eventually(|| place().join("failed").exists()));
-    });
-}
-
-/// Fails beside the test above, and also alone if a file requests it.
-#[test]
-fn bad_beside_others_fails() {
-    bad("bad_beside_others_fails", |_| {
-        if place().join("failed").exists() {
-            return assert!(!place().join("again").exists(), "it is wrong");
-        }
-        assert!(eventually(|| place().join("begun").exists()));
-        std::fs::write(place().join("failed"), "").unwrap();
-        panic!("it was disturbed");
-    });
-}
-
-#[test]
-fn a_failure_beside_other_tests_in_real_time_is_repeated_alone_and_both_results_are_told() {
-    for fails_again in [false, true] {
-        let place = std::env::temp_dir().join(format!("labsim-beside-{}-{fails_again}", std::process::id()));
-        std::fs::create_dir_all(&place).unwrap();
-        if fails_again {
-            std::fs::write(place.join("again"), "").unwrap();
-        }
-        let output = Command::new(std::env::current_exe().unwrap())
-            .arg("bad_beside_others")
-            .envs([("LABSIM_INNER", "1"), ("LAB_TIME", "real"), ("LABSIM_SHARES", "1")])
-            .env(PLACE, &place)
-            .output()
-            .unwrap();
-        std::fs::remove_dir_all(&place).unwrap();
-        let [said, warned] = [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
-        let (told, says) = if fails_again {
-            (said, "it is wrong\n\nThis is the run alone. Beside other tests it had failed too:\n")
-        } else {
-            (warned, "beside other tests, and passed alone. Its failure:\n")
-        };
-        assert_eq!(output.status.success(), !fails_again, "{told}");
-        assert!(told.contains(says) && told.contains("it was disturbed"), "{told}");
-    }
-}
-
 #[test]
 fn checks() {
     Test::new("checks").run(|_| {

@@ -182,6 +182,9 @@ fn shown(labs: &[LabStatus], open: impl Fn(Lab) -> bool) -> String {
                     let lines = test.warnings.lines(seeds.into());
                     lines.for_each(|line| add_line(&format!("warning: {}: {line}", test.test)));
                 }
+                if test.state == State::Stale && test.warnings.is_skipped(1) {
+                    add_line(&format!("{}: skipped, so it must run in virtual time", test.test));
+                }
                 let State::Failed(failure) = &test.state else { continue };
                 match headlines.get(failure.headline.as_str()) {
                     Some(first) => others.entry(first).or_default().push(&test.test),

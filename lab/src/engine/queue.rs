@@ -222,7 +222,7 @@ impl Plan for Queue {
     }
 
     fn ran(&mut self, test: usize, seed: u64, run: FinishedRun) -> io::Result<()> {
-        let is_doubtful = run.became == RunResult::Failed && self.runs_together();
+        let is_doubtful = run.may_blame_machine() && self.runs_together();
         let queued = &mut self.tests[test];
         match queued.doubtful.remove(&seed) {
             None if is_doubtful => drop(queued.doubtful.insert(seed, run)),
@@ -442,11 +442,18 @@ mod tests {
     }
 
     #[test]
-    fn a_failure_among_parallel_runs_is_repeated_alone() {
+    fn a_failure_that_no_busy_machine_explains_is_final() {
+        let mut plan = Queue { time: Time::Real, ..plan(&[&[7], &[8]]) };
+        assert_eq!(carried_out(&mut plan, |_, _| RunResult::Failed), 2);
+    }
+
+    #[test]
+    fn a_late_run_among_parallel_runs_is_repeated_alone() {
         for (became, counts) in [(RunResult::Passed, (1, 0)), (RunResult::Failed, (0, 1))] {
             let mut plan = Queue { time: Time::Real, ..plan(&[&[7], &[8]]) };
             let (first, second) = (plan.next().unwrap(), plan.next().unwrap());
-            plan.ran(0, 7, run(RunResult::Failed)).unwrap();
+            let warnings = vec![labsim_protocol::Warning::busy_machine()];
+            plan.ran(0, 7, FinishedRun { warnings, ..run(RunResult::Failed) }).unwrap();
             plan.ended(0, Duration::ZERO).unwrap();
             assert!(plan.next().is_none(), "the other is under way");
             plan.ran(1, 8, run(RunResult::Passed)).unwrap();

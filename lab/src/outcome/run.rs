@@ -66,6 +66,11 @@ impl FinishedRun {
         }
     }
 
+    /// Whether the run has failed in real time, in a way that a busy machine can explain.
+    pub(crate) fn may_blame_machine(&self) -> bool {
+        self.became == RunResult::Failed && self.warnings.contains(&Warning::busy_machine())
+    }
+
     pub(super) fn objection_of(slip: &ToleratedViolation) -> Violation {
         Violation { rule: Some(slip.rule.clone()), ..Violation::new(&slip.headline) }
     }

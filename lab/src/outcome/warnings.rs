@@ -103,12 +103,16 @@ impl Warnings {
         passed > 0 && self.untested_runs >= passed
     }
 
+    /// Whether the `passed` runs have tested nothing, because the test cannot run here.
+    pub(crate) fn is_skipped(&self, passed: u64) -> bool {
+        self.is_untested(passed) && self.list.iter().any(|warning| warning.kind == WarningKind::Skipped)
+    }
+
     /// A few words to put after the result of a test with `passed` runs that passed. `None` without warnings.
     pub fn remark(&self, passed: u64) -> Option<String> {
-        let is_skipped = self.list.iter().any(|warning| warning.kind == WarningKind::Skipped);
         Some(match self.ordinary().count() {
             0 => return None,
-            _ if self.is_untested(passed) && is_skipped => "skipped, so nothing was tested".to_owned(),
+            _ if self.is_skipped(passed) => "skipped, so nothing was tested".to_owned(),
             _ if self.is_untested(passed) => "no run reached the situation that it tests".to_owned(),
             1 => "1 warning".to_owned(),
             count => format!("{count} warnings"),

@@ -8,11 +8,13 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use labrecord::rules;
 use serde::{Deserialize, Serialize};
 
 use crate::course::labs::{Lab, Package};
 use crate::engine::seed::Seed;
 use crate::engine::suite::reports_of;
+use crate::engine::time::Time;
 use crate::engine::workspace::{Selection, Workspace, may_be_same_test, short_name};
 use crate::outcome::tally::Tally;
 use crate::outcome::verdict::FailedSeed;
@@ -39,10 +41,7 @@ impl Sources {
                 .chain([package])
                 .for_each(|it| collect(&root.join(it.directory()).join("src"), &mut files));
             collect(&root.join(package.directory()).join("tests"), &mut files);
-            let parts = files.iter().flat_map(|(path, text)| {
-                [path.strip_prefix(&place).unwrap_or(path).as_bytes(), text.as_slice()]
-            });
-            (package, fingerprint(parts))
+            (package, fingerprint_below(&place, files))
         };
         Sources(Package::all().map(of).collect())
     }
@@ -51,6 +50,14 @@ impl Sources {
     pub fn of(&self, package: Package) -> u64 {
         self.0.get(&package).copied().unwrap_or_default()
     }
+}
+
+/// The fingerprint of files below `root`. It is the same on Windows and in its container, which share the results.
+fn fingerprint_below(root: &str, mut files: Vec<(String, Vec<u8>)>) -> u64 {
+    for (path, _) in &mut files {
+        *path = path.strip_prefix(root).unwrap_or(path).replace('\\', "/");
+    }
+    fingerprint(files.iter().flat_map(|(path, text)| [path.as_bytes(), text.as_slice()]))
 }
 
 /// Collects the names and contents of the source files below a directory, without the files that editors
@@ -93,6 +100,16 @@ struct Known {
     warnings: Warnings,
 }
 
+impl Known {
+    fn is_skipped(&self) -> bool {
+        self.failure.is_none() && self.warnings.is_skipped(self.passed.into())
+    }
+
+    fn is_pass(&self) -> bool {
+        self.passed > 0 && self.failure.is_none() && !self.is_skipped()
+    }
+}
+
 /// The current state of a test.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(tag = "state", rename_all = "lowercase")]
@@ -103,7 +120,7 @@ pub enum State {
     Passed {
         seeds: u32,
     },
-    /// Passed with earlier sources.
+    /// Must run again: it passed with earlier sources, or was skipped.
     Stale,
     Failed(FailedSeed),
 }
@@ -127,10 +144,10 @@ impl Progress {
             self.tests.remove(short_name(test));
         }
         let before = self.tests.remove(test);
-        let had_passed = before.as_ref().is_some_and(|known| {
-            known.had_passed || known.sources != sources && known.passed > 0 && known.failure.is_none()
-        });
-        let before = before.filter(|known| known.sources == sources);
+        let had_passed = before
+            .as_ref()
+            .is_some_and(|known| known.had_passed || known.sources != sources && known.is_pass());
+        let before = before.filter(|known| known.sources == sources && !known.is_skipped());
         let (earlier, failed, warnings) =
             before.map(|known| (known.passed, known.failure, known.warnings)).unwrap_or_default();
         let failure = failure.or(failed);
@@ -140,9 +157,13 @@ impl Progress {
     }
 
     /// Like [`note`](Progress::note), with the warnings. Adds nothing unless the test has passed or a seed has
-    /// failed, so that a test that was interrupted does not count as done.
+    /// failed, so that a test that was interrupted does not count as done. A skipped test keeps its result.
     pub(crate) fn note_tally(&mut self, test: &str, sources: u64, tally: &Tally) {
         if tally.first.is_none() && !tally.outcome().is_pass() {
+            return;
+        }
+        let has_result = self.tests.get(test).is_some_and(|known| known.sources == sources);
+        if has_result && tally.first.is_none() && tally.warnings.is_skipped(tally.passed.into()) {
             return;
         }
         self.note(test, sources, tally.passed, tally.first.as_ref().map(|first| first.failure.clone()));
@@ -184,6 +205,20 @@ impl Progress {
         }
     }
 
+    /// Whether the pass in `tally` outweighs a stored failure of one of its seeds. In real time a seed does not repeat
+    /// its run, so with the same sources only a lack of progress is forgiven.
+    pub(crate) fn accepts_pass(&self, test: &str, sources: u64, tally: &Tally, time: Time) -> bool {
+        let State::Failed(failure) = self.of(test, sources) else { return true };
+        let was_late =
+            failure.rule.as_deref().and_then(rules::named).is_some_and(|rule| !rules::is_of_safety(rule));
+        time == Time::Sim || was_late && !tally.warnings.is_skipped(tally.passed.into())
+    }
+
+    /// Whether a test was skipped when it last ran.
+    pub(crate) fn is_skipped(&self, test: &str) -> bool {
+        self.known(test).any(Known::is_skipped)
+    }
+
     /// Whether a test fails now but passed with earlier sources, so that a change must have broken it.
     pub fn had_passed(&self, test: &str) -> bool {
         self.known(test).any(|known| known.had_passed)
@@ -202,7 +237,7 @@ impl Progress {
             State::Failed(failure)
         } else if all.is_empty() || all.iter().any(|it| it.failure.is_some() || it.passed == 0) {
             State::Open
-        } else if all.iter().any(|it| it.sources != sources) {
+        } else if all.iter().any(|known| known.sources != sources || known.is_skipped()) {
             State::Stale
         } else {
             State::Passed { seeds: all.iter().map(|it| it.passed).fold(0, u32::saturating_add) }
@@ -269,7 +304,10 @@ fn last_failing_seed(root: &Path, test: &str) -> io::Result<Seed> {
 
 #[cfg(test)]
 mod tests {
+    use labsim_protocol::{Warning, WarningKind};
+
     use super::*;
+    use crate::outcome::run::{FinishedRun, RunResult};
 
     fn failure(seed: u64) -> FailedSeed {
         FailedSeed { seed, rule: None, headline: "it is wrong".into(), taught_rule: None }
@@ -357,7 +395,6 @@ mod tests {
     /// Regression test: after Ctrl-C, one seed that had passed made a step count as done.
     #[test]
     fn a_test_without_an_outcome_is_not_stored() {
-        use crate::outcome::run::{FinishedRun, RunResult};
         let (mut progress, mut tally) = (Progress::default(), Tally::new(&[1, 2]));
         for (seed, state) in [(1, State::Open), (2, State::Passed { seeds: 2 })] {
             tally.count(seed, FinishedRun { became: RunResult::Passed, ..FinishedRun::unknown("") });
@@ -376,6 +413,51 @@ mod tests {
         for (seed, stored) in [(8, failure(7)), (7, found(7))] {
             Progress::store_finding(place.path(), "a_2A", &found(seed)).unwrap();
             assert_eq!(Progress::read(place.path()).unwrap().of("a_2A", 1), State::Failed(stored));
+        }
+    }
+
+    #[test]
+    fn windows_and_its_container_agree_on_the_fingerprint() {
+        let of = |root, path: &str| fingerprint_below(root, vec![(path.to_owned(), b"text".to_vec())]);
+        assert_eq!(of(r"C:\labs", r"C:\labs\raft\src\raft.rs"), of("/labs", "/labs/raft/src/raft.rs"));
+    }
+
+    fn pass_with(kind: WarningKind) -> Tally {
+        let (mut tally, warnings) = (Tally::new(&[7]), vec![Warning { kind, text: "why".into() }]);
+        tally.count(7, FinishedRun { became: RunResult::Passed, warnings, ..FinishedRun::unknown("") });
+        tally
+    }
+
+    /// Some correct designs never reach a test's situation, so that counts as a pass.
+    #[test]
+    fn a_skipped_test_is_not_done_until_it_has_run() {
+        let mut progress = Progress::default();
+        let mut after = |sources, kind| {
+            progress.note_tally("a_2A", sources, &pass_with(kind));
+            progress.of("a_2A", sources)
+        };
+        assert_eq!(after(1, WarningKind::Skipped), State::Stale);
+        assert_eq!(after(1, WarningKind::NotExercised), State::Passed { seeds: 1 });
+        assert_eq!(after(1, WarningKind::Skipped), State::Passed { seeds: 1 });
+        assert_eq!(after(2, WarningKind::Skipped), State::Stale);
+        progress.note("a_2A", 3, 0, Some(failure(7)));
+        assert!(!progress.had_passed("a_2A"));
+    }
+
+    #[test]
+    fn a_pass_in_real_time_forgives_only_a_lack_of_progress() {
+        let (ran, skipped) = (pass_with(WarningKind::Suspicious), pass_with(WarningKind::Skipped));
+        for (rule, is_forgiven) in [(Some("no-agreement"), true), (Some("commit-rule"), false), (None, false)]
+        {
+            let mut progress = Progress::default();
+            progress.note("a_2A", 1, 0, Some(FailedSeed { rule: rule.map(str::to_owned), ..failure(7) }));
+            let accepts = |sources, tally, time| progress.accepts_pass("a_2A", sources, tally, time);
+            assert_eq!(accepts(1, &ran, Time::Real), is_forgiven, "{rule:?}");
+            assert!(
+                accepts(2, &ran, Time::Real)
+                    && accepts(1, &ran, Time::Sim)
+                    && !accepts(1, &skipped, Time::Real)
+            );
         }
     }
 }

@@ -118,6 +118,11 @@ impl StepOrder {
         Done::of(&states)
     }
 
+    /// Whether a test of the step was skipped. The step is not done then, but the student can go on to the next one.
+    pub(crate) fn has_skipped_test(&self, at: At, progress: &Progress) -> bool {
+        self.step(at).tests.iter().any(|test| progress.is_skipped(test))
+    }
+
     /// The first step that is not done, beginning with the lab that the user chose.
     pub(crate) fn present(&self, progress: &Progress, sources: &Sources) -> Option<At> {
         let steps: Vec<At> = self.all().filter(|at| at.lab >= self.first.unwrap_or_default()).collect();
@@ -136,7 +141,11 @@ impl StepOrder {
         let graded = self.all().filter(|at| self.lab(*at).is_graded());
         let left = graded.map(|at| (at, self.done(at, progress, sources))).filter(|it| it.1 != Done::Done);
         let (at, done) = left.min_by_key(|(_, done)| *done == Done::Stale)?;
-        let state = if done == Done::Stale { "has passed only with earlier code" } else { "is not done" };
+        let state = match done {
+            Done::Stale if self.has_skipped_test(at, progress) => "has tests that need virtual time",
+            Done::Stale => "has passed only with earlier code",
+            _ => "is not done",
+        };
         Some(format!("Step {} {state}: cargo lab watch {}", self.name(at), self.lab(at)))
     }
 }
@@ -149,7 +158,7 @@ pub enum Done {
     Failed,
     /// At least one test has not been tried yet, and none fails.
     Open,
-    /// All its tests passed, some with earlier sources.
+    /// No test fails, but some passed only with earlier sources, or were skipped.
     Stale,
     /// All its tests passed with the present sources.
     Done,

@@ -59,7 +59,7 @@ fn the_earliest_step_has_the_screen_and_the_rest_is_in_files() {
     assert_says(&run(root, &["--all-reports"], "zzz_2A"), &["end of lab::zzz_2A"]);
     assert_says(
         &run(root, &["--time", "real"], "zzz_2A"),
-        &["more lines in the file below]", "failures.txt"],
+        &["more lines in the file below]", "failures.txt", "to check everything: cargo lab run "],
     );
     fs::remove_dir_all(root.join("docs/steps")).unwrap();
     assert!(!run(root, &[], "a_2A").contains("  guide "));

@@ -37,6 +37,7 @@ impl Run {
         // Call this outside of the closure: inside, the location would be the closure's.
         let here = Location::caller();
         objection.place.get_or_insert_with(|| here.to_string());
+        self.note_failed_check(&objection);
         // This is not a panic, which would only add a backtrace of the harness.
         let later = self.record(Failure {
             thread: Some(threads::current_name()),

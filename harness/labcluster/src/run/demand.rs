@@ -15,6 +15,7 @@ use std::time::Duration;
 use labsim::node::{self, StallsSuspended};
 
 use super::Run;
+use super::busy_machine::IS_OVER_LIMIT;
 use crate::events::{Event, EventKind};
 use crate::limit::Limit;
 use crate::rule::Violation;
@@ -45,7 +46,9 @@ impl Demand {
         if self.run.last_stall_end() > self.begun {
             self.no_stalls.get_or_init(node::suspend_stalls);
         }
-        (self.counts_from() + limit).saturating_sub(now)
+        let left = (self.counts_from() + limit).saturating_sub(now);
+        IS_OVER_LIMIT.set(left.is_zero());
+        left
     }
 
     /// Whether the limit is used up.
@@ -55,6 +58,7 @@ impl Demand {
 
     /// Records the share of the limit that the solution has needed.
     pub fn met(&self) {
+        IS_OVER_LIMIT.set(false);
         self.run.note_time(self.limit, self.run.elapsed().saturating_sub(self.counts_from()));
     }
 

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::Run;
+use super::busy_machine::IS_OVER_LIMIT;
 use crate::limit::Limit;
 
 /// A run that uses more of a limit gets a warning, because another seed may exceed it.
@@ -41,6 +42,7 @@ impl Run {
     #[must_use]
     pub fn is_within(&self, limit: Limit, used: u64) -> bool {
         let is_within = used <= limit.amount();
+        IS_OVER_LIMIT.set(!is_within);
         if is_within {
             self.note_share(limit, used);
         }

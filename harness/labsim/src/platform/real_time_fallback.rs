@@ -38,10 +38,11 @@ impl Scope {
 }
 
 pub(crate) fn unsupported() -> Option<&'static str> {
-    Some(
-        "threads are simulated on Linux (x86_64, aarch64) with a shared glibc only, and not under Miri or a \
-         sanitizer; so no thread stalls, and locks are not checked",
-    )
+    Some(if cfg!(target_os = "linux") {
+        "virtual time needs x86_64 or aarch64 with a shared glibc, and neither Miri nor a sanitizer"
+    } else {
+        "virtual time needs Linux, or a container of Docker or Podman"
+    })
 }
 
 pub(crate) fn run<R, F>(options: &Options, _locks: Option<&[u64]>, f: F) -> RunReport<R>

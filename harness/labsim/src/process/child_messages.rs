@@ -56,6 +56,14 @@ impl Finished {
         Finished { text, ..Finished::default() }
     }
 
+    /// The finding of a failed run. A run that has lost its process has only the first line of its report.
+    pub(crate) fn finding_or_first_line(&self) -> Finding {
+        self.finding.clone().unwrap_or_else(|| {
+            let headline = self.text.lines().next().unwrap_or_default().to_owned();
+            Finding { symptom: headline.clone(), headline, ..Finding::default() }
+        })
+    }
+
     /// The record of its failure, or its trace if it has passed.
     pub(crate) fn record(&self) -> Vec<u8> {
         if self.ok { self.trace.to_le_bytes().into() } else { self.evidence.clone() }

@@ -7,10 +7,13 @@ use std::io::Write as _;
 use std::sync::{Mutex, MutexGuard, Once, PoisonError};
 use std::{fs, io, mem};
 
+use labsim_protocol::Notes;
+
 use super::causes::{self, Cause, DETAILED_MAX};
 use super::failure::Failure;
 use super::finding::Finding;
 use super::terminal::{interrupts_line_of_test, show};
+use super::unchecked::{Remedy, Unchecked};
 
 /// Whether a process can print after the last line of the test harness. On Windows, it ends without calling back.
 pub(super) const IS_POSSIBLE: bool = cfg!(unix);
@@ -27,6 +30,8 @@ struct Collected {
     failures: Vec<Failure>,
     /// Notes that matter only to a solution that passes.
     notes: Vec<String>,
+    /// `None` in virtual time.
+    unchecked: Option<Unchecked>,
     /// The symptoms that were considered for an announcement.
     symptoms: Vec<String>,
     announced: Announced,
@@ -43,6 +48,7 @@ enum Announced {
 static COLLECTED: Mutex<Collected> = Mutex::new(Collected {
     failures: Vec::new(),
     notes: Vec::new(),
+    unchecked: None,
     symptoms: Vec::new(),
     announced: Announced::None,
 });
@@ -58,6 +64,11 @@ fn collected() -> MutexGuard<'static, Collected> {
 /// Shows a note at the end, unless tests have failed.
 pub(super) fn add_note(note: String) {
     collected().notes.push(note);
+}
+
+/// Keeps the checks that a run in real time has left out. They are listed at the end, also if tests have failed.
+pub(super) fn add_unchecked(test: &str, notes: &Notes, remedy: Option<&Remedy>) {
+    collected().unchecked.get_or_insert_default().add(test, notes, remedy);
 }
 
 /// Whether a test of this process has failed, and has left its report to the end.
@@ -124,10 +135,21 @@ extern "C" fn close() {
     // A thread that is ending the process may hold the lock.
     let Ok(mut collected) = COLLECTED.try_lock() else { return };
     let (failures, notes) = (mem::take(&mut collected.failures), mem::take(&mut collected.notes));
+    let unchecked = collected.unchecked.take();
     drop(collected);
-    if failures.is_empty() {
-        return notes.iter().for_each(|note| show(note));
+    let has_failures = !failures.is_empty();
+    if has_failures {
+        show_reports(failures);
     }
+    match unchecked {
+        // This names the rules of the notes too.
+        Some(unchecked) => show(&format!("{}{}", if has_failures { "\n" } else { "" }, unchecked.text())),
+        None if has_failures => {}
+        None => notes.iter().for_each(|note| show(note)),
+    }
+}
+
+fn show_reports(failures: Vec<Failure>) {
     let mut causes = causes::of(failures, Failure::examine);
     causes[0].example.retell();
     for position in 1..causes.len().min(DETAILED_MAX) {

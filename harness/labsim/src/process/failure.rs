@@ -25,12 +25,10 @@ pub(super) struct Failure {
 }
 
 impl Failure {
-    /// A run that has lost its process has no finding. It is grouped by the first line of its report.
     pub(super) fn new(seeds: &Seeds<'_>, seed: u64, finished: &Finished) -> Failure {
         let mut finished = finished.clone();
         if finished.finding.is_none() {
-            let headline = finished.text.lines().next().unwrap_or_default().to_owned();
-            finished.finding = Some(Finding { symptom: headline.clone(), headline, ..Finding::default() });
+            finished.finding = Some(finished.finding_or_first_line());
             // A repetition would add nothing.
             finished.is_draft = false;
         }

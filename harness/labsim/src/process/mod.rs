@@ -6,7 +6,7 @@
 //!
 //! If several tests run, each [`failure`] is only a [`draft`] with a [`finding`]. They are grouped by [`causes`], and
 //! the [`closing`] lines of the process have a report for each. Before that, a harness may look for a shorter
-//! [`retelling`](mod@retelling) of the failure.
+//! [`retelling`](mod@retelling) of the failure. In real time, the last lines list the [`unchecked`] parts.
 
 pub(crate) mod build_id;
 mod causes;
@@ -34,6 +34,7 @@ pub(crate) mod seeds;
 pub(crate) mod summary;
 pub(crate) mod terminal;
 pub(crate) mod test;
+mod unchecked;
 
 /// Has the system call a function before `main`, for a test program whose `main` belongs to libtest.
 #[macro_export]

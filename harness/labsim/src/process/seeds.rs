@@ -2,14 +2,17 @@
 //! A [`Sink`] receives the results: the user's terminal (`test.rs`), or the socket of a program that
 //! requested seeds (`protocol.rs`).
 
+use std::collections::BTreeSet;
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 #[cfg(target_os = "linux")]
 use std::{
     sync::atomic::{AtomicBool, Ordering},
-    sync::{Mutex, PoisonError},
     thread,
     time::Instant,
 };
+
+use labsim_protocol::Warning;
 
 use super::child::{self, Ended};
 use super::child_messages::{Finished, Task};
@@ -24,9 +27,6 @@ use super::{draft, retelling};
 /// long.
 #[cfg(target_os = "linux")]
 const SLOT_TIME: Duration = Duration::from_millis(100);
-
-/// The number of lines from the start of a report that describe the error.
-const HEAD_LINES: usize = 6;
 
 /// How often one failed run may be repeated.
 const REPETITIONS_MAX: usize = 4;
@@ -105,29 +105,31 @@ impl Seeds<'_> {
         thread::scope(|scope| (0..workers).for_each(|_| drop(scope.spawn(work))));
     }
 
-    /// Other tests may have disturbed a run that fails beside them. So it is repeated alone, and both results
-    /// are reported.
+    /// Repeats a failed run alone if other runs [may have delayed it](Warning::busy_machine).
     fn run_in_real_time(&self, seed: u64) -> Ended {
+        /// The symptoms of runs that failed alone too. One mistake can make every test late, and repeating them
+        /// one by one would take many minutes.
+        static CONFIRMED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
         let (first, was_concurrent) = together(|| self.run_one(seed));
-        if first.finished.ok || !was_concurrent {
+        let is_doubtful = was_concurrent && first.finished.notes.warnings.contains(&Warning::busy_machine());
+        if first.finished.ok || !is_doubtful {
             return first;
         }
-        let mut again = alone(|| self.run_one(seed));
-        let failure = first.finished.text.trim_end();
-        if again.finished.ok {
-            show(&format!(
-                "warning: {} failed with seed {seed} beside other tests, and passed alone. Its failure:\n{failure}\n",
-                self.test
-            ));
-        } else {
-            let text = again.finished.text.trim_end();
-            let beginning: Vec<&str> = failure.lines().take(HEAD_LINES).collect();
-            again.finished.text = format!(
-                "{text}\n\nThis is the run alone. Beside other tests it had failed too:\n{}\n",
-                beginning.join("\n")
-            );
-        }
-        again
+        let Finding { symptom, headline, .. } = first.finished.finding_or_first_line();
+        alone(|| {
+            let mut confirmed = CONFIRMED.lock().unwrap_or_else(PoisonError::into_inner);
+            if confirmed.contains(&symptom) {
+                return first;
+            }
+            let again = self.run_one(seed);
+            if again.finished.ok {
+                let text = format!("seed {seed} passed alone, but failed beside other tests: {headline}");
+                show(&Warning::line(self.test, &text));
+            } else {
+                confirmed.insert(again.finished.finding_or_first_line().symptom);
+            }
+            again
+        })
     }
 
     /// Repeats a failed run while its finding asks for that and `is_wanted`. This can change its report, but never its

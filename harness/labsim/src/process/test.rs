@@ -21,6 +21,7 @@ use super::result_file::write_result_file;
 use super::seeds::{Seeds, Sink};
 use super::summary::{failure, shown, success};
 use super::terminal::show;
+use super::unchecked::Remedy;
 use super::{closing, draft, preflight};
 use crate::platform::{self, real_time};
 use crate::sim::options::{Options, Schedule};
@@ -46,6 +47,7 @@ pub struct Test {
     finding: Option<Box<dyn FnOnce() -> Option<Finding>>>,
     variables: Vec<(&'static str, String)>,
     trims: bool,
+    remedy: Option<Remedy>,
     preflight: Option<(String, Body)>,
     #[cfg(target_os = "linux")]
     review: Option<Review>,
@@ -76,6 +78,7 @@ impl Test {
             finding: None,
             variables: Vec::new(),
             trims: false,
+            remedy: None,
             preflight: None,
             #[cfg(target_os = "linux")]
             review: None,
@@ -135,6 +138,13 @@ impl Test {
     /// real time, or without child processes.
     pub fn preflight(mut self, key: String, check: impl FnOnce() -> String + Send + 'static) -> Test {
         self.preflight = Some((key, Box::new(|_| check())));
+        self
+    }
+
+    /// Names the command that runs this test in virtual time on any system, for the note about runs in real time. The
+    /// note shows `program` once, with the `filter` of each test.
+    pub fn in_virtual_time_by(mut self, program: &'static str, filter: &str) -> Test {
+        self.remedy = Some(Remedy { program, filter: filter.to_owned() });
         self
     }
 
@@ -201,6 +211,7 @@ impl Test {
         let mut real = vars.real_time;
         if let (false, Some(reason)) = (real, platform::unsupported()) {
             notes.push(format!("note: runs take real time: {reason}"));
+            notes.extend(self.remedy.iter().filter(|_| !reports.come_last()).map(Remedy::line));
             real = true;
         }
         if let Some(assignment) =
@@ -296,6 +307,13 @@ enum Reports {
     ByCause,
 }
 
+impl Reports {
+    /// Whether reports and notes are left to the end of the process.
+    fn come_last(self) -> bool {
+        self == Reports::ByCause && closing::IS_POSSIBLE
+    }
+}
+
 /// Whether the output of each test is read by itself: that of a test which is selected by its exact name, as nextest
 /// and editors do, or in a format for programs.
 fn is_read_alone() -> bool {
@@ -357,6 +375,9 @@ fn in_children(test: &Test, vars: &EnvVars, real: bool, reports: Reports) -> Res
         seeds.run(numbers, &terminal);
     }
     let mut results = terminal.results.into_inner().unwrap_or_else(PoisonError::into_inner);
+    for (_, ended) in results.iter().filter(|_| real && reports.come_last()) {
+        closing::add_unchecked(&test.name, &ended.finished.notes, test.remedy.as_ref());
+    }
     let chosen = results.iter_mut().min_by_key(|(seed, ended)| (ended.finished.ok, seed.wrapping_sub(first)));
     let Some((seed, ended)) = chosen else { return Ok(()) };
     if !ended.finished.ok {
@@ -441,11 +462,7 @@ fn show_limitations(finished: &Finished, reports: Reports) {
     let relaxed = finished.notes.warnings.iter().filter_map(|warning| RelaxedCheck::decode(&warning.text));
     for note in relaxed.map(|check| format!("note: {check}")).filter(|note| is_new(note)) {
         // A mistake often keeps a check from reaching its situation. The note is then no help.
-        if reports == Reports::ByCause && closing::IS_POSSIBLE {
-            closing::add_note(note)
-        } else {
-            show(&note)
-        }
+        if reports.come_last() { closing::add_note(note) } else { show(&note) }
     }
     finished.limitation_notes().filter(|note| is_new(note)).for_each(|note| show(&note));
 }
@@ -457,7 +474,11 @@ fn only_once(name: &str) {
     assert!(new, "labsim::Test::run was called twice under the name {name:?}");
 }
 
-fn finished(report: RunReport<String>, notes: Notes) -> Finished {
+fn finished(report: RunReport<String>, mut notes: Notes) -> Finished {
+    if !report.simulated && matches!(report.result, Err(RunFailure::WallLimit(..))) {
+        let Warning { kind, text } = Warning::busy_machine();
+        notes.warn(kind, &text);
+    }
     let mut text = String::new();
     let ok = report.result.is_ok();
     match &report.result {

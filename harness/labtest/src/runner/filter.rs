@@ -26,6 +26,11 @@ pub fn skips_optional(name: TestName, is_begun: bool) -> bool {
     true
 }
 
+/// The filter for a test's whole lab, such as `2B`. For a test that belongs to no lab, it is the name.
+pub(super) fn lab_or_name(test: &str) -> &str {
+    test.rsplit('_').next().filter(|last| last.contains(char::is_uppercase)).unwrap_or(test)
+}
+
 /// Whether a filter among the words of a command line contains the name of a lab, in any letter case.
 fn is_named(lab: &str, mut words: impl Iterator<Item = String>) -> bool {
     while let Some(word) = words.next() {

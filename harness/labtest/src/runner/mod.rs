@@ -136,6 +136,7 @@ fn run_body_of(name: TestName, seeds: u32, review: Option<Review>, probes: Vec<P
     });
     let (test, body) = prepare(name, seeds, Style::of_output(), None, body);
     let test = if is_probed { probe::add_preflight(test, probes) } else { test };
+    let test = test.in_virtual_time_by("cargo lab run", filter::lab_or_name(name.short()));
     test.review(move |evidence| evidence::review(evidence, review)).run(body);
 }
 
@@ -221,9 +222,8 @@ fn prepare(
                 finding.set(post_run::complete(run, made, style, length, report));
             }
         });
-    let test = test
-        .finding(move || found.take())
-        .notes(move || ended.get().map(post_run::notes).unwrap_or_default());
+    let test =
+        test.finding(move || found.take()).notes(move || ended.get().map(notes_of).unwrap_or_default());
     let body = move |run: labsim::RunInfo| {
         let run = begun.get_or_init(|| Run::new(name, run.seed, LIMITS, files));
         labreport::places::attach(run);
@@ -242,6 +242,15 @@ fn prepare(
         }
     };
     (test, body)
+}
+
+fn notes_of(run: &Run) -> labsim::Notes {
+    let mut notes = post_run::notes(run);
+    if run.may_blame_machine() {
+        let labsim::Warning { kind, text } = labsim::Warning::busy_machine();
+        notes.warn(kind, &text);
+    }
+    notes
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ mod crash;
 mod demands;
 mod inspect;
 mod probe;
+mod real_time;
 mod reports;
 mod review;
 mod root;

@@ -162,6 +162,9 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
             "stopped: {times} slow failures under one rule or at one place; fix that, then run the rest"
         );
     }
+    if time == Time::Real {
+        println!("{}", warnings::about_real_time(&args.filter));
+    }
     preview.text().iter().for_each(|text| println!("\n{}", folded(text, 0)));
     let any = |of: fn(&Outcome<'_>) -> bool| tallies.iter().any(|tally| of(&tally.outcome()));
     let has_slips = tallies.iter().any(has_slips);

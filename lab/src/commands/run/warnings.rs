@@ -37,3 +37,13 @@ pub(super) fn report(selection: &Selection, tallies: &[Tally]) -> String {
     }
     report
 }
+
+/// The last lines after runs in real time, with the command that runs the same tests in virtual time.
+pub(super) fn about_real_time(filters: &[String]) -> String {
+    let filters = String::from_iter(filters.iter().map(|filter| format!("{filter} ")));
+    let needs = if cfg!(target_os = "linux") { "" } else { ", with Docker or Podman" };
+    format!(
+        "note: in real time, no thread stalls and no lock is checked\n\
+         to check everything{needs}: cargo lab run {filters}--time sim"
+    )
+}

@@ -195,7 +195,9 @@ impl App {
                 hints.retain(|(at, _), _| course.done(*at, progress, sources) != Done::Done);
                 let goes_on = |at: &At| self.present().is_none_or(|present| present.lab > at.lab);
                 if let Some(before) = before.filter(goes_on) {
-                    self.finished = self.course.all().rfind(|at| at.lab == before.lab);
+                    let steps = || self.course.all().filter(|at| at.lab == before.lab);
+                    let is_complete = !steps().any(|at| self.has_skipped_test(at));
+                    self.finished = steps().next_back().filter(|_| is_complete);
                 }
                 let mut lines = Vec::new();
                 if !passed.is_empty() {
@@ -292,6 +294,10 @@ impl App {
 
     pub(crate) fn done(&self, at: At) -> Done {
         self.course.done(at, &self.progress, &self.sources)
+    }
+
+    pub(crate) fn has_skipped_test(&self, at: At) -> bool {
+        self.course.has_skipped_test(at, &self.progress)
     }
 
     /// The current step: the first one that is not done.

@@ -305,7 +305,8 @@ impl Work {
         let mut passed = Vec::new();
         for (name, tally) in names.iter().zip(tallies) {
             if tally.outcome().is_pass() {
-                if depth == Depth::Smoke {
+                let counts = progress.accepts_pass(name, self.sources.of(package), tally, Time::choose(None));
+                if depth == Depth::Smoke || !counts {
                     continue;
                 }
                 // The test has also passed with the seed that failed before.

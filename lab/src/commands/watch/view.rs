@@ -92,6 +92,7 @@ fn steps(app: &App, at: At) -> Vec<Line> {
         let (mark, style) = match app.done(it) {
             Done::Done if warnings(app, it).next().is_some() => ("ok !", Style::Strong),
             Done::Done => ("ok  ", Style::Good),
+            Done::Stale if app.has_skipped_test(it) => ("skip", Style::Strong),
             Done::Stale => ("ok ?", Style::Faint),
             Done::Failed => ("FAIL", Style::Bad),
             Done::Open => ("    ", Style::Plain),

@@ -1,0 +1,107 @@
+//! In real time, a failed test gets a second run only if a busy machine can explain the failure. The output ends with
+//! the checks that were left out.
+#![allow(non_snake_case)]
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+use std::{env, fs};
+
+use labtest::{Cluster, Limit, Run, Violation, rules};
+
+use crate::voter::{Voter, cluster, voter};
+
+/// The directory in which the two inner tests meet. Its extension says how the second one fails.
+const PLACE: &str = "LABTEST_PLACE";
+
+const NO_TIME: Limit = Limit::time("no time", Duration::ZERO, ["", ""]);
+
+/// Blocks until both inner tests are running.
+fn meet(run: &Run, place: &Path, own: &str, other: &str) {
+    fs::write(place.join(own), "").unwrap();
+    run.must(Limit::TEST, || place.join(other).exists().then_some(()), || "it is alone".into());
+}
+
+#[test]
+fn inner_skipped_7A() {
+    let Some(place) = env::var_os(PLACE).map(PathBuf::from) else { return };
+    labtest::run(move |run| {
+        meet(run, &place, "skips", "fails");
+        run.check_relaxed(&rules::KILL_ENDS, "too dark");
+        run.skipped("not here");
+    });
+}
+
+#[test]
+fn inner_fails_once_7B() {
+    let Some(place) = env::var_os(PLACE).map(PathBuf::from) else { return };
+    labtest::run(move |run| {
+        let how = place.extension().unwrap().to_str().unwrap();
+        if how == "always late" || !place.join("fails").exists() {
+            meet(run, &place, "fails", "skips");
+            fail(run, how);
+        }
+    });
+}
+
+fn fail(run: &Run, how: &str) {
+    let text = format!("it is {how}");
+    if how.ends_with("after elections") {
+        let _ = voter(&cluster(run, Cluster::<Voter>::clock(), true), 0).ask(2);
+    }
+    match how.trim_end_matches(" after elections") {
+        "late" | "always late" => run.must(NO_TIME, || None, || rules::ACKNOWLEDGED.broken(text)),
+        "without progress" => run.fail_under(&rules::NO_AGREEMENT, text),
+        "late with a wrong history" => {
+            run.judge_afterwards(|| {
+                Err(Violation { core: vec![0], ..rules::LINEARIZABLE.broken("stale".into()) })
+            });
+            run.fail_under(&rules::CLERKS_ANSWERED, text)
+        }
+        "a wrong index" => run.fail_under(&rules::START_AND_STATE, text),
+        "a wrong value" => run.fail_under(&rules::LINEARIZABLE, text),
+        "a wrong answer" => run.fail(text),
+        "an objection" => run.object(rules::COMMIT.broken(text)),
+        _ => panic!("{text}"),
+    }
+}
+
+/// Runs both inner tests side by side, and checks the verdict and the last lines.
+fn assert_verdict(how: &str, passes: bool) {
+    let place = env::temp_dir().join(format!("labtest-real-time-{}.{how}", std::process::id()));
+    fs::create_dir_all(&place).unwrap();
+    let output = Command::new(env::current_exe().unwrap())
+        .args(["real_time::inner_", "--test-threads=2"])
+        .envs([("LAB_TIME", "real"), ("LAB_RUNS", "1"), ("LAB_TIMELINE", "never"), ("LABSIM_SHARES", "1")])
+        .env(PLACE, &place)
+        .output()
+        .unwrap();
+    fs::remove_dir_all(&place).unwrap();
+    let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    assert_eq!((output.status.success(), text.contains("passed alone")), (passes, passes), "{how}: {text}");
+    assert!(text.contains(&format!("it is {how}")), "{text}");
+    let (_, end) = text.split_once("skipped tests: inner_skipped_7A\n").expect(&text);
+    assert!(end.contains("kill-ends-threads") && end.ends_with(": cargo lab run 7A 7B\n"), "{text}");
+}
+
+#[test]
+fn a_failure_that_no_delay_explains_is_final() {
+    for how in [
+        "an objection after elections",
+        "a panic after elections",
+        "a wrong value after elections",
+        "a wrong answer",
+        "a wrong index",
+        "late with a wrong history",
+    ] {
+        assert_verdict(how, false);
+    }
+}
+
+#[test]
+fn a_failure_that_delays_explain_is_shown_and_the_run_alone_counts() {
+    for how in ["late", "without progress", "a wrong index after elections"] {
+        assert_verdict(how, true);
+    }
+    assert_verdict("always late", false);
+}
