@@ -6,8 +6,10 @@ on:
     branches: [main]
 permissions:
   contents: read
+# A course's private copy needs its minutes for grading.
 jobs:
   gate:
+    if: github.event.repository.visibility == 'public' || vars.RUN_CHECKS == 'true'
     runs-on: ubuntu-latest
     timeout-minutes: 90
     steps:

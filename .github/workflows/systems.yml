@@ -4,8 +4,10 @@ name: systems
 on: [push, pull_request]
 permissions:
   contents: read
+# A course's private copy needs its minutes for grading.
 jobs:
   lab:
+    if: github.event.repository.visibility == 'public' || vars.RUN_CHECKS == 'true'
     strategy:
       fail-fast: false
       matrix:
@@ -21,6 +23,7 @@ jobs:
       - run: cargo install --locked --path lab
       - run: cargo lab run 2A
   oldest_rust:
+    if: github.event.repository.visibility == 'public' || vars.RUN_CHECKS == 'true'
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v7

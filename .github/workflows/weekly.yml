@@ -6,8 +6,10 @@ on:
   workflow_dispatch:
 permissions:
   contents: read
+# A course's private copy needs its minutes for grading.
 jobs:
   release:
+    if: github.event.repository.visibility == 'public' || vars.RUN_CHECKS == 'true'
     strategy:
       fail-fast: false
       matrix:
@@ -35,12 +37,14 @@ jobs:
         # With `pipefail`.
         shell: bash
   aarch64:
+    if: github.event.repository.visibility == 'public' || vars.RUN_CHECKS == 'true'
     runs-on: ubuntu-24.04-arm
     steps:
       - uses: actions/checkout@v7
       - run: rustup update stable && rustup default stable
       - run: cargo test -p labsim -p raft
   variants:
+    if: github.event.repository.visibility == 'public' || vars.RUN_CHECKS == 'true'
     runs-on: ubuntu-latest
     outputs:
       names: ${{ steps.list.outputs.names }}
