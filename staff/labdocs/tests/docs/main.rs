@@ -14,6 +14,7 @@ mod pictures;
 mod quoted;
 mod replication;
 mod steps;
+mod systems;
 
 use labdocs::markdown::Page;
 use labdocs::workspace::{files, root};

@@ -22,7 +22,8 @@ pub(crate) const CLAIMS: [(&str, &str, Check); 3] = [
 
 /// Checks the output of a command that succeeded with the solution.
 pub(crate) fn as_promised(command: &str, output: &str) -> Result<(), String> {
-    if let Some(lab) = Lab::all().find(|lab| command == format!("cargo test {lab}")) {
+    let filter = command.strip_prefix("cargo test ").or(command.strip_prefix("cargo lab run "));
+    if let Some(lab) = Lab::all().find(|lab| filter == Some(&lab.to_string())) {
         let (counted, passed) = (lab_tests().iter().filter(|test| lab.has(test)).count(), passed(output));
         if counted != passed {
             return Err(format!(
@@ -59,11 +60,12 @@ pub(crate) fn in_transcript(page: &str, transcript: &str) -> Result<(), String> 
     Ok(())
 }
 
-/// The number of passed tests according to the summaries of `cargo test`.
+/// The number of passed tests according to the summaries of `cargo test`, or the lines of `cargo lab run`.
 fn passed(output: &str) -> usize {
     let summaries =
         output.lines().filter_map(|line| line.strip_prefix("test result: ok. ")?.split_once(" passed"));
-    summaries.filter_map(|(count, _)| count.parse::<usize>().ok()).sum()
+    let lines = output.lines().filter(|line| line.starts_with("ok      ") || line.starts_with("untried "));
+    summaries.filter_map(|(count, _)| count.parse::<usize>().ok()).sum::<usize>() + lines.count()
 }
 
 /// The commands must not change any file of the repository.
@@ -123,6 +125,7 @@ mod tests {
         let output =
             "test result: ok. 0 passed; 0 failed\nx\ntest result: ok. 3 passed; 0 failed; 1 ignored\n";
         assert_eq!(passed(output), 3);
+        assert_eq!(passed("ok      a_2A\nFAILED  b_2A\nuntried c_2A\n"), 2);
         assert!(as_promised("cargo test 2A", output).is_err());
         assert!(as_promised("cargo lab doctor", "lacking").is_err());
         assert_eq!(as_promised("cargo lab doctor", "x\nAll that the labs need is there.\n"), Ok(()));

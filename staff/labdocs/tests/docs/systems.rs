@@ -1,0 +1,32 @@
+//! Checks what the manual promises to users of macOS, Windows and GitHub.
+
+use std::fs;
+
+use lab::course::labs::Lab;
+use labdocs::workspace::{files, root};
+
+/// Outside Linux, `cargo test` runs in real time.
+#[test]
+fn no_guide_runs_its_lab_with_cargo_test() {
+    for lab in Lab::all() {
+        let guide = fs::read_to_string(root().join("docs").join(lab.guide())).unwrap();
+        assert!(!guide.contains(&format!("    cargo test {lab}")), "write `cargo lab run {lab}`");
+    }
+}
+
+#[test]
+fn a_clone_on_windows_keeps_the_line_endings_of_linux() {
+    assert!(fs::read_to_string(root().join(".gitattributes")).unwrap().contains("\n* text=auto eol=lf\n"));
+}
+
+/// GitHub skips a job that needs a skipped one.
+#[test]
+fn a_private_copy_runs_our_checks_only_on_request() {
+    const CONDITION: &str = "if: github.event.repository.visibility == 'public' || vars.RUN_CHECKS == 'true'";
+    let workflows = files(&root().join(".github/workflows"), "yml");
+    for path in workflows.iter().filter(|path| !path.ends_with("site.yml")) {
+        let text = fs::read_to_string(path).unwrap();
+        let count = |key: &str| text.matches(&format!("\n    {key}")).count();
+        assert_eq!(count("runs-on:"), count(CONDITION) + count("needs:"), "{}: {CONDITION}", path.display());
+    }
+}
