@@ -113,7 +113,8 @@ impl<T> RpcFuture<T> {
 
 impl<T: 'static> RpcFuture<T> {
     /// Calls `f` with the result, on a thread of the caller's node, where it may lock and block. If the call
-    /// has already resolved, `f` runs at once. It also runs if the client is closed.
+    /// has already resolved, `f` is queued at once: it never runs inside this function, so the caller may hold a
+    /// lock that `f` takes. It also runs if the client is closed.
     pub fn on_reply(self, f: impl FnOnce(Result<T>) + Send + 'static) {
         let Port { core, pool, .. } = &*self.port;
         let (decode, limits, call) = (self.decode, core.limits, self.call);

@@ -171,11 +171,12 @@ mod tests {
 
     #[test]
     fn events_happen_in_order_and_not_before_they_are_due() {
-        let (timer, happened) = timer();
+        let (timer, (sender, happened)) = (Arc::new(EventQueue::new()), mpsc::channel());
         let start = Instant::now();
         for (due, event) in [(2, 4), (1, 1), (2, 5), (0, 0), (1, 2), (1, 3)] {
             timer.schedule(start + MOMENT * due, event).unwrap();
         }
+        timer.start(move |event: u32| sender.send(event).unwrap());
         for event in 0..6 {
             assert_eq!(happened.recv().unwrap(), event);
         }

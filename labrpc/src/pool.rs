@@ -284,6 +284,14 @@ mod tests {
 
     const SOON: Duration = Duration::from_secs(4);
 
+    /// For tests that depend on the time after which an idle thread ends.
+    fn in_virtual_time(test: impl FnOnce() + Send + 'static) {
+        labsim::Test::new(&labsim::name_of(&test)).run(|_| {
+            test();
+            String::new()
+        });
+    }
+
     struct Bench {
         pool: Arc<Pool>,
         started: Receiver<u32>,
@@ -339,38 +347,42 @@ mod tests {
 
     #[test]
     fn the_thread_that_went_to_sleep_last_is_reused() {
-        let bench = Bench::new(100);
-        let (first, second) = (bench.submit(1), bench.submit(2));
-        bench.until_started();
-        bench.until_started();
-        drop(first);
-        bench.until(|state| state.idle.len() == 1);
-        drop(second);
-        bench.until(|state| state.idle.len() == 2);
-        let last = Arc::clone(&bench.pool.state.lock().idle[1]);
-        let third = bench.submit(3);
-        bench.until_started();
-        assert_eq!(bench.threads(), 2);
-        assert!(!bench.pool.state.lock().idle.iter().any(|sleeper| Arc::ptr_eq(sleeper, &last)));
-        drop(third);
+        in_virtual_time(|| {
+            let bench = Bench::new(100);
+            let (first, second) = (bench.submit(1), bench.submit(2));
+            bench.until_started();
+            bench.until_started();
+            drop(first);
+            bench.until(|state| state.idle.len() == 1);
+            drop(second);
+            bench.until(|state| state.idle.len() == 2);
+            let last = Arc::clone(&bench.pool.state.lock().idle[1]);
+            let third = bench.submit(3);
+            bench.until_started();
+            assert_eq!(bench.threads(), 2);
+            assert!(!bench.pool.state.lock().idle.iter().any(|sleeper| Arc::ptr_eq(sleeper, &last)));
+            drop(third);
+        });
     }
 
     #[test]
     fn at_the_cap_jobs_wait_their_turn() {
-        let bench = Bench::new(2);
-        let (first, second) = (bench.submit(1), bench.submit(2));
-        assert_eq!(bench.until_started() + bench.until_started(), 3);
-        assert!(!bench.pool.state.lock().reported);
-        let (third, fourth) = (bench.submit(3), bench.submit(4));
-        assert!(bench.pool.state.lock().reported);
-        assert!(bench.started.try_recv().is_err());
-        drop(first);
-        assert_eq!(bench.until_started(), 3);
-        drop(second);
-        assert_eq!(bench.until_started(), 4);
-        assert_eq!(bench.threads(), 2);
-        drop((third, fourth));
-        bench.until(|state| state.idle.len() == 2 && !state.reported);
+        in_virtual_time(|| {
+            let bench = Bench::new(2);
+            let (first, second) = (bench.submit(1), bench.submit(2));
+            assert_eq!(bench.until_started() + bench.until_started(), 3);
+            assert!(!bench.pool.state.lock().reported);
+            let (third, fourth) = (bench.submit(3), bench.submit(4));
+            assert!(bench.pool.state.lock().reported);
+            assert!(bench.started.try_recv().is_err());
+            drop(first);
+            assert_eq!(bench.until_started(), 3);
+            drop(second);
+            assert_eq!(bench.until_started(), 4);
+            assert_eq!(bench.threads(), 2);
+            drop((third, fourth));
+            bench.until(|state| state.idle.len() == 2 && !state.reported);
+        });
     }
 
     #[test]
@@ -404,15 +416,17 @@ mod tests {
 
     #[test]
     fn idle_threads_end_and_yet_jobs_run() {
-        let bench = Bench::new(10);
-        drop(bench.submit(1));
-        bench.until_started();
-        bench.until(|state| state.idle.len() == 1);
-        bench.until(|state| state.threads.iter().all(Option::is_none));
-        let job = bench.submit(2);
-        assert_eq!(bench.until_started(), 2);
-        drop(job);
-        bench.until(|state| state.threads.iter().all(Option::is_none));
+        in_virtual_time(|| {
+            let bench = Bench::new(10);
+            drop(bench.submit(1));
+            bench.until_started();
+            bench.until(|state| state.idle.len() == 1);
+            bench.until(|state| state.threads.iter().all(Option::is_none));
+            let job = bench.submit(2);
+            assert_eq!(bench.until_started(), 2);
+            drop(job);
+            bench.until(|state| state.threads.iter().all(Option::is_none));
+        });
     }
 
     /// A node that runs its threads only when the test asks for it.

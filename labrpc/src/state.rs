@@ -304,6 +304,11 @@ impl Link {
         }
     }
 
+    /// The time from which a timeout counts. It stands still during a stop, whose length is added at its end.
+    pub(crate) fn time(&self, now: Instant) -> Instant {
+        self.stopped_since.unwrap_or(now)
+    }
+
     fn close(&mut self, woken: &mut Woken) {
         if !std::mem::replace(&mut self.closed, true) {
             self.end_calls(&RpcError::Stopped, |_| true, woken);

@@ -49,6 +49,9 @@ const FAILURE_TIME: Duration = Duration::from_millis(20);
 /// threads wait.
 const TIMEOUT_MIN: Duration = Duration::from_micros(100);
 
+/// A check for overdue calls also ends those whose time has run out up to this much after it was due.
+const OVERDUE_BATCH: Duration = Duration::from_millis(1);
+
 /// The internals of a [`Network`](crate::Network).
 pub(crate) struct Core {
     pub(crate) options: NetworkOptions,
@@ -63,8 +66,8 @@ pub(crate) enum Due {
     Arrive(Packet),
     /// A call ends without a reply.
     End(Arc<Route>, CallId, RpcError),
-    /// A link may have overdue calls.
-    Overdue(Arc<Route>),
+    /// A link may have overdue calls at this time.
+    Overdue(Arc<Route>, Instant),
 }
 
 /// The faults and functions that apply to a message when it is sent.
@@ -111,13 +114,13 @@ impl Core {
     ) -> (CallId, Arc<Mailbox>) {
         let now = self.options.clock.now();
         let mailbox = Mailbox::new();
-        let deadline = now + self.options.call_timeout;
         let args = args.and_then(|args| self.of_allowed_size(args));
-        let mut pending =
-            Pending { mailbox: Arc::clone(&mailbox), deadline, patience: None, running: 0, settled: true };
 
         let mut guard = self.state.lock();
         let state = &mut *guard;
+        let deadline = state.link(route).time(now) + self.options.call_timeout;
+        let mut pending =
+            Pending { mailbox: Arc::clone(&mailbox), deadline, patience: None, running: 0, settled: true };
         let id = state.new_call();
         let args = match args {
             Ok(args) => args,
@@ -151,7 +154,7 @@ impl Core {
         drop(guard);
 
         if watch {
-            self.schedule(deadline, Due::Overdue(Arc::clone(route)));
+            self.check_overdue_at(deadline, Arc::clone(route));
         }
         let mut draws = Draws::new(route.seed.at(number));
         match reached {
@@ -454,6 +457,7 @@ impl Core {
         state.observe(&reply, Step::Sent);
         let mut way = state.check_reply(call).and(missing.map_or(Ok(()), Err));
         let link = state.link(&call.route);
+        let now = link.time(now);
         let mut is_overdue = false;
         match link.pending.get_mut(call.id) {
             Some(pending) => {
@@ -489,16 +493,17 @@ impl Core {
 
     /// Gives a call that its handler made overdue the time that the reply needs to arrive.
     fn wait_for_late_reply(&self, call: &Call) {
-        let due = self.options.clock.now() + *self.options.latency.end() + Duration::from_millis(1);
+        let now = self.options.clock.now();
         let mut state = self.state.lock();
         let link = state.link(&call.route);
+        let due = link.time(now) + *self.options.latency.end() + Duration::from_millis(1);
         let Some(pending) = link.pending.get_mut(call.id) else { return };
         pending.running -= 1;
         pending.deadline = due;
         let watch = link.watch_by(due);
         drop(state);
         if watch {
-            self.schedule(due, Due::Overdue(Arc::clone(&call.route)));
+            self.check_overdue_at(due, Arc::clone(&call.route));
         }
     }
 
@@ -534,15 +539,20 @@ impl Core {
         }
     }
 
+    fn check_overdue_at(&self, due: Instant, route: Arc<Route>) {
+        self.schedule(due, Due::Overdue(route, due));
+    }
+
     fn end_after(&self, delay: Duration, route: &Arc<Route>, call: CallId, error: RpcError) {
         self.schedule(self.options.clock.now() + delay, Due::End(Arc::clone(route), call, error));
     }
 
     /// Makes a call time out after `time`, even if its handler is still running.
     pub(crate) fn give_up_after(&self, route: &Arc<Route>, call: CallId, time: Duration) {
-        let Some(due) = self.options.clock.now().checked_add(time.max(TIMEOUT_MIN)) else { return };
+        let now = self.options.clock.now();
         let mut state = self.state.lock();
         let link = state.link(route);
+        let Some(due) = link.time(now).checked_add(time.max(TIMEOUT_MIN)) else { return };
         let Some(pending) = link.pending.get_mut(call) else { return };
         pending.patience = Some(pending.patience.map_or(due, |earlier| earlier.min(due)));
         // The link has one event for all its calls. Most calls are answered long before, and an event for
@@ -550,14 +560,14 @@ impl Core {
         let watch = link.watch_by(due);
         drop(state);
         if watch {
-            self.schedule(due, Due::Overdue(Arc::clone(route)));
+            self.check_overdue_at(due, Arc::clone(route));
         }
     }
 
     pub(crate) fn set_timeouts_stopped(&self, caller: &str, yes: bool) {
         let now = self.options.clock.now();
         let routes = self.state.lock().set_timeouts_stopped(caller, yes, now);
-        routes.into_iter().for_each(|route| self.schedule(now, Due::Overdue(route)));
+        routes.into_iter().for_each(|route| self.check_overdue_at(now, route));
     }
 
     /// Handles an event of the timer.
@@ -565,11 +575,15 @@ impl Core {
         match due {
             Due::Arrive(packet) => self.arrive(packet),
             Due::End(route, call, error) => self.end(&route, call, error),
-            Due::Overdue(route) => {
-                let (woken, next) = self.state.lock().link(&route).end_overdue(self.options.clock.now());
+            Due::Overdue(route, due) => {
+                let mut state = self.state.lock();
+                // If this thread is late, replies that were due in time may still be in its queue.
+                let time = self.options.clock.now().min(due + OVERDUE_BATCH);
+                let (woken, next) = state.link(&route).end_overdue(time);
+                drop(state);
                 woken.wake();
                 if let Some(next) = next {
-                    self.schedule(next, Due::Overdue(route));
+                    self.check_overdue_at(next, route);
                 }
             }
         }
@@ -582,7 +596,7 @@ impl Core {
                 self.state.lock().observe(&packet, Step::Dropped(Reason::NetworkStopped));
             }
             Due::End(route, call, _) => self.end(&route, call, RpcError::Stopped),
-            Due::Overdue(_) => (),
+            Due::Overdue(..) => (),
         }
     }
 

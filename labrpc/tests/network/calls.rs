@@ -133,21 +133,23 @@ fn on_an_unreliable_network_some_of_300_calls_succeed() {
 /// Calls made while the client is disabled must not be delivered once it is enabled.
 #[test]
 fn calls_made_while_disabled_never_arrive() {
-    let world = World::with(NetworkOptions { call_timeout: SOON, ..Default::default() });
-    world.network.set_faults(Faults { long_delays: true, ..Faults::reliable() });
-    world.network.enable(&world.client, false);
-    let lost: Vec<_> = (0..20).map(|i| world.calls.next(&Number(i))).collect();
-    thread::sleep(Duration::from_millis(100));
-    world.network.enable(&world.client, true);
-    let (reply, time) = timed(|| world.calls.next(&Number(7)).wait());
-    assert_eq!(reply, Ok(Number(8)));
-    assert!(time < SOON, "{time:?}");
-    assert_eq!(world.network.counts("server").delivered, 1);
-    for reply in lost {
-        assert_eq!(reply.wait(), Err(RpcError::TimedOut));
-    }
-    assert_eq!(world.network.counts("server").delivered, 1);
-    assert_eq!(world.started(), 1);
+    in_virtual_time(|| {
+        let world = World::with(NetworkOptions { call_timeout: SOON, ..Default::default() });
+        world.network.set_faults(Faults { long_delays: true, ..Faults::reliable() });
+        world.network.enable(&world.client, false);
+        let lost: Vec<_> = (0..20).map(|i| world.calls.next(&Number(i))).collect();
+        thread::sleep(Duration::from_millis(100));
+        world.network.enable(&world.client, true);
+        let (reply, time) = timed(|| world.calls.next(&Number(7)).wait());
+        assert_eq!(reply, Ok(Number(8)));
+        assert!(time < SOON, "{time:?}");
+        assert_eq!(world.network.counts("server").delivered, 1);
+        for reply in lost {
+            assert_eq!(reply.wait(), Err(RpcError::TimedOut));
+        }
+        assert_eq!(world.network.counts("server").delivered, 1);
+        assert_eq!(world.started(), 1);
+    });
 }
 
 #[test]

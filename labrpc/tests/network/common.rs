@@ -225,6 +225,14 @@ impl World {
     }
 }
 
+/// Runs the body of a test on a clock that moves only while all threads wait. Outside Linux, time stays real.
+pub(crate) fn in_virtual_time(test: impl FnOnce() + Send + 'static) {
+    labsim::Test::new(&labsim::name_of(&test)).run(|_| {
+        test();
+        String::new()
+    });
+}
+
 pub(crate) fn text(text: &str) -> Text {
     Text(text.to_owned())
 }

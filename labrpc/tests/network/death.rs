@@ -1,5 +1,6 @@
 //! Servers, links, clients and networks that end during calls.
 
+use std::sync::atomic::Ordering::SeqCst;
 use std::sync::{Arc, mpsc};
 use std::thread;
 use std::time::Duration;
@@ -42,51 +43,57 @@ impl End {
 /// took a write for completed that the restarted server did not have.
 #[test]
 fn a_call_ends_while_its_handler_runs_and_the_reply_is_never_delivered() {
-    for end in ENDS {
-        for (world, asynchronous) in
-            [(World::new(), false), (World::new(), true), (World::instant(), false), (World::instant(), true)]
-        {
-            let recorder = Recorder::on(&world.network);
-            let call = if asynchronous { TestClient::async_gate } else { TestClient::gate };
-            let reply = call(&world.calls, &Number(0));
-            until(|| world.network.total().delivered == 1);
-            let (reply, time) = timed(|| {
-                end.happens(&world);
-                reply.wait()
-            });
-            assert_eq!(reply, Err(RpcError::Lost));
-            assert!(time < SOON, "{end:?}: {time:?}");
-            world.tester.gates.open(1);
-            let ends = recorder.until_ends(2);
-            assert_eq!([ends[0].step, ends[1].step], [Step::Delivered, end.of_message()]);
-            assert_eq!(world.network.total().replies, 0);
+    in_virtual_time(|| {
+        for end in ENDS {
+            for (world, asynchronous) in [
+                (World::new(), false),
+                (World::new(), true),
+                (World::instant(), false),
+                (World::instant(), true),
+            ] {
+                let recorder = Recorder::on(&world.network);
+                let call = if asynchronous { TestClient::async_gate } else { TestClient::gate };
+                let reply = call(&world.calls, &Number(0));
+                until(|| world.network.total().delivered == 1);
+                let (reply, time) = timed(|| {
+                    end.happens(&world);
+                    reply.wait()
+                });
+                assert_eq!(reply, Err(RpcError::Lost));
+                assert!(time < SOON, "{end:?}: {time:?}");
+                world.tester.gates.open(1);
+                let ends = recorder.until_ends(2);
+                assert_eq!([ends[0].step, ends[1].step], [Step::Delivered, end.of_message()]);
+                assert_eq!(world.network.total().replies, 0);
+            }
         }
-    }
+    });
 }
 
 #[test]
 fn a_call_ends_while_a_message_is_on_its_way() {
-    let check = |kind: Kind, handlers: usize, end: End| {
-        let world = World::new();
-        let recorder = Recorder::on(&world.network);
-        // The end must happen during the delay, on a busy machine too.
-        world.network.intercept(move |envelope| match envelope.kind {
-            its if its == kind => Fate::Delay(SOON),
-            _ => Fate::Deliver,
-        });
-        let reply = world.calls.next(&Number(0));
-        until(|| recorder.steps().contains(&(kind, Step::Delayed(SOON))));
-        end.happens(&world);
-        assert_eq!(reply.wait(), Err(RpcError::Lost));
-        assert_eq!(recorder.until_ends(1 + handlers)[handlers].step, end.of_message());
-        assert_eq!(world.started(), handlers);
-    };
-    thread::scope(|scope| {
-        for (kind, handlers) in [(Kind::Request, 0), (Kind::Reply, 1)] {
-            for end in ENDS {
-                scope.spawn(move || check(kind, handlers, end));
+    in_virtual_time(|| {
+        let check = |kind: Kind, handlers: usize, end: End| {
+            let world = World::new();
+            let recorder = Recorder::on(&world.network);
+            world.network.intercept(move |envelope| match envelope.kind {
+                its if its == kind => Fate::Delay(SOON),
+                _ => Fate::Deliver,
+            });
+            let reply = world.calls.next(&Number(0));
+            until(|| recorder.steps().contains(&(kind, Step::Delayed(SOON))));
+            end.happens(&world);
+            assert_eq!(reply.wait(), Err(RpcError::Lost));
+            assert_eq!(recorder.until_ends(1 + handlers)[handlers].step, end.of_message());
+            assert_eq!(world.started(), handlers);
+        };
+        thread::scope(|scope| {
+            for (kind, handlers) in [(Kind::Request, 0), (Kind::Reply, 1)] {
+                for end in ENDS {
+                    scope.spawn(move || check(kind, handlers, end));
+                }
             }
-        }
+        });
     });
 }
 
@@ -138,17 +145,19 @@ fn a_switch_comes_before_a_step_or_after_it() {
 
 #[test]
 fn deleting_the_server_ends_a_call_whose_handler_is_stuck() {
-    let world = World::new();
-    let reply = world.calls.gate(&Number(0));
-    world.tester.gates.until_waiting(1);
-    let receiver = received(reply);
-    assert!(receiver.recv_timeout(Duration::from_millis(1100)).is_err(), "it is stuck");
-    let (_, time) = timed(|| {
-        world.network.delete_server("server");
-        assert_eq!(receiver.recv().unwrap(), Err(RpcError::Lost));
+    in_virtual_time(|| {
+        let world = World::new();
+        let reply = world.calls.gate(&Number(0));
+        world.tester.gates.until_waiting(1);
+        let receiver = received(reply);
+        assert!(receiver.recv_timeout(Duration::from_millis(1100)).is_err(), "it is stuck");
+        let (_, time) = timed(|| {
+            world.network.delete_server("server");
+            assert_eq!(receiver.recv().unwrap(), Err(RpcError::Lost));
+        });
+        assert!(time < SOON, "{time:?}");
+        world.tester.gates.open(1);
     });
-    assert!(time < SOON, "{time:?}");
-    world.tester.gates.open(1);
 }
 
 #[test]
@@ -165,20 +174,22 @@ fn a_cut_of_one_client_leaves_the_others_alone() {
 
 #[test]
 fn closing_ends_pending_and_later_calls() {
-    let world = World::new();
-    let recorder = Recorder::on(&world.network);
-    let reply = world.calls.gate(&Number(0));
-    world.tester.gates.until_waiting(1);
-    world.network.close(&world.client);
-    assert_eq!(reply.wait(), Err(RpcError::Stopped));
-    let (late, time) = timed(|| world.calls.next(&Number(0)).wait());
-    assert_eq!(late, Err(RpcError::Stopped));
-    assert!((Duration::from_micros(100)..SOON).contains(&time), "{time:?}");
-    world.tester.gates.open(1);
-    let ends = recorder.until_ends(3);
-    assert_eq!(ends[1].step, Step::Dropped(Reason::CallerClosed), "the later call: {ends:?}");
-    assert_eq!(ends[2].step, Step::Dropped(Reason::CallerClosed), "the reply: {ends:?}");
-    world.network.close(&world.client);
+    in_virtual_time(|| {
+        let world = World::new();
+        let recorder = Recorder::on(&world.network);
+        let reply = world.calls.gate(&Number(0));
+        world.tester.gates.until_waiting(1);
+        world.network.close(&world.client);
+        assert_eq!(reply.wait(), Err(RpcError::Stopped));
+        let (late, time) = timed(|| world.calls.next(&Number(0)).wait());
+        assert_eq!(late, Err(RpcError::Stopped));
+        assert!((Duration::from_micros(100)..SOON).contains(&time), "{time:?}");
+        world.tester.gates.open(1);
+        let ends = recorder.until_ends(3);
+        assert_eq!(ends[1].step, Step::Dropped(Reason::CallerClosed), "the later call: {ends:?}");
+        assert_eq!(ends[2].step, Step::Dropped(Reason::CallerClosed), "the reply: {ends:?}");
+        world.network.close(&world.client);
+    });
 }
 
 #[test]
@@ -192,17 +203,19 @@ fn later_calls_of_a_retired_client_fail_unobserved() {
 
 #[test]
 fn closing_ends_calls_that_cannot_be_delivered() {
-    let world = World::new();
-    world.network.set_faults(Faults { long_delays: true, ..Faults::reliable() });
-    world.network.enable(&world.client, false);
-    let replies: Vec<_> = (0..20).map(|i| world.calls.next(&Number(i))).collect();
-    let (_, time) = timed(|| {
-        world.network.close(&world.client);
-        for reply in replies {
-            assert_eq!(reply.wait(), Err(RpcError::Stopped));
-        }
+    in_virtual_time(|| {
+        let world = World::new();
+        world.network.set_faults(Faults { long_delays: true, ..Faults::reliable() });
+        world.network.enable(&world.client, false);
+        let replies: Vec<_> = (0..20).map(|i| world.calls.next(&Number(i))).collect();
+        let (_, time) = timed(|| {
+            world.network.close(&world.client);
+            for reply in replies {
+                assert_eq!(reply.wait(), Err(RpcError::Stopped));
+            }
+        });
+        assert!(time < SOON, "{time:?}");
     });
-    assert!(time < SOON, "{time:?}");
 }
 
 #[test]
@@ -299,8 +312,7 @@ fn calls_resolve_and_messages_end_under_all_faults() {
         }
         let World { network, server, caller, .. } = world;
         drop(network);
-        server.until_no_threads();
-        caller.until_no_threads();
+        until(|| server.alive.load(SeqCst) + caller.alive.load(SeqCst) == 0);
         recorder.check_conservation();
     }
 }

@@ -72,82 +72,95 @@ fn the_observer_sees_why_a_call_fails() {
 
 #[test]
 fn messages_can_be_dropped_with_either_notice() {
-    for kind in [Kind::Request, Kind::Reply] {
-        for (notice, error) in [(Notice::AtOnce, RpcError::Lost), (Notice::ByTimeout, RpcError::TimedOut)] {
-            let (world, recorder) = fated(kind, Fate::Drop(notice));
-            let (reply, time) = timed(|| world.calls.next(&Number(0)).wait());
-            assert_eq!(reply, Err(error));
-            // Regression test: the call failed after 0.1 ms, so a caller that repeated it at once made a storm.
-            assert!(time >= MS * 20, "{time:?}");
-            assert_eq!(recorder.steps().last(), Some(&(kind, Step::Dropped(Reason::Intercepted))));
-            recorder.check_conservation();
+    in_virtual_time(|| {
+        for kind in [Kind::Request, Kind::Reply] {
+            for (notice, error) in [(Notice::AtOnce, RpcError::Lost), (Notice::ByTimeout, RpcError::TimedOut)]
+            {
+                let (world, recorder) = fated(kind, Fate::Drop(notice));
+                let (reply, time) = timed(|| world.calls.next(&Number(0)).wait());
+                assert_eq!(reply, Err(error));
+                // Regression test: the call failed after 0.1 ms, so a caller that repeated it at once made a storm.
+                assert!(time >= MS * 20, "{time:?}");
+                assert_eq!(recorder.steps().last(), Some(&(kind, Step::Dropped(Reason::Intercepted))));
+                recorder.check_conservation();
+            }
         }
-    }
+    });
 }
 
 #[test]
 fn messages_can_be_delayed() {
-    for kind in [Kind::Request, Kind::Reply] {
-        let (world, recorder) = fated(kind, Fate::Delay(MS * 40));
-        let (reply, time) = timed(|| world.calls.next(&Number(0)).wait());
-        assert_eq!(reply, Ok(Number(1)));
-        assert!(time >= MS * 41, "{time:?}");
-        assert!(recorder.steps().contains(&(kind, Step::Delayed(MS * 40))));
-        recorder.check_conservation();
-    }
+    in_virtual_time(|| {
+        for kind in [Kind::Request, Kind::Reply] {
+            let (world, recorder) = fated(kind, Fate::Delay(MS * 40));
+            let (reply, time) = timed(|| world.calls.next(&Number(0)).wait());
+            assert_eq!(reply, Ok(Number(1)));
+            assert!(time >= MS * 41, "{time:?}");
+            assert!(recorder.steps().contains(&(kind, Step::Delayed(MS * 40))));
+            recorder.check_conservation();
+        }
+    });
 }
 
 #[test]
 fn a_reply_delayed_beyond_the_calls_time_is_discarded() {
-    let (world, recorder) = fated(Kind::Reply, Fate::Delay(MS * 400));
-    assert_eq!(world.calls.next(&Number(0)).wait(), Err(RpcError::TimedOut));
-    assert_eq!(recorder.until_ends(2)[1].step, Step::Dropped(Reason::CallOver));
+    in_virtual_time(|| {
+        let (world, recorder) = fated(Kind::Reply, Fate::Delay(MS * 400));
+        assert_eq!(world.calls.next(&Number(0)).wait(), Err(RpcError::TimedOut));
+        assert_eq!(recorder.until_ends(2)[1].step, Step::Dropped(Reason::CallOver));
+    });
 }
 
 #[test]
 fn messages_can_be_duplicated() {
-    for (kind, handlers, messages) in [(Kind::Request, 3, 6), (Kind::Reply, 1, 4)] {
-        let (world, recorder) = fated(kind, Fate::Duplicate(2));
-        assert_eq!(world.calls.next(&Number(0)).wait(), Ok(Number(1)));
-        recorder.until_ends(messages);
-        assert_eq!(world.started(), handlers);
-        assert_eq!(world.network.counts("server").replies, 1);
-        recorder.check_conservation();
-    }
+    in_virtual_time(|| {
+        for (kind, handlers, messages) in [(Kind::Request, 3, 6), (Kind::Reply, 1, 4)] {
+            let (world, recorder) = fated(kind, Fate::Duplicate(2));
+            assert_eq!(world.calls.next(&Number(0)).wait(), Ok(Number(1)));
+            recorder.until_ends(messages);
+            assert_eq!(world.started(), handlers);
+            assert_eq!(world.network.counts("server").replies, 1);
+            recorder.check_conservation();
+        }
+    });
 }
 
 #[test]
 fn a_copy_of_a_message_arrives_when_it_is_released() {
-    for (kind, handlers) in [(Kind::Request, 2), (Kind::Reply, 1)] {
-        let (world, recorder) = fated(kind, Fate::Keep);
-        assert_eq!(world.calls.next(&Number(0)).wait(), Ok(Number(1)));
-        assert_eq!(world.started(), 1, "the copy is put aside");
-        let copy =
-            recorder.records().into_iter().find(|record| record.step == Step::Held).expect("a copy").id;
-        assert!(world.network.release(copy));
-        assert!(!world.network.release(copy), "it is not held any more");
-        let messages = 2 + handlers;
-        let ends = recorder.until_ends(messages);
-        assert_eq!(ends[messages - 1].step, Step::Dropped(Reason::CallOver), "nobody waits for it");
-        assert_eq!(world.started(), handlers);
-        recorder.check_conservation();
-    }
+    in_virtual_time(|| {
+        for (kind, handlers) in [(Kind::Request, 2), (Kind::Reply, 1)] {
+            let (world, recorder) = fated(kind, Fate::Keep);
+            assert_eq!(world.calls.next(&Number(0)).wait(), Ok(Number(1)));
+            assert_eq!(world.started(), 1, "the copy is put aside");
+            let copy =
+                recorder.records().into_iter().find(|record| record.step == Step::Held).expect("a copy").id;
+            assert!(world.network.release(copy));
+            assert!(!world.network.release(copy), "it is not held any more");
+            let messages = 2 + handlers;
+            let ends = recorder.until_ends(messages);
+            assert_eq!(ends[messages - 1].step, Step::Dropped(Reason::CallOver), "nobody waits for it");
+            assert_eq!(world.started(), handlers);
+            recorder.check_conservation();
+        }
+    });
 }
 
 #[test]
 fn held_messages_go_on_when_released() {
-    for kind in [Kind::Request, Kind::Reply] {
-        let (world, recorder) = fated(kind, Fate::Hold);
-        let reply = world.calls.reverse(&text("ab"));
-        until(|| recorder.steps().contains(&(kind, Step::Held)));
-        let held = recorder.records().into_iter().find(|record| record.step == Step::Held).unwrap();
-        assert!(world.network.release(held.id));
-        assert_eq!(reply.wait(), Ok(text("ba")));
-        assert!(recorder.steps().contains(&(kind, Step::Released)));
-        assert!(!world.network.release(held.id), "it is not held any more");
-        recorder.check_conservation();
-    }
-    assert!(!World::new().network.release(MessageId(99)));
+    in_virtual_time(|| {
+        for kind in [Kind::Request, Kind::Reply] {
+            let (world, recorder) = fated(kind, Fate::Hold);
+            let reply = world.calls.reverse(&text("ab"));
+            until(|| recorder.steps().contains(&(kind, Step::Held)));
+            let held = recorder.records().into_iter().find(|record| record.step == Step::Held).unwrap();
+            assert!(world.network.release(held.id));
+            assert_eq!(reply.wait(), Ok(text("ba")));
+            assert!(recorder.steps().contains(&(kind, Step::Released)));
+            assert!(!world.network.release(held.id), "it is not held any more");
+            recorder.check_conservation();
+        }
+        assert!(!World::new().network.release(MessageId(99)));
+    });
 }
 
 /// Regression test: observers saw `Held` before `release` could find the message. An
@@ -168,26 +181,30 @@ fn a_message_can_be_released_from_the_moment_it_is_seen_held() {
 
 #[test]
 fn a_request_released_after_its_call_timed_out_still_reaches_the_handler() {
-    let (world, recorder) = fated(Kind::Request, Fate::Hold);
-    assert_eq!(world.calls.next(&Number(0)).wait(), Err(RpcError::TimedOut));
-    assert_eq!(world.started(), 0);
-    let held = recorder.records()[0].id;
-    assert!(world.network.release(held));
-    let ends = recorder.until_ends(2);
-    assert_eq!((ends[0].id, ends[0].step), (held, Step::Delivered));
-    assert_eq!(ends[1].step, Step::Dropped(Reason::CallOver));
-    assert_eq!(world.started(), 1);
-    recorder.check_conservation();
+    in_virtual_time(|| {
+        let (world, recorder) = fated(Kind::Request, Fate::Hold);
+        assert_eq!(world.calls.next(&Number(0)).wait(), Err(RpcError::TimedOut));
+        assert_eq!(world.started(), 0);
+        let held = recorder.records()[0].id;
+        assert!(world.network.release(held));
+        let ends = recorder.until_ends(2);
+        assert_eq!((ends[0].id, ends[0].step), (held, Step::Delivered));
+        assert_eq!(ends[1].step, Step::Dropped(Reason::CallOver));
+        assert_eq!(world.started(), 1);
+        recorder.check_conservation();
+    });
 }
 
 #[test]
 fn a_released_message_still_needs_an_open_way() {
-    let (world, recorder) = fated(Kind::Request, Fate::Hold);
-    let reply = world.calls.next(&Number(0));
-    world.network.enable(&world.client, false);
-    assert_eq!(reply.wait(), Err(RpcError::Lost));
-    assert!(world.network.release(recorder.records()[0].id));
-    assert_eq!(recorder.until_ends(1)[0].step, Step::Dropped(Reason::LinkCut));
+    in_virtual_time(|| {
+        let (world, recorder) = fated(Kind::Request, Fate::Hold);
+        let reply = world.calls.next(&Number(0));
+        world.network.enable(&world.client, false);
+        assert_eq!(reply.wait(), Err(RpcError::Lost));
+        assert!(world.network.release(recorder.records()[0].id));
+        assert_eq!(recorder.until_ends(1)[0].step, Step::Dropped(Reason::LinkCut));
+    });
 }
 
 #[test]

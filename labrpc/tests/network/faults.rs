@@ -27,23 +27,25 @@ fn count(records: &[Record], kind: Kind, which: impl Fn(Step) -> bool) -> usize 
 
 #[test]
 fn a_lost_message_is_noticed_at_once_or_by_timeout() {
-    let request = Faults { request_loss: 1.0, ..Faults::reliable() };
-    let reply = Faults { reply_loss: 1.0, ..Faults::reliable() };
-    for (kind, faults, handlers) in [(Kind::Request, request, 0), (Kind::Reply, reply, 1)] {
-        for (loss_notice, error, time_range) in [
-            (Notice::AtOnce, RpcError::Lost, MS * 20..MS * 250),
-            (Notice::ByTimeout, RpcError::TimedOut, MS * 299..SOON),
-        ] {
-            let world = world(0, Faults { loss_notice, ..faults.clone() });
-            let recorder = Recorder::on(&world.network);
-            let (reply, time) = timed(|| world.calls.next(&Number(0)).wait());
-            assert_eq!(reply, Err(error));
-            assert!(time_range.contains(&time), "{time:?}");
-            assert_eq!(recorder.steps()[2 * handlers..], [(kind, Step::Sent), (kind, LOSS)]);
-            assert_eq!(world.started(), handlers);
-            assert_eq!(world.network.counts("server").reply_bytes, 0);
+    in_virtual_time(|| {
+        let request = Faults { request_loss: 1.0, ..Faults::reliable() };
+        let reply = Faults { reply_loss: 1.0, ..Faults::reliable() };
+        for (kind, faults, handlers) in [(Kind::Request, request, 0), (Kind::Reply, reply, 1)] {
+            for (loss_notice, error, time_range) in [
+                (Notice::AtOnce, RpcError::Lost, MS * 20..MS * 250),
+                (Notice::ByTimeout, RpcError::TimedOut, MS * 299..SOON),
+            ] {
+                let world = world(0, Faults { loss_notice, ..faults.clone() });
+                let recorder = Recorder::on(&world.network);
+                let (reply, time) = timed(|| world.calls.next(&Number(0)).wait());
+                assert_eq!(reply, Err(error));
+                assert!(time_range.contains(&time), "{time:?}");
+                assert_eq!(recorder.steps()[2 * handlers..], [(kind, Step::Sent), (kind, LOSS)]);
+                assert_eq!(world.started(), handlers);
+                assert_eq!(world.network.counts("server").reply_bytes, 0);
+            }
         }
-    }
+    });
 }
 
 #[test]
@@ -71,61 +73,67 @@ fn one_of_ten_messages_is_lost_each_way() {
 
 #[test]
 fn a_duplicated_request_runs_its_handler_twice_and_gets_one_reply() {
-    let world = world(0, Faults { duplicate: 1.0, ..Faults::reliable() });
-    let recorder = Recorder::on(&world.network);
-    assert_eq!(world.calls.next(&Number(1)).wait(), Ok(Number(2)));
-    let ends = recorder.until_ends(4);
-    let records = recorder.records();
-    assert_eq!(records[1].step, Step::Duplicated { of: records[0].id });
-    assert_eq!(world.started(), 2);
-    let counts = world.network.counts("server");
-    assert_eq!((counts.calls, counts.delivered, counts.replies), (1, 2, 1));
-    let over = Step::Dropped(Reason::CallOver);
-    assert_eq!(ends.iter().filter(|end| end.step == over).count(), 1, "{ends:?}");
-    recorder.check_conservation();
+    in_virtual_time(|| {
+        let world = world(0, Faults { duplicate: 1.0, ..Faults::reliable() });
+        let recorder = Recorder::on(&world.network);
+        assert_eq!(world.calls.next(&Number(1)).wait(), Ok(Number(2)));
+        let ends = recorder.until_ends(4);
+        let records = recorder.records();
+        assert_eq!(records[1].step, Step::Duplicated { of: records[0].id });
+        assert_eq!(world.started(), 2);
+        let counts = world.network.counts("server");
+        assert_eq!((counts.calls, counts.delivered, counts.replies), (1, 2, 1));
+        let over = Step::Dropped(Reason::CallOver);
+        assert_eq!(ends.iter().filter(|end| end.step == over).count(), 1, "{ends:?}");
+        recorder.check_conservation();
+    });
 }
 
 #[test]
 fn requests_are_delayed_as_told() {
-    let range = MS * 50..=MS * 60;
-    let faults = Faults {
-        request_delay_max: MS * 20,
-        long_request_delay: 1.0,
-        long_request_delay_range: range.clone(),
-        ..Faults::reliable()
-    };
-    let world = world(0, faults);
-    let recorder = Recorder::on(&world.network);
-    let (reply, time) = timed(|| world.calls.next(&Number(1)).wait());
-    assert_eq!(reply, Ok(Number(2)));
-    assert!(time >= MS * 51, "{time:?}");
-    let Step::Delayed(by) = recorder.records()[1].step else { panic!("{:?}", recorder.steps()) };
-    assert!((MS * 50..=MS * 80).contains(&by), "{by:?}");
+    in_virtual_time(|| {
+        let range = MS * 50..=MS * 60;
+        let faults = Faults {
+            request_delay_max: MS * 20,
+            long_request_delay: 1.0,
+            long_request_delay_range: range.clone(),
+            ..Faults::reliable()
+        };
+        let world = world(0, faults);
+        let recorder = Recorder::on(&world.network);
+        let (reply, time) = timed(|| world.calls.next(&Number(1)).wait());
+        assert_eq!(reply, Ok(Number(2)));
+        assert!(time >= MS * 51, "{time:?}");
+        let Step::Delayed(by) = recorder.records()[1].step else { panic!("{:?}", recorder.steps()) };
+        assert!((MS * 50..=MS * 80).contains(&by), "{by:?}");
+    });
 }
 
 /// The one documented case in which a reply arrives although its link was cut or its server crashed.
 #[test]
 fn a_reordered_reply_arrives_across_a_cut_and_a_crash() {
-    let world = World::new();
-    let recorder = Recorder::on(&world.network);
-    world.network.set_faults(Faults { long_reordering: true, ..Faults::reliable() });
-    let replies: Vec<_> = (0..30).map(|i| (i, world.calls.next(&Number(i)))).collect();
-    let delayed = |record: &Record| record.kind == Kind::Reply && matches!(record.step, Step::Delayed(_));
-    let started = |record: &Record| record.kind == Kind::Reply && record.step == Step::Sent;
-    until(|| recorder.records().iter().filter(|record| started(record)).count() == 30);
-    until(|| {
-        let records = recorder.records();
-        let prompt = count(&records, Kind::Reply, |step| step == Step::Delivered);
-        prompt + records.iter().filter(|record| delayed(record)).count() >= 30
+    in_virtual_time(|| {
+        let world = World::new();
+        let recorder = Recorder::on(&world.network);
+        world.network.set_faults(Faults { long_reordering: true, ..Faults::reliable() });
+        let replies: Vec<_> = (0..30).map(|i| (i, world.calls.next(&Number(i)))).collect();
+        let delayed = |record: &Record| record.kind == Kind::Reply && matches!(record.step, Step::Delayed(_));
+        let started = |record: &Record| record.kind == Kind::Reply && record.step == Step::Sent;
+        until(|| recorder.records().iter().filter(|record| started(record)).count() == 30);
+        until(|| {
+            let records = recorder.records();
+            let prompt = count(&records, Kind::Reply, |step| step == Step::Delivered);
+            prompt + records.iter().filter(|record| delayed(record)).count() >= 30
+        });
+        world.network.enable(&world.client, false);
+        world.network.delete_server("server");
+        let held = recorder.records().into_iter().filter(delayed).count();
+        assert!((10..30).contains(&held), "{held}");
+        for (i, reply) in replies {
+            assert_eq!(reply.wait(), Ok(Number(i + 1)));
+        }
+        recorder.check_conservation();
     });
-    world.network.enable(&world.client, false);
-    world.network.delete_server("server");
-    let held = recorder.records().into_iter().filter(delayed).count();
-    assert!((10..30).contains(&held), "{held}");
-    for (i, reply) in replies {
-        assert_eq!(reply.wait(), Ok(Number(i + 1)));
-    }
-    recorder.check_conservation();
 }
 
 #[test]
@@ -180,12 +188,14 @@ fn draws(seed: u64, busy: bool) -> Vec<Vec<Step>> {
 
 #[test]
 fn faults_of_a_link_depend_only_on_the_seed_and_the_link() {
-    let drawn = draws(7, false);
-    assert!(drawn.iter().all(|steps| steps.len() > 30));
-    assert_eq!(draws(7, false), drawn);
-    assert_eq!(draws(7, true), drawn);
-    assert_ne!(draws(8, false), drawn);
-    assert_ne!(drawn[0], drawn[1], "each link has its own");
+    in_virtual_time(|| {
+        let drawn = draws(7, false);
+        assert!(drawn.iter().all(|steps| steps.len() > 30));
+        assert_eq!(draws(7, false), drawn);
+        assert_eq!(draws(7, true), drawn);
+        assert_ne!(draws(8, false), drawn);
+        assert_ne!(drawn[0], drawn[1], "each link has its own");
+    });
 }
 
 /// The calls out of 100 that fail if only the messages that `may` selects have faults, and the messages for
@@ -206,12 +216,14 @@ fn failed(may: impl Fn(u64) -> bool + Send + Sync + 'static) -> (Vec<u64>, BTree
 
 #[test]
 fn a_fault_can_be_kept_from_one_message_and_the_others_have_theirs() {
-    let (all, messages) = failed(|_| true);
-    assert_eq!((all.len(), failed(|_| false).0.len()), (messages.len(), 0));
-    let spared = *messages.first().expect("one of ten is lost");
-    let (less, _) = failed(move |message| message != spared);
-    assert_eq!(less.len(), all.len() - 1);
-    assert!(less.iter().all(|call| all.contains(call)));
-    let (one, _) = failed(move |message| message == spared);
-    assert!(one.len() == 1 && !less.contains(&one[0]));
+    in_virtual_time(|| {
+        let (all, messages) = failed(|_| true);
+        assert_eq!((all.len(), failed(|_| false).0.len()), (messages.len(), 0));
+        let spared = *messages.first().expect("one of ten is lost");
+        let (less, _) = failed(move |message| message != spared);
+        assert_eq!(less.len(), all.len() - 1);
+        assert!(less.iter().all(|call| all.contains(call)));
+        let (one, _) = failed(move |message| message == spared);
+        assert!(one.len() == 1 && !less.contains(&one[0]));
+    });
 }

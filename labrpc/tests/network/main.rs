@@ -1,5 +1,5 @@
-//! Tests of the public interface of `labrpc`. The time limits are generous, because they only distinguish a
-//! call that was ended from one that still waits.
+//! Tests of the public interface of `labrpc`. A test that a late thread could fail runs in virtual time. The
+//! others wait for events, on real threads that run in parallel.
 
 mod calls;
 mod common;
@@ -12,3 +12,6 @@ mod order;
 mod recorder;
 mod rules;
 mod threads;
+
+#[global_allocator]
+static ALLOC: labsim::Alloc = labsim::Alloc;

@@ -54,57 +54,65 @@ fn burst(world: &World, recorder: &Recorder, kind: Kind, messages: usize) -> Vec
 /// RPC limit by sending them again.
 #[test]
 fn without_faults_no_message_overtakes_another() {
-    for kind in [Kind::Request, Kind::Reply] {
-        for fate in [Fate::Default, Fate::Deliver] {
-            let (world, recorder) = world();
-            world.network.intercept(move |_| fate);
-            let delivered = burst(&world, &recorder, kind, 2 * BURST as usize);
-            assert_eq!(delivered.len(), BURST as usize);
-            assert!(delivered.is_sorted(), "{kind:?} {fate:?}: {delivered:?}");
+    in_virtual_time(|| {
+        for kind in [Kind::Request, Kind::Reply] {
+            for fate in [Fate::Default, Fate::Deliver] {
+                let (world, recorder) = world();
+                world.network.intercept(move |_| fate);
+                let delivered = burst(&world, &recorder, kind, 2 * BURST as usize);
+                assert_eq!(delivered.len(), BURST as usize);
+                assert!(delivered.is_sorted(), "{kind:?} {fate:?}: {delivered:?}");
+            }
         }
-    }
+    });
 }
 
 #[test]
 fn jitter_reorders_requests() {
-    let (world, recorder) = world();
-    world.network.set_faults(Faults { request_delay_max: MS * 26, ..Faults::reliable() });
-    let delivered = burst(&world, &recorder, Kind::Request, 2 * BURST as usize);
-    assert!(!delivered.is_sorted(), "{delivered:?}");
+    in_virtual_time(|| {
+        let (world, recorder) = world();
+        world.network.set_faults(Faults { request_delay_max: MS * 26, ..Faults::reliable() });
+        let delivered = burst(&world, &recorder, Kind::Request, 2 * BURST as usize);
+        assert!(!delivered.is_sorted(), "{delivered:?}");
+    });
 }
 
 /// A delayed message does not delay those after it.
 #[test]
 fn a_delayed_message_is_overtaken() {
-    for kind in [Kind::Request, Kind::Reply] {
-        let (world, recorder) = world();
-        let first = AtomicBool::new(true);
-        world.network.intercept(move |envelope: &Envelope<'_>| {
-            let delayed = envelope.kind == kind && first.swap(false, SeqCst);
-            if delayed { Fate::Delay(SOON) } else { Fate::Default }
-        });
-        let delivered = burst(&world, &recorder, kind, 2 * BURST as usize);
-        let (last, others) = delivered.split_last().unwrap();
-        assert!(others.is_sorted(), "{kind:?}: {delivered:?}");
-        assert_eq!(others.len(), BURST as usize - 1);
-        assert!(last < &others[0], "{kind:?}: {delivered:?}");
-    }
+    in_virtual_time(|| {
+        for kind in [Kind::Request, Kind::Reply] {
+            let (world, recorder) = world();
+            let first = AtomicBool::new(true);
+            world.network.intercept(move |envelope: &Envelope<'_>| {
+                let delayed = envelope.kind == kind && first.swap(false, SeqCst);
+                if delayed { Fate::Delay(SOON) } else { Fate::Default }
+            });
+            let delivered = burst(&world, &recorder, kind, 2 * BURST as usize);
+            let (last, others) = delivered.split_last().unwrap();
+            assert!(others.is_sorted(), "{kind:?}: {delivered:?}");
+            assert_eq!(others.len(), BURST as usize - 1);
+            assert!(last < &others[0], "{kind:?}: {delivered:?}");
+        }
+    });
 }
 
 /// Copies overtake and are overtaken. The originals keep their order.
 #[test]
 fn copies_keep_no_order() {
-    let (world, recorder) = world();
-    world.network.set_faults(Faults { duplicate: 1.0, ..Faults::reliable() });
-    let delivered = burst(&world, &recorder, Kind::Request, 4 * BURST as usize);
-    let copy_of = |id: &MessageId| {
-        recorder
-            .records()
-            .iter()
-            .any(|record| record.id == *id && matches!(record.step, Step::Duplicated { .. }))
-    };
-    let (copies, originals): (Vec<_>, Vec<_>) = delivered.into_iter().partition(copy_of);
-    assert_eq!((copies.len(), originals.len()), (BURST as usize, BURST as usize));
-    assert!(originals.is_sorted(), "{originals:?}");
-    assert!(!copies.is_sorted(), "{copies:?}");
+    in_virtual_time(|| {
+        let (world, recorder) = world();
+        world.network.set_faults(Faults { duplicate: 1.0, ..Faults::reliable() });
+        let delivered = burst(&world, &recorder, Kind::Request, 4 * BURST as usize);
+        let copy_of = |id: &MessageId| {
+            recorder
+                .records()
+                .iter()
+                .any(|record| record.id == *id && matches!(record.step, Step::Duplicated { .. }))
+        };
+        let (copies, originals): (Vec<_>, Vec<_>) = delivered.into_iter().partition(copy_of);
+        assert_eq!((copies.len(), originals.len()), (BURST as usize, BURST as usize));
+        assert!(originals.is_sorted(), "{originals:?}");
+        assert!(!copies.is_sorted(), "{copies:?}");
+    });
 }

@@ -140,12 +140,32 @@ fn a_release_includes_a_message_that_is_about_to_be_held() {
 
 #[test]
 fn a_call_does_not_time_out_while_its_timeouts_are_stopped() {
-    let call_timeout = Duration::from_millis(50);
-    let world = World::with(NetworkOptions { call_timeout, ..NetworkOptions::default() });
-    world.network.rules().add(Priority::Low, "hold", |_| Some(Fate::Hold));
-    world.network.set_timeouts_stopped("client", true);
-    let answer = received(world.calls.next(&Number(1)));
-    assert!(answer.recv_timeout(4 * call_timeout).is_err());
-    world.network.set_timeouts_stopped("client", false);
-    assert_eq!(answer.recv().unwrap(), Err(RpcError::TimedOut));
+    in_virtual_time(|| {
+        let call_timeout = Duration::from_millis(50);
+        let world = World::with(NetworkOptions { call_timeout, ..NetworkOptions::default() });
+        world.network.rules().add(Priority::Low, "hold", |_| Some(Fate::Hold));
+        world.network.set_timeouts_stopped("client", true);
+        let answer = received(world.calls.next(&Number(1)));
+        assert!(answer.recv_timeout(4 * call_timeout).is_err());
+        world.network.set_timeouts_stopped("client", false);
+        assert_eq!(answer.recv().unwrap(), Err(RpcError::TimedOut));
+    });
+}
+
+#[test]
+fn the_time_of_a_call_made_during_a_stop_begins_at_its_end() {
+    in_virtual_time(|| {
+        let world = World::with(NetworkOptions { call_timeout: 2 * SOON, ..NetworkOptions::default() });
+        world.network.intercept(|_| Fate::Hold);
+        world.network.set_timeouts_stopped("client", true);
+        std::thread::sleep(3 * SOON);
+        let calls = [world.calls.next(&Number(1)).timeout(SOON), world.calls.next(&Number(1))];
+        std::thread::sleep(SOON);
+        world.network.set_timeouts_stopped("client", false);
+        for call in calls {
+            let (answer, time) = timed(|| call.wait());
+            assert_eq!(answer, Err(RpcError::TimedOut));
+            assert!(time.abs_diff(SOON) < SOON / 2, "{time:?}");
+        }
+    });
 }
