@@ -77,6 +77,9 @@ pub struct Policy {
     pub limits: LimitPolicy,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub deadline: Option<DeadlinePolicy>,
+    /// The name of the course's time zone. Only the grader looks it up, so that students build no table of zones.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub time_zone: Option<String>,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     test: BTreeMap<String, TestPolicy>,
     /// The files and directories that contain the secret and the hidden tests.
@@ -168,6 +171,7 @@ impl Default for Policy {
             seeds: SeedPolicy::default(),
             limits: LimitPolicy::default(),
             deadline: None,
+            time_zone: None,
             test: BTreeMap::new(),
             secret_paths: Vec::new(),
         }
@@ -471,7 +475,7 @@ impl Policy {
     /// points, deductions, visibility, the location of hidden tests and the deadline.
     pub fn of_runs(&self, labs: &[Lab]) -> Policy {
         let Policy { points, visibility, .. } = Policy::default();
-        let policy = Policy { lab_points: BTreeMap::new(), deduction: None, ..self.clone() };
+        let policy = Policy { lab_points: BTreeMap::new(), deduction: None, time_zone: None, ..self.clone() };
         let only_rules = |(name, test): (&String, &TestPolicy)| {
             Some((name.clone(), TestPolicy { rules: Some(test.rules.clone()?), ..TestPolicy::default() }))
         };
@@ -594,7 +598,7 @@ impl Policy {
     /// test is in the directory `hidden` only. Returns an error if no test would be left, because a policy with an
     /// empty `only` has all tests.
     pub fn for_students(&self, is_hidden: impl Fn(&str) -> bool) -> Result<Policy, String> {
-        let mut policy = Policy { secret: None, hidden: None, ..self.clone() };
+        let mut policy = Policy { secret: None, hidden: None, time_zone: None, ..self.clone() };
         policy.seeds.derived = 0;
         let is_shown =
             |test: &str| !is_hidden(test) && self.visibility_of(test, false) == Visibility::Visible;

@@ -11,6 +11,7 @@ use lab::grading::policy::names_of_staff;
 use super::grade::grade_and_print;
 use super::host_time::Host;
 use super::options::{Place, see};
+use crate::class::deadlines::late::Deadline;
 use crate::intake::course;
 use crate::intake::policy::Policy;
 use crate::runs::policy_check::Checked;
@@ -116,6 +117,7 @@ fn for_students(file: &Path, course: Option<&Path>) -> io::Result<Policy> {
 fn check(file: &Path, solutions: &[PathBuf], variants: bool, place: &Place) -> io::Result<ExitCode> {
     solutions.iter().try_for_each(|solution| see(solution))?;
     let policy = place.read_policy(file)?;
+    Deadline::of(&policy).map_err(|error| text::naming(file, error))?;
     let (graded, mut checked) = (policy.labs.clone(), Checked::read(file)?);
     checked.keep(&graded);
     let mut session = place.open(policy)?;

@@ -317,6 +317,24 @@ fn clones_are_graded_as_of_a_time_or_late_and_reports_are_handed_back() {
     assert_says(&said, &["--hand-back needs another directory than --out"]);
 }
 
+/// Without the zone, only the first commit is graded, whose own time is far from the deadline.
+#[test]
+fn a_commit_in_the_last_hour_of_an_extension_counts_after_a_change_of_the_clocks() {
+    let place = &*shared_course();
+    let policy = file(place, "policy.toml") + "[deadline]\ndue = 2026-10-23T23:59:00+02:00\ndays_max = 0\n";
+    for (text, time) in [(WRONG, "2026-10-22T10:00:00+02:00"), (GOOD, "2026-10-27T23:30:00+01:00")] {
+        put(place, "class/amy/raft/src/lib.rs", text);
+        commit(&place.join("class/amy"), time);
+    }
+    put(place, "roster.csv", "Name,Extension\nAmy,4 days\n");
+    for (zone, points) in [("", 0), ("time_zone = 'Europe/Berlin'\n", 1)] {
+        put(place, "policy.toml", &format!("{zone}{policy}"));
+        let said = batch(place, 0, &["--labs", "2A", "--roster", "roster.csv", "--out", "out"]);
+        assert_eq!(said.contains("the late days of amy"), zone.is_empty(), "{said}");
+        assert_says(&file(place, "out/gradebook.csv"), &[&format!("\nAmy,4 days,{points}\n")]);
+    }
+}
+
 /// Regression test: a student who had finished in time and gone on to the next lab lost all points.
 #[test]
 fn of_a_late_clone_the_commit_with_the_most_points_counts() {

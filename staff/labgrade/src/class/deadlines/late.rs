@@ -2,18 +2,23 @@
 
 use std::{fmt, io};
 
-use chrono::{DateTime, FixedOffset, NaiveDateTime, SecondsFormat};
+use chrono::{DateTime, FixedOffset, NaiveDateTime, SecondsFormat, TimeDelta};
 use serde::{Deserialize, Serialize};
 
-use crate::intake::policy::DeadlinePolicy;
+use crate::class::roster::dates::zone::{Zone, ZonedDue};
+use crate::intake::policy::{DeadlinePolicy, Policy};
 use crate::runs::results::number;
 
 const SECONDS_A_DAY: i64 = 24 * 3600;
 
-/// The policy's deadline. Course systems show local times, which we interpret in the UTC offset of `due`.
+/// The policy's deadline. Course systems show local times, so all times are compared as the course's clocks show them.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Deadline {
+    /// An extension moves its local time, and keeps the policy's offset.
     due: Due,
+    /// Without it, the clocks always have the offset of `due`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    zone: Option<Zone>,
     points_per_day: f64,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     percent_per_day: Option<f64>,
@@ -70,11 +75,26 @@ impl TryFrom<&DeadlinePolicy> for Deadline {
     fn try_from(policy: &DeadlinePolicy) -> io::Result<Deadline> {
         let DeadlinePolicy { due, points_per_day, percent_per_day, days_max } = *policy;
         let due = Due::try_from(due.to_string()).map_err(io::Error::other)?;
-        Ok(Deadline { due, points_per_day, percent_per_day, days_max })
+        Ok(Deadline { due, zone: None, points_per_day, percent_per_day, days_max })
     }
 }
 
 impl Deadline {
+    /// The deadline of a policy. Returns an error if its time zone is unknown, or contradicts the offset of `due`.
+    pub(crate) fn of(policy: &Policy) -> io::Result<Option<Deadline>> {
+        let zone = policy.time_zone.clone().map(Zone::try_from).transpose().map_err(io::Error::other)?;
+        let Some(rules) = &policy.deadline else { return Ok(None) };
+        let deadline = Deadline { zone, ..Deadline::try_from(rules)? };
+        let offset = zone.map(|zone| zone.offset_at(deadline.due()));
+        if let Some(offset) = offset.filter(|offset| offset != deadline.due().offset()) {
+            let (due, zone) = (rules.due, deadline.zone_name());
+            let why =
+                format!("`deadline.due` is {due}, but {zone} is then at {offset}: write it with that offset");
+            return Err(io::Error::other(why));
+        }
+        Ok(Some(deadline))
+    }
+
     pub(crate) fn due(&self) -> DateTime<FixedOffset> {
         self.due.0
     }
@@ -85,9 +105,38 @@ impl Deadline {
         Deadline { due: Due(self.due().max(self.due() + more)), ..*self }
     }
 
-    /// The local time in the deadline's offset from UTC.
+    /// The name of the time zone, or else the offset from UTC.
+    pub(crate) fn zone_name(&self) -> String {
+        self.zone.map_or_else(|| self.due().offset().to_string(), String::from)
+    }
+
+    pub(super) fn zoned_due(&self) -> ZonedDue {
+        ZonedDue { time: self.due(), zone: self.zone }
+    }
+
+    /// Whether the policy names no time zone, and one that fits its deadline would change the deduction. The work was
+    /// handed in at the local `time`, by a student whose deadline is `own`.
+    pub(crate) fn needs_zone(&self, own: &Deadline, time: NaiveDateTime) -> bool {
+        let days = own.days_until(time);
+        let costs_differ = |other: NaiveDateTime| {
+            let other_days = own.days_until(other);
+            own.costs_less(days.min(other_days), days.max(other_days))
+        };
+        // Reading all zones takes time, and clocks change by an hour.
+        let shifted = [-1, 1].map(|hours| time.checked_add_signed(TimeDelta::hours(hours)));
+        if self.zone.is_some() || !shifted.into_iter().flatten().any(costs_differ) {
+            return false;
+        }
+        let offset = *self.due().offset();
+        let Some(moment) = time.and_local_timezone(offset).single() else { return false };
+        Zone::all()
+            .filter(|zone| zone.offset_at(self.due()) == offset)
+            .any(|zone| costs_differ(Deadline { zone: Some(zone), ..*self }.local(moment)))
+    }
+
+    /// The time that the course's clocks show.
     pub(crate) fn local(&self, time: DateTime<FixedOffset>) -> NaiveDateTime {
-        time.with_timezone(self.due().offset()).naive_local()
+        self.zoned_due().local(time)
     }
 
     /// The number of days begun between the deadline and this local time.
@@ -152,10 +201,63 @@ pub(crate) mod tests {
     pub(crate) fn deadline(points_per_day: f64, days_max: Option<u32>) -> Deadline {
         Deadline {
             due: "2026-12-01T23:59:00+01:00".to_owned().try_into().unwrap(),
+            zone: None,
             points_per_day,
             percent_per_day: None,
             days_max,
         }
+    }
+
+    /// Two days before Europe's clocks go back.
+    pub(crate) const AUTUMN: &str = "2026-10-23T23:59:00+02:00";
+    pub(crate) const BERLIN: &str = "time_zone = 'Europe/Berlin'";
+
+    fn policy(zone: &str, due: &str) -> Policy {
+        toml::from_str(&format!("{zone}\n[deadline]\ndue = {due}\npoints_per_day = 1")).unwrap()
+    }
+
+    /// The deadline of a policy with this line for its zone, in which a day costs a point.
+    pub(crate) fn deadline_in(zone: &str, due: &str) -> Deadline {
+        Deadline::of(&policy(zone, due)).unwrap().unwrap()
+    }
+
+    #[test]
+    fn a_zone_follows_the_clocks_and_is_missed_only_where_it_matters() {
+        let spring = "2027-03-26T23:59:00+01:00";
+        // The late days without the zone, and with it.
+        for (due, extension, committed, days) in [
+            (AUTUMN, "2026-10-27T23:59:00", "2026-10-27T23:30:00+01:00", [1, 0]),
+            (AUTUMN, "2026-10-27T23:59:00", "2026-10-28T00:00:00+01:00", [1, 1]),
+            (AUTUMN, "", "2026-10-25T23:30:00+01:00", [3, 2]),
+            (AUTUMN, "", "2026-10-24T00:10:00+02:00", [1, 1]),
+            (spring, "2027-03-30T23:59:00", "2027-03-31T00:30:00+02:00", [0, 1]),
+        ] {
+            let committed = committed.parse().unwrap();
+            let [fixed, zoned] = ["", BERLIN].map(|zone| {
+                let deadline = deadline_in(zone, due);
+                let own = deadline.extended(extension.parse().ok());
+                (own.days_late(committed), deadline.needs_zone(&own, own.local(committed)))
+            });
+            assert_eq!([fixed, zoned], [(days[0], days[0] != days[1]), (days[1], false)], "{committed}");
+        }
+    }
+
+    #[test]
+    fn an_unknown_zone_and_one_with_another_offset_are_refused() {
+        let error = |zone, due| Deadline::of(&policy(zone, due)).unwrap_err().to_string();
+        assert!(error("time_zone = 'Berlin'", AUTUMN).contains("it needs the name of a zone"));
+        assert!(error(BERLIN, "2026-12-01T23:59:00+02:00").contains("Europe/Berlin is then at +01:00"));
+    }
+
+    #[test]
+    fn a_zone_is_stored_by_name_and_changes_neither_runs_nor_the_students_policy() {
+        let earlier = format!(r#"{{"due":"{AUTUMN}","points_per_day":1.0,"days_max":null}}"#);
+        assert_eq!(serde_json::to_string(&deadline_in("", AUTUMN)).unwrap(), earlier);
+        let zoned = earlier.replace('}', r#","zone":"Europe/Berlin"}"#);
+        assert_eq!(serde_json::from_str::<Deadline>(&zoned).unwrap(), deadline_in(BERLIN, AUTUMN));
+        let policy = policy(BERLIN, AUTUMN);
+        assert_eq!(policy.of_runs(&[]).time_zone, None);
+        assert_eq!(policy.for_students(|_| false).unwrap().time_zone, None);
     }
 
     #[test]

@@ -60,7 +60,7 @@ impl Reader<'_> {
         let length = |cell, unit| length(cell, unit).filter(|_| !may_be_date(cell));
         let others: Vec<_> = self.cells(column).filter(|(_, cell)| length(cell, unit).is_none()).collect();
         let is_unknown = |(student, cell): &&(usize, &str)| {
-            self.graded.contains(student) && !dates::is_time(cell, self.deadline.map(Deadline::due))
+            self.graded.contains(student) && !dates::is_time(cell, self.deadline.map(Deadline::zoned_due))
         };
         if let Some((student, cell)) = others.iter().find(is_unknown) {
             let why = if unit.is_none() && length(cell, Some(Unit::Hours)).is_some() {
@@ -99,8 +99,8 @@ impl Reader<'_> {
             return format!("{what} (none)");
         };
         let cell = self.roster.cell(*student, column);
-        let offset = self.deadline.map_or(String::new(), |deadline| format!(" {}", deadline.due().offset()));
-        format!("{what} ({}); {:?} means {time}{offset}", times.len(), in_status(cell).unwrap_or(cell))
+        let zone = self.deadline.map_or(String::new(), |deadline| format!(" {}", deadline.zone_name()));
+        format!("{what} ({}); {:?} means {time}{zone}", times.len(), in_status(cell).unwrap_or(cell))
     }
 
     /// The times of the submissions. `deadline_of` gives the deadline of a student.
@@ -131,7 +131,7 @@ impl Reader<'_> {
     }
 
     fn read(&self, column: usize, cells: &[(usize, &str)]) -> io::Result<Vec<(usize, Time)>> {
-        let due = self.deadline.map(Deadline::due);
+        let due = self.deadline.map(Deadline::zoned_due);
         // The cells of other students help to find the order of day and month.
         let matters =
             |(student, cell): &&(usize, &str)| self.graded.contains(student) || dates::is_time(cell, due);

@@ -56,7 +56,7 @@ fn class(place: &Path, system: System) -> Class {
     options.times = (system == System::Gradescope).then(|| "Submission Time".to_owned());
     options.teams = (system == System::Brightspace).then(|| "Team".to_owned());
     let roster = Some(roster::Roster::of(table, options).unwrap());
-    let deadline = policy.deadline.as_ref().map(|it| Deadline::try_from(it).unwrap());
+    let deadline = Deadline::of(&policy).unwrap();
     Class::new(members, roster, deadline).unwrap()
 }
 

@@ -25,6 +25,8 @@ pub(crate) struct Member {
     pub(super) listed: Option<NaiveDateTime>,
     /// The deadline for this submission, with the longest extension of its students.
     pub(super) deadline: Option<Deadline>,
+    /// Whether the deduction for one of its commits depends on a time zone that the policy does not name.
+    pub(super) commit_needs_zone: bool,
     pub(super) adjustments: Vec<Row>,
     /// The grade for full marks, if grades are scaled.
     pub(super) scale: Option<f64>,
@@ -43,6 +45,7 @@ impl Member {
             is_excluded: false,
             listed: None,
             deadline: None,
+            commit_needs_zone: false,
             adjustments: Vec::new(),
             scale: None,
         }

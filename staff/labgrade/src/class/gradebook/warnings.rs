@@ -25,7 +25,31 @@ impl Class {
                 first_names(names.into_iter())
             )
         });
-        without_roster.into_iter().chain(self.adjustment_warnings()).collect()
+        without_roster.into_iter().chain(self.missing_zone()).chain(self.adjustment_warnings()).collect()
+    }
+
+    /// Includes the clones with these names in the warning about a missing time zone.
+    pub(crate) fn note_commits_needing_zone(&mut self, clones: &[String]) {
+        self.members.iter_mut().for_each(|member| member.commit_needs_zone = clones.contains(&member.name));
+    }
+
+    /// A warning if a change of the clocks would give a submission another deduction.
+    fn missing_zone(&self) -> Option<String> {
+        let deadline = self.deadline?;
+        let needs_zone = |member: &&Member| {
+            // The time in a file's name is local already.
+            let time = member.handed_in().filter(|_| member.entry.handed_in.is_none());
+            member.commit_needs_zone
+                || member.deadline.zip(time).is_some_and(|(own, time)| deadline.needs_zone(&own, time))
+        };
+        let names = Vec::from_iter(self.members.iter().filter(needs_zone).map(|member| member.name.as_str()));
+        (!names.is_empty()).then(|| {
+            format!(
+                "the late days of {} may be off by one if your clocks have changed since the deadline. Name your \
+                 zone at the top of the policy, as in time_zone = \"Europe/Berlin\"",
+                first_names(names.into_iter())
+            )
+        })
     }
 
     /// Signs that the grader has misread the export. The staff should check them before importing grades.
@@ -100,7 +124,7 @@ impl Class {
 mod tests {
     use super::super::tests::{class, member};
     use super::*;
-    use crate::class::deadlines::late::tests::deadline;
+    use crate::class::deadlines::late::tests::{AUTUMN, BERLIN, deadline, deadline_in};
     use crate::class::roster;
     use crate::runs::results::{State, Status};
 
@@ -147,5 +171,21 @@ mod tests {
         );
         assert!(warnings("Extension (days)", "2").contains("name it with --extensions"));
         assert!(warnings("Extension", "2025-12-03").contains("the extension of Amy ends before"));
+    }
+
+    #[test]
+    fn an_extension_across_a_change_of_the_clocks_needs_a_zone() {
+        let graded = |zone: &str| {
+            let rows = ["Name|Extension|Last modified (submission)", "Amy|2026-10-27|2026-10-27T22:30:00Z"];
+            let members = vec![member("amy", |results| results.state = State::Graded)];
+            let class =
+                Class::new(members, Some(roster::tests::roster(&rows)), Some(deadline_in(zone, AUTUMN)))
+                    .unwrap();
+            (class.members[0].lateness(), class.doubtful_grades().concat())
+        };
+        assert_eq!(graded(BERLIN), (Lateness::OnTime, String::new()));
+        let (lateness, warning) = graded("");
+        assert_eq!(lateness, Lateness::Days(1));
+        assert!(warning.starts_with("the late days of amy may be off by one"), "{warning}");
     }
 }

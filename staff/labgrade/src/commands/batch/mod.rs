@@ -103,9 +103,10 @@ fn batch(args: &Args) -> io::Result<ExitCode> {
         shard: args.shard,
         graded_with: session.graded_with.clone(),
         points_digest: session.policy.points_digest()?,
-        deadline: session.policy.deadline.as_ref().map(Deadline::try_from).transpose()?,
+        deadline: Deadline::of(&session.policy)?,
         class: submissions.keys().cloned().collect(),
         late_clones: [].into(),
+        clones_needing_zone: Vec::new(),
         adjustments: None,
         hand_back: None,
     };
@@ -123,6 +124,8 @@ fn batch(args: &Args) -> io::Result<ExitCode> {
         (plan.deadline?.days_late(clone.last.time) > 0).then(|| (member.name.clone(), deadline))
     };
     plan.late_clones = class.members.iter().filter_map(late).collect();
+    plan.find_clones_needing_zone(&clones);
+    class.note_commits_needing_zone(&plan.clones_needing_zone);
     plan.replace(&args.out)?;
     let mine: Vec<usize> = (0..plan.class.len()).filter(|place| args.shard.has(*place)).collect();
     let mut formats = args.format.clone();

@@ -9,6 +9,7 @@ use std::{fmt, fs, io};
 use lab::system::files::write_whole;
 use serde::{Deserialize, Serialize};
 
+use crate::class::deadlines::clones::Clones;
 use crate::class::deadlines::late::Deadline;
 use crate::class::gradebook::adjustments::Adjustments;
 use crate::class::roster::RosterArgs;
@@ -38,6 +39,9 @@ pub(super) struct Plan {
     /// The clones of which an earlier commit may count, each with the deadline by which that was decided.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) late_clones: BTreeMap<String, Deadline>,
+    /// Those of them with a commit whose deduction depends on a time zone that the policy does not name.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) clones_needing_zone: Vec<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) adjustments: Option<Adjustments>,
     /// The directory into which reports were last handed back.
@@ -70,6 +74,18 @@ impl Shard {
 }
 
 impl Plan {
+    /// Looks at all commits of the late clones, because one that seems late may lose against an earlier one.
+    pub(super) fn find_clones_needing_zone(&mut self, clones: &Clones) {
+        let Some(deadline) = self.deadline else { return };
+        for (name, own) in &self.late_clones {
+            // Grading reports a history that cannot be read.
+            let history = clones.get(name).and_then(|clone| clone.history().ok()).unwrap_or_default();
+            if history.iter().any(|commit| deadline.needs_zone(own, own.local(commit.time))) {
+                self.clones_needing_zone.push(name.clone());
+            }
+        }
+    }
+
     /// Takes the adjustments and the directory for reports from the options, or else from earlier plans. Returns an
     /// error if those have different adjustments.
     pub(super) fn inherit(&mut self, options: &RosterArgs, earlier: &[(PathBuf, Plan)]) -> io::Result<()> {

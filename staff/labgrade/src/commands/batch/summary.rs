@@ -25,6 +25,7 @@ pub(super) fn class_of(
     let results = |name| read(name).filter(|results| results.graded_with == plan.graded_with);
     let members = plan.class.iter().map(|name| Member::new(name, results(name)));
     let mut class = Class::new(members.collect(), roster, plan.deadline)?;
+    class.note_commits_needing_zone(&plan.clones_needing_zone);
     plan.adjustments
         .iter_mut()
         .try_for_each(|table| class.adjust(table, |name| stored::read(&out.join(name))))?;

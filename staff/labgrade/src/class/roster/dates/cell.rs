@@ -4,10 +4,11 @@
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
-use chrono::{DateTime, Datelike as _, FixedOffset, NaiveDate, NaiveDateTime, NaiveTime, TimeDelta};
+use chrono::{Datelike as _, FixedOffset, NaiveDate, NaiveDateTime, NaiveTime, TimeDelta};
 use regex_lite::{Captures, Regex};
 
 use super::languages::{LANGUAGES, Language, folded, words};
+use super::zone::ZonedDue;
 use super::{Order, Time};
 
 /// Words for the two halves of the day, in the form of [`folded`].
@@ -34,7 +35,7 @@ static CLOCKS: LazyLock<[Regex; 3]> = LazyLock::new(|| {
 
 /// Reads a cell whose day and month, if both are numbers, have this order. Converts a time with a time zone
 /// to that of the deadline `due`, and adds the year nearest to the deadline if the cell has none.
-pub(super) fn read(cell: &str, order: Order, due: Option<DateTime<FixedOffset>>) -> Option<Time> {
+pub(super) fn read(cell: &str, order: Order, due: Option<ZonedDue>) -> Option<Time> {
     let text = normalized(cell);
     if let Some(time) = day_number(&text) {
         return Some(time);
@@ -86,12 +87,7 @@ fn day_number(text: &str) -> Option<Time> {
 }
 
 /// Reads a text in which `clock`, a match of one of [`CLOCKS`], is the time of day.
-fn with_clock(
-    text: &str,
-    clock: &Captures<'_>,
-    order: Order,
-    due: Option<DateTime<FixedOffset>>,
-) -> Option<Time> {
+fn with_clock(text: &str, clock: &Captures<'_>, order: Order, due: Option<ZonedDue>) -> Option<Time> {
     let whole = clock.get(1)?;
     let (before, after) = (&text[..whole.start()], &text[whole.end()..]);
     let is_after_date = before.contains(|c: char| c.is_ascii_digit());
@@ -117,9 +113,7 @@ fn with_clock(
     let (date, has_year) = Date { text: &rest, order, due, has_clock: true }.read()?;
     let time: NaiveDateTime = date.and_hms_opt(hour, number(3)?, number(4)?)?;
     let time = match zone.zip(due) {
-        Some((zone, due)) => {
-            time.and_local_timezone(zone).single()?.with_timezone(due.offset()).naive_local()
-        }
+        Some((zone, due)) => due.local(time.and_local_timezone(zone).single()?),
         None => time,
     };
     Some(Time::at(time, has_year))
@@ -144,7 +138,7 @@ fn is_filler(word: &str) -> bool {
 struct Date<'a> {
     text: &'a str,
     order: Order,
-    due: Option<DateTime<FixedOffset>>,
+    due: Option<ZonedDue>,
     has_clock: bool,
 }
 
@@ -215,7 +209,7 @@ impl Date<'_> {
             Some(year) if year.len() == 2 => Some((date(2000 + year.parse::<i32>().ok()?)?, false)),
             Some(_) => None,
             None => {
-                let due = self.due?.date_naive();
+                let due = self.due?.time.date_naive();
                 let dates = (due.year() - 1..=due.year() + 1).filter_map(date);
                 Some((dates.min_by_key(|date| (*date - due).abs())?, false))
             }
@@ -228,7 +222,7 @@ mod tests {
     use super::*;
 
     fn shown(cell: &str, order: Order) -> Option<String> {
-        let due = DateTime::parse_from_rfc3339("2026-12-26T23:59:00+01:00").ok();
+        let due = Some(ZonedDue { time: "2026-12-26T23:59:00+01:00".parse().unwrap(), zone: None });
         let time = read(cell, order, due)?;
         Some(time.clock.map_or(time.date.to_string(), |clock| time.date.and_time(clock).to_string()))
     }

@@ -5,8 +5,11 @@
 
 mod cell;
 mod languages;
+pub(crate) mod zone;
 
-use chrono::{DateTime, FixedOffset, NaiveDate, NaiveDateTime, NaiveTime};
+use chrono::{NaiveDate, NaiveDateTime, NaiveTime};
+
+use zone::ZonedDue;
 
 /// The greatest distance of a date from the deadline, in days, if the cell does not have the whole year. A
 /// date that is misread, such as `26/12/27` or a day number counted from 1904, is off by a year or more.
@@ -60,7 +63,7 @@ impl Time {
 }
 
 /// Whether a cell is a time in some order of day and month.
-pub(crate) fn is_time(cell: &str, due: Option<DateTime<FixedOffset>>) -> bool {
+pub(crate) fn is_time(cell: &str, due: Option<ZonedDue>) -> bool {
     let orders = [Order::DayFirst, Order::MonthFirst, Order::YearFirst];
     orders.into_iter().any(|order| cell::read(cell, order, due).is_some())
 }
@@ -69,7 +72,7 @@ pub(crate) fn is_time(cell: &str, due: Option<DateTime<FixedOffset>>) -> bool {
 pub(crate) fn read(
     cells: &[&str],
     order: Option<Order>,
-    due: Option<DateTime<FixedOffset>>,
+    due: Option<ZonedDue>,
 ) -> Result<Vec<Time>, (usize, DateError)> {
     // The times up to the first cell that cannot be read in this order.
     let read = |order| cells.iter().map_while(|cell| cell::read(cell, order, due)).collect::<Vec<_>>();
@@ -89,7 +92,7 @@ pub(crate) fn read(
         let error = if is_time(cell, due) { DateError::OtherOrder } else { DateError::Unreadable };
         return Err((times.len(), error));
     }
-    let distance = |time: &Time| due.map_or(0, |due| (time.date - due.date_naive()).num_days().abs());
+    let distance = |time: &Time| due.map_or(0, |due| (time.date - due.time.date_naive()).num_days().abs());
     match times.iter().position(|time| !time.has_year && distance(time) > DISTANCE_MAX_DAYS) {
         Some(at) => Err((at, DateError::Distant(times[at].date))),
         None => Ok(times),
@@ -101,7 +104,7 @@ mod tests {
     use super::*;
 
     fn dates(cells: &[&str], order: Option<Order>) -> Result<String, (usize, DateError)> {
-        let due = DateTime::parse_from_rfc3339("2026-12-26T23:59:00+01:00").ok();
+        let due = Some(ZonedDue { time: "2026-12-26T23:59:00+01:00".parse().unwrap(), zone: None });
         Ok(read(cells, order, due)?.iter().map(|time| time.date.to_string()).collect::<Vec<_>>().join(" "))
     }
 
