@@ -10,6 +10,7 @@
 #![warn(missing_docs)]
 
 mod compat;
+mod order;
 pub mod page;
 pub mod play;
 pub mod rules;

@@ -7,6 +7,8 @@ use std::{env, fs, io};
 
 use serde::{Deserialize, Serialize};
 
+use crate::order;
+
 /// The test that runs the scenario of an order. Without an order, it runs each file in [`OWN_SCENARIOS`].
 pub const TEST: &str = "play::own_scenarios";
 /// The directory of a student's own scenarios, in the lab's crate.
@@ -95,9 +97,16 @@ pub struct Goal {
 
 impl Order {
     /// The order of this process, if it has one. In a run, only an observer sees it.
+    ///
+    /// # Panics
+    /// If the order is damaged.
     pub fn received() -> Option<Order> {
+        order::read(TEXT, Order::with_text)
+    }
+
+    fn with_text(text: &str) -> Option<Order> {
         Some(Order {
-            text: env::var(TEXT).ok()?,
+            text: text.to_owned(),
             file: env::var(FILE).ok()?,
             notes: env::var_os(NOTES).map(PathBuf::from),
             pauses: env::var_os(PAUSES).is_some(),

@@ -10,6 +10,8 @@ use std::{env, fmt};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use crate::order;
+
 /// The variable with the number of walks that the search for the story of a failure may make.
 pub const WALKS: &str = "LAB_WALKS";
 /// That number for a report that a user waits for.
@@ -144,8 +146,14 @@ pub struct Exploration {
 
 impl Exploration {
     /// The order of this process, if it has one.
+    ///
+    /// # Panics
+    /// If the order is damaged.
     pub fn received() -> Option<Exploration> {
-        let text = env::var(EXPLORATION).ok()?;
+        order::read(EXPLORATION, Exploration::parse)
+    }
+
+    fn parse(text: &str) -> Option<Exploration> {
         let [lab, first_walk, walks] = Vec::from_iter(text.split(' '))[..] else { return None };
         Some(Exploration {
             lab: lab.to_owned(),
@@ -178,6 +186,14 @@ pub fn decode<T: DeserializeOwned>(text: &str) -> Option<T> {
     let byte = |at: usize| u8::from_str_radix(text.get(at..at + 2)?, 16).ok();
     let bytes: Vec<u8> = (0..text.len()).step_by(2).map(byte).collect::<Option<_>>()?;
     labcodec::decode(&bytes).ok()
+}
+
+/// The [encoded](encode) order in a variable of the environment, if that is set.
+///
+/// # Panics
+/// If the order is damaged.
+pub fn received<T: DeserializeOwned>(variable: &str) -> Option<T> {
+    order::read(variable, decode)
 }
 
 #[cfg(test)]

@@ -80,7 +80,7 @@ pub(super) struct Made {
 impl Plan {
     /// The plan of this process, if it makes a walk.
     pub(crate) fn received() -> Option<Plan> {
-        story::decode(&std::env::var(VARIABLE).ok()?)
+        story::received(VARIABLE)
     }
 
     pub(super) fn variable(&self) -> (&'static str, String) {

@@ -106,7 +106,9 @@ impl Assignment {
     /// The task that this process was started for; `None` if it is not a child. Ends the process if it has
     /// the variable but not the parent that it names.
     pub(crate) fn received() -> Option<Assignment> {
-        let (_, task) = read_variable()?;
+        std::env::var_os(VARIABLE).filter(|order| !order.is_empty())?;
+        let (_, task) =
+            read_variable().unwrap_or_else(|| panic!("the order in {VARIABLE} is damaged: unset it"));
         let Some(result) = RESULT.get() else {
             eprintln!("{VARIABLE} is set, but the process that it names has not started this one");
             std::process::exit(1);

@@ -378,15 +378,31 @@ fn bad_wall() {
 
 fn loop_for_ever(lock: &Mutex<u32>) {
     loop {
-        *lock.lock() += 1;
+        let mut rounds = lock.lock();
+        *rounds += 1;
+        if *rounds == 2 {
+            labsim::eprint("both threads loop\n");
+        }
+        drop(rounds);
         thread::sleep(Duration::from_millis(1));
     }
 }
 
 #[test]
 fn the_wall_limit_holds_and_says_what_ran() {
-    let says = ["did not end within 500ms of real time", "loop_for_ever at "];
-    fails_saying("diagnosis::bad_wall", &[("LAB_TIMEOUT", "0.5")], &says);
+    let says = ["did not end within 500ms of real time"];
+    let text = fails_saying("diagnosis::bad_wall", &[("LAB_TIMEOUT", "0.5")], &says).text;
+    // On a busy machine, the time may be over before the run has come that far.
+    assert!(text.contains("loop_for_ever at ") || !text.contains("both threads loop"), "{text}");
+}
+
+#[test]
+fn a_child_with_a_damaged_order_runs_nothing() {
+    fails_saying(
+        "diagnosis::bad_panic",
+        &[("LABSIM_CHILD", "1 0")],
+        &["the order in LABSIM_CHILD is damaged"],
+    );
 }
 
 #[test]
