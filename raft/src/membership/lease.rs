@@ -94,4 +94,13 @@ mod tests {
             assert!(!core.has_quorum(now + limit));
         }
     }
+
+    #[test]
+    fn a_restarted_server_waits_for_its_leader_before_it_takes_a_candidates_term() {
+        let now = Instant::now();
+        let request = core(2, 3, 8, &[]).become_candidate(now).unwrap();
+        let mut restarted = core(0, 3, 1, &[1]).with_members([0, 1].into(), now);
+        assert_eq!(restarted.handle_request_vote(&request, now).term, 1);
+        assert_eq!(restarted.handle_request_vote(&request, now + ELECTION_TIMEOUT_MIN).term, 9);
+    }
 }

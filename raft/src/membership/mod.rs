@@ -25,7 +25,11 @@ impl Core {
     pub(crate) fn with_members(mut self, initial_members: Members, now: Instant) -> Core {
         self.log.track_configurations();
         let membership = Membership { lease_end: now, answered: vec![now; self.peer_count], transfer: None };
-        let core = Core { initial_members, membership: Some(membership), ..self };
+        let mut core = Core { initial_members, membership: Some(membership), ..self };
+        // After a restart there may be a leader, whose heartbeat could come later than a removed server's request.
+        if core.current_term > 0 {
+            core.renew_lease(now);
+        }
         let (members, peers) = (core.members(), core.peer_count);
         assert!(
             members.iter().all(|&member| member < peers),

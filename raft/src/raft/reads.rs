@@ -11,7 +11,8 @@ impl Raft {
     ///
     /// Returns at once. The index arrives on the channel when a majority has answered a round of messages,
     /// which concurrent reads share. The channel closes without an index if this server stops leading or is
-    /// killed first.
+    /// killed first. A leader from [`Raft::new`] that is cut off does not step down, so it keeps all reads in memory
+    /// until it is connected again, as it keeps all commands. One from [`Raft::with_members`] steps down.
     ///
     /// # Errors
     /// See [`ReadIndexError`]. The service can then send the read through the log, or its client can ask

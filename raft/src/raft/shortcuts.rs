@@ -39,6 +39,7 @@ impl Shared {
     pub(super) fn try_hand_over(&self, core: &mut Core) {
         let Some((index, command)) = core.single_command_to_apply() else { return };
         let Some(apply_ch) = self.apply_ch.upgrade() else { return };
+        // The service may take a snapshot at once. If the channel is full, the applier offers the same index next.
         self.handed_over.store(index, Ordering::Release);
         if apply_ch.try_send(ApplyMsg::Command { index, command }).is_ok() {
             core.last_applied = index;

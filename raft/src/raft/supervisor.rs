@@ -9,6 +9,7 @@ use labnode::{ApplyMsg, Persister, Start};
 use labrpc::RpcError;
 use parking_lot::MutexGuard;
 
+use super::threads::DeadOnPanic;
 use super::{Raft, Shared};
 use crate::messages::{RaftClient, TimeoutNowArgs};
 use crate::progress::HEARTBEAT_INTERVAL;
@@ -80,8 +81,9 @@ impl Raft {
 
 impl Shared {
     /// The supervisor thread: sends TimeoutNow, and checks a leader's deadlines once in each heartbeat interval.
-    fn run_supervisor(self: &Arc<Self>) {
+    pub(super) fn run_supervisor(self: &Arc<Self>) {
         let mut locked = self.locked.lock();
+        let _dead_on_panic = DeadOnPanic(self);
         while !self.is_dead() {
             let now = Instant::now();
             let timeout_now = locked.core.supervise(now);

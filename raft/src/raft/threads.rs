@@ -25,6 +25,18 @@ enum Outgoing {
     InstallSnapshot(InstallSnapshotArgs, Arc<Vec<u8>>),
 }
 
+/// Marks a peer as dead if its thread panics. Declare it after the mutex's guard, so that it is dropped first, and no
+/// other thread sees a state that is not saved.
+pub(super) struct DeadOnPanic<'a>(pub(super) &'a Shared);
+
+impl Drop for DeadOnPanic<'_> {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            self.0.dead.store(true, Ordering::Release);
+        }
+    }
+}
+
 impl Shared {
     pub(super) fn spawn(self: &Arc<Self>, task: &str, run: impl FnOnce(&Arc<Self>) + Send + 'static) {
         let shared = Arc::clone(self);
@@ -108,6 +120,7 @@ impl Shared {
     /// leader or granting vote to candidate: convert to candidate" (rules for followers).
     pub(super) fn run_elections(self: &Arc<Self>) {
         let mut locked = self.locked.lock();
+        let _dead_on_panic = DeadOnPanic(self);
         while !self.is_dead() {
             let now = Instant::now();
             if std::mem::take(&mut locked.core.deposed) {
@@ -321,7 +334,7 @@ mod tests {
         }
     }
 
-    /// Checks the sender's disk whenever a message is sent.
+    /// Checks the sender's disk whenever a message is sent. A sender that has reached a later term is exempt.
     struct Auditor {
         disks: Vec<Persister>,
         asked: Mutex<HashMap<CallId, Box<dyn AnyMessage>>>,
@@ -351,7 +364,7 @@ mod tests {
                 self.check("a candidacy", &*message, saved || disk.current_term > args.term);
             } else if let Some(args) = message.downcast_ref::<AppendEntriesArgs>() {
                 let saved = disk.log.last_index() >= args.prev_log_index + args.entries.len() as u64;
-                self.check("an entry", &*message, saved);
+                self.check("an entry", &*message, saved || disk.current_term > args.term);
             } else if let Some(reply) = message.downcast_ref::<RequestVoteReply>() {
                 let args = request.unwrap().downcast_ref::<RequestVoteArgs>().unwrap();
                 let saved = (disk.current_term, disk.voted_for) == (args.term, Some(args.candidate_id));
@@ -363,11 +376,15 @@ mod tests {
             } else if let Some(reply) = message.downcast_ref::<AppendEntriesReply>() {
                 let args = request.unwrap().downcast_ref::<AppendEntriesArgs>().unwrap();
                 let saved = disk.log.last_index() >= args.prev_log_index + args.entries.len() as u64;
-                self.check("an acknowledgement", &*message, !reply.success || saved);
+                self.check(
+                    "an acknowledgement",
+                    &*message,
+                    !reply.success || saved || disk.current_term > args.term,
+                );
             } else if message.downcast_ref::<InstallSnapshotReply>().is_some() {
                 let args = request.unwrap().downcast_ref::<InstallSnapshotArgs>().unwrap();
                 let saved = disk.log.snapshot_index() >= args.last_included_index;
-                self.check("an installed snapshot", &*message, saved);
+                self.check("an installed snapshot", &*message, saved || disk.current_term > args.term);
             }
             asked.entry(event.envelope.call).or_insert(message);
         }
@@ -409,7 +426,7 @@ mod tests {
         let late = (cluster.leader() + 1) % 3;
         let others = [(late + 1) % 3, (late + 2) % 3];
         cluster.connect(late, false);
-        let end = ends[late].load(Ordering::Relaxed) + 30;
+        let end = cluster.rafts[late].shared.locked.lock().core.log.last_index() + 30;
         until("the majority applies 30 commands more", || propose(&others) && reached(end) == 2);
         cluster.connect(late, true);
         until("the server that was cut off catches up", || reached(end) == 3);
@@ -462,7 +479,16 @@ mod tests {
     #[test]
     fn a_service_learns_that_its_server_has_ceased_to_lead() {
         let cluster = Cluster::start(3);
-        let old = cluster.leader();
+        // Only server 0 may stand at first, so it stays the leader however late its heartbeats are.
+        let set_members_of_others = |members: &[usize]| {
+            for raft in &cluster.rafts[1..] {
+                raft.shared.run(|locked, _| locked.core.initial_members = members.iter().copied().collect());
+            }
+        };
+        let old = 0;
+        set_members_of_others(&[old]);
+        cluster.rafts[old].shared.run(|locked, now| locked.core.observe_term(1000, now));
+        until("it leads", || cluster.rafts[old].state().is_leader);
         let (deposed, news) = bounded(1);
         cluster.rafts[old].on_deposed(move || deposed.send(()).unwrap());
         cluster.applied.iter().for_each(|messages| {
@@ -476,6 +502,7 @@ mod tests {
 
         cluster.connect(old, false);
         let unconfirmed = cluster.rafts[old].read_index().unwrap();
+        set_members_of_others(&[0, 1, 2]);
         until("another leads", || (0..3).any(|peer| peer != old && cluster.rafts[peer].state().is_leader));
         cluster.connect(old, true);
         news.recv_timeout(SOON).expect("the service is told");
@@ -524,6 +551,22 @@ mod tests {
         assert!(catch_unwind(AssertUnwindSafe(rule)).is_err());
         for cluster in [first, second] {
             assert!(cluster.applied[0].recv_timeout(SOON).unwrap_err().is_disconnected());
+        }
+    }
+
+    /// The test calls the threads' functions itself, because `spawn` would kill the server a moment later anyway.
+    #[test]
+    fn a_server_whose_save_fails_is_dead_before_its_mutex_is_free() {
+        for thread in [Shared::run_elections, Shared::run_supervisor] {
+            let cluster = Cluster::start(1);
+            let shared = &cluster.rafts[cluster.leader()].shared;
+            let (mut locked, now) = (shared.locked.lock(), Instant::now());
+            cluster.disks[0].on_write(|_| panic!("on purpose"));
+            locked.core.observe_term(9, now);
+            locked.core.election_deadline = now;
+            drop(locked);
+            _ = catch_unwind(AssertUnwindSafe(|| thread(shared)));
+            assert!(shared.is_dead());
         }
     }
 

@@ -169,7 +169,19 @@ impl Server {
             }
         }
         self.settle(now);
+        if bug.is_none() {
+            self.check_progress();
+        }
         output
+    }
+
+    /// Panics if a leader's view of a follower breaks the invariant that `Progress` states.
+    fn check_progress(&self) {
+        let Role::Leader { progress, .. } = &self.core.role else { return };
+        for follower in progress {
+            let allowed = follower.match_index + 1..=self.core.log.last_index() + 1;
+            assert!(allowed.contains(&follower.next_index), "next_index is not in {allowed:?}: {follower:?}");
+        }
     }
 
     fn request(&mut self, peer: usize, now: Instant) -> Option<Rpc> {
