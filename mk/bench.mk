@@ -1,5 +1,8 @@
 # Benchmarks and other measurements, besides `make bench` in the Makefile.
 
+# $(call compare,WORKLOAD) measures it beside an earlier release. WORK=DIR keeps the clones for the next time.
+compare = staff/benches/compare $(1) $(if $(WORK),--work "$(WORK)")
+
 pairs: ## TEST=mixed_faults_3B N=50: how often each pair of faults and operations met in a test, rarest first
 	@LAB_LOG=labtest::pairs=trace LAB_RUNS=$(or $(N),50) $(CARGO) test --quiet $(or $(TEST),mixed_faults_3B) -- --nocapture 2>&1 | \
 	    awk -F'|' '/labtest::pairs/ { met[$$2] += $$3 } END { for (pair in met) print met[pair], pair }' | sort -n | grep .
@@ -16,7 +19,7 @@ calibrate: ## LABS="2A 2B": scores known bugs, pairs of them, partial solutions 
 	staff/calibration/calibrate $(or $(LABS),--csv target/calibration.csv)
 
 bench_labs: ## CPU time of the labs' tests in virtual time, as JSON lines; SINCE=COMMIT: labs 2 and 3, compared with an earlier release
-	harness/labsim/benches/labs $(N)
+	$(call compare,lab_suites) $(SINCE) $(addprefix --rounds ,$(N))
 
 bench_growth: ## time and memory of commits, restarts, snapshots, checks and pages at 1, 10 and 100 times the usual size
 	$(CARGO) bench --quiet -p kvraft --bench growth
@@ -32,7 +35,7 @@ bench_stores: ## writes per second of the store of lab 3 beside etcd, in one run
 	$(CARGO) run --quiet --release --manifest-path staff/stores/Cargo.toml --target-dir target/stores
 
 bench_first_result: ## time from `cargo install` to a new student's first result, compared with an earlier release: some minutes
-	lab/benches/first_result $(COMMIT)
+	$(call compare,first_result) $(COMMIT)
 
 bench_localization: ## HALF=development, held-out or fresh: how often a report's first place is a known bug's code; HALF=correct or correct-services: correct solutions have no wrong action
 	staff/mutants/localization $(or $(HALF),development)
@@ -41,19 +44,20 @@ bench_stories: ## HALF=development, held-out or fresh: how often a bug gets a st
 	staff/mutants/stories $(or $(HALF),development)
 
 bench_wrong_code: ## time to the first place, CPU time and lines of `cargo test` for nine known bugs; COMMIT=..: beside an earlier release
-	staff/mutants/wrong_code $(COMMIT)
+	$(call compare,wrong_code --work target/wrong-code) $(COMMIT)
 
 bench_first_failure: ## OTHER=program: time from the build to the first failure in `run` and `watch`, beside another `cargo-lab`; needs Python 3.11
 	lab/benches/first_failure $(if $(OTHER),"$(OTHER)")
 
 bench_edit_and_test: ## ROUNDS=3: `cargo test 2B` in a fresh clone and after eight edits, five minutes a round; COMMIT=..: beside an earlier release
-	lab/benches/edit_and_test $(COMMIT)
+	$(call compare,edit_and_test) $(COMMIT) $(addprefix --rounds ,$(ROUNDS))
 
 bench_test: ## `make test` in a fresh clone, compared with `make test_all`; COMMIT=..: with `make test` of an earlier release
-	.ci/bench_test $(COMMIT)
+	$(call compare,make_test) $(COMMIT)
 
 bench_grading: ## COMMIT=..: CPU time to grade one submission of labs 2 and 3, compared with an earlier release: a quarter of an hour
-	staff/labgrade/benches/grading $(COMMIT)
+	$(call compare,grading) $(COMMIT) $(addprefix --rounds ,$(ROUNDS)) $(addprefix --labs ,$(LABS)) \
+	    $(addprefix --seeds ,$(SEEDS))
 
 bench_gradescope: ## POLICY=course CPUS=0.5: grades the solution with Gradescope's limits; needs Docker, or LAB_CONTAINER=podman
 	staff/labgrade/benches/gradescope $(if $(POLICY),"$(POLICY)")

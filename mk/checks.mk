@@ -3,6 +3,15 @@
 test_elsewhere: ## `make test_all` from an archive, not as root, in a path with a space and with other settings of Cargo
 	.ci/test_elsewhere
 
+# The host's target as Cargo spells it in the names of variables, such as X86_64_UNKNOWN_LINUX_GNU.
+HOST_TARGET = $(shell rustc -vV | sed -n 's/^host: //p' | tr a-z.- A-Z__)
+
+# Cargo splits a runner at spaces, so PATH names its directory. One test plays a debugger that passes on no signal, so
+# its child would never continue.
+check_pauses: ## `make test` as on a very busy machine: each test program stands still for 0.3 s after each 0.1 s
+	PATH="$$PATH:$(CURDIR)/.ci" CARGO_TARGET_$(HOST_TARGET)_RUNNER=paused CARGO="$(CARGO)" \
+	    bash .ci/test --skip stalls_are_the_same_under_a_debugger
+
 test_fresh: ## tests labcodec with fresh random input; SEED=N repeats an earlier run
 	@seed=$(or $(SEED),$$(od -An -N4 -tu4 /dev/urandom | tr -d ' ')); \
 	echo "SEED=$$seed shows them again"; \
@@ -75,8 +84,7 @@ replay_from_image:
 check_class: ## N=40 ALL_OF=2A,2B: grades a class of N submissions, packed as people pack them, with one command that is interrupted twice
 	CLASS_SIZE=$(or $(N),40) CLASS_LABS="$(ALL_OF)" $(CARGO) test --profile tools -p labgrade --test class -- --nocapture
 
-check_update: ## updates a tree of an older release to this one, and checks that its solution still passes: some minutes
-	staff/handout/check_update
+check_update: check_earlier
 
 check_earlier: ## checks that trees, hidden tests, course.toml and commands of the earlier releases work with this one: some minutes
 	staff/handout/check_earlier $(RELEASES)
@@ -127,8 +135,8 @@ check_workflows:
 	actionlint
 
 # These scripts are older than the check.
-UNLINTED := harness/labsim/benches/labs harness/labsim/check_aarch64 staff/handout/check_handout \
-    staff/handout/check_update staff/mutants/survival staff/steps/recording staff/steps/recording_serve staff/stores/fuzz/run
+UNLINTED := harness/labsim/check_aarch64 staff/handout/check_handout \
+    staff/steps/recording staff/steps/recording_serve staff/stores/fuzz/run
 
 lint_shell:
 	shellcheck $(filter-out $(UNLINTED),$(shell git grep -lE '^.!/.*[/ ](ba)?sh$$' -- ':!*.md' ':!*.rs'))

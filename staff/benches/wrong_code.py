@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Measures what plain `cargo test LAB` costs a student whose code is wrong. Given a commit, it compares with that.
 
 Draws one known safety bug for each lab and design below, and plants it in a clone of each commit. Seeds are random,
@@ -20,9 +19,9 @@ import subprocess
 import sys
 import time
 from dataclasses import asdict, dataclass
-from pathlib import Path
 from statistics import median
 
+from comparison import Comparison
 from planting import (
     PLACE,
     ROOT,
@@ -107,32 +106,25 @@ def totals(wrong: list[Cost], passing: list[Cost]) -> dict[str, float]:
     }
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("earlier", nargs="?", help="a commit to compare with")
-    parser.add_argument("--work", type=Path, default=ROOT / "target/wrong-code", metavar="DIR", help="keeps the clones")
+def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--seed", type=int, default=1, help="draws the bugs")
-    arguments = parser.parse_args()
+
+
+def run(comparison: Comparison) -> None:
     clear_environment()
-    work = arguments.work.resolve()
-    commits = {"earlier": arguments.earlier, "head": "HEAD"}
-    clones = [Clone(work / name, commit) for name, commit in commits.items() if commit]
+    clones = comparison.clones()
     passing: dict[Clone, list[Cost]] = {clone: [] for clone in clones}
     wrong: dict[Clone, list[Cost]] = {clone: [] for clone in clones}
     for lab in PASSING_LABS:
         for clone in clones:
             passing[clone].append(measure(clone, f"none-{lab}", lab))
-    for bug in drawn_bugs(arguments.seed):
+    for bug in drawn_bugs(comparison.options.seed):
         for clone in clones:
             clone.plant(bug)
             wrong[clone].append(measure(clone, bug.name, bug.lab))
     results = [totals(wrong[clone], passing[clone]) for clone in clones]
     for clone, figures in zip(clones, results):
         print(json.dumps(finite({"commit": clone.commit[:8], **figures})))
-    if arguments.earlier:
+    if comparison.earlier:
         (earlier, head), cpu_times = results, ("failing_cpu_s", "passing_cpu_s")
         print(json.dumps({f"ratio_{name}": round(head[name] / earlier[name], 2) for name in cpu_times}))
-
-
-if __name__ == "__main__":
-    main()

@@ -1,25 +1,20 @@
-#!/usr/bin/env python3
 """Measures `cargo test 2B` for the last commit: in a fresh clone, its run, and its build after each of eight ordinary
 edits to the solution `plain`. Given a commit, it measures that too.
 
-Prints a JSON line for each step, with the medians of the CPU times and of their ratios. Downloads are not counted.
-
-  [ROUNDS=3] lab/benches/edit_and_test [COMMIT]
+Prints a JSON line for each step, with the medians of the CPU times and of their ratios.
 """
 
 import json
-import os
-import resource
 import shutil
-import subprocess
 import sys
-import tempfile
 from collections import defaultdict
 from pathlib import Path
 from statistics import mean, median
-from unittest.mock import patch
 
-ROOT = Path(__file__).resolve().parents[2]
+from comparison import Comparison, timed
+from planting import ROOT
+
+ROUNDS = 3
 PLAIN = ROOT / "staff/solutions/plain/raft/src"
 # How often the run is measured in a round, and its seeds for each test. Both commits get the same seeds.
 RUNS, SEEDS = 6, 5
@@ -43,16 +38,6 @@ EDITS = {
 }
 
 
-def cpu_s(clone: Path, *arguments: str) -> float:
-    """The CPU time of `cargo test 2B`."""
-    before = resource.getrusage(resource.RUSAGE_CHILDREN)
-    ran = subprocess.run(["cargo", "test", "2B", *arguments], cwd=clone, capture_output=True, text=True, check=False)
-    if ran.returncode != 0:
-        sys.exit(ran.stdout + ran.stderr)
-    after = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
-
-
 def edit(clone: Path, replacements: dict[str, str]) -> None:
     for old, new in replacements.items():
         files = [file for file in clone.glob("raft/src/**/*.rs") if old in file.read_text(encoding="utf-8")]
@@ -62,24 +47,18 @@ def edit(clone: Path, replacements: dict[str, str]) -> None:
             file.write_text(file.read_text(encoding="utf-8").replace(old, new.replace("{}", old)), encoding="utf-8")
 
 
-def measure(commits: list[str], made: Path, times: dict[str, list[list[float]]]) -> None:
+def measure(clones: list[Path], times: dict[str, list[list[float]]]) -> None:
     """Adds one round to `times`: for each step, the CPU time of each commit."""
-    clones = [made / str(number) for number in range(len(commits))]
-    for clone, revision in zip(clones, commits, strict=True):
-        subprocess.run(["git", "clone", "--quiet", ROOT, clone], check=True)
-        subprocess.run(["git", "checkout", "--quiet", revision], cwd=clone, check=True)
-        subprocess.run(["cargo", "fetch", "--quiet"], cwd=clone, check=True)
 
-    def step(name: str, *arguments: str) -> None:
+    def step(name: str, *arguments: str, **variables: str) -> None:
         # The clones take turns to go first, so that a machine that is slowing down favours neither.
         order = clones if sum(map(len, times.values())) % 2 else clones[::-1]
-        used = {clone: cpu_s(clone, *arguments) for clone in order}
+        used = {clone: timed(clone, "cargo", "test", "2B", *arguments, variables=variables).cpu_s for clone in order}
         times[name].append([used[clone] for clone in clones])
 
     step("a fresh clone")
-    for run in range(RUNS):
-        with patch.dict(os.environ, LAB_SEED=str(1 + run * SEEDS), LAB_RUNS=str(SEEDS)):
-            step("the run")
+    for number in range(RUNS):
+        step("the run", LAB_SEED=str(1 + number * SEEDS), LAB_RUNS=str(SEEDS))
     for clone in clones:
         shutil.rmtree(clone / "raft/src")
         shutil.copytree(PLAIN, clone / "raft/src", copy_function=shutil.copyfile)
@@ -93,20 +72,13 @@ def measure(commits: list[str], made: Path, times: dict[str, list[list[float]]])
     times["the worst edit"].append([max(of_commit) for of_commit in edits])
 
 
-def main() -> None:
-    os.environ.pop("CARGO_TARGET_DIR", None)
-    commits = ["HEAD", *sys.argv[1:2]]
+def run(comparison: Comparison) -> None:
     times: dict[str, list[list[float]]] = defaultdict(list)
-    for _ in range(int(os.environ.get("ROUNDS", "3"))):
-        with tempfile.TemporaryDirectory() as made:
-            measure(commits, Path(made), times)
+    for _ in range(comparison.options.rounds):
+        measure([clone.tree for clone in comparison.fresh_clones()], times)
     for name, rows in times.items():
-        figures = {"cpu_s": round(median(row[0] for row in rows), 1)}
-        if len(commits) > 1:
-            figures["earlier_cpu_s"] = round(median(earlier for _, earlier in rows), 1)
-            figures["cpu_ratio"] = round(median(now / earlier for now, earlier in rows), 2)
+        figures = {"cpu_s": round(median(row[-1] for row in rows), 1)}
+        if comparison.earlier:
+            figures["earlier_cpu_s"] = round(median(earlier for earlier, _ in rows), 1)
+            figures["cpu_ratio"] = round(median(now / earlier for earlier, now in rows), 2)
         print(json.dumps({"step": name, **figures}))
-
-
-if __name__ == "__main__":
-    main()
