@@ -8,6 +8,8 @@ LINUX_ONLY := labgrade labdocs
 # The tests of the other crates here need virtual time or signals.
 TESTED_ON_LINUX := $(LINUX_ONLY) labsim labcluster labkit labraft labreport labswarm labtest raft-labs
 RUN = $(CARGO) run --quiet --profile tools --package
+# Outside Linux, `cargo lab` runs the grader in a container.
+STAFF = $(CARGO) $(if $(filter Linux,$(shell uname -s)),run $(1) -p labgrade --,labs)
 CHROMIUM ?= chromium
 PYTHON_FILES = $(shell git ls-files '*.py'; git grep -l '^.!/usr/bin/env python' -- ':!*.py' ':!*.md')
 
@@ -84,12 +86,12 @@ site: mdbook ## the guides as a website, in target/site, with failures to step t
 
 package: ## DIR=../raft-labs: a tree for students with the sources of `cargo lab` in it, for `cargo install --locked --path DIR/lab`
 	@[ -n "$(DIR)" ] && [ ! -e "$(DIR)" ] || { echo 'usage: make package DIR=../raft-labs, which is not there yet' >&2; exit 2; }
-	@$(CARGO) run -q -p labgrade -- handout --with-command --out "$(DIR)"
+	@$(call STAFF,-q) handout --with-command --out "$(DIR)"
 
 starter: ## DIR=../my-raft: a tree for a student to work in, without the solution
 	@[ -n "$(DIR)" ] || { echo 'usage: make starter DIR=../my-raft' >&2; exit 2; }
 	@echo "Building the command that makes the tree, which takes some minutes the first time:"
-	@$(CARGO) run -p labgrade -- handout --out "$(DIR)"
+	@$(call STAFF) handout --out "$(DIR)"
 
 check: lint test_interface test_all check_handout check_stories ## lints and tests; changes no file. NO_SKIP=1: fails if a check lacks a program
 	LAB_TIME=real $(CARGO) test --quiet basic_agree
@@ -100,10 +102,10 @@ check: lint test_interface test_all check_handout check_stories ## lints and tes
 
 SLOW_CHECKS := audit test_fresh check_packages check_term check_pauses check_earlier check_steps check_play check_store fuzz_store check_class \
     check_replay check_layout check_targets test_real test_elsewhere check_patches check_docs check_aarch64 check_attacks \
-    check_pictures site lint_peers check_solutions check_releases check_blame check_all_mutants
+    check_container check_pictures site lint_peers check_solutions check_releases check_blame check_all_mutants
 
-# LAB_CONTAINER names the engine for the grader's image here. It must not move the other checks into a container.
-$(filter-out check_replay,$(SLOW_CHECKS)): override export LAB_CONTAINER = no
+# LAB_CONTAINER names the engine for two checks here. It must not move the others into a container.
+$(filter-out check_replay check_container,$(SLOW_CHECKS)): override export LAB_CONTAINER = no
 
 check_release: ## the slow checks that a release needs besides `.ci/run`, with a table: some hours
 	@.ci/table $(filter-out $(WITHOUT),$(SLOW_CHECKS))

@@ -81,6 +81,12 @@ check_replay: ## grades known bugs in the image, and repeats each failure in a s
 replay_from_image:
 	staff/labgrade/check_replay
 
+check_container: ## PARTS="student teacher" KEEP=DIR: works as on a Mac, through a container; needs tmux, and Podman or LAB_CONTAINER=docker
+	$(call with,$(or $(LAB_CONTAINER),podman),through_container)
+
+through_container: cargo_lab
+	staff/handout/check_container $(if $(KEEP),--keep "$(KEEP)") $(PARTS)
+
 check_class: ## N=40 ALL_OF=2A,2B: grades a class of N submissions, packed as people pack them, with one command that is interrupted twice
 	CLASS_SIZE=$(or $(N),40) CLASS_LABS="$(ALL_OF)" $(CARGO) test --profile tools -p labgrade --test class -- --nocapture
 

@@ -15,6 +15,7 @@
 //! | `serve` | runs the key/value service on real sockets and disks, with a program of the tree | its own |
 //! | `mapreduce` | runs the MapReduce of lab MR1 on real files, likewise | its own |
 //! | `doctor` | checks what this machine lacks for the labs | 0, 1, 2 |
+//! | `container` | runs any command in the tests' container, or removes its builds | its own, 2 |
 //! | `completions` | prints completion scripts for shells | 0, 2 |
 //! | `new`, `update` | write a new tree, or bring an older one to this release | 0, 2 |
 //!
@@ -70,13 +71,21 @@ use engine::workspace::tree_around;
     name = "cargo-lab",
     bin_name = "cargo lab",
     version = version::OF_PROGRAM,
-    // Fewer empty lines than usual, so that the help fits 24 lines.
-    help_template = "{about}\n{usage-heading} {usage}\nCommands:\n{subcommands}\nOptions:\n{options}{after-help}",
+    // Fewer headings and empty lines than usual, so that the help fits 24 lines.
+    help_template = "{about}\n{usage-heading} {usage}\nCommands:\n{subcommands}\n{options}{after-help}",
     after_help = "Begin with `cargo lab new my-raft`, and in that directory `cargo lab watch`."
 )]
 struct Cli {
     #[command(subcommand)]
-    command: Command,
+    command: AnyCommand,
+}
+
+/// The commands of this program. The grader shares only the first group.
+#[derive(Debug, clap::Subcommand)]
+enum AnyCommand {
+    #[command(flatten)]
+    Shared(Box<Command>),
+    Container(commands::container::command::Args),
 }
 
 /// The students' commands. Each has a module of its own.
@@ -141,7 +150,12 @@ fn dispatch(arguments: Vec<OsString>) -> ExitCode {
     let matches = whole.try_get_matches_from([OsString::from("lab")].iter().chain(&arguments));
     let parsed = matches.and_then(|matches| Cli::from_arg_matches(&matches));
     let command = parsed.unwrap_or_else(|error| suggest(error).exit()).command;
-    end(commands::container::enter(&arguments).unwrap_or_else(|| command.run(Cli::command())))
+    end(match command {
+        AnyCommand::Shared(command) => {
+            commands::container::enter(&arguments).unwrap_or_else(|| command.run(Cli::command()))
+        }
+        AnyCommand::Container(args) => commands::container::command::run(&args),
+    })
 }
 
 /// Suggests `run` for `test`, because `cargo test` runs tests. Clap would not find that by itself.

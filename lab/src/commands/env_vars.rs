@@ -6,6 +6,7 @@ use std::env;
 use std::io;
 use std::time::Duration;
 
+use crate::commands::container::engine;
 use crate::engine::seed::Seed;
 
 /// A subcommand that runs tests, and so may be affected by `LAB_` variables.
@@ -26,7 +27,7 @@ pub(crate) enum Command {
 /// A variable: its name, a check of its value, and a description of valid values.
 type Variable = (&'static str, fn(&str) -> bool, &'static str);
 
-const VARIABLES: [Variable; 14] = [
+const VARIABLES: [Variable; 15] = [
     ("LAB_SEED", is_seed, "a whole number from 0 to 2^64 - 1"),
     ("LAB_RUNS", |value| value.parse::<u32>().is_ok_and(|runs| runs > 0), "a whole number of at least 1"),
     ("LAB_WALKS", |value| value.parse::<u32>().is_ok(), "a whole number, or 0 for no story"),
@@ -36,12 +37,13 @@ const VARIABLES: [Variable; 14] = [
     ("LAB_INPROCESS", is_switch, "0 or 1"),
     ("LAB_HANDOVER", |value| ["fast", "futex"].contains(&value), "`fast` or `futex`"),
     ("LAB_CHECK", is_switch, "0 or 1"),
-    ("LAB_CONTAINER", |value| ["docker", "podman", "no"].contains(&value), "`docker`, `podman` or `no`"),
+    ("LAB_CONTAINER", |value| ["docker", "podman", "auto", "no"].contains(&value), engine::VALUES),
     // These have a syntax of their own, which is checked where they are used.
     ("LAB_LOG", |_| true, ""),
     ("LAB_TIMELINE", |_| true, ""),
     ("LAB_WITHOUT", |_| true, ""),
     ("LAB_ENV", |_| true, ""),
+    ("LAB_IMAGE", |_| true, ""),
 ];
 
 fn is_seed(value: &str) -> bool {
@@ -98,7 +100,7 @@ impl Command {
         Some(match (self, variable) {
             (RunPolicy, "LAB_SEED" | "LAB_RUNS" | "LAB_TIMEOUT" | "LAB_MEMORY") => "the policy sets it",
             (_, "LAB_TIME" | "LAB_TIMEOUT" | "LAB_MEMORY" | "LAB_HANDOVER" | "LAB_CONTAINER") => return None,
-            (_, "LAB_ENV") => return None,
+            (_, "LAB_ENV" | "LAB_IMAGE") => return None,
             (Run | RunPolicy | Stress | Watch, "LAB_WALKS") => return None,
             (Simplify, "LAB_WALKS") => "use --walks",
             (_, "LAB_WALKS") => "`cargo lab simplify` searches for a story",

@@ -2,12 +2,13 @@
 
 use std::fs;
 use std::io;
-use std::path::{Component, Path, PathBuf, absolute};
+use std::path::{Path, PathBuf, absolute};
 use std::process::ExitCode;
 
 use crate::course::embedded;
 use crate::course::syllabus::Syllabus;
 use crate::engine::workspace::tree_around;
+use crate::system::files::resolved;
 use crate::system::git;
 use crate::version;
 
@@ -94,20 +95,6 @@ fn place(directory: &Path) -> io::Result<PathBuf> {
         )));
     }
     Ok(out)
-}
-
-/// An absolute path without `..`, which would make the directories before it seem to be above its end.
-fn resolved(path: &Path) -> PathBuf {
-    path.components().fold(PathBuf::new(), |mut above, part| {
-        if part == Component::ParentDir {
-            // After a link, `..` is the directory above the link's target.
-            above = above.canonicalize().unwrap_or(above);
-            above.pop();
-        } else {
-            above.push(part);
-        }
-        above
-    })
 }
 
 /// Moves the finished tree to its place: a directory that does not exist, or that contains only the draft.

@@ -1,4 +1,5 @@
-//! Passes the staff's commands to `labgrade`, which exists only in the course's own tree.
+//! Passes the staff's commands to `labgrade`, which exists only in the course's own tree. It needs Linux, so on
+//! other systems it runs in a container.
 
 use std::ffi::OsString;
 use std::path::Path;
@@ -8,14 +9,22 @@ use std::thread;
 use std::time::Duration;
 use std::{fs, io};
 
-use crate::course::staff_file;
+use crate::commands::container::engine::{self, Engine};
+use crate::commands::container::launch::Container;
+use crate::course::{published, staff_file};
 use crate::engine::builder::{cargo, executable};
 use crate::engine::workspace::Workspace;
+use crate::starter::{Files, Release, listed};
 use crate::system::become_program;
 use crate::version;
 
 /// The names of the staff's commands.
 pub const COMMANDS: [&str; 7] = ["grade", "batch", "merge", "similarity", "policy", "handout", "mutants"];
+
+/// Those of them that run code in the jail.
+const WITH_JAIL: [&str; 3] = ["grade", "batch", "policy"];
+/// The command that builds and runs `labgrade` in a container.
+const LABGRADE: [&str; 5] = ["cargo", "run", "--quiet", "--package=labgrade", "--"];
 
 /// Runs `labgrade` with these `arguments` in place of this process, with the same streams, signals and exit
 /// code. Returns `None` if the command is not for `labgrade`.
@@ -24,12 +33,13 @@ pub fn hand_over(arguments: &[OsString]) -> Option<io::Result<ExitCode>> {
     let command = words.next()?;
     let is_staffs = COMMANDS.contains(&&*command);
     // `labgrade` also knows the students' commands, so only it can complete all of them.
-    if !is_staffs && command != "completions" {
+    let completes = command == "completions" && cfg!(target_os = "linux") && engine::choice().is_none();
+    if !is_staffs && !completes {
         return None;
     }
     let course = Workspace::find().ok().filter(|tree| tree.root().join("staff/labgrade").is_dir());
     match (course, is_staffs) {
-        (Some(course), _) => Some(become_labgrade(course.root(), arguments)),
+        (Some(course), _) => Some(start(course.root(), &command, arguments)),
         (None, true) => Some(Err(io::Error::other(format!(
             "`{command}` is a command for staff: it works in the course's own tree, which has `staff/labgrade` in it"
         )))),
@@ -37,17 +47,75 @@ pub fn hand_over(arguments: &[OsString]) -> Option<io::Result<ExitCode>> {
     }
 }
 
+fn start(root: &Path, command: &str, arguments: &[OsString]) -> io::Result<ExitCode> {
+    let needs_linux =
+        |why: String| io::Error::other(format!("`{command}` needs Linux or a container, and {why}"));
+    let engine = match Engine::wanted() {
+        Some(engine) => engine.map_err(|why| needs_linux(why.to_string()))?,
+        None if cfg!(target_os = "linux") => return become_labgrade(root, arguments),
+        None => return Err(needs_linux("LAB_CONTAINER is `no`".into())),
+    };
+    let mut container = Container::of_course(engine, root)?;
+    eprintln!("Running labgrade in a container of {engine}: its first build takes a few minutes.");
+    if let Some(lab) = lab_to_release(arguments) {
+        // Only git outside the container can log in to the course's repository.
+        return release(root, lab.as_deref(), || package_from(container, root));
+    }
+    if WITH_JAIL.contains(&command) {
+        container.allow_jail();
+    }
+    container.run(&LABGRADE, arguments).map(ExitCode::from)
+}
+
+/// Lets the clone's own grader make the package, because this program may be older than the clone.
+fn package_from(mut container: Container, root: &Path) -> io::Result<Files> {
+    let place = tempfile::tempdir_in(root.join("target"))?;
+    container.bind(place.path(), "/package");
+    let script = format!("{} handout --with-command --out /package/files >/dev/null", LABGRADE.join(" "));
+    if container.run(&["sh", "-c", &script], &[])? != 0 {
+        return Err(io::Error::other("the package could not be made, so nothing was pushed; see above"));
+    }
+    published::fetch(&place.path().join("files").to_string_lossy())
+}
+
+/// Runs `handout --release` in the clone at `root`: adds `lab` to the released ones, and pushes the files that
+/// `package` then makes. Blocks while git works.
+pub fn release(
+    root: &Path,
+    lab: Option<&str>,
+    package: impl FnOnce() -> io::Result<Files>,
+) -> io::Result<ExitCode> {
+    let address = staff_file::check_release(root, lab)?;
+    lab.map_or(Ok(()), |lab| staff_file::add_to_released(root, lab))?;
+    let package = package()?;
+    let release = Release::of(&package).map_err(io::Error::other)?.expect("the clone has a release");
+    let labs = listed(release.labs.clone());
+    let is_new = published::publish(&package, &address, &format!("Release {labs}")).map_err(|error| {
+        io::Error::other(format!("course.toml releases {labs}, but nothing reached {address}: {error}"))
+    })?;
+    println!("{}: {labs}.", if is_new { "Released" } else { "Released already, with the same files" });
+    println!("Students run `cargo lab update`. New students run:\n");
+    println!("  {}\n  cargo lab new my-labs", release.install_command().unwrap_or_default());
+    Ok(ExitCode::SUCCESS)
+}
+
+/// If the command line is `handout --release`, returns its optional lab.
+fn lab_to_release(arguments: &[OsString]) -> Option<Option<String>> {
+    let words = Vec::from_iter(arguments.iter().map(|word| word.to_string_lossy()));
+    match Vec::from_iter(words.iter().flat_map(|word| word.splitn(2, '=')))[..] {
+        ["handout", "--release"] => Some(None),
+        ["handout", "--release", lab] if !lab.starts_with('-') => Some(Some(lab.to_owned())),
+        _ => None,
+    }
+}
+
 /// Finds the mistakes of `handout --release` now, because the build of `labgrade` may take minutes.
 fn check_release(root: &Path, arguments: &[OsString]) -> io::Result<()> {
-    let words = Vec::from_iter(arguments.iter().map(|word| word.to_string_lossy()));
-    let words = Vec::from_iter(words.iter().flat_map(|word| word.splitn(2, '=')));
     // An older program may not know the keys and labs of this clone.
     let name = version::name(fs::read(root.join(version::FILE)).ok());
     let is_current = name.is_some_and(|name| version::OF_PROGRAM.ends_with(&format!(" {name}")));
-    match words[..] {
-        ["handout", "--release", ref lab @ ..] if is_current && lab.iter().all(|it| !it.starts_with('-')) => {
-            staff_file::check_release(root, lab.first().copied()).map(drop)
-        }
+    match lab_to_release(arguments) {
+        Some(lab) if is_current => staff_file::check_release(root, lab.as_deref()).map(drop),
         _ => Ok(()),
     }
 }

@@ -21,6 +21,9 @@ pub(crate) const SHARED_WITH_SOLUTION: &[&str] = &[
 /// The file that names the release of this project.
 pub(crate) const VERSION: &str = "VERSION";
 
+/// The file that names a course's compiler for rustup.
+pub(crate) const TOOLCHAIN: &str = "rust-toolchain.toml";
+
 /// The file that says what the staff have released. Earlier versions of `cargo lab` would ignore it and add
 /// all labs, but they update no tree that has a directory `handout`.
 pub(crate) const RELEASE: &str = "handout/release.toml";
@@ -31,7 +34,7 @@ pub(crate) const DECLARATIONS: &str = "lab/declarations";
 
 /// The files that [`HANDOUT`] replaces or adds, besides the `src` of each lab. Earlier versions of `cargo lab` look for
 /// the two directories.
-const REPLACED: &[&str] = &["Makefile", "README.md", "labjob/", "labserve/"];
+const REPLACED: &[&str] = &["Makefile", "README.md", "labjob/", "labserve/", TOOLCHAIN];
 /// Files for students besides the labs: whole directories and single files. Other files of a course, such as
 /// its policies or notes, stay with the staff.
 const GIVEN: &[&str] = &[

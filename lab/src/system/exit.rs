@@ -10,3 +10,8 @@ pub const UNKNOWN: u8 = 3;
 pub const INTERRUPTED: u8 = 130;
 /// The reader of the output is gone, as after `| head`. A shell reports the same code for `SIGPIPE`.
 pub const OUTPUT_CLOSED: u8 = 141;
+
+/// The exit code of a command whose parts have ended with these codes.
+pub(crate) fn worst(codes: &[u8]) -> u8 {
+    [INTERRUPTED, FAILED, UNKNOWN].into_iter().find(|code| codes.contains(code)).unwrap_or(0)
+}

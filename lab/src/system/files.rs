@@ -1,6 +1,6 @@
 //! Reading and writing files: atomic writes, stored results, texts in any common encoding, and fingerprints.
 
-use std::path::Path;
+use std::path::{Component, Path, PathBuf};
 use std::{fs, io};
 
 pub use labrecord::play::read_text;
@@ -9,6 +9,20 @@ use serde::de::DeserializeOwned;
 /// Adds the path of a file to its error.
 pub(crate) fn naming(path: &Path) -> impl Fn(io::Error) -> io::Error {
     move |error| io::Error::new(error.kind(), format!("{}: {error}", path.display()))
+}
+
+/// An absolute path without `..`, which would make the directories before it seem to be above its end.
+pub(crate) fn resolved(path: &Path) -> PathBuf {
+    path.components().fold(PathBuf::new(), |mut above, part| {
+        if part == Component::ParentDir {
+            // After a link, `..` is the directory above the link's target.
+            above = above.canonicalize().unwrap_or(above);
+            above.pop();
+        } else {
+            above.push(part);
+        }
+        above
+    })
 }
 
 /// Writes a temporary file beside `path` and then renames it, so that readers never see half a file.

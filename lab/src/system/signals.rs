@@ -6,9 +6,10 @@
 use std::fs;
 use std::io;
 use std::process::{self, Command, ExitStatus};
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
-#[cfg(unix)]
 use std::thread;
+use std::time::Duration;
 
 use crossbeam_channel::{Receiver, TryRecvError, bounded};
 #[cfg(unix)]
@@ -31,8 +32,35 @@ pub(crate) fn run_in_foreground(program: &mut Command) -> io::Result<ExitStatus>
     status
 }
 
-/// Returns a channel that closes with the first signal. Call this only once in a process.
+/// Runs a program that does this one's work, and calls `meanwhile` many times a second. Returns its exit code.
+/// The terminal sends Ctrl-C to both, so this process only passes on the signal to terminate.
+pub(crate) fn supervise(program: &mut Command, mut meanwhile: impl FnMut()) -> io::Result<u8> {
+    #[cfg(unix)]
+    let mut signals = signal_hook::iterator::Signals::new([SIGINT, SIGTERM])?;
+    #[cfg(not(unix))]
+    at_signals(|| ())?;
+    let mut child = program.spawn()?;
+    loop {
+        let status = child.try_wait()?;
+        meanwhile();
+        if let Some(status) = status {
+            return Ok(status.code().and_then(|code| u8::try_from(code).ok()).unwrap_or(exit::INTERRUPTED));
+        }
+        #[cfg(unix)]
+        if signals.pending().any(|signal| signal == SIGTERM) {
+            use rustix::process::{Pid, Signal, kill_process};
+            kill_process(Pid::from_child(&child), Signal::TERM)?;
+        }
+        thread::sleep(Duration::from_millis(50));
+    }
+}
+
+/// Returns a channel that closes with the first signal. Later calls return the same channel.
 pub fn interrupts() -> io::Result<Receiver<()>> {
+    static CHANNEL: OnceLock<Receiver<()>> = OnceLock::new();
+    if let Some(receiver) = CHANNEL.get() {
+        return Ok(receiver.clone());
+    }
     let (sender, receiver) = bounded(0);
     let mut sender = Some(sender);
     at_signals(move || {
@@ -40,7 +68,7 @@ pub fn interrupts() -> io::Result<Receiver<()>> {
             process::exit(exit::INTERRUPTED.into());
         }
     })?;
-    Ok(receiver)
+    Ok(CHANNEL.get_or_init(|| receiver).clone())
 }
 
 /// Whether a channel on which nothing is sent is closed, which tells its receiver to stop.

@@ -1,6 +1,7 @@
 //! Runs `cargo lab` as students do.
 #![forbid(unsafe_code)]
 
+mod container;
 mod costs;
 mod grading;
 mod names;

@@ -145,3 +145,19 @@ fn a_save_stops_the_running_tests_and_starts_again() {
         .unwrap();
     assert_eq!(child.wait().unwrap().code(), Some(0));
 }
+
+#[test]
+fn a_saved_scenario_that_fails_or_cannot_run_is_no_pass() {
+    let place = tree(&BAD.replace("b_2B", "own_scenarios"));
+    let root = place.path();
+    put(root, "raft/tests/suite.rs", &suite("raft", &["lab::a_2A", "lab::b_2B", "play::own_scenarios"]));
+    assert_says(&output(root, "run own_scenarios", 2), &["no scenario is saved"]);
+    put(root, "raft/scenarios/lost.txt", "servers 3\npause\n");
+    output(root, "run 2A", 0);
+    for line in ["run own_scenarios", "run 2A own_scenarios", "run", "watch --once"] {
+        let parts =
+            ["FAILED  raft/scenarios/lost.txt: index 7 is lost", "cargo lab play raft/scenarios/lost.txt"];
+        assert_says(&output(root, line, 1), &parts);
+    }
+    assert_says(&output(root, "run own_scenarios --time real", 3), &["it needs virtual time"]);
+}

@@ -54,6 +54,9 @@ fn a_saved_story_fails_for_its_mistake_and_passes_only_if_its_moves_were_made() 
         let (played, its_code) =
             run(&tree, lab(&["play", "raft/scenarios/reign.txt"]).env("LABREPORT_INSPECT", inspects), "");
         assert_eq!(its_code, Some(code), "{played}");
+        let (ran, its_code) =
+            run(&tree, lab(&["run", "own_scenarios"]).env("LABREPORT_INSPECT", inspects), "");
+        assert!(its_code == Some(code) && ran.contains("raft/scenarios/reign.txt"), "{ran}");
         let mut cargo = Command::new(env!("CARGO"));
         cargo
             .args(["test", "-p", "raft", "--test", "suite", "own_scenarios"])

@@ -1,6 +1,7 @@
 # The container image of the grader. make_autograder creates its build context:
 #
-#   staff/labgrade/container/make_autograder ../autograder && docker build -t labgrade ../autograder
+#   staff/labgrade/container/make_autograder ../autograder
+#   docker build --platform linux/amd64 -t labgrade ../autograder
 #
 # The build has two stages, so that the image contains only what grading needs, without installers and build
 # results.

@@ -63,8 +63,15 @@ impl<T: Send> Guard<T> {
     const TRAVELS: bool = true;
 }
 
-/// The variables that `labsim` does not read itself.
-const VARIABLES: [&str; 4] = [logger::VARIABLE, oracles::VARIABLE, timeline_setting::VARIABLE, story::WALKS];
+/// The variables that `labsim` does not read itself. The last two are for `cargo lab`.
+const VARIABLES: [&str; 6] = [
+    logger::VARIABLE,
+    oracles::VARIABLE,
+    timeline_setting::VARIABLE,
+    story::WALKS,
+    "LAB_CONTAINER",
+    "LAB_IMAGE",
+];
 
 /// Runs a test: calls `body` once for each seed. The test is named after the function that contains the closure.
 ///

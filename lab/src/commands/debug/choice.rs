@@ -148,7 +148,7 @@ impl Search<'_> {
         if !self.record(&suite, seed, self.directory)?.is_same_run(ordinary) {
             return Err(io::Error::other(format!(
                 "no build with variables repeats this run. Does your code depend on something outside the run? \
-                 `LAB_CHECK=1 cargo test {}` tells. Otherwise try another seed that fails",
+                 `cargo lab container env LAB_CHECK=1 cargo test {}` tells. Otherwise try another seed that fails",
                 self.selection.name_of(&self.selection.tests[0])
             )));
         }

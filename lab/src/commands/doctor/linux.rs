@@ -8,12 +8,17 @@ use rustix::process::{Resource, getrlimit};
 
 use super::State::{Costs, Good};
 use super::{Finding, said_by, said_in_full};
+use crate::commands::container::is_inside;
 use crate::commands::debug::gdb;
 
 const GIB: u64 = 1 << 30;
 const LITTLE_MEMORY: &str =
     "the system may kill builds: `cargo test -j 1` needs less. A run may use LAB_MEMORY MiB, by default 4096";
 const LITTLE_DISK: &str = "builds need some GiB: run `cargo clean`, or set CARGO_TARGET_DIR to another disk";
+const LITTLE_MEMORY_INSIDE: &str =
+    "the system may kill builds: give the virtual machine of Docker or Podman 4 GiB, as docs/install.md says";
+const LITTLE_DISK_INSIDE: &str =
+    "builds need some GiB: run `cargo lab container --clean-all`, or give the virtual machine a larger disk";
 const SLOW_TURNS: &str =
     "runs take several times as long, because threads switch by futexes; their results are the same";
 const RANDOM_ADDRESSES: &str =
@@ -28,13 +33,17 @@ pub(super) fn memory() -> Finding {
     let available = text.lines().find_map(|line| line.strip_prefix("MemAvailable:"));
     let kib = available.and_then(|rest| rest.trim().strip_suffix(" kB")?.parse::<u64>().ok());
     let bytes = kib.unwrap_or(0) << 10;
-    let state = if bytes >= 2 * GIB { Good } else { Costs(LITTLE_MEMORY) };
+    let remedy = if is_inside() { LITTLE_MEMORY_INSIDE } else { LITTLE_MEMORY };
+    let state = if bytes >= 2 * GIB { Good } else { Costs(remedy) };
     Finding { what: "memory", found: format!("{} MiB available", bytes >> 20), state }
 }
 
 pub(super) fn disk(root: &Path) -> Finding {
-    let free = rustix::fs::statvfs(root).map_or(0, |disk| disk.f_bavail * disk.f_frsize);
-    let state = if free >= 4 * GIB { Good } else { Costs(LITTLE_DISK) };
+    // A container builds in a volume.
+    let (place, remedy) =
+        if is_inside() { (root.join("target"), LITTLE_DISK_INSIDE) } else { (root.to_owned(), LITTLE_DISK) };
+    let free = rustix::fs::statvfs(place).map_or(0, |disk| disk.f_bavail * disk.f_frsize);
+    let state = if free >= 4 * GIB { Good } else { Costs(remedy) };
     Finding { what: "disk", found: format!("{} MiB free here", free >> 20), state }
 }
 

@@ -12,6 +12,8 @@ use std::path::Path;
 use std::process::{Command, ExitCode, Stdio};
 use std::thread;
 
+use crate::commands::container;
+use crate::commands::container::engine::{Engine, NoEngine};
 use crate::engine::workspace::Workspace;
 use crate::grading::preview::Preview;
 use crate::system::exit;
@@ -53,17 +55,12 @@ const OLD_RUST: &str = "nothing builds: run `rustup update`";
 #[cfg(unix)]
 const NO_LINKER: &str = "nothing builds: install a C compiler, for example with `apt install gcc`";
 const ONE_CORE: &str = "seeds run one after another";
-const NO_VIRTUAL_TIME: &str = if cfg!(windows) {
-    "tests run in real time: a lab takes minutes, and a failure may not repeat. No thread stalls and no lock is \
-    checked, so the grader may find more. For virtual time we recommend WSL 2 (`wsl --install`), but have not \
-    tried it"
-} else {
-    "tests run in real time: a lab takes minutes, and a failure may not repeat. No thread stalls and no lock is \
-    checked, so the grader may find more. Virtual time needs Linux with glibc, for example the container in \
-    .devcontainer"
-};
-#[cfg(not(target_os = "linux"))]
-const NO_ENGINE: &str = "tests run in real time: install and start Docker Desktop, or Podman and its machine";
+const NO_VIRTUAL_TIME: &str = "tests run in real time: a lab takes minutes, a failure may not repeat, and the grader \
+    checks more. docs/install.md says how to get virtual time";
+const NO_ENGINE: &str =
+    "`cargo lab` runs no test until it can start a container, or you set LAB_CONTAINER=no";
+const NOT_ENTERED: &str =
+    "the container itself was not checked: repeat this command in your tree, without LAB_TIME";
 const NO_GIT: &str = "only staff need it: `handout` and `mutants` ask git which files belong to the course";
 
 /// Runs `cargo lab doctor`, with the checks in `more` at the end.
@@ -75,6 +72,9 @@ pub fn run(more: &[&dyn Fn() -> Finding]) -> io::Result<ExitCode> {
         Err(_) => env::current_dir()?,
     };
     let root = root.as_path();
+    if container::is_inside() {
+        println!("`cargo lab` runs your tests in a container, so these checks describe its inside.\n");
+    }
     let mut missing = false;
     let rust = || rust(root);
     #[cfg(target_os = "linux")]
@@ -88,8 +88,6 @@ pub fn run(more: &[&dyn Fn() -> Finding]) -> io::Result<ExitCode> {
         &linux::memory,
         #[cfg(target_os = "linux")]
         &disk,
-        #[cfg(not(target_os = "linux"))]
-        &engine,
         #[cfg(target_os = "linux")]
         &trial_run::processes,
         &virtual_time,
@@ -227,25 +225,25 @@ fn cores() -> Finding {
     Finding { what: "cores", found, state: if cores > 1 { Good } else { Costs(ONE_CORE) } }
 }
 
-/// Whether there is virtual time. The tests decide in the same way: see `harness/labsim/build.rs`.
+/// Whether `cargo lab` has virtual time, here or in a container.
 fn virtual_time() -> Finding {
-    let said = said_in_full(Command::new("rustc").arg("-vV")).unwrap_or_default();
-    let host = said.lines().find_map(|line| line.strip_prefix("host: ")).unwrap_or("an unknown system");
-    let simulates = ["x86_64-unknown-linux-gnu", "aarch64-unknown-linux-gnu"].contains(&host);
-    let found =
-        if simulates { format!("yes, on {host}") } else { format!("no: {host} is not Linux with glibc") };
-    Finding { what: "virtual time", found, state: if simulates { Good } else { Costs(NO_VIRTUAL_TIME) } }
+    let (found, state) = match Engine::wanted() {
+        None => own_virtual_time(),
+        Some(Ok(engine)) => (format!("yes, in a container of {engine}"), Costs(NOT_ENTERED)),
+        Some(Err(why @ NoEngine::NotInstalled)) => (format!("no: {why}"), Costs(NO_VIRTUAL_TIME)),
+        Some(Err(why)) => (format!("no: {why}"), Missing(NO_ENGINE)),
+    };
+    Finding { what: "virtual time", found, state }
 }
 
-/// The container engine in which `cargo lab` runs tests on this system.
-#[cfg(not(target_os = "linux"))]
-fn engine() -> Finding {
-    let found = crate::commands::container::engine();
-    let state = if found.is_some() { Good } else { Costs(NO_ENGINE) };
-    let found = found.map_or("neither Docker nor Podman answers".to_owned(), |name| {
-        format!("{name}: `cargo lab` runs tests in it, in virtual time")
-    });
-    Finding { what: "containers", found, state }
+/// Whether this system has virtual time. The tests decide in the same way: see `harness/labsim/build.rs`.
+fn own_virtual_time() -> (String, State) {
+    let said = said_in_full(Command::new("rustc").arg("-vV")).unwrap_or_default();
+    let host = said.lines().find_map(|line| line.strip_prefix("host: ")).unwrap_or("an unknown system");
+    match ["x86_64-unknown-linux-gnu", "aarch64-unknown-linux-gnu"].contains(&host) {
+        true => (format!("yes, on {host}"), Good),
+        false => (format!("no: {host} is not Linux with glibc"), Costs(NO_VIRTUAL_TIME)),
+    }
 }
 
 #[cfg(test)]

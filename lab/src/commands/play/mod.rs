@@ -10,10 +10,12 @@
 //! | [`session`] | the commands that page and prompt share |
 //! | [`server`] | the HTTP server for the page |
 //! | [`prompt`] | the same in a terminal |
+//! | [`saved`] | runs the student's saved scenarios |
 //! | [`story`] | one run of the last story, for `cargo lab watch` |
 
 mod prompt;
 mod replay;
+pub(crate) mod saved;
 mod script;
 pub(crate) mod server;
 mod session;
@@ -23,12 +25,13 @@ use std::io::{self, IsTerminal as _};
 use std::path::Path;
 use std::process::ExitCode;
 use std::sync::{Arc, Mutex};
-use std::{env, fs, thread};
+use std::{fs, thread};
 
 use crossbeam_channel::{bounded, select};
 use labrecord::play::{Beginning, Order, read_scenario};
 use labrecord::story::LAST_STORY;
 
+use crate::commands::container::browser;
 use crate::commands::debug::NEEDS_VIRTUAL_TIME;
 use crate::commands::env_vars;
 use crate::course::labs::{Lab, Package};
@@ -201,10 +204,9 @@ fn interact(
     let session = Arc::new(Mutex::new(Session::open(root, replayer, file, script, interrupts.clone())?));
     let [address, one_time_address] = server::start(args.port, session.clone())?;
     println!("Play in a browser: {address}\nOr type moves here; `help` lists them.");
-    let has_screen = ["DISPLAY", "WAYLAND_DISPLAY"].iter().any(|name| env::var_os(name).is_some());
-    if !args.no_browser && has_screen && env::var_os("SSH_CONNECTION").is_none() {
+    if !args.no_browser {
         // The address is on the screen in any case. Other users can read the arguments of the browser.
-        let _ = open::that_detached(one_time_address);
+        let _ = browser::open_address(&one_time_address);
     }
     let ((quit, has_quit), its) = (bounded(1), session.clone());
     let _stays_open = quit.clone();

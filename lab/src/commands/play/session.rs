@@ -264,7 +264,7 @@ impl Session {
         let verb = if path.exists() { "Replaced" } else { "Saved as" };
         write_whole(&path, self.script.saved(self.view.done, &self.replayer.seed))?;
         self.own_files.push(path.clone());
-        Ok(format!("{verb} {}. `cargo test own_scenarios` runs it.", shown(&path)))
+        Ok(format!("{verb} {}. `cargo lab run own_scenarios` runs it.", shown(&path)))
     }
 }
 

@@ -8,6 +8,7 @@
 mod costs;
 mod failed_tests;
 mod failures;
+mod scenarios;
 mod table;
 mod warnings;
 
@@ -54,7 +55,7 @@ use failures::Reports;
   cargo lab run --policy student.toml    what the course has published of its policy, scored
   cargo lab run 2A --time real           on the wall clock")]
 pub struct Args {
-    /// Labs, or parts of test names [default: all tests, except those of optional labs]
+    /// Labs, parts of test names, or own_scenarios for your saved scenarios [default: all, except optional labs]
     filter: Vec<String>,
     /// Number of seeds for each test [default: 5 to 20, depending on the lab; 1 in real time]
     #[arg(
@@ -90,10 +91,34 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let policy = args.policy.as_deref().map(read).transpose()?;
     env_vars::look(if policy.is_some() { env_vars::Command::RunPolicy } else { env_vars::Command::Run })?;
     let workspace = Workspace::find()?;
+    let (named, filters): (Vec<_>, Vec<_>) =
+        args.filter.iter().cloned().partition(|word| word == scenarios::FILTER && policy.is_none());
+    if !named.is_empty() {
+        scenarios::require(workspace.root())?;
+    }
+    let with_scenarios = !named.is_empty() || filters.is_empty() && policy.is_none();
+    let mut of_tests = 0;
+    if named.is_empty() || !filters.is_empty() {
+        of_tests = run_tests(args, &workspace, &filters, policy)?;
+    }
+    if !with_scenarios || of_tests == exit::INTERRUPTED {
+        return Ok(of_tests.into());
+    }
+    let codes = [of_tests, scenarios::run(workspace.root(), Time::choose(args.time), &interrupts()?)?];
+    Ok(exit::worst(&codes).into())
+}
+
+/// Runs the course's tests that match the filters, and prints their results. Returns the exit code.
+fn run_tests(
+    args: &Args,
+    workspace: &Workspace,
+    filters: &[String],
+    policy: Option<Policy>,
+) -> io::Result<u8> {
     let (sources, preview) = (Sources::read(workspace.root()), Preview::of(workspace.root()));
     let selection = match &policy {
-        Some(policy) => select_graded(&workspace, &args.filter, policy)?,
-        None => workspace.select(&args.filter)?,
+        Some(policy) => select_graded(workspace, filters, policy)?,
+        None => workspace.select(filters)?,
     };
     let time = Time::choose(args.time);
     let seeds = seeds(args, policy.as_ref(), &selection, time)?;
@@ -101,7 +126,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let variables = variables.collect();
     let engine = Engine { selection: &selection, time, variables, interrupts: &interrupts()? };
     if args.save_costs {
-        return costs::save(workspace.root(), &engine).map(|()| ExitCode::SUCCESS);
+        return costs::save(workspace.root(), &engine).map(|()| 0);
     }
     let stop = if policy.is_some() { Stop::Never } else { Stop::AfterSlowFailures };
     // If the file cannot be read, `save_results` reports that.
@@ -111,7 +136,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let over = engine.carry_out(None, &mut queue)?;
     let slow_failures = queue.slow_failures();
     let tallies = queue.into_tallies();
-    if let Err(error) = save_results(&workspace, &sources, &selection, &tallies) {
+    if let Err(error) = save_results(workspace, &sources, &selection, &tallies) {
         eprintln!("warning: the results were not stored for `cargo lab status`: {error}");
     }
     print!("{}", warnings::report(&selection, &tallies));
@@ -168,7 +193,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     preview.text().iter().for_each(|text| println!("\n{}", folded(text, 0)));
     let any = |of: fn(&Outcome<'_>) -> bool| tallies.iter().any(|tally| of(&tally.outcome()));
     let has_slips = tallies.iter().any(has_slips);
-    Ok(ExitCode::from(match over {
+    Ok(match over {
         Over::Interrupted => {
             println!("interrupted: not all seeds were tried");
             exit::INTERRUPTED
@@ -181,7 +206,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
         }
         _ if any(|outcome| matches!(outcome, Outcome::Inconclusive { .. })) => exit::UNKNOWN,
         _ => 0,
-    }))
+    })
 }
 
 /// The tests of a policy that match the filters. Like the grader, builds no lab that the policy does not have.

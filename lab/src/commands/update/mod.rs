@@ -20,7 +20,7 @@ use crate::course::{embedded, staff_file};
 use crate::engine::workspace::Workspace;
 use crate::grading::preview::{checksums, parse_checksums};
 use crate::sources;
-use crate::starter::allow_list::is_in;
+use crate::starter::allow_list::{TOOLCHAIN, is_in};
 use crate::starter::checksums::{self, LIST};
 use crate::starter::student_files::is_student_file;
 use crate::starter::{Files, listed, tokio};
@@ -207,6 +207,9 @@ fn show(tree: &Path, plan: &Plan, present: &str, undo: bool) {
     match changes.get(version::FILE) {
         Some(next) => println!("The tree goes from {present} to {}.", version::phrase(next.as_ref())),
         None => println!("The tree stays at {present}."),
+    }
+    if changes.contains_key(TOOLCHAIN) {
+        println!("The compiler in {TOOLCHAIN} changes, so your seeds may give other runs.");
     }
     if !new_labs.is_empty() {
         println!("New labs: {}.", listed(new_labs.iter().copied()));

@@ -50,6 +50,8 @@ pub(crate) struct App {
     story: Option<StoryVerdict>,
     /// That result, if the user should see it: the story still fails, or its result has just changed.
     pub(crate) story_news: Option<StoryVerdict>,
+    /// The result of the first saved scenario that does not pass.
+    pub(crate) scenario: Option<String>,
     /// The changes that the grader would refuse or ignore.
     pub(crate) preview: Preview,
     /// The manifests of the labs' crates, which are no part of `sources`.
@@ -103,6 +105,7 @@ impl App {
             reports: BTreeMap::new(),
             story: None,
             story_news: None,
+            scenario: None,
             remark: None,
             chosen: None,
             finished: None,
@@ -122,6 +125,7 @@ impl App {
         self.doing = Some("looking".into());
         self.took = None;
         self.story_news = None;
+        self.scenario = None;
         let (number, news) = (self.number, news.clone());
         // Sending fails when the program ends, because then the receiver is gone.
         self.job = Some(Job::start(self.course.clone(), all, move |said| drop(news.send((number, said))))?);
@@ -236,6 +240,7 @@ impl App {
                 self.story_news = (!is_known || verdict == StoryVerdict::Fails).then_some(verdict);
                 self.story_news.as_ref().map(|verdict| format!("story   {}", verdict.sentence()))
             }
+            News::Scenario(text) => Some(self.scenario.insert(text).clone()),
             News::Checked(preview) => {
                 self.preview = preview;
                 self.preview.text()
@@ -285,7 +290,7 @@ impl App {
 
     /// Whether there are no known errors, failures or messages.
     pub(crate) fn is_content(&self) -> bool {
-        self.errors.is_empty() && self.reports.is_empty() && self.remark.is_none()
+        self.errors.is_empty() && self.reports.is_empty() && self.scenario.is_none() && self.remark.is_none()
     }
 
     pub(crate) fn title(&self, at: At) -> &str {

@@ -3,7 +3,6 @@
 //! Editors write to a new file and rename it, write twice, or save many files at once. All this counts as one
 //! change. The caller has to check whether the contents differ.
 
-use std::env;
 use std::io;
 use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -14,14 +13,14 @@ use notify::{Config, Event, PollWatcher, RecommendedWatcher, RecursiveMode, Watc
 
 /// The time without events after which a change is complete.
 const QUIET: Duration = Duration::from_millis(150);
-/// The polling interval on systems without file events.
+/// The polling interval. Events are faster, but a container or WSL gets none for changes outside, and no error either.
 const POLL: Duration = Duration::from_millis(500);
 
 pub(crate) struct Changes {
     /// When the latest unreported event arrived.
     last: Arc<Mutex<Option<Instant>>>,
-    /// Watches the files until it is dropped.
-    _watcher: Box<dyn Watcher>,
+    /// They watch the files until they are dropped.
+    _watchers: Vec<Box<dyn Watcher>>,
 }
 
 impl Changes {
@@ -37,15 +36,14 @@ impl Changes {
             *last_event.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
         };
         let config = Config::default().with_poll_interval(POLL);
-        // A container gets no events for changes made outside.
-        let is_in_container = env::var_os("LAB_CONTAINER").is_some_and(|it| it == "no");
-        let native =
-            (!is_in_container).then(|| watching::<RecommendedWatcher>(root, on_event.clone(), config));
-        let watcher = match native {
-            Some(Ok(watcher)) => watcher,
-            _ => watching::<PollWatcher>(root, on_event, config).map_err(io::Error::other)?,
+        let poll = |part, config| {
+            watching::<PollWatcher>(root, part, on_event.clone(), config).map_err(io::Error::other)
         };
-        Ok(Changes { last, _watcher: watcher })
+        // Polling compares times in whole seconds, so it needs the contents to notice a second save.
+        let mut watchers = vec![poll("", config)?, poll("src", config.with_compare_contents(true))?];
+        // Watch the whole package, because `src` itself may be replaced.
+        watchers.extend(watching::<RecommendedWatcher>(root, "", on_event, config));
+        Ok(Changes { last, _watchers: watchers })
     }
 
     /// Whether there was a change since the last call, and it is complete.
@@ -55,15 +53,16 @@ impl Changes {
     }
 }
 
+/// Watches the directory `part` of each package.
 fn watching<W: Watcher + 'static>(
     root: &Path,
+    part: &str,
     on_event: impl notify::EventHandler,
     config: Config,
 ) -> notify::Result<Box<dyn Watcher>> {
     let mut watcher = W::new(on_event, config)?;
     for package in Package::all() {
-        // Watch the package, because `src` itself may be replaced.
-        let directory = root.join(package.directory());
+        let directory = root.join(package.directory()).join(part);
         if directory.is_dir() {
             watcher.watch(&directory, RecursiveMode::Recursive)?;
         }
@@ -92,5 +91,21 @@ mod tests {
             std::thread::sleep(Duration::from_millis(10));
         }
         assert!(!changes.have_come(), "it is told once");
+    }
+
+    /// A write through another link gives no event, like a save outside a container.
+    #[test]
+    fn a_save_is_noticed_without_an_event_or_a_new_time() {
+        let place = tempfile::tempdir().unwrap();
+        crate::stand_in::put(place.path(), "raft/src/raft.rs", "1");
+        let link = place.path().join("link");
+        fs::hard_link(place.path().join("raft/src/raft.rs"), &link).unwrap();
+        let time = fs::metadata(&link).unwrap().modified().unwrap();
+        let changes = Changes::of(place.path()).unwrap();
+        fs::write(&link, "2").unwrap();
+        fs::File::options().write(true).open(&link).unwrap().set_modified(time).unwrap();
+        while !changes.have_come() {
+            std::thread::sleep(Duration::from_millis(10));
+        }
     }
 }

@@ -3,7 +3,8 @@
 //! A job runs the tests of the first step that is not done, and then of the next steps, as long as they pass.
 //! After that, it repeats the tests that passed with earlier sources, with fewer seeds. The earlier steps of the
 //! current lab also get one seed at the start, as a smoke test. The job stores each result for
-//! `cargo lab status`. Before all tests, it runs the story of the last failure, which takes only milliseconds.
+//! `cargo lab status`. Before all tests, it runs the story of the last failure and the saved scenarios, which take only
+//! milliseconds.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -11,7 +12,7 @@ use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
-use crate::commands::play::{StoryVerdict, try_last_story};
+use crate::commands::play::{StoryVerdict, saved, try_last_story};
 use crate::course::labs::{Lab, Package};
 use crate::engine::batches::Batches;
 use crate::engine::compile::{NotBuilt, build};
@@ -61,6 +62,8 @@ pub(crate) enum News {
     Failed(Box<FailedTest>),
     /// The last story was run with the present code.
     Story(StoryVerdict),
+    /// A saved scenario did not pass, as this text says.
+    Scenario(String),
     /// The grader's notes on the tree.
     Checked(Preview),
     /// A problem with the machine or the tree.
@@ -163,7 +166,14 @@ impl Work {
             all_passed = (tried.len() > 1 || self.smoke_test(at)?)
                 && self.try_tests(course.lab(at), &course.step(at).tests, Depth::Full)?;
         }
-        self.try_again(self.all).map(drop)
+        self.try_again(self.all)?;
+        // Saved scenarios run when their suite is built, which no test may have needed.
+        for package in Package::all().filter(|package| !saved::files(root, *package).is_empty()) {
+            if !self.has_build_errors && !is_closed(&self.stopped) {
+                self.suite(package)?;
+            }
+        }
+        Ok(())
     }
 
     /// Tries one seed of a step and of the earlier steps of its lab, so that a regression need not wait for
@@ -234,6 +244,7 @@ impl Work {
                 if Time::choose(None) == Time::Sim {
                     try_last_story(&suite)?.into_iter().for_each(|verdict| (self.send)(News::Story(verdict)));
                 }
+                self.try_scenarios(&suite)?;
                 Ok(Some(suite))
             }
             Err(NotBuilt::Errors(errors)) => {
@@ -244,6 +255,18 @@ impl Work {
             Err(NotBuilt::Stopped) => Ok(None),
             Err(NotBuilt::Trouble(error)) => Err(io::Error::other(error)),
         }
+    }
+
+    /// Runs the saved scenarios, up to the first that does not pass.
+    fn try_scenarios(&self, suite: &Suite) -> io::Result<()> {
+        let files = saved::files(&self.course.root, suite.package());
+        for file in files.iter().take_while(|_| !is_closed(&self.stopped)) {
+            if let Some(result) = saved::run(suite, file, Time::choose(None))? {
+                (self.send)(News::Scenario(result.text));
+                break;
+            }
+        }
+        Ok(())
     }
 
     /// Runs tests of a lab up to the first failure. Returns whether all passed.

@@ -27,6 +27,7 @@ use std::time::Duration;
 
 use crossbeam_channel::{RecvTimeoutError, unbounded};
 
+use crate::commands::container::{self, browser};
 use crate::commands::env_vars;
 use crate::course::labs::Lab;
 use crate::course::steps::Language;
@@ -93,11 +94,15 @@ fn on_screen(mut app: App) -> io::Result<ExitCode> {
             None => {}
             Some(Action::Quit) => break,
             Some(Action::Run { all }) => app.begin(&sender, all)?,
+            // A container has no shell that could continue this program.
+            Some(Action::Suspend) if container::is_inside() => {
+                app.remark = Some("Ctrl-Z does not work in a container: press q to quit".into());
+            }
             Some(Action::Suspend) => screen.suspend()?,
             Some(Action::Browse(page)) => {
                 // A browser that has started may still be invisible to the user, for example on a remote
                 // machine. So show the path too.
-                app.remark = Some(match open::that_detached(&page) {
+                app.remark = Some(match browser::open_timeline(&page) {
                     Ok(()) => format!("a browser opens {}", page.display()),
                     Err(_) => format!("no browser can be started here; the timeline is {}", page.display()),
                 });

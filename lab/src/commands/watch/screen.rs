@@ -121,10 +121,14 @@ impl Screen {
         let mut command = Command::new(words.next().unwrap_or("less"));
         command.args(words).args((at_end && pager == "less").then_some("+G")).arg(file);
         leave();
-        let done = command.status();
+        // Older images have only `more`, which does not wait at the end of the file.
+        let done = command
+            .status()
+            .map(drop)
+            .or_else(|_| Command::new("more").arg(file).status().and_then(|_| await_enter()));
         take()?;
         self.drawn.clear();
-        done.map(drop)
+        done
     }
 
     /// Gives the terminal to another command until it ends. With `waits`, its output stays until the user goes on.
@@ -137,13 +141,17 @@ impl Screen {
         let own = if cfg!(target_os = "linux") { "/proc/self/exe".into() } else { env::current_exe()? };
         leave();
         if !run_in_foreground(Command::new(own).args(arguments))?.success() || waits {
-            // The screen would hide the output.
-            println!("Press Enter to go on.");
-            io::stdin().read_line(&mut String::new())?;
+            await_enter()?;
         }
         self.drawn.clear();
         take()
     }
+}
+
+/// Lets the user read the output of another program before the screen hides it.
+fn await_enter() -> io::Result<()> {
+    println!("Press Enter to go on.");
+    io::stdin().read_line(&mut String::new()).map(drop)
 }
 
 impl Drop for Screen {

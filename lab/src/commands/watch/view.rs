@@ -3,6 +3,7 @@
 
 use crate::commands::play::StoryVerdict;
 use crate::course::steps::Language;
+use crate::engine::time::Time;
 use crate::outcome::tally::FirstFailure;
 use crate::terminal::text::{cut, wrap};
 use crate::tracking::step_order::{At, Done};
@@ -75,7 +76,8 @@ pub(crate) fn lines(app: &App, width: usize, height: usize) -> Vec<Line> {
 
 /// The title of the lab on the left, and the current activity on the right.
 fn head(app: &App, at: At, width: usize) -> String {
-    let left = app.course.lab_title(at, app.language);
+    let time = if Time::choose(None) == Time::Real { " (real time)" } else { "" };
+    let left = app.course.lab_title(at, app.language) + time;
     let right = match (app.took, &app.doing) {
         (None, Some(doing)) => format!("{doing} ... {} s", app.begun.elapsed().as_secs()),
         (took, _) => format!("{:.1} s; waits for a change", took.unwrap_or_default().as_secs_f64()),
@@ -141,6 +143,9 @@ fn detail(app: &App, at: At, width: usize) -> Vec<Line> {
     }
     if let Some(verdict) = &app.story_news {
         add(if *verdict == StoryVerdict::Holds { Style::Good } else { Style::Strong }, &verdict.sentence());
+    }
+    if let Some(text) = &app.scenario {
+        add(Style::Bad, text);
     }
     for (number, hint) in (1..).zip(app.hints(at)) {
         add(Style::Good, &format!("hint {number}: {hint}"));

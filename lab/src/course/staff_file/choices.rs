@@ -6,6 +6,7 @@ use serde::Deserialize;
 use toml::Value;
 use toml_edit::DocumentMut;
 
+use crate::course::compiler;
 use crate::course::labs::Lab;
 use crate::course::names::Names;
 use crate::course::syllabus::Syllabus;
@@ -23,20 +24,23 @@ pub(super) struct Choices {
     released: Value,
     address: Option<String>,
     pub(super) files: Option<String>,
+    pub(super) rust: Option<String>,
     #[serde(default)]
     names: BTreeMap<String, Value>,
 }
 
 impl Choices {
     pub(super) fn parse(text: &str) -> Result<Choices, String> {
-        typed_toml::parse(text)
+        let choices: Choices = typed_toml::parse(text)?;
+        choices.rust.as_deref().map_or(Ok(()), compiler::check).map_err(|why| format!("`rust`: {why}"))?;
+        Ok(choices)
     }
 
     pub(super) fn release(&self) -> Result<Release, String> {
         self.address.as_deref().map_or(Ok(()), check_address)?;
         let mut names = Vec::new();
         for (name, value) in &self.names {
-            if ["released", "address", "files"].contains(&name.as_str()) {
+            if ["released", "address", "files", "rust"].contains(&name.as_str()) {
                 return Err(format!("`{name}` must stand above [names]"));
             }
             let labs =

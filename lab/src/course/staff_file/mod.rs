@@ -12,6 +12,7 @@ mod tests;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use super::compiler;
 use crate::sources::{self, STAFF_FILE};
 use crate::starter::{Files, Release};
 use crate::system::files::{naming, read_text, write_whole};
@@ -60,6 +61,9 @@ fn follow(choices: &Choices, own: Files, files: &mut Files) -> Result<(), String
         release.own_pages = own.keys().filter(|name| name.ends_with(".md")).cloned().collect();
         own_files::lay_over(files, folder, own)?;
     }
+    if let Some(version) = &choices.rust {
+        compiler::pin(files, version);
+    }
     release.write(files);
     Ok(())
 }
@@ -74,6 +78,14 @@ pub fn release(root: &Path) -> io::Result<Option<Release>> {
         return Ok(None);
     }
     Release::parse(&read_text(&path).map_err(naming(&path))?).map(Some).map_err(io::Error::other)
+}
+
+/// The version of Rust that the staff have chosen for the clone, image or tree at `root`, such as `1.95.0`.
+pub fn rust(root: &Path) -> io::Result<Option<String>> {
+    Ok(match choices(root)? {
+        Some(choices) => choices.rust,
+        None => compiler::of_tree(root).filter(|_| root.join(Release::FILE).is_file()),
+    })
 }
 
 /// The folder with the staff's own files in the clone at `root`. [`load`] reports mistakes.

@@ -25,6 +25,9 @@ fn mistakes_are_named() {
         ("relased = 1", "unknown field `relased`"),
         ("released = 9", "`released`: `9`"),
         ("released = []", "names no lab"),
+        ("released = 1\nrust = 'stable'", "`rust`: \"stable\" is not one version"),
+        ("released = 1\nrust = '1.95'", "three numbers"),
+        ("released = 1\nrust = '1.9.0'", "need Rust 1.85"),
         ("released = 1.5", "names no lab"),
         ("released = ['4A']", "lab RSM4 builds on 2A, "),
         ("released = 1\naddress = 'git@host:labs'", "ssh://git@HOST/PATH"),
@@ -107,5 +110,28 @@ fn no_path_leaves_the_folder() {
     {
         std::os::unix::fs::symlink("../solution.rs", place.path().join("ours/a.rs")).unwrap();
         assert!(names("ours").unwrap_err().contains("ours/a.rs leaves the folder"));
+    }
+}
+
+#[test]
+fn the_compiler_reaches_the_package_its_trees_and_their_dev_containers() {
+    use crate::course::{embedded, syllabus::Syllabus};
+    use crate::starter;
+
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let names = starter::student_files::embedded_files(sources::names(&root).unwrap());
+    let read = |name: String| (name.clone(), fs::read(root.join(name)).unwrap().into());
+    let mut files: Files = names.into_iter().map(read).collect();
+    files.insert(STAFF_FILE.into(), b"course = 2023\nreleased = 2\nrust = '1.90.1'"[..].into());
+    load_embedded(&mut files).unwrap();
+    let package = starter::package(&files).unwrap();
+    // Students make their trees from the package.
+    let tree = starter::tree(&package, Syllabus::DEFAULT, None).unwrap();
+    assert!(String::from_utf8_lossy(&tree[".devcontainer/devcontainer.json"]).contains("rust:1.90.1-"));
+    for mut made in [tree, package] {
+        let place = tempfile::tempdir().unwrap();
+        made.retain(|name, _| name.ends_with(".toml"));
+        embedded::write(&made, place.path()).unwrap();
+        assert_eq!(rust(place.path()).unwrap().as_deref(), Some("1.90.1"));
     }
 }

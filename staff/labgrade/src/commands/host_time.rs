@@ -3,6 +3,8 @@
 use std::io;
 use std::path::Path;
 
+use lab::commands::container;
+
 use crate::intake::policy::Policy;
 use crate::runs::policy_check::Checked;
 
@@ -15,6 +17,10 @@ pub(crate) struct Host {
     /// Its limit of real time for one submission
     #[arg(long, value_name = "SECONDS", default_value_t = 570.0, value_parser = positive)]
     within: f64,
+    /// How many times slower its processors are than these [default: 2 in the container of `cargo lab`, which
+    /// usually runs on a fast laptop; otherwise 1]
+    #[arg(long, value_name = "FACTOR", value_parser = positive)]
+    slower: Option<f64>,
 }
 
 fn positive(text: &str) -> Result<f64, &'static str> {
@@ -38,11 +44,14 @@ impl Host {
     }
 
     fn verdict(&self, cpu_s: f64) -> String {
-        let Host { cpus, within } = self;
-        let seconds = cpu_s / cpus;
+        let Host { cpus, within, slower } = self;
+        let slower = slower.unwrap_or(if container::is_inside() { 2.0 } else { 1.0 });
+        let seconds = cpu_s * slower / cpus;
+        let speed =
+            if slower == 1.0 { "like these".into() } else { format!("{slower} times as slow as these") };
         let fact = format!(
             "with the published seeds, a correct solution needs about {seconds:.0} of {within} s on a host with {cpus} \
-             processors like these"
+             processors {speed}"
         );
         if seconds <= within / 2.0 {
             return format!("note: {fact}");
@@ -60,12 +69,13 @@ mod tests {
 
     #[test]
     fn more_than_half_of_the_time_gets_a_warning() {
-        let host = Host { cpus: 0.5, within: 570.0 };
+        let host = Host { cpus: 0.5, within: 570.0, slower: Some(1.0) };
         assert!(
             host.verdict(142.0)
                 .starts_with("note: with the published seeds, a correct solution needs about 284 of")
         );
         assert!(host.verdict(143.0).starts_with("warning: "));
+        assert!(Host { slower: Some(2.0), ..host }.verdict(72.0).starts_with("warning: "));
         assert!(Host { cpus: 1.0, ..host }.verdict(143.0).starts_with("note: "));
     }
 }

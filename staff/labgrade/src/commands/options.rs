@@ -6,6 +6,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use lab::commands::container;
 use lab::course::labs::Lab;
 use lab::course::staff_file;
 use lab::grading::policy::names_of_staff;
@@ -14,7 +15,7 @@ use lab::system::signals;
 use crate::intake::course;
 use crate::intake::policy::Policy;
 use crate::runs::session::Session;
-use crate::sandbox::jail;
+use crate::sandbox::jail::{self, Strength};
 use crate::support::text;
 
 /// The exit code if some tests were not judged.
@@ -69,9 +70,22 @@ impl Place {
         if let Some(release) = staff_file::release(&course)? {
             release.check_labs(&policy.labs).map_err(io::Error::other)?;
         }
+        if container::is_inside() && !self.without_namespaces {
+            require_namespaces(Strength::find(false)?.1)?;
+        }
         let work = self.work.clone().unwrap_or_else(|| course.join("target/grade"));
         Session::open(policy, &course, &work, self.without_namespaces)
     }
+}
+
+/// Returns an error if the system has given a reason for refusing namespaces. The container of `cargo lab` needs them:
+/// it has the network and the staff's own files, whose permissions mean nothing in a shared directory.
+fn require_namespaces(refusal: Option<String>) -> io::Result<()> {
+    let Some(why) = refusal else { return Ok(()) };
+    Err(io::Error::other(format!(
+        "this container refuses namespaces ({why}), so submissions would not be isolated. Grade in the image of \
+         docs/staff/hosts.md. If you trust the code, add --without-namespaces"
+    )))
 }
 
 /// The policy in `file`, or the default one, for the `labs` that the staff have named.

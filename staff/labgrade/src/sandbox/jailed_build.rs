@@ -83,16 +83,7 @@ impl From<builder::BuildError> for BuildFailure {
 impl Builder {
     /// Prepares builds in the directory `work`, with the toolchain of the course at `root`.
     pub(crate) fn new(root: &Path, work: &Path, strength: Strength, limit: Duration) -> io::Result<Builder> {
-        let rustc = env::var_os("RUSTC").unwrap_or_else(|| "rustc".into());
-        let ask = |question: &[&str]| -> io::Result<String> {
-            let asked = Command::new(&rustc).args(question).current_dir(root).output();
-            let asked = asked.map_err(|error| {
-                io::Error::other(format!("{} cannot be run: {error}", rustc.to_string_lossy()))
-            })?;
-            Ok(String::from_utf8_lossy(&asked.stdout).trim().to_owned())
-        };
-        let toolchain = PathBuf::from(ask(&["--print", "sysroot"])?);
-        let compiler = ask(&["--verbose", "--version"])?;
+        let (toolchain, compiler) = find_compiler(root)?;
         if compiler.is_empty() || !toolchain.join("bin/cargo").is_file() {
             return Err(io::Error::other(format!(
                 "no Rust toolchain with cargo in {:?}",
@@ -265,6 +256,32 @@ impl Builder {
         let left = until.map_or(limit, |until| until.saturating_duration_since(Instant::now()));
         jail.run(Stdio::null(), limit.min(left))
     }
+}
+
+/// The directory and the full version of the compiler for the course at `root`. Returns an error if the staff have
+/// chosen a version that this machine lacks.
+fn find_compiler(root: &Path) -> io::Result<(PathBuf, String)> {
+    let rustc = env::var_os("RUSTC").unwrap_or_else(|| "rustc".into());
+    let ask = |toolchain: Option<&str>, question: &[&str]| -> io::Result<String> {
+        let mut command = Command::new(&rustc);
+        command.args(question).current_dir(root).envs(toolchain.map(|name| ("RUSTUP_TOOLCHAIN", name)));
+        let asked = command.output().map_err(|error| {
+            io::Error::other(format!("{} cannot be run: {error}", rustc.to_string_lossy()))
+        })?;
+        Ok(String::from_utf8_lossy(&asked.stdout).trim().to_owned())
+    };
+    let chosen = lab::course::staff_file::rust(root)?;
+    // The usual compiler may be the chosen one under another name, such as `stable`.
+    for toolchain in [None, chosen.as_deref()] {
+        let compiler = ask(toolchain, &["--verbose", "--version"])?;
+        if chosen.is_none() || compiler.split_whitespace().nth(1) == chosen.as_deref() {
+            return Ok((ask(toolchain, &["--print", "sysroot"])?.into(), compiler));
+        }
+    }
+    let chosen = chosen.unwrap_or_default();
+    Err(io::Error::other(format!(
+        "the course grades with Rust {chosen}: run `rustup toolchain install {chosen}`"
+    )))
 }
 
 /// The number of parallel tasks: the number of processors, or less if CPU time is limited. A process in the

@@ -3,6 +3,7 @@
 mod adjustments;
 mod batch;
 mod course;
+mod machine;
 mod margins;
 mod mutants;
 mod one;

@@ -36,6 +36,8 @@ const LEFT_OUT: &[(&str, &str)] = &[
     ("cargo +*", "needs another compiler"),
     ("cargo check", "is what an editor runs"),
     ("cargo clean", "throws away what was built"),
+    ("cargo lab container", "needs a container, as in `make check_container`"),
+    ("cargo lab run own_scenarios", "needs a saved story, which `make check_stories` has"),
     ("cargo add", "changes a file of the course"),
     ("cargo lab serve --peers", "needs three machines"),
     ("cargo lab handout --release", "needs a course, which course-in-an-hour.md sets up"),

@@ -15,9 +15,10 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 use std::time::{Duration, SystemTime};
 
+use lab::commands::staff;
 use lab::course::labs::Lab;
+use lab::course::staff_file;
 use lab::course::syllabus::Syllabus;
-use lab::course::{published, staff_file};
 use lab::engine::workspace::Workspace;
 use lab::starter::{self, Release, listed};
 
@@ -69,7 +70,10 @@ pub(crate) struct Args {
 /// Runs `labgrade handout`.
 pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let root = Workspace::find()?.root().canonicalize()?;
-    let Some(shown) = &args.out else { return publish(&root, args.release.clone().flatten().as_deref()) };
+    let Some(shown) = &args.out else {
+        let package = || starter::package(&read(&root)?.files).map_err(io::Error::other);
+        return staff::release(&root, args.release.clone().flatten().as_deref(), package);
+    };
     let course = read(&root)?;
     let release = Release::of(&course.files).map_err(io::Error::other)?;
     let syllabus = syllabus(args, release.as_ref()).map_err(io::Error::other)?;
@@ -92,7 +96,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     if release.is_some() {
         println!("course.toml releases {} of course {syllabus}.", listed(labs));
     }
-    println!("A tree to work in is in {out}; there, `cargo test {first}` is the first goal.");
+    println!("A tree to work in is in {out}; there, `cargo lab run {first}` is the first goal.");
     if args.with_command {
         println!(
             "`cargo install --locked --path {out}/lab` installs `cargo lab`, or `cargo install --locked \
@@ -121,22 +125,6 @@ fn syllabus(args: &Args, release: Option<&Release>) -> Result<Syllabus, String> 
         return Err(format!("--lab {last}: course {syllabus} has the labs {numbers}"));
     }
     Ok(syllabus)
-}
-
-/// Runs `labgrade handout --release`.
-fn publish(root: &Path, lab: Option<&str>) -> io::Result<ExitCode> {
-    let address = staff_file::check_release(root, lab)?;
-    lab.map_or(Ok(()), |lab| staff_file::add_to_released(root, lab))?;
-    let package = starter::package(&read(root)?.files).map_err(io::Error::other)?;
-    let release = Release::of(&package).map_err(io::Error::other)?.expect("the clone has a release");
-    let labs = listed(release.labs.clone());
-    let is_new = published::publish(&package, &address, &format!("Release {labs}")).map_err(|error| {
-        io::Error::other(format!("course.toml releases {labs}, but nothing reached {address}: {error}"))
-    })?;
-    println!("{}: {labs}.", if is_new { "Released" } else { "Released already, with the same files" });
-    println!("Students run `cargo lab update`. New students run:\n");
-    println!("  {}\n  cargo lab new my-labs", release.install_command().unwrap_or_default());
-    Ok(ExitCode::SUCCESS)
 }
 
 /// The absolute path of the new tree. Returns an error if a tree cannot be made there.

@@ -111,7 +111,8 @@ fn make_namespaces(is_root: bool) -> io::Result<()> {
 /// Whether this process is in a user namespace with only one user.
 fn in_user_namespace() -> bool {
     let map = fs::read_to_string("/proc/self/uid_map").unwrap_or_default();
-    map.split_whitespace().nth(2) == Some("1")
+    // Podman without root maps one user in its first line, and thousands in the second.
+    map.split_whitespace().skip(2).eq(["1"])
 }
 
 /// Builds a new root directory and makes it the only one.

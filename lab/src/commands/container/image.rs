@@ -1,0 +1,118 @@
+//! Chooses the container's compiler, and the image that has it.
+
+use std::ffi::OsString;
+use std::path::Path;
+use std::process::Stdio;
+use std::{env, fs, io};
+
+use labsim_protocol::Platform;
+
+use super::engine::Engine;
+use super::settings;
+use crate::course::{compiler, staff_file};
+use crate::system::files::fingerprint;
+
+const OFFICIAL: &str = "docker.io/library/rust";
+/// This release of Debian has gdb 13. Version 15 cannot start programs in some virtual machines on Apple's M4.
+const DEBIAN: &str = "bookworm";
+const INSTALL: &str = "(command -v gdb && command -v less) || \
+    (apt-get update && apt-get install --yes --no-install-recommends gdb less)";
+
+/// How much a command needs gdb, which the official image lacks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Gdb {
+    Unused,
+    Useful,
+    Necessary,
+}
+
+/// The version of Rust that this command line asks for, or else the course of the tree at `root`.
+pub(super) fn requested_rust(root: &Path, arguments: &[OsString]) -> io::Result<Option<String>> {
+    let words = arguments.iter().map(|word| word.to_string_lossy().into_owned()).chain(env::var("LAB_SEED"));
+    match of_user(words, env::var("RUSTUP_TOOLCHAIN").ok()) {
+        Some(rust) => Ok(Some(rust)),
+        None => Ok(staff_file::rust(root)?.or_else(|| compiler::of_tree(root))),
+    }
+}
+
+/// The version of Rust in a seed such as `7@rust-1.85.0-x86_64`, or else in `cargo +1.85.0`.
+fn of_user(words: impl Iterator<Item = String>, toolchain: Option<String>) -> Option<String> {
+    let platforms = words.filter_map(|word| Platform::parse(word.split_once('@')?.1));
+    // On another processor, no compiler repeats the seed's run.
+    let of_seed =
+        platforms.filter(|platform| platform.processor == env::consts::ARCH).map(|platform| platform.rust);
+    of_seed.chain(toolchain).find_map(|name| {
+        let version = name.split('-').next()?;
+        // There is no image of a beta or a nightly compiler.
+        let is_stable = !name.contains("beta") && !name.contains("nightly");
+        let is_number =
+            version.contains('.') && version.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
+        (is_stable && is_number).then(|| version.to_owned())
+    })
+}
+
+/// The image with this version of Rust, for x86_64 and aarch64. If a command can use gdb, the engine adds it and a
+/// pager on this machine. From then on every command uses that image, so that all have the same libraries.
+pub(super) fn prepare(engine: Engine, rust: &str, gdb: Gdb) -> io::Result<String> {
+    let (plain, with_gdb) = names(env::var(settings::IMAGE).ok().filter(|name| !name.is_empty()), rust);
+    if engine.ask(&["image", "inspect", &with_gdb]).is_ok() {
+        return Ok(with_gdb);
+    }
+    if gdb == Gdb::Unused {
+        return Ok(plain);
+    }
+    eprintln!("Adding gdb to the container's image: this happens once, and needs the network.");
+    let context = tempfile::tempdir()?;
+    fs::write(context.path().join("Dockerfile"), format!("FROM {plain}\nRUN {INSTALL}\n"))?;
+    let mut build = engine.command();
+    build.args(["build", "--tag", &with_gdb]);
+    for proxy in settings::proxies(engine) {
+        build.args(["--build-arg", &proxy]);
+    }
+    match build.arg(context.path()).stdin(Stdio::null()).stdout(io::stderr()).status()?.success() {
+        true => Ok(with_gdb),
+        false if gdb == Gdb::Useful => Ok(plain),
+        false => Err(io::Error::other(format!("{engine} could not add gdb to the image; see above"))),
+    }
+}
+
+/// The names of the plain image and of the local one with gdb. `chosen` is the value of [`settings::IMAGE`].
+fn names(chosen: Option<String>, rust: &str) -> (String, String) {
+    let local = |tag: &str| format!("localhost/raft-labs-gdb:{tag}");
+    let tag = format!("{rust}-{DEBIAN}");
+    let Some(chosen) = chosen else { return (format!("{OFFICIAL}:{tag}"), local(&tag)) };
+    // A colon before the last slash belongs to a port.
+    let has_tag = chosen.rsplit('/').next().is_some_and(|last| last.contains(':'));
+    let plain = if has_tag { chosen } else { format!("{chosen}:{tag}") };
+    let with_gdb = local(&format!("{:016x}", fingerprint([plain.as_bytes()])));
+    (plain, with_gdb)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_seed_chooses_the_compiler_only_if_that_can_repeat_its_run() {
+        let chosen = |seed: &str, toolchain: &str| {
+            of_user([seed.replace("HERE", env::consts::ARCH)].into_iter(), Some(toolchain.into()))
+        };
+        assert_eq!(chosen("7", "1.85.0-aarch64-apple-darwin").unwrap(), "1.85.0");
+        assert_eq!(chosen("7@rust-1.90.0-HERE", "1.85").unwrap(), "1.90.0");
+        assert_eq!(chosen("7@rust-1.90.0-s390x", "stable"), None);
+        assert_eq!(chosen("7@rust-1.99.0-beta.2-HERE", "stable-x86_64-pc-windows-msvc"), None);
+    }
+
+    #[test]
+    fn a_chosen_image_gets_our_tag_unless_it_has_one() {
+        let [mirror, own] = ["mirror.test:5000/rust", "own:7"].map(|name| names(Some(name.into()), "1.90.0"));
+        assert_eq!([mirror.0, own.0], ["mirror.test:5000/rust:1.90.0-bookworm", "own:7"]);
+        assert_ne!(mirror.1, own.1);
+    }
+
+    #[test]
+    fn the_dev_container_has_the_default_image() {
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../.devcontainer/devcontainer.json");
+        assert!(fs::read_to_string(path).unwrap().contains(&names(None, compiler::TESTED).0));
+    }
+}

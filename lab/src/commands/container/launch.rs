@@ -1,0 +1,142 @@
+//! [`Container`]: collects the engine's options, runs one program, and serves its requests until it ends.
+
+use std::ffi::OsString;
+use std::io::{self, IsTerminal as _};
+use std::path::{Path, PathBuf};
+use std::{env, fs};
+
+use super::engine::Engine;
+use super::image::{self, Gdb};
+use super::mounts::Mounts;
+use super::{OUTSIDE, REPORTS, browser, settings, volumes};
+use crate::commands::play::server::{PUBLISHED, free_port};
+use crate::course::{compiler, staff_file};
+use crate::system::{git, signals};
+
+/// Cargo's directory in the image.
+const CARGO_HOME: &str = "/usr/local/cargo";
+/// The path in the container of the directory for requests.
+const REQUESTS: &str = "/cargo-lab-outside";
+/// Shared files belong to another user than the container's, and git would refuse to list them.
+const TRUSTED_BY_GIT: [&str; 2] = ["GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=safe.directory"];
+/// The options with which the grader can make namespaces, as root can on Linux. The code under test gets no
+/// capabilities, and the policy limits its processes.
+const FOR_JAIL: [&str; 4] = [
+    "--cap-add=SYS_ADMIN",
+    "--security-opt=apparmor=unconfined",
+    "--security-opt=label=disable",
+    "--pids-limit=-1",
+];
+
+pub(crate) struct Container {
+    engine: Engine,
+    root: PathBuf,
+    image: String,
+    mounts: Mounts,
+    options: Vec<String>,
+    variables: Vec<String>,
+    /// The port of this machine's loopback that leads to the container.
+    port: Option<u16>,
+}
+
+impl Container {
+    /// Prepares a container for the tree at `root`. Without `rust`, it has the tree's usual compiler.
+    pub(super) fn new(engine: Engine, root: &Path, rust: Option<String>, gdb: Gdb) -> io::Result<Container> {
+        let rust = rust.unwrap_or(volumes::prepare(engine, root)?);
+        let image = image::prepare(engine, &rust, gdb)?;
+        fs::create_dir_all(root.join(REPORTS))?;
+        let mut mounts = Mounts::new(root);
+        let tree = mounts.tree.clone();
+        mounts.volume(&volumes::of_tree(root), &format!("{tree}/target"));
+        mounts.bind(&root.join(REPORTS), &format!("{tree}/{REPORTS}"));
+        mounts.volume(volumes::CRATES, &format!("{CARGO_HOME}/registry"));
+        let mut variables = settings::variables(engine, &mut mounts)?;
+        variables.extend(TRUSTED_BY_GIT.map(String::from));
+        variables.extend([format!("GIT_CONFIG_VALUE_0={tree}"), format!("{OUTSIDE}={REQUESTS}")]);
+        // Otherwise rustup would prefer the tree's compiler to that of a seed.
+        variables.extend(compiler::of_tree(root).map(|_| format!("RUSTUP_TOOLCHAIN={rust}")));
+        Ok(Container {
+            engine,
+            root: root.to_owned(),
+            image,
+            mounts,
+            options: Vec::new(),
+            variables,
+            port: None,
+        })
+    }
+
+    /// Prepares a container for any program, with the course's compiler if the staff have chosen one.
+    pub(crate) fn of_course(engine: Engine, root: &Path) -> io::Result<Container> {
+        // Without git, a handout would include the staff's untracked files.
+        let is_clone = root.join("staff").is_dir();
+        if is_clone && !root.join(".git").is_dir() && git::repository_around(root).is_some() {
+            return Err(io::Error::other(
+                "the container cannot see this tree's git repository: use a clone of its own, not a worktree or a \
+                 part of another repository",
+            ));
+        }
+        Container::new(
+            engine,
+            root,
+            staff_file::rust(root)?.or(image::requested_rust(root, &[])?),
+            Gdb::Unused,
+        )
+    }
+
+    pub(crate) fn allow_jail(&mut self) {
+        self.options.extend(FOR_JAIL.map(String::from));
+        // Podman usually runs in a user namespace, where Linux refuses a new `/proc` while parts of the old are hidden.
+        if self.engine == Engine::Podman {
+            self.options.push("--security-opt=unmask=/proc/*".into());
+        }
+    }
+
+    /// The path of the tree in the container.
+    pub(super) fn tree(&self) -> &str {
+        &self.mounts.tree
+    }
+
+    pub(crate) fn bind(&mut self, source: &Path, target: &str) {
+        self.mounts.bind(source, target);
+    }
+
+    /// Passes a port of this machine's loopback on to the server of `play`, and lets the program open the browser.
+    pub(super) fn publish(&mut self, port: Option<u16>) -> io::Result<()> {
+        let port = port.filter(|port| *port != 0).map_or_else(free_port, Ok)?;
+        self.options.push(format!("--publish=127.0.0.1:{port}:{port}"));
+        self.variables.push(format!("{PUBLISHED}={port}"));
+        self.port = Some(port);
+        Ok(())
+    }
+
+    /// Runs `program` with the user's `arguments`, which may name files outside. Blocks, and returns the exit code.
+    pub(crate) fn run(mut self, program: &[&str], arguments: &[OsString]) -> io::Result<u8> {
+        let arguments =
+            arguments.iter().map(|word| self.mounts.argument(word)).collect::<io::Result<Vec<_>>>()?;
+        let mut private = tempfile::Builder::new();
+        // The settings may have a proxy's password, and a request the ticket of `play`.
+        #[cfg(unix)]
+        private.permissions(std::os::unix::fs::PermissionsExt::from_mode(0o700));
+        let requests = private.prefix("container-").tempdir_in(self.root.join("target"))?;
+        self.mounts.bind(requests.path(), REQUESTS);
+        if let Some(text) = settings::of_cargo(self.engine, &mut self.mounts)? {
+            let file = requests.path().join("config.toml");
+            fs::write(&file, text)?;
+            self.mounts.bind(&file, &format!("{CARGO_HOME}/config.toml"));
+        }
+        let mut command = self.engine.command();
+        // The tests switch off address space randomisation, which the default seccomp filter forbids.
+        command.args(["run", "--rm", "--init", "--interactive", "--security-opt=seccomp=unconfined"]);
+        command.args((io::stdin().is_terminal() && io::stdout().is_terminal()).then_some("--tty"));
+        command.args(["--workdir", &self.mounts.share(&env::current_dir()?)?]);
+        command.args(&self.options).args(self.mounts.options());
+        command.args(self.variables.iter().flat_map(|variable| ["--env", variable]));
+        command.arg(&self.image).args(program).args(arguments);
+        signals::supervise(&mut command, || {
+            if let Some(port) = self.port {
+                browser::serve(requests.path(), &self.root.join(REPORTS), port);
+            }
+        })
+    }
+}

@@ -1,0 +1,173 @@
+//! Runs commands in a Linux container, on systems that have neither virtual time nor the grader's jail.
+//!
+//! This program was built for the machine outside. Inside, Cargo builds it again from the embedded sources, or builds
+//! the grader from the staff's clone. The outer program waits, and does what only the machine outside can do.
+//!
+//! | module | purpose |
+//! |---|---|
+//! | `engine` | finds Docker or Podman |
+//! | `image` | chooses the compiler, and the image that has it |
+//! | `volumes` | the volumes that hold the builds |
+//! | `mounts` | the directories that the container shares, and their paths inside |
+//! | `settings` | the user's variables, mirrors and proxies |
+//! | `browser` | opens the browser outside for the program inside |
+//! | `launch` | starts a container with all these, and waits for it |
+//! | `command` | `cargo lab container` |
+
+pub(crate) mod browser;
+pub(crate) mod command;
+pub(crate) mod engine;
+mod image;
+pub(crate) mod launch;
+mod mounts;
+mod settings;
+mod volumes;
+
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use std::{env, fs, io};
+
+use crate::course::embedded;
+use crate::engine::workspace::Workspace;
+use crate::system::files::fingerprint;
+use engine::{Engine, NoEngine};
+use image::Gdb;
+use launch::Container;
+
+/// The variable that only our containers have. It names the directory for requests to the program outside.
+const OUTSIDE: &str = "LABCONTAINER_OUTSIDE";
+/// The part of a tree's `target` that is the same inside and outside.
+const REPORTS: &str = "target/lab-reports";
+/// The path of this program's sources in the container.
+const SOURCES: &str = "/cargo-lab";
+/// The directory in which `.devcontainer/devcontainer.json` looks for these sources. A volume hides the
+/// tree's own `target` there. Git and the grader ignore every directory of that name.
+const FOR_DEV_CONTAINER: &str = ".devcontainer/target";
+/// The students' commands that run in a container.
+const COMMANDS: [(&str, Gdb); 9] = [
+    ("run", Gdb::Unused),
+    ("stress", Gdb::Unused),
+    ("replay", Gdb::Unused),
+    ("simplify", Gdb::Unused),
+    ("play", Gdb::Unused),
+    ("doctor", Gdb::Useful),
+    ("explain", Gdb::Useful),
+    ("watch", Gdb::Useful),
+    ("debug", Gdb::Necessary),
+];
+
+/// Whether this program runs in a container that `cargo lab` has started.
+pub fn is_inside() -> bool {
+    env::var_os(OUTSIDE).is_some()
+}
+
+/// Runs the command with these `arguments` in a container if the user asked for one, or if virtual time needs
+/// one. Otherwise returns `None`.
+pub fn enter(arguments: &[OsString]) -> Option<io::Result<ExitCode>> {
+    let first = arguments.first()?;
+    let (command, gdb) = COMMANDS.into_iter().find(|(name, _)| first == name)?;
+    let has = |flag: &str| arguments.iter().any(|argument| argument == flag);
+    if wants_real_time(arguments, env::var_os("LAB_TIME")) || has("--prepare-container") {
+        return None;
+    }
+    let engine = Engine::wanted()?;
+    if has("--prepare") {
+        return Some(Err(io::Error::other(
+            "your tests run in a container, so the editor's debugger must run there too. In VS Code, choose \
+             \"Dev Containers: Reopen in Container\". Or debug in a terminal, without --prepare",
+        )));
+    }
+    // The doctor then reports that from outside.
+    if command == "doctor" && (engine.is_err() || Workspace::find().is_err()) {
+        return None;
+    }
+    match engine {
+        Ok(engine) => Some(start(engine, gdb, arguments)),
+        Err(why @ NoEngine::NotInstalled) => {
+            eprintln!("note: tests run in real time, because {why}");
+            None
+        }
+        Err(why) => Some(Err(io::Error::other(format!(
+            "{why}. With LAB_CONTAINER=no, tests run without a container; in real time, they check less"
+        )))),
+    }
+}
+
+fn start(engine: Engine, gdb: Gdb, arguments: &[OsString]) -> io::Result<ExitCode> {
+    let workspace = Workspace::find()?;
+    let root = workspace.root();
+    let mut container = Container::new(engine, root, image::requested_rust(root, arguments)?, gdb)?;
+    container.bind(&own_sources(&root.join("target/cargo-lab-sources"))?, SOURCES);
+    // A key of `watch` starts `play`.
+    if arguments[0] == "play" || arguments[0] == "watch" {
+        container.publish(option(arguments, "--port").and_then(|port| port.parse().ok()))?;
+    }
+    let manifest = format!("--manifest-path={SOURCES}/Cargo.toml");
+    let target = format!("--target-dir={}/target/cargo-lab", container.tree());
+    // The student waits for this build, and the program itself mostly waits for the tests.
+    let quick = ["--config=profile.dev.opt-level=0", "--config=profile.dev.debug=false"];
+    let cargo = ["cargo", "run", "--quiet", "--package=raft-labs", "--bin=cargo-lab", &manifest, &target];
+    container.run(&[&cargo[..], &quick, &["--"]].concat(), arguments).map(ExitCode::from)
+}
+
+/// Leaves the sources of this program for the dev container, because a student's tree has neither them nor their
+/// address. Also makes the directory that the dev container mounts.
+pub(crate) fn prepare_dev_container() -> io::Result<()> {
+    let workspace = Workspace::find()?;
+    fs::create_dir_all(workspace.root().join(REPORTS))?;
+    own_sources(&workspace.root().join(FOR_DEV_CONTAINER)).map(drop)
+}
+
+fn wants_real_time(arguments: &[OsString], variable: Option<OsString>) -> bool {
+    match option(arguments, "--time") {
+        Some(time) => time == "real",
+        None => variable.is_some_and(|time| time == "real"),
+    }
+}
+
+/// The value of an option of the command line.
+fn option<'a>(arguments: &'a [OsString], name: &str) -> Option<&'a str> {
+    arguments.iter().enumerate().find_map(|(at, argument)| match argument.to_str()?.strip_prefix(name)? {
+        "" => arguments.get(at + 1)?.to_str(),
+        rest => rest.strip_prefix('='),
+    })
+}
+
+/// Writes the sources of this program to a directory in `all`, if they are not there yet. The directory's
+/// name depends on their contents.
+fn own_sources(all: &Path) -> io::Result<PathBuf> {
+    let package = embedded::package()?;
+    let parts = package.iter().flat_map(|(name, contents)| [name.as_bytes(), contents]);
+    let own = all.join(format!("{:016x}", fingerprint(parts)));
+    if !own.is_dir() {
+        eprintln!(
+            "Building `cargo lab` in the container: this happens once for each release, and takes a few minutes."
+        );
+        // Remove the sources of earlier releases.
+        let _ = fs::remove_dir_all(all);
+        fs::create_dir_all(all)?;
+        let draft = tempfile::tempdir_in(all)?;
+        embedded::write(&package, draft.path())?;
+        fs::rename(draft.keep(), &own)?;
+    }
+    Ok(own)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn real_time_needs_no_container() {
+        let wants = |arguments: &[&str], variable: Option<&str>| {
+            let arguments: Vec<_> = arguments.iter().map(OsString::from).collect();
+            wants_real_time(&arguments, variable.map(OsString::from))
+        };
+        assert!(wants(&["run", "2A", "--time", "real"], None));
+        assert!(wants(&["run", "--time=real"], Some("sim")));
+        assert!(wants(&["run", "2A"], Some("real")));
+        assert!(!wants(&["run", "--time", "sim"], Some("real")));
+        assert!(!wants(&["run", "2A"], None) && !wants(&["run", "--time"], None));
+    }
+}

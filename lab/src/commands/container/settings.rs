@@ -1,0 +1,106 @@
+//! The user's settings that a container gets: variables, proxies, and the sources of crates.
+
+use std::path::{Path, PathBuf};
+use std::{env, io};
+
+use labsim_protocol::variable::SHOWN;
+use toml::{Table, Value};
+
+use super::engine::{self, Engine};
+use super::mounts::Mounts;
+use crate::course::steps::Language;
+use crate::sources::NO_STAFF_FILE;
+use crate::system::files::{naming, read_text};
+
+/// The variable that replaces the official image, for example by that of a mirror.
+pub(super) const IMAGE: &str = "LAB_IMAGE";
+/// The user's values of these variables would break the container.
+const KEPT_OUT: [&str; 8] =
+    [engine::VARIABLE, IMAGE, "PATH", "HOME", "TMPDIR", "CARGO_HOME", "RUSTUP_HOME", "RUSTUP_TOOLCHAIN"];
+const PASSED_ON: [&str; 7] = [
+    "CARGO_NET_OFFLINE",
+    "CLICOLOR_FORCE",
+    "COLUMNS",
+    "NO_COLOR",
+    "RUSTUP_DIST_SERVER",
+    "SOURCE_DATE_EPOCH",
+    NO_STAFF_FILE,
+];
+/// The variables for proxies, which programs also read in capitals.
+const PROXIES: [&str; 5] = ["http_proxy", "https_proxy", "all_proxy", "no_proxy", "cargo_http_proxy"];
+/// The variables whose values are paths.
+const PATHS: [&str; 2] = ["CARGO_HTTP_CAINFO", "LABGRADE_COURSE"];
+/// The tables of Cargo's settings that say where crates come from. Others may name programs that the image lacks.
+const TABLES: [&str; 4] = ["source", "registries", "http", "net"];
+
+/// The values for `--env`. With a name alone, the engine passes on its own value, which other users cannot see.
+pub(super) fn variables(engine: Engine, mounts: &mut Mounts) -> io::Result<Vec<String>> {
+    let shown = env::var(SHOWN).unwrap_or_default();
+    let is_passed_on = |name: &str| {
+        let is_ours =
+            name.starts_with("LAB_") || Language::VARIABLES.contains(&name) || PASSED_ON.contains(&name);
+        (is_ours || shown.split(',').any(|listed| listed.trim() == name)) && !KEPT_OUT.contains(&name)
+    };
+    let mut variables = proxies(engine);
+    for (name, value) in environment() {
+        if PATHS.contains(&&*name) && !value.is_empty() {
+            variables.push(format!("{name}={}", mounts.share(Path::new(&value))?));
+        } else if is_passed_on(&name) {
+            variables.push(name);
+        }
+    }
+    Ok(variables)
+}
+
+/// The variables for proxies, as values for `--env` or `--build-arg`.
+pub(super) fn proxies(engine: Engine) -> Vec<String> {
+    let set = environment().filter(|(name, _)| PROXIES.contains(&&*name.to_lowercase()));
+    let pass_on = |(name, value): (String, String)| match local_proxy(&value, engine) {
+        Some(proxy) if !name.eq_ignore_ascii_case("no_proxy") => format!("{name}={proxy}"),
+        _ => name,
+    };
+    set.map(pass_on).collect()
+}
+
+fn environment() -> impl Iterator<Item = (String, String)> {
+    env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
+}
+
+/// If a proxy runs on this machine, returns its address for a container, which has a loopback of its own.
+fn local_proxy(address: &str, engine: Engine) -> Option<String> {
+    ["localhost:", "127.0.0.1:", "[::1]:"].into_iter().find_map(|loopback| {
+        let (before, port) = address.rsplit_once(loopback)?;
+        (before.is_empty() || before.ends_with(['/', '@']))
+            .then(|| format!("{before}{}:{port}", engine.host_name()))
+    })
+}
+
+/// The text of Cargo's settings for the container, if the user has any that it needs.
+pub(super) fn of_cargo(engine: Engine, mounts: &mut Mounts) -> io::Result<Option<String>> {
+    let user = env::var_os(if cfg!(windows) { "USERPROFILE" } else { "HOME" }).unwrap_or_default();
+    let home = env::var_os("CARGO_HOME").map_or_else(|| Path::new(&user).join(".cargo"), PathBuf::from);
+    // Cargo prefers the older name.
+    let files = ["config", "config.toml"].map(|name| home.join(name));
+    let Some(file) = files.iter().find(|file| file.is_file()) else { return Ok(None) };
+    let settings = read_text(file).and_then(|text| toml::from_str(&text).map_err(io::Error::other));
+    let mut settings: Table = settings.map_err(naming(file))?;
+    settings.retain(|name, _| TABLES.contains(&name));
+    adapt(&mut settings, home.parent().unwrap_or(&home), engine, mounts)?;
+    Ok((!settings.is_empty()).then(|| settings.to_string()))
+}
+
+/// Removes tokens, and makes paths and proxies work in the container. Paths are relative to `base`.
+fn adapt(table: &mut Table, base: &Path, engine: Engine, mounts: &mut Mounts) -> io::Result<()> {
+    table.remove("token");
+    for (key, value) in table.iter_mut() {
+        match (key.as_str(), value) {
+            (_, Value::Table(inner)) => adapt(inner, base, engine, mounts)?,
+            ("directory" | "local-registry" | "cainfo", Value::String(path)) => {
+                *path = mounts.share(&base.join(&*path))?;
+            }
+            ("proxy", Value::String(proxy)) => *proxy = local_proxy(proxy, engine).unwrap_or(proxy.clone()),
+            _ => {}
+        }
+    }
+    Ok(())
+}

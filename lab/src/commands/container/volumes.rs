@@ -1,0 +1,39 @@
+//! The volumes with build output and downloaded crates. A volume is faster than a shared directory, and keeps the
+//! container's builds apart from those outside.
+
+use std::io;
+use std::path::Path;
+
+use super::engine::Engine;
+use crate::course::compiler;
+use crate::system::files::fingerprint;
+
+/// The volume for downloaded crates, which all trees share.
+pub(super) const CRATES: &str = "raft-labs-crates";
+const PREFIX: &str = "raft-labs-";
+/// The version of Rust in the image of a tree whose volume has no label, because an earlier release made it.
+const UNLABELLED: &str = "1";
+
+/// The volume for the builds of the tree at `root`.
+pub(super) fn of_tree(root: &Path) -> String {
+    format!("{PREFIX}{:016x}", fingerprint([root.as_os_str().as_encoded_bytes()]))
+}
+
+/// Makes the tree's volume if necessary. Returns the version of Rust that was the default when it was made: a tree
+/// keeps that, because seeds give other runs with another compiler.
+pub(super) fn prepare(engine: Engine, root: &Path) -> io::Result<String> {
+    let volume = of_tree(root);
+    let Ok(description) = engine.ask(&["volume", "inspect", &volume]) else {
+        engine.ask(&["volume", "create", "--label", &format!("rust={}", compiler::TESTED), &volume])?;
+        return Ok(compiler::TESTED.to_owned());
+    };
+    let description: serde_json::Value = serde_json::from_str(&description)?;
+    Ok(description[0]["Labels"]["rust"].as_str().unwrap_or(UNLABELLED).to_owned())
+}
+
+/// All volumes that `cargo lab` has made.
+pub(super) fn all(engine: Engine) -> io::Result<Vec<String>> {
+    let is_fingerprint = |text: &str| text.len() == 16 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+    let is_ours = |name: &&str| *name == CRATES || name.strip_prefix(PREFIX).is_some_and(is_fingerprint);
+    Ok(engine.ask(&["volume", "ls", "--quiet"])?.lines().filter(is_ours).map(str::to_owned).collect())
+}

@@ -1,0 +1,68 @@
+//! Runs the scenarios that the student has saved, for `cargo lab run` and `cargo lab watch`.
+
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use labrecord::play::{Beginning, OWN_SCENARIOS, Order, read_scenario};
+
+use super::replay::{End, Replayer};
+use super::session::shown;
+use crate::course::labs::Package;
+use crate::engine::seed::Seed;
+use crate::engine::suite::Suite;
+use crate::engine::time::Time;
+use crate::system::exit;
+
+/// The result of a saved scenario that did not pass.
+#[derive(Debug)]
+pub(crate) struct NotPassed {
+    /// [`exit::FAILED`], or [`exit::UNKNOWN`] if there is no verdict.
+    pub(crate) code: u8,
+    /// The file, the reason, and the command that shows more.
+    pub(crate) text: String,
+}
+
+/// The files with the saved scenarios of a package, sorted by name.
+pub(crate) fn files(root: &Path, package: Package) -> Vec<PathBuf> {
+    let entries =
+        fs::read_dir(root.join(package.directory()).join(OWN_SCENARIOS)).into_iter().flatten().flatten();
+    let scenarios = entries.filter(|entry| {
+        let name = entry.file_name().to_string_lossy().to_lowercase();
+        name.ends_with(".txt") && !name.starts_with('.')
+    });
+    let mut files = Vec::from_iter(scenarios.map(|entry| entry.path()));
+    files.sort();
+    files
+}
+
+/// Runs a scenario as `cargo lab play FILE` does. Returns `None` if it passes. Usually blocks for milliseconds.
+pub(crate) fn run(suite: &Suite, path: &Path, time: Time) -> io::Result<Option<NotPassed>> {
+    let file = shown(path);
+    let end = match prepare(suite, path, &file) {
+        Err(why) => End::Refused(why),
+        Ok(_) if time == Time::Real => End::Unknown("it needs virtual time".into()),
+        Ok((replayer, order)) => replayer.run(order, tempfile::tempdir()?.path())?.end,
+    };
+    let (code, line) = match end {
+        End::Reached(_) => return Ok(None),
+        End::Failed { report, .. } => {
+            (exit::FAILED, format!("FAILED  {file}: {}", report.trim().lines().next().unwrap_or_default()))
+        }
+        End::Refused(why) => (exit::FAILED, format!("FAILED  {why}")),
+        End::DoesNotApply(line, why) => (exit::UNKNOWN, format!("{file}:{line}: no verdict: {why}")),
+        End::Unknown(why) => (exit::UNKNOWN, format!("{file}: no verdict: {why}")),
+    };
+    Ok(Some(NotPassed { code, text: format!("{line}\n  to play it: cargo lab play {file}") }))
+}
+
+fn prepare(suite: &Suite, path: &Path, file: &str) -> Result<(Replayer, Order), String> {
+    let text = read_scenario(path, file)?;
+    let beginning = Beginning::of(file, &text)?;
+    let seed: Seed =
+        beginning.seed.as_deref().unwrap_or("1").parse().map_err(|why| format!("{file}: {why}"))?;
+    if !suite.has(beginning.test()) {
+        return Err(format!("{file}: there is no test {}", beginning.test()));
+    }
+    let replayer = Replayer::new(suite.clone(), beginning.test(), Seed { build: None, ..seed });
+    Ok((replayer, Order { file: file.to_owned(), text, notes: None, pauses: false }))
+}

@@ -1,0 +1,47 @@
+//! The student's saved scenarios. As under `cargo test`, they run without a filter, or with their own name as one.
+
+use std::io;
+use std::path::Path;
+
+use crossbeam_channel::Receiver;
+
+use crate::commands::play::{saved, shown};
+use crate::course::labs::Package;
+use crate::engine::builder::build_shown;
+use crate::engine::suite::Suite;
+use crate::engine::time::Time;
+use crate::system::exit;
+use crate::system::signals::is_closed;
+
+pub(super) const FILTER: &str = "own_scenarios";
+
+/// Returns an error if the tree at `root` has no saved scenario.
+pub(super) fn require(root: &Path) -> io::Result<()> {
+    if Package::all().all(|package| saved::files(root, package).is_empty()) {
+        return Err(io::Error::other(
+            "no scenario is saved: `cargo lab simplify --save NAME` saves a failure's story",
+        ));
+    }
+    Ok(())
+}
+
+/// Runs them all, and prints their results. Returns the exit code.
+pub(super) fn run(root: &Path, time: Time, interrupts: &Receiver<()>) -> io::Result<u8> {
+    let mut codes = Vec::new();
+    for package in Package::all().filter(|package| !saved::files(root, *package).is_empty()) {
+        let suite = Suite::open(build_shown(root, package).map_err(io::Error::other)?, package, root)?;
+        for file in saved::files(root, package) {
+            if is_closed(interrupts) {
+                return Ok(exit::INTERRUPTED);
+            }
+            match saved::run(&suite, &file, time)? {
+                None => println!("ok      {}", shown(&file)),
+                Some(result) => {
+                    println!("{}", result.text);
+                    codes.push(result.code);
+                }
+            }
+        }
+    }
+    Ok(exit::worst(&codes))
+}

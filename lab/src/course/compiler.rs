@@ -1,0 +1,48 @@
+//! The version of Rust that a course uses. A seed gives the same run only with the same compiler, and the simulation
+//! depends on the code that it generates. So a class should get a new one only when its staff decide so.
+
+use std::path::Path;
+
+use crate::starter::Files;
+use crate::starter::allow_list::{HANDOUT, TOOLCHAIN};
+use crate::system::files::read_text;
+
+/// The newest version with which this release has passed its checks. It is the default of containers.
+pub(crate) const TESTED: &str = "1.95.0";
+const DEV_CONTAINER: &str = ".devcontainer/devcontainer.json";
+
+/// Returns an error unless this names exactly one stable compiler that can build the labs.
+pub(crate) fn check(version: &str) -> Result<(), String> {
+    let number = |part: &str| part.parse::<u32>().ok().filter(|number| number.to_string() == part);
+    let numbers = |text: &str| text.split('.').map(number).collect::<Option<Vec<_>>>().unwrap_or_default();
+    let oldest = env!("CARGO_PKG_RUST_VERSION");
+    if numbers(version).len() != 3 {
+        return Err(format!(
+            "{version:?} is not one version of Rust: write three numbers, as in \"{TESTED}\""
+        ));
+    }
+    if numbers(version) < numbers(oldest) {
+        return Err(format!("the labs need Rust {oldest} or later"));
+    }
+    Ok(())
+}
+
+/// Makes rustup and the dev container use this version in everything that is made from the clone's `files`.
+pub(crate) fn pin(files: &mut Files, version: &str) {
+    let text = format!(
+        "# Your course's compiler, which the grader uses too.\n[toolchain]\nchannel = \"{version}\"\n"
+    );
+    files.insert(format!("{HANDOUT}{TOOLCHAIN}"), text.into_bytes().into());
+    if let Some(settings) = files.get_mut(DEV_CONTAINER) {
+        let text = String::from_utf8_lossy(settings)
+            .replace(&format!("rust:{TESTED}-"), &format!("rust:{version}-"));
+        *settings = text.into_bytes().into();
+    }
+}
+
+/// The version that the tree at `root` names for rustup, if it names exactly one.
+pub(crate) fn of_tree(root: &Path) -> Option<String> {
+    let settings: toml::Table = toml::from_str(&read_text(&root.join(TOOLCHAIN)).ok()?).ok()?;
+    let version = settings.get("toolchain")?.get("channel")?.as_str()?;
+    check(version).ok().map(|()| version.to_owned())
+}

@@ -1,0 +1,214 @@
+//! Runs `cargo lab` as on a system without virtual time, with a stand-in for the container engine.
+//! `make check_container` uses a real one.
+
+use std::fs;
+use std::io::{BufRead as _, BufReader};
+use std::os::unix::fs::{PermissionsExt as _, symlink};
+use std::path::PathBuf;
+use std::process::{Command, Stdio};
+
+use lab::stand_in::{GOOD, assert_says, put, put_workspace};
+use rustix::process::{Pid, Signal, kill_process};
+use tempfile::TempDir;
+
+/// An engine that prints its arguments. In place of a container, it runs the script in `INSIDE`, for which `outside`
+/// names the source of a mount.
+const ENGINE: &str = r#"#!/bin/sh
+PATH=/usr/bin:/bin
+arguments=$(printf '%s\n' "$@")
+outside() { echo "$arguments" | sed -n "s|^type=bind,\"source=\(.*\)\",target=$1\$|\1|p"; }
+case "$1 $2" in
+    info*) [ "$STOPPED" != "${0##*/}" ] && echo linux ;;
+    'image inspect') [ -n "$HAS_GDB" ] ;;
+    'volume inspect') [ -n "$VOLUME" ] && echo "$VOLUME" ;;
+    'volume ls') printf '%s\n' raft-labs-0123456789abcdef raft-labs-crates raft-labs-notes ;;
+    build*) echo "$*"; for last; do :; done; cat "$last/Dockerfile"; [ -z "$OFFLINE" ] ;;
+    run*) echo "${0##*/} $*"; eval "$INSIDE" ;;
+esac
+"#;
+
+/// A computer that has git, some engines, and no compiler.
+struct Laptop {
+    home: TempDir,
+    tree: PathBuf,
+}
+
+impl Laptop {
+    fn with(engines: &[&str]) -> Laptop {
+        let home = tempfile::tempdir().unwrap();
+        let laptop = Laptop { tree: home.path().canonicalize().unwrap().join("X, Y"), home };
+        put_workspace(&laptop.tree, &[("raft", GOOD, &["lab::a_2A"])]);
+        laptop.install(
+            "git",
+            &format!("#!/bin/sh\nPATH='{}'\nexec git \"$@\"\n", std::env::var("PATH").unwrap()),
+        );
+        engines.iter().for_each(|engine| laptop.install(engine, ENGINE));
+        laptop
+    }
+
+    fn of_teacher(engines: &[&str]) -> Laptop {
+        let laptop = Laptop::with(engines);
+        put(&laptop.tree, "staff/labgrade/Cargo.toml", "");
+        laptop.git(&["init"]);
+        laptop
+    }
+
+    fn install(&self, name: &str, script: &str) {
+        put(self.home.path(), &format!("bin/{name}"), script);
+        fs::set_permissions(self.home.path().join("bin").join(name), fs::Permissions::from_mode(0o755))
+            .unwrap();
+    }
+
+    fn git(&self, arguments: &[&str]) {
+        let output = Command::new("git").args(arguments).current_dir(&self.tree).output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+    }
+
+    fn command(&self, line: &str) -> Command {
+        let mut command = crate::command(&self.tree, &Vec::from_iter(line.split(' ')));
+        command.env_clear().env("PATH", self.home.path().join("bin")).env("HOME", self.home.path());
+        command.env("LAB_CONTAINER", "auto");
+        command
+    }
+
+    /// Runs a command line, and checks its exit code. Returns its output, with `~` for the home directory.
+    #[track_caller]
+    fn lab(&self, variables: &[(&str, &str)], line: &str, code: i32) -> String {
+        let output = self.command(line).envs(variables.iter().copied()).output().unwrap();
+        let said = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert_eq!(output.status.code(), Some(code), "{line}: {said}");
+        said.replace(self.tree.parent().unwrap().to_str().unwrap(), "~")
+    }
+}
+
+#[test]
+fn a_container_runs_the_same_command_in_the_same_tree() {
+    let laptop = Laptop::with(&["docker"]);
+    let set = [("LANG", "C"), ("LAB_ENV", "PATH, VERBOSE"), ("VERBOSE", "1"), ("INSIDE", "exit 3")];
+    let said = laptop.lab(&set, "run a_2A --seeds 1", 3);
+    let has = |name| said.contains(&format!("--env {name}"));
+    assert_eq!(
+        ["LANG", "VERBOSE", "PATH", "INSIDE", "LAB_CONTAINER"].map(has),
+        [true, true, false, false, false]
+    );
+    let tree = r#"type=bind,"source=~/X, Y","target=~/X, Y" "#;
+    assert_says(&said, &[tree, &tree.replace('Y', "Y/target/lab-reports"), " -- run a_2A --seeds 1\n"]);
+    assert!(!said.contains("SYS_ADMIN") && !said.contains("--publish"), "{said}");
+    assert!(!laptop.lab(&[], "run 2A --time real", 2).contains("docker"));
+}
+
+#[test]
+fn an_engine_that_is_not_started_stops_the_command() {
+    let (laptop, stopped) = (Laptop::with(&["docker"]), [("STOPPED", "docker")]);
+    assert_says(&laptop.lab(&stopped, "watch --once", 2), &["start Docker", "LAB_CONTAINER=no"]);
+    assert_says(&laptop.lab(&stopped, "doctor", 1), &["MISSING virtual time  no: docker is installed"]);
+    assert_says(&laptop.lab(&[("LAB_CONTAINER", "container")], "run", 2), &["are not supported"]);
+    laptop.install("podman", ENGINE);
+    assert_says(&laptop.lab(&stopped, "doctor", 0), &["podman run ", " -- doctor\n"]);
+}
+
+#[test]
+fn watch_gets_a_port_a_pager_and_the_browser_outside() {
+    let laptop = Laptop::with(&["docker"]);
+    laptop.install("xdg-open", "#!/bin/sh\necho \"opened $1\" >\"$HOME/pipe\"\n");
+    put(&laptop.tree, "target/lab-reports/a.html", "");
+    let script = r#"mkfifo ~/pipe; cd "$(outside /cargo-lab-outside)" || exit
+        printf /lab/a.html >new; mv new open; timeout 100 cat ~/pipe"#;
+    let said = laptop.lab(&[("INSIDE", script)], "watch", 0);
+    assert_says(&said, &["--publish=127.0.0.1:", "gdb less", "opened ~/X, Y/target/lab-reports/a.html"]);
+    assert_says(&laptop.lab(&[("OFFLINE", "1")], "debug a_2A", 2), &["could not add gdb"]);
+}
+
+#[test]
+fn the_signal_to_terminate_reaches_the_engine() {
+    let laptop = Laptop::with(&["docker"]);
+    let mut command = laptop.command("container bash");
+    let mut child =
+        command.env("INSIDE", "exec cat").stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+    let _stays_open = child.stdin.take();
+    let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
+    assert_says(&lines.next().unwrap().unwrap(), &["docker run"]);
+    kill_process(Pid::from_child(&child), Signal::TERM).unwrap();
+    assert_eq!((child.wait().unwrap().code(), lines.count()), (Some(130), 0));
+}
+
+#[test]
+fn a_tree_keeps_its_compiler_until_its_course_chooses_one() {
+    let laptop = Laptop::with(&["docker"]);
+    let said =
+        |volume| laptop.lab(&[("VOLUME", volume), ("HAS_GDB", "1")], "container cargo clean -p raft", 0);
+    assert_says(&said(""), &["raft-labs-gdb:1.", "-bookworm cargo clean -p raft\n"]);
+    assert_says(&said(r#"[{"Labels": null}]"#), &["raft-labs-gdb:1-bookworm"]);
+    let labelled = r#"[{"Labels": {"rust": "1.88.0"}}]"#;
+    assert_says(&said(labelled), &[":1.88.0-bookworm"]);
+    put(&laptop.tree, "rust-toolchain.toml", "toolchain.channel = '1.90.0'");
+    assert_says(&said(labelled), &[":1.90.0-bookworm", "RUSTUP_TOOLCHAIN=1.90.0"]);
+}
+
+#[test]
+fn only_our_volumes_are_removed() {
+    let laptop = Laptop::with(&["docker"]);
+    assert_eq!(laptop.lab(&[], "container --clean", 0), "There is nothing to remove.\n");
+    let said = laptop.lab(&[], "container --clean-all", 0);
+    assert!(said.lines().count() == 2 && !said.contains("notes"), "{said}");
+    laptop.lab(&[], "container", 2);
+    assert_says(&laptop.lab(&[("LAB_CONTAINER", "no")], "container git --version", 0), &["git version"]);
+}
+
+#[test]
+fn mirrors_and_proxies_reach_the_container() {
+    let laptop = Laptop::with(&["docker"]);
+    let settings =
+        "build.rustc-wrapper = 'private'\nregistries.ours.token = 'private'\nsource.near.directory = 'bin'";
+    put(laptop.home.path(), ".cargo/config.toml", settings);
+    let set = [
+        ("LAB_IMAGE", "mirror.test/rust"),
+        ("https_proxy", "http://127.0.0.1:7890"),
+        ("HTTP_PROXY", "http://me:private@proxy.test:80"),
+        ("INSIDE", r#"cat "$(outside /usr/local/cargo/config.toml)""#),
+    ];
+    let said = laptop.lab(&set, "container cargo fetch", 0);
+    assert_says(&said, &["--env https_proxy=http://host.docker.internal:7890 ", "--env HTTP_PROXY "]);
+    assert_says(&said, &[" mirror.test/rust:1.", "directory = \"~/bin\"", "source=~/bin,"]);
+    assert!(!said.contains("private"), "{said}");
+}
+
+#[test]
+fn without_an_engine_a_command_of_the_staff_stops_with_one_line() {
+    let said = Laptop::of_teacher(&[]).lab(&[], "handout --out ../tree", 2);
+    assert!(said.lines().count() == 1 && said.contains("needs Linux or a container"), "{said}");
+}
+
+#[test]
+fn the_grader_gets_the_places_that_the_command_names() {
+    let laptop = Laptop::of_teacher(&["docker"]);
+    for name in ["class/amy.zip", "rules/policy.toml", "term/notes"] {
+        put(laptop.home.path(), name, "");
+    }
+    symlink("../class", laptop.tree.join("link")).unwrap();
+    put(&laptop.tree, "course.toml", "course = 2023\nreleased = 2\nrust = '1.90.0'");
+    let line = "batch link --policy=../rules/policy.toml --out ../term/a/b --roster r.csv";
+    let said = laptop.lab(&[("RUSTUP_TOOLCHAIN", "1.88.0")], line, 0);
+    assert_says(
+        &said,
+        &["source=~/class,", "source=~/rules,", "source=~/term,", "SYS_ADMIN", "rust:1.90.0-"],
+    );
+    assert_says(&said, &[" -- batch ~/class --policy=~/rules/policy.toml --out ~/term/a/b --roster r.csv\n"]);
+    assert!(!said.contains("source=~,"), "{said}");
+    assert_says(&laptop.lab(&[], "handout --out /no-such-directory", 2), &["the top of a disk"]);
+    laptop.git(&["init", "--separate-git-dir=../elsewhere"]);
+    assert_says(&laptop.lab(&[], "handout --out ../tree", 2), &["cannot see this tree's git repository"]);
+}
+
+#[test]
+fn a_release_is_made_inside_and_pushed_from_outside() {
+    let laptop = Laptop::of_teacher(&["docker"]);
+    laptop.git(&["init", "--bare", "../labs.git"]);
+    let address = format!("file://{}/labs.git", laptop.home.path().display());
+    put(&laptop.tree, "course.toml", &format!("course = 2023\nreleased = 0\naddress = '{address}'"));
+    put(laptop.home.path(), "files/handout/release.toml", "course = 2023\nlabs = ['L0']");
+    assert_says(&laptop.lab(&[("INSIDE", "false")], "handout --release", 2), &["nothing was pushed"]);
+    let said = laptop.lab(&[("INSIDE", r#"cp -R ~/files "$(outside /package)""#)], "handout --release", 0);
+    assert_says(&said, &["Released: L0."]);
+    laptop.git(&["--git-dir=../labs.git", "show", "HEAD:handout/release.toml"]);
+}

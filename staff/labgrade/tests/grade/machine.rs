@@ -1,0 +1,44 @@
+//! The grader refuses a machine on which it would use another compiler, or a weaker jail than the staff expect.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
+use std::process::Command;
+
+use crate::course::{assert_says, course, labgrade, put, said};
+
+/// A stand-in for rustup, with the default 1.88.0 and also 1.90.0. Neither has Cargo, so the grader names its choice.
+const RUSTC: &str = r#"#!/bin/sh
+version=${RUSTUP_TOOLCHAIN:-1.88.0}
+case $version in 1.88.0 | 1.90.0) echo "rustc $version" ;; *) exit 1 ;; esac
+"#;
+
+#[test]
+fn the_grader_takes_the_compiler_of_the_course_or_stops() {
+    let place = course();
+    put(&place, "rustc", RUSTC);
+    fs::set_permissions(place.join("rustc"), fs::Permissions::from_mode(0o755)).unwrap();
+    put(&place, "course/handout/release.toml", "course = 2023\nlabs = ['2A']");
+    for (version, words) in [("1.90.0", "in \"rustc 1.90.0\""), ("1.91.0", "rustup toolchain install 1.91.0")]
+    {
+        put(&place, "course/rust-toolchain.toml", &format!("toolchain.channel = '{version}'"));
+        let mut grader = labgrade(&place, &["grade", "--prepare"]);
+        grader.env("RUSTC", place.join("rustc")).env_remove("RUSTUP_TOOLCHAIN");
+        assert_says(&said(&mut grader, 2), &[words]);
+    }
+}
+
+#[test]
+fn the_container_of_cargo_lab_must_allow_namespaces() {
+    if !rustix::process::geteuid().is_root() {
+        println!("not tried: only root can drop the capability");
+        return;
+    }
+    let place = course();
+    let mut grader = Command::new("setpriv");
+    grader.args(["--bounding-set=-sys_admin", "--inh-caps=-sys_admin", env!("CARGO_BIN_EXE_labgrade")]);
+    grader
+        .args(["grade", "--prepare", "--course=course"])
+        .current_dir(&*place)
+        .env("LABCONTAINER_OUTSIDE", &*place);
+    assert_says(&said(&mut grader, 2), &["this container refuses namespaces"]);
+}
