@@ -93,6 +93,7 @@ fn a_container_runs_the_same_command_in_the_same_tree() {
     );
     let tree = r#"type=bind,"source=~/X, Y","target=~/X, Y" "#;
     assert_says(&said, &[tree, &tree.replace('Y', "Y/target/lab-reports"), " -- run a_2A --seeds 1\n"]);
+    assert_says(&said, &[&tree.replace('Y', "Y/target/lab-stress")]);
     assert!(!said.contains("SYS_ADMIN") && !said.contains("--publish"), "{said}");
     assert!(!laptop.lab(&[], "run 2A --time real", 2).contains("docker"));
 }

@@ -13,6 +13,8 @@ use crate::commands::play::server::{PUBLISHED, free_port};
 use crate::course::{compiler, staff_file};
 use crate::system::{git, signals};
 
+/// The parts of a tree's `target` that are the same inside and outside, because commands name their files.
+const SHARED: [&str; 2] = [REPORTS, "target/lab-stress"];
 /// Cargo's directory in the image.
 const CARGO_HOME: &str = "/usr/local/cargo";
 /// The path in the container of the directory for requests.
@@ -44,11 +46,13 @@ impl Container {
     pub(super) fn new(engine: Engine, root: &Path, rust: Option<String>, gdb: Gdb) -> io::Result<Container> {
         let rust = rust.unwrap_or(volumes::prepare(engine, root)?);
         let image = image::prepare(engine, &rust, gdb)?;
-        fs::create_dir_all(root.join(REPORTS))?;
         let mut mounts = Mounts::new(root);
         let tree = mounts.tree.clone();
         mounts.volume(&volumes::of_tree(root), &format!("{tree}/target"));
-        mounts.bind(&root.join(REPORTS), &format!("{tree}/{REPORTS}"));
+        for part in SHARED {
+            fs::create_dir_all(root.join(part))?;
+            mounts.bind(&root.join(part), &format!("{tree}/{part}"));
+        }
         mounts.volume(volumes::CRATES, &format!("{CARGO_HOME}/registry"));
         let mut variables = settings::variables(engine, &mut mounts)?;
         variables.extend(TRUSTED_BY_GIT.map(String::from));

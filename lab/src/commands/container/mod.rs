@@ -37,7 +37,7 @@ use launch::Container;
 
 /// The variable that only our containers have. It names the directory for requests to the program outside.
 const OUTSIDE: &str = "LABCONTAINER_OUTSIDE";
-/// The part of a tree's `target` that is the same inside and outside.
+/// The directory of a tree's reports and timelines.
 const REPORTS: &str = "target/lab-reports";
 /// The path of this program's sources in the container.
 const SOURCES: &str = "/cargo-lab";

@@ -110,8 +110,10 @@ fn make_namespaces(is_root: bool) -> io::Result<()> {
 
 /// Whether this process is in a user namespace with only one user.
 fn in_user_namespace() -> bool {
-    let map = fs::read_to_string("/proc/self/uid_map").unwrap_or_default();
-    // Podman without root maps one user in its first line, and thousands in the second.
+    has_one_user(&fs::read_to_string("/proc/self/uid_map").unwrap_or_default())
+}
+
+fn has_one_user(map: &str) -> bool {
     map.split_whitespace().skip(2).eq(["1"])
 }
 
@@ -238,5 +240,15 @@ impl Jail {
         let mut command = Command::new(parts.next().map_or_else(PathBuf::new, PathBuf::from));
         command.args(parts).env_clear().envs(self.environment.iter().cloned()).current_dir(&self.directory);
         command
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    /// Podman without root has the second map, with enough users to run submissions as another one.
+    #[test]
+    fn all_lines_of_a_map_of_users_count() {
+        assert!(super::has_one_user("0 501 1\n"));
+        assert!(!super::has_one_user("0 501 1\n1 100000 65536\n"));
     }
 }
