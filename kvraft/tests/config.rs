@@ -99,10 +99,10 @@ pub(crate) fn objection<F>(setting: Setting, files: &Path, body: F) -> Option<St
 where
     F: Fn(&Config) + Send + Sync + 'static,
 {
-    objection_of(TestName::of::<F>(), setting, files, Box::new(body))
+    failure_report(TestName::of::<F>(), setting, files, Box::new(body))
 }
 
-fn objection_of(name: TestName, setting: Setting, files: &Path, body: Body) -> Option<String> {
+fn failure_report(name: TestName, setting: Setting, files: &Path, body: Body) -> Option<String> {
     labtest::objection(name, Some(files.to_path_buf()), move |run| body(&Config::new(run, name, setting)))
 }
 

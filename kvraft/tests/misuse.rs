@@ -18,7 +18,7 @@ fn with_clerks(clerk: fn(Servers) -> Store) -> Setting {
 }
 
 /// The report of the harness on a test that must fail.
-struct Objection {
+struct FailedRun {
     report: String,
     /// The page with the history, if one was written.
     page: Option<String>,
@@ -26,18 +26,18 @@ struct Objection {
     log: String,
 }
 
-impl Objection {
+impl FailedRun {
     #[track_caller]
-    fn to<F>(setting: Setting, body: F) -> Objection
+    fn of<F>(setting: Setting, body: F) -> FailedRun
     where
         F: Fn(&Config) + Send + Sync + 'static,
     {
         // Each seed has its own files there.
         let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join("objections");
-        Objection::read(objection(setting, &directory, body).expect("the harness did not object"), &directory)
+        FailedRun::read(objection(setting, &directory, body).expect("the harness did not object"), &directory)
     }
 
-    fn read(report: String, directory: &Path) -> Objection {
+    fn read(report: String, directory: &Path) -> FailedRun {
         let files = report.lines().filter_map(|line| line.split_once(": "));
         let files = files.filter(|(_, path)| path.starts_with(&*directory.to_string_lossy()));
         let taken = |(what, path): (&str, &str)| {
@@ -49,7 +49,7 @@ impl Objection {
         let file =
             |what: &str| files.iter().find(|(said, _)| said.starts_with(what)).map(|(_, text)| text.clone());
         let log = file("event by event").expect("there is a log");
-        Objection { page: file("all "), log, report }
+        FailedRun { page: file("all "), log, report }
     }
 
     /// The operations that contradict each other, according to the event log: client and name of each.
@@ -97,7 +97,7 @@ fn stale(servers: Servers) -> Store {
 /// No check in the test notices the mistake. The history shows it after the run.
 #[test]
 fn a_stale_read_is_reported_with_a_picture_a_page_and_earlier_events() {
-    let objection = Objection::to(with_clerks(stale), |cfg| {
+    let failed = FailedRun::of(with_clerks(stale), |cfg| {
         let (mut writer, mut reader) = (cfg.clerk(), cfg.clerk());
         writer.put("k", "old");
         reader.get("k");
@@ -105,7 +105,7 @@ fn a_stale_read_is_reported_with_a_picture_a_page_and_earlier_events() {
         writer.put("k", "new");
         reader.get("k");
     });
-    objection.says(&[
+    failed.says(&[
         "not linearizable: on \"k\": an acknowledged write vanished\n",
         "clerk 0's put \"new\" (#2)",
         " answers clerk 1's get \"k\" of ",
@@ -113,24 +113,19 @@ fn a_stale_read_is_reported_with_a_picture_a_page_and_earlier_events() {
         "server 1 crashes",
         "to see it again",
     ]);
-    objection.says(&[
-        "put \"k\" \"new\"",
-        "get \"k\" -> \"old\"",
-        "(from 0.",
-        "all 4 operations, on another: ",
-    ]);
+    failed.says(&["put \"k\" \"new\"", "get \"k\" -> \"old\"", "(from 0.", "all 4 operations, on another: "]);
     let by = |client: &str, op: &str| (client.to_string(), op.to_string());
     let core = [by("clerk 0", "put"), by("clerk 0", "put"), by("clerk 1", "get")];
-    assert_eq!(objection.core(), core, "{}", objection.log);
-    let page = objection.page.expect("there is a page");
+    assert_eq!(failed.core(), core, "{}", failed.log);
+    let page = failed.page.expect("there is a page");
     assert!(page.contains("server 1 crashes"), "the page does not show what happened");
 }
 
 /// A clerk with a key of its own notices the mistake itself. The history then adds to the report.
 #[test]
 fn a_clerk_reports_a_stale_read_of_its_own_key_at_once() {
-    let objection = Objection::to(with_clerks(stale), |cfg| Load::of(1).run(cfg));
-    objection.says(&["clerk 0 read the wrong value of \"0\"", "load.rs:", "not linearizable"]);
+    let failed = FailedRun::of(with_clerks(stale), |cfg| Load::of(1).run(cfg));
+    failed.says(&["clerk 0 read the wrong value of \"0\"", "load.rs:", "not linearizable"]);
 }
 
 /// The mistake in every fifth append of a clerk.
@@ -163,28 +158,28 @@ fn careless(servers: Servers, mistake: Mistake) -> Store {
 #[test]
 fn an_append_that_is_lost_is_missed() {
     let setting = with_clerks(|servers| careless(servers, Mistake::Forgotten));
-    let objection = Objection::to(setting, |cfg| {
+    let failed = FailedRun::of(setting, |cfg| {
         one_key(cfg);
     });
-    objection.says(&["key \"k\"", "`x 0 4 y` is missing", "not linearizable"]);
+    failed.says(&["key \"k\"", "`x 0 4 y` is missing", "not linearizable"]);
 }
 
 #[test]
 fn an_append_that_is_done_twice_is_noticed() {
     let setting = with_clerks(|servers| careless(servers, Mistake::Doubled));
-    let objection = Objection::to(setting, |cfg| {
+    let failed = FailedRun::of(setting, |cfg| {
         one_key(cfg);
     });
-    objection.says(&["key \"k\"", "`x 0 4 y` was appended 2 times", "not linearizable"]);
+    failed.says(&["key \"k\"", "`x 0 4 y` was appended 2 times", "not linearizable"]);
 }
 
 #[test]
 fn appends_out_of_order_are_noticed() {
     let setting = with_clerks(|servers| careless(servers, Mistake::Late));
-    let objection = Objection::to(setting, |cfg| {
+    let failed = FailedRun::of(setting, |cfg| {
         one_key(cfg);
     });
-    objection.says(&["key \"k\"", "is in the wrong order", "not linearizable"]);
+    failed.says(&["key \"k\"", "is in the wrong order", "not linearizable"]);
 }
 
 /// Answers from its own memory, and asks no server.
@@ -200,10 +195,10 @@ fn lonely(_: Servers) -> Store {
 #[test]
 fn an_operation_that_returns_in_a_minority_is_noticed() {
     let setting = Setting { servers: 5, ..with_clerks(lonely) };
-    let objection = Objection::to(setting, |cfg| {
+    let failed = FailedRun::of(setting, |cfg| {
         one_partition(cfg);
     });
-    objection.says(&["a put has returned to a clerk that can reach only servers", "a minority of 5"]);
+    failed.says(&["a put has returned to a clerk that can reach only servers", "a minority of 5"]);
 }
 
 /// Returns late from one kind of operation: from a put of `15`, or from a get if it has never put anything.
@@ -226,26 +221,26 @@ fn deaf(servers: Servers, to_puts: bool) -> Store {
 #[test]
 fn a_put_of_the_minority_that_does_not_complete_is_noticed() {
     let setting = Setting { servers: 5, ..with_clerks(|servers| deaf(servers, true)) };
-    let objection = Objection::to(setting, |cfg| {
+    let failed = FailedRun::of(setting, |cfg| {
         one_partition(cfg);
     });
-    objection.says(&["the put in the minority has not returned within 4 s"]);
+    failed.says(&["the put in the minority has not returned within 4 s"]);
 }
 
 #[test]
 fn a_get_of_the_minority_that_does_not_complete_is_noticed() {
     let setting = Setting { servers: 5, ..with_clerks(|servers| deaf(servers, false)) };
-    let objection = Objection::to(setting, |cfg| {
+    let failed = FailedRun::of(setting, |cfg| {
         one_partition(cfg);
     });
-    objection.says(&["the get in the minority has not returned within 4 s"]);
+    failed.says(&["the get in the minority has not returned within 4 s"]);
 }
 
 /// This also works if no other clerk waits. The report shows what the clerk waits for, since when, which
 /// servers it can reach, and what it has tried.
 #[test]
 fn an_operation_that_does_not_return_is_reported_with_all_that_is_known() {
-    let objection = Objection::to(with_clerks(students), |cfg| {
+    let failed = FailedRun::of(with_clerks(students), |cfg| {
         cfg.clerk().put("k", "v");
         cfg.phase("no server can be reached");
         cfg.clerk_at(&[]).get("k");
@@ -259,19 +254,19 @@ fn an_operation_that_does_not_return_is_reported_with_all_that_is_known() {
         "could not reach it: the link between them is cut",
         "server  state              term  vote  commit  log",
     ];
-    objection.says(&parts);
+    failed.says(&parts);
 }
 
 /// The servers answer, and say that they do not lead.
 #[test]
 fn a_report_shows_the_answers_that_a_clerk_does_not_accept() {
-    let objection = Objection::to(with_clerks(students), |cfg| {
+    let failed = FailedRun::of(with_clerks(students), |cfg| {
         cfg.phase("servers do not reach one another");
         cfg.all().for_each(|server| cfg.shut_down(server));
         cfg.all().for_each(|server| cfg.start(server));
         cfg.clerk().get("k");
     });
-    objection.says(&["has not returned within 30 s: the last answers to clerk 0: server 0 says "]);
+    failed.says(&["has not returned within 30 s: the last answers to clerk 0: server 0 says "]);
 }
 
 /// Time passes while a clerk is made, as on a real machine.
@@ -282,27 +277,27 @@ fn clerks_that_use_the_time_as_their_id_have_different_ids() {
         let name = format!("{:?}", Instant::now());
         Box::new(move |_: Op<'_>| name.clone())
     };
-    let objection = Objection::to(with_clerks(dated), |cfg| {
+    let failed = FailedRun::of(with_clerks(dated), |cfg| {
         let name = |client: usize| cfg.spawn(format!("client {client}"), |cfg| cfg.clerk().get("name"));
         let names: Vec<_> = (0..20).map(name).collect();
         let names: BTreeSet<String> = names.into_iter().map(|name| name.join()).collect();
         cfg.check(false, || format!("{} names", names.len()));
     });
-    objection.says(&["20 names"]);
+    failed.says(&["20 names"]);
 }
 
 /// A test must not pass if its schedule did not happen. In real time it goes on, since the machine may be the cause.
 #[test]
 fn a_message_that_does_not_come_is_missed() {
     const WENT_ON: &str = "the test went on in real time";
-    let objection = Objection::to(with_clerks(students), |cfg| {
+    let failed = FailedRun::of(with_clerks(students), |cfg| {
         let (control, clerk) = (cfg.control_messages(), cfg.clerk());
         control.next(Kind::Reply, End::AnyServer, clerk.end(), Fate::Deliver);
         control.wait("an answer to a clerk that asks nothing");
         assert!(labtest::is_simulated(), "{WENT_ON}");
     });
-    if !objection.report.contains(WENT_ON) {
-        objection.says(&["an answer to a clerk that asks nothing has not happened within 10 s"]);
+    if !failed.report.contains(WENT_ON) {
+        failed.says(&["an answer to a clerk that asks nothing has not happened within 10 s"]);
     }
 }
 
@@ -316,10 +311,10 @@ fn forgetful(mut servers: Servers) -> Store {
 
 #[test]
 fn a_clerk_that_makes_needless_calls_is_told_to_remember_the_leader() {
-    let objection = Objection::to(with_clerks(forgetful), |cfg| {
+    let failed = FailedRun::of(with_clerks(forgetful), |cfg| {
         load::speed(cfg);
     });
-    objection.says(&["the clerk changed servers", "remember the leader"]);
+    failed.says(&["the clerk changed servers", "remember the leader"]);
 }
 
 /// Pauses before each append.
@@ -335,10 +330,10 @@ fn slow(servers: Servers) -> Store {
 
 #[test]
 fn a_clerk_that_pauses_is_too_slow_and_its_stage_is_named() {
-    let objection = Objection::to(with_clerks(slow), |cfg| {
+    let failed = FailedRun::of(with_clerks(slow), |cfg| {
         load::speed(cfg);
     });
-    objection.says(&[
+    failed.says(&[
         "operations, one after the other, took",
         "at most 33.3ms",
         "the clerk takes long to reach the server",

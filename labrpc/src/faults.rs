@@ -191,7 +191,7 @@ mod tests {
     use super::*;
     use crate::draws::Seed;
 
-    fn objection(faults: Faults) -> String {
+    fn error_of(faults: Faults) -> String {
         let panic = catch_unwind(|| faults.validate()).expect_err("accepted");
         *panic.downcast::<String>().expect("a message")
     }
@@ -211,7 +211,7 @@ mod tests {
             ("long_request_delay_range is 2s..=1s", Faults { long_request_delay_range: empty, ..base() }),
             ("request_delay_max is 86401s", Faults { request_delay_max: day, ..base() }),
         ] {
-            let text = objection(faults);
+            let text = error_of(faults);
             assert!(text.starts_with(&format!("Faults::{field}")), "{text}");
         }
     }

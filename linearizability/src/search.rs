@@ -33,7 +33,7 @@ use smallvec::SmallVec;
 use crate::bits::Bits;
 use crate::history::Interval;
 use crate::procedure::Slice;
-use crate::timeline::{Place, Timeline};
+use crate::timeline::{OperationBit, Timeline};
 
 /// The search's view of a model: a sequential object whose operations are numbered in the order of their
 /// calls.
@@ -177,9 +177,9 @@ impl<M: Machine> Search<M> {
             }
             let (op, state) = frame.choices.pop().expect("checked above");
             let mut config = Config { state, ..frame.config.clone() };
-            match self.timeline.place(op) {
-                Place::Slot(slot) => config.done.insert(slot),
-                Place::Pending(index) => config.pending.insert(index),
+            match self.timeline.bit(op) {
+                OperationBit::Slot(slot) => config.done.insert(slot),
+                OperationBit::Pending(index) => config.pending.insert(index),
             }
             let order_len = self.order.len();
             self.order.push(op);

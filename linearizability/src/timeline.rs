@@ -8,7 +8,7 @@ use crate::history::{Interval, NEVER};
 
 /// The bit that represents an operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Place {
+pub(crate) enum OperationBit {
     /// The operation returns: it has the bit of a slot from call to return.
     Slot(usize),
     /// The operation never returns: it has its own bit.
@@ -19,7 +19,7 @@ pub(crate) enum Place {
 pub(crate) struct Timeline {
     intervals: Vec<Interval>,
     twins: Vec<u32>,
-    places: Vec<Place>,
+    bits: Vec<OperationBit>,
     /// Completed operations by return.
     returns: Vec<u32>,
     /// By index of a return: the completed operations in flight, and the number of operations called before
@@ -38,41 +38,41 @@ impl Timeline {
         let mut returns: Vec<u32> = (0..count as u32).filter(|&op| ret(op) != NEVER).collect();
         returns.sort_unstable_by_key(|&op| ret(op));
         let (mut in_flight, mut called_before) = (Vec::new(), Vec::new());
-        let (mut places, mut never) = (Vec::with_capacity(count), Vec::new());
+        let (mut bits, mut never) = (Vec::with_capacity(count), Vec::new());
         // The operation in each slot.
         let mut slots: Vec<Option<u32>> = Vec::new();
         for &returning in &returns {
-            while places.len() < count && intervals[places.len()].call < ret(returning) {
-                let op = places.len() as u32;
+            while bits.len() < count && intervals[bits.len()].call < ret(returning) {
+                let op = bits.len() as u32;
                 if ret(op) == NEVER {
                     never.push(op);
-                    places.push(Place::Pending(never.len() - 1));
+                    bits.push(OperationBit::Pending(never.len() - 1));
                 } else {
                     let slot = slots.iter().position(Option::is_none).unwrap_or(slots.len());
                     slots.resize(slots.len().max(slot + 1), None);
                     slots[slot] = Some(op);
-                    places.push(Place::Slot(slot));
+                    bits.push(OperationBit::Slot(slot));
                 }
             }
             in_flight.push(slots.iter().flatten().copied().collect());
-            called_before.push(places.len() as u32);
-            let Place::Slot(slot) = places[returning as usize] else { unreachable!("it returns") };
+            called_before.push(bits.len() as u32);
+            let OperationBit::Slot(slot) = bits[returning as usize] else { unreachable!("it returns") };
             slots[slot] = None;
         }
         // Operations called after the last return never return, and nothing observed them, so the search
         // ignores them.
-        Timeline { intervals: intervals.to_vec(), twins, places, returns, in_flight, called_before, never }
+        Timeline { intervals: intervals.to_vec(), twins, bits, returns, in_flight, called_before, never }
     }
 
-    pub(crate) fn place(&self, op: u32) -> Place {
-        self.places[op as usize]
+    pub(crate) fn bit(&self, op: u32) -> OperationBit {
+        self.bits[op as usize]
     }
 
     /// The slot of an operation that returns.
     pub(crate) fn slot(&self, op: u32) -> usize {
-        match self.place(op) {
-            Place::Slot(slot) => slot,
-            Place::Pending(_) => unreachable!("only operations that return have slots"),
+        match self.bit(op) {
+            OperationBit::Slot(slot) => slot,
+            OperationBit::Pending(_) => unreachable!("only operations that return have slots"),
         }
     }
 
@@ -91,14 +91,14 @@ impl Timeline {
     pub(crate) fn called_between(&self, index: u32) -> impl Iterator<Item = u32> + '_ {
         let (from, to) = (self.called_before.get(index as usize - 1), self.called_before.get(index as usize));
         let ops = to.map_or(0..0, |to| from.copied().unwrap_or(0)..*to);
-        ops.filter(|op| matches!(self.place(*op), Place::Slot(_)))
+        ops.filter(|op| matches!(self.bit(*op), OperationBit::Slot(_)))
     }
 
     /// The pending operations called before a return and not in `used`: the first one of each kind.
     pub(crate) fn pending(&self, index: u32, used: &Bits) -> Vec<u32> {
         let called = self.never.partition_point(|op| *op < self.called_before[index as usize]);
         let mut kinds = FxHashSet::default();
-        let unused = self.never[..called].iter().enumerate().filter(|(place, _)| !used.contains(*place));
+        let unused = self.never[..called].iter().enumerate().filter(|(bit, _)| !used.contains(*bit));
         unused.map(|(_, op)| *op).filter(|op| kinds.insert(self.twins[*op as usize])).collect()
     }
 

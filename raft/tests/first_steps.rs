@@ -197,13 +197,13 @@ fn entries_stored_2B() {
         }
         cfg.phase("the leader is cut off: the next candidate has the entry at the end of its log");
         cfg.disconnect(names.servers["L"]);
-        let objection = || {
+        let violation = || {
             Violation::new(format!(
                 "both followers acknowledged an entry, but neither asked for votes within {RESPONSE} with that \
                  entry as its last: a candidate must name the last entry of its log in RequestVote (figure 2)"
             ))
         };
-        must(cfg, &stage, &names, "vote * -> * ends-at x", objection);
+        must(cfg, &stage, &names, "vote * -> * ends-at x", violation);
     });
 }
 
@@ -281,10 +281,10 @@ fn give(cfg: &Config, names: &mut Names) {
 
 /// Fails unless such a message was sent already, or is sent within [`RESPONSE`].
 #[track_caller]
-fn must(cfg: &Config, stage: &Stage, names: &Names, message: &str, objection: impl FnOnce() -> Violation) {
+fn must(cfg: &Config, stage: &Stage, names: &Names, message: &str, violation: impl FnOnce() -> Violation) {
     cfg.must(RESPONSE, stage.watch(&[pattern(message)], names), || {
-        let mut objection = objection();
-        objection.rule.get_or_insert(&rules::NO_AGREEMENT);
-        objection
+        let mut violation = violation();
+        violation.rule.get_or_insert(&rules::NO_AGREEMENT);
+        violation
     });
 }

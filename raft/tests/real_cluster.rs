@@ -144,12 +144,12 @@ fn patience_after_vote_2A() {
         for _ in 0..10 {
             cfg.sleep(Duration::from_secs(1));
             if let Some((server, candidate, after)) = stage.candidacy_after_vote(soon.clone()) {
-                let objection = Violation::new(format!(
+                let violation = Violation::new(format!(
                     "server {server} voted for server {candidate} and started its own election only {} ms later: a \
                      server must restart its election timer when it grants a vote (figure 2, rules for followers)",
                     after.as_millis()
                 ));
-                cfg.fail_under(&rules::ELECTION_TIMEOUT, objection.servers([server, candidate]));
+                cfg.fail_under(&rules::ELECTION_TIMEOUT, violation.servers([server, candidate]));
             }
         }
         let has_voted = || stage.has_granted_vote().then_some(());

@@ -11,7 +11,7 @@ pub type Violation = labrecord::Violation<&'static Rule>;
 /// The verdict of an oracle on an event, or of a check.
 pub type Judged = Result<(), Box<Violation>>;
 
-/// Formats an objection as reports show it: its text and its rule.
-pub(crate) fn in_words(objection: &Violation) -> String {
-    objection.rule.map_or(objection.text.clone(), |rule| format!("{}\n{rule}", objection.text))
+/// Formats a violation as reports show it: its text and its rule.
+pub(crate) fn in_words(violation: &Violation) -> String {
+    violation.rule.map_or(violation.text.clone(), |rule| format!("{}\n{rule}", violation.text))
 }

@@ -174,7 +174,7 @@ impl<M: Recordable> ClerkHistory<M> {
         let history = answers.restore(recorder.finish()).of("clerk");
         let options = Options { configurations: CONFIGURATIONS, ..Options::default() };
         let verdict = check(&M::default(), &history, &options);
-        let Some(text) = objection::<M>(&history, &verdict) else {
+        let Some(text) = violation::<M>(&history, &verdict) else {
             if let Some(evidence) = is_reviewed().then(|| M::evidence(&history)).flatten() {
                 self.run.leave_evidence(evidence);
             }
@@ -248,8 +248,8 @@ fn in_event_stream<I, O>(
     core.iter().filter_map(number).collect()
 }
 
-/// The objection to a history that is impossible or undecided.
-fn objection<M: Recordable>(history: &History<M::Input, M::Output>, verdict: &Verdict) -> Option<String> {
+/// The violation in a history that is impossible or undecided.
+fn violation<M: Recordable>(history: &History<M::Input, M::Output>, verdict: &Verdict) -> Option<String> {
     match verdict {
         Verdict::Linearizable(_) => None,
         Verdict::Unknown(why) => {
@@ -270,10 +270,10 @@ mod tests {
     fn an_unknown_verdict_is_reported_as_inconclusive() {
         let history = History::new(Vec::new()).unwrap();
         let unknown = Unknown::OutOfConfigurations { configurations: 7, undecided: 1, partitions: 2 };
-        let objection = objection::<KvStore>(&history, &Verdict::Unknown(unknown)).unwrap();
+        let violation = violation::<KvStore>(&history, &Verdict::Unknown(unknown)).unwrap();
         assert!(
-            objection.contains("no pass") && objection.contains("inconclusive: undecided after 7"),
-            "{objection}"
+            violation.contains("no pass") && violation.contains("inconclusive: undecided after 7"),
+            "{violation}"
         );
     }
 

@@ -63,15 +63,15 @@ impl<N: Node> Testbed<N> {
         let has_snapshot = |other: &usize| *other != server && self.snapshot_size(*other) > 0;
         let others: Vec<usize> = groups.members(group).filter(has_snapshot).collect();
         let leader = || self.cluster().leader(group).filter(|leader| others.contains(leader));
-        if let Some(objection) = size_objection(server, state, snapshot, max_raft_state, &others, leader) {
-            self.fail_under(&rules::LOG_TRIMMED, Violation::new(objection).server(server));
+        if let Some(violation) = size_violation(server, state, snapshot, max_raft_state, &others, leader) {
+            self.fail_under(&rules::LOG_TRIMMED, Violation::new(violation).server(server));
         }
     }
 }
 
-/// The objection to the sizes on a server's disk, if there is one. `others` are the other servers of its
+/// The violation in the sizes on a server's disk, if there is one. `others` are the other servers of its
 /// group that have a snapshot, and `leader` tells which of them leads.
-fn size_objection(
+fn size_violation(
     server: usize,
     state: usize,
     snapshot: usize,
@@ -106,22 +106,22 @@ fn size_objection(
 
 #[cfg(test)]
 mod tests {
-    use super::size_objection;
+    use super::size_violation;
 
     #[test]
     fn a_log_that_is_not_trimmed_and_a_snapshot_that_is_not_wanted_are_named() {
-        let untrimmed = size_objection(2, 8001, 9, Some(1000), &[], || None).unwrap();
+        let untrimmed = size_violation(2, 8001, 9, Some(1000), &[], || None).unwrap();
         assert!(
             untrimmed.contains("server 2 has 8001 bytes") && untrimmed.contains("8 times"),
             "{untrimmed}"
         );
-        let ignored = size_objection(2, 8001, 0, Some(1000), &[1, 3], || None).unwrap();
+        let ignored = size_violation(2, 8001, 0, Some(1000), &[1, 3], || None).unwrap();
         assert!(ignored.contains("It has no snapshot, but server 1 has one"), "{ignored}");
-        let of_leader = size_objection(2, 8001, 0, Some(1000), &[1, 3], || Some(3)).unwrap();
+        let of_leader = size_violation(2, 8001, 0, Some(1000), &[1, 3], || Some(3)).unwrap();
         assert!(of_leader.contains("server 3, the leader, has one"), "{of_leader}");
-        let unwanted = size_objection(1, 5, 7, None, &[], || None).unwrap();
+        let unwanted = size_violation(1, 5, 7, None, &[], || None).unwrap();
         assert!(unwanted.contains("server 1 has saved a snapshot of 7 bytes"), "{unwanted}");
-        assert_eq!(size_objection(0, 8000, 99, Some(1000), &[], || None), None);
-        assert_eq!(size_objection(0, 1 << 20, 0, None, &[], || None), None);
+        assert_eq!(size_violation(0, 8000, 99, Some(1000), &[], || None), None);
+        assert_eq!(size_violation(0, 1 << 20, 0, None, &[], || None), None);
     }
 }

@@ -18,7 +18,8 @@ pub type Body = Box<dyn FnOnce(&Testbed) + Send>;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
-    /// A story of faults. It also fails after a needless election, or if a server does not catch up at the end.
+    /// An ordinary test with faults, not a [shrunk counterexample](labrecord::story::Story).
+    /// It also fails after a needless election, or if a server does not catch up at the end.
     Story,
     /// One particular schedule, which hardly depends on chance.
     Targeted,

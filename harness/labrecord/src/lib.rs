@@ -91,7 +91,7 @@ impl<T: Display, R> From<T> for Violation<R> {
 }
 
 impl<R> Violation<R> {
-    /// Creates an objection that consists only of a text.
+    /// Creates a violation that consists only of a text.
     pub fn new(text: impl Display) -> Violation<R> {
         text.into()
     }
@@ -125,20 +125,20 @@ impl<R> Violation<R> {
         self
     }
 
-    /// Prefixes the objection's text with `words`.
+    /// Prefixes the violation's text with `words`.
     pub fn after(mut self: Box<Self>, words: &str) -> Box<Violation<R>> {
         self.text.insert_str(0, words);
         self
     }
 
-    /// Turns the objection into the result of a check.
+    /// Turns the violation into the result of a check.
     pub fn err<T>(self) -> Result<T, Box<Violation<R>>> {
         Err(Box::new(self))
     }
 
-    /// Whether the objection holds for every run, whatever the test does to the servers. This is true for the
-    /// objections of oracles and for those that say that nothing happened although it could have. Other objections come
-    /// from the test itself, which may have relied on a crash.
+    /// Whether the violation holds for every run, whatever the test does to the servers. This is true for the
+    /// violations found by oracles and for those that say that nothing happened although it could have. Other
+    /// violations come from the test itself, which may have relied on a crash.
     pub fn is_of_any_run(&self) -> bool
     where
         R: AsRef<str>,
@@ -175,19 +175,19 @@ impl<R> Violation<R> {
 }
 
 impl<R: Serialize> Violation<R> {
-    /// Encodes the objection for another process.
+    /// Encodes the violation for another process.
     pub fn encode(&self) -> Vec<u8> {
         // Encoding plain data can only fail if the data exceeds the size limit. Nobody would read a text of that
         // length.
         labcodec::encode(self).unwrap_or_default()
     }
 
-    /// Encodes the objection together with the course of a shortened run.
-    pub fn encode_with(&self, course: &TrimmedRun) -> Vec<u8> {
-        labcodec::encode(&(self, course)).unwrap_or_default()
+    /// Encodes the violation together with the record of a trimmed run.
+    pub fn encode_with(&self, trimmed_run: &TrimmedRun) -> Vec<u8> {
+        labcodec::encode(&(self, trimmed_run)).unwrap_or_default()
     }
 
-    /// Encodes the objection together with the event log of its run, [packed](page) as for a page.
+    /// Encodes the violation together with the event log of its run, [packed](page) as for a page.
     pub fn encode_with_log(&self, packed: &str) -> Vec<u8> {
         labcodec::encode(&(self, packed)).unwrap_or_default()
     }
@@ -202,9 +202,9 @@ impl Violation {
     /// Decodes the result of [`encode_with`](Violation::encode_with) or [`encode`](Violation::encode). Returns an error
     /// if the bytes are malformed.
     pub fn decode_with(bytes: &[u8]) -> Result<(Violation, Option<TrimmedRun>), DecodeError> {
-        let alone = |objection| (objection, None);
+        let alone = |violation| (violation, None);
         labcodec::decode(bytes)
-            .map(|(objection, course)| (objection, Some(course)))
+            .map(|(violation, trimmed_run)| (violation, Some(trimmed_run)))
             .or_else(|_| Violation::decode(bytes).map(alone))
     }
 
@@ -247,34 +247,37 @@ mod tests {
     use super::*;
 
     fn full() -> Violation {
-        let objection = Violation::new("server 2 voted twice\nfor 0 and for 1").server(2).term(5).index(7);
+        let violation = Violation::new("server 2 voted twice\nfor 0 and for 1").server(2).term(5).index(7);
         let (rule, place) = (Some("one-vote-per-term".to_owned()), Some("raft/src/raft.rs:12:9".to_owned()));
-        Violation { rule, place, core: vec![3], file: Some("a page".into()), ..objection.shown_by([8, 9]) }
+        Violation { rule, place, core: vec![3], file: Some("a page".into()), ..violation.shown_by([8, 9]) }
     }
 
     #[test]
-    fn a_complete_objection_is_decoded_and_an_incomplete_one_is_refused() {
+    fn a_complete_violation_is_decoded_and_an_incomplete_one_is_refused() {
         let bytes = full().encode();
         assert_eq!(Violation::decode(&bytes), Ok(full()));
         for cut in 0..bytes.len() {
             assert!(Violation::decode(&bytes[..cut]).is_err(), "cut at {cut}");
         }
-        let course =
+        let trimmed_run =
             TrimmedRun { trim: "p".into(), made: vec![(Part::ServerFaults, 2)], ..TrimmedRun::default() };
         assert_eq!(Violation::decode_with(&bytes), Ok((full(), None)));
-        assert_eq!(Violation::decode_with(&full().encode_with(&course)), Ok((full(), Some(course))));
+        assert_eq!(
+            Violation::decode_with(&full().encode_with(&trimmed_run)),
+            Ok((full(), Some(trimmed_run)))
+        );
     }
 
     #[test]
     fn rules_for_every_run_are_distinguished_from_checks_of_a_test() {
-        let mut objection = full();
-        assert!(!objection.is_of_any_run(), "a check of the test");
-        objection.place = None;
-        assert!(objection.is_of_any_run(), "an oracle");
-        (objection.rule, objection.place) = (Some("no-agreement".into()), Some("raft/tests/a.rs:1:1".into()));
-        assert!(objection.is_of_any_run());
-        objection.rule = None;
-        assert!(!objection.is_of_any_run());
+        let mut violation = full();
+        assert!(!violation.is_of_any_run(), "a check of the test");
+        violation.place = None;
+        assert!(violation.is_of_any_run(), "an oracle");
+        (violation.rule, violation.place) = (Some("no-agreement".into()), Some("raft/tests/a.rs:1:1".into()));
+        assert!(violation.is_of_any_run());
+        violation.rule = None;
+        assert!(!violation.is_of_any_run());
     }
 
     #[test]
@@ -297,12 +300,12 @@ mod tests {
 
     #[test]
     fn the_key_is_the_rule_or_the_place_or_the_headline() {
-        let mut objection = full();
-        assert_eq!(objection.key(), "rule one-vote-per-term");
-        objection.rule = None;
-        assert_eq!(objection.key(), "failure at raft/src/raft.rs:12:9");
-        objection.place = None;
-        assert_eq!(objection.key(), "server  voted twice");
+        let mut violation = full();
+        assert_eq!(violation.key(), "rule one-vote-per-term");
+        violation.rule = None;
+        assert_eq!(violation.key(), "failure at raft/src/raft.rs:12:9");
+        violation.place = None;
+        assert_eq!(violation.key(), "server  voted twice");
         assert_eq!(Violation::<String>::default().key(), "no reason given");
     }
 }

@@ -213,7 +213,7 @@ impl AsRef<str> for Rule {
 }
 
 impl Rule {
-    /// Creates the objection that this rule was broken. `text` says how.
+    /// Creates the violation of this rule. `text` says how.
     pub fn broken(&'static self, text: String) -> Violation<&'static Rule> {
         Violation { rule: Some(self), ..Violation::new(text) }
     }

@@ -60,7 +60,7 @@ pub enum Nature {
     /// A server has done something wrong.
     #[default]
     Wrong,
-    /// Too little has happened.
+    /// The servers have made too little progress. This is unrelated to the paused threads of [`Needs::stalls`].
     Stall,
     /// Threads wait, do not end, or share state. The report says more about that than a story could.
     OfThreads,

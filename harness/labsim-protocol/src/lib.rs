@@ -24,7 +24,7 @@
 //! | result with notes | 16 plus its [`Status`] | the same, followed by [`Notes`]. Only if [`variable::NOTES`] is set |
 //! | end | 4 | nonce, kind, number of results, 0, 0, 0, 0 |
 //! | waiting | 6 | nonce, kind, 0, 0, 0, 0, 0. Only if [`variable::SHOWS`] is set |
-//! | notes | | number of warnings, plus 256 times the number of measurements, plus 65,536 times that of slips, plus 2^24 if there is a taught rule; the [`WarningKind`] and the text of each warning; the diagnosis; the name, unit and thousandths of each [`Measurement`]; the rule and the headline of each [`ToleratedViolation`]; the [taught rule](Notes::taught_rule), if there is one. A text is its length and its bytes |
+//! | notes | | number of warnings, plus 256 times the number of measurements, plus 65,536 times that of tolerated violations, plus 2^24 if there is a taught rule; the [`WarningKind`] and the text of each warning; the diagnosis; the name, unit and thousandths of each [`Measurement`]; the rule and the headline of each [`ToleratedViolation`]; the [taught rule](Notes::taught_rule), if there is one. A text is its length and its bytes |
 //!
 //! The test contains the code under test, so readers treat all input as hostile: every length is bounded.
 //!
@@ -98,8 +98,8 @@ const PART_MAX: usize = 4 << 20;
 const WARNINGS_MAX: usize = 16;
 /// The maximum number of measurements of a run.
 const MEASUREMENTS_MAX: usize = 64;
-/// The maximum number of slips of a run.
-const SLIPS_MAX: usize = 64;
+/// The maximum number of tolerated violations of a run.
+const TOLERATED_MAX: usize = 64;
 /// The maximum length of a text in the notes, in bytes.
 const NOTE_MAX: usize = 1000;
 
@@ -175,7 +175,7 @@ pub struct Notes {
     pub diagnosis: Option<String>,
     /// The figures that the test has measured, in the order in which to show them.
     pub measurements: Vec<Measurement>,
-    /// The first slip under each rule, in the order in which they happened.
+    /// The first tolerated violation under each rule, in the order in which they happened.
     pub slips: Vec<ToleratedViolation>,
     /// The rule of the harness's finding in a run that failed. The advice comes from the step of the guide that teaches
     /// this rule. The run may have failed under another one.
@@ -360,9 +360,12 @@ impl Notes {
     fn write(&self, bytes: &mut Vec<u8>) {
         let warnings = &self.warnings[..self.warnings.len().min(WARNINGS_MAX)];
         let measurements = &self.measurements[..self.measurements.len().min(MEASUREMENTS_MAX)];
-        let slips = &self.slips[..self.slips.len().min(SLIPS_MAX)];
+        let tolerated = &self.slips[..self.slips.len().min(TOLERATED_MAX)];
         let rules = usize::from(self.taught_rule.is_some());
-        put(bytes, &((rules << 24 | slips.len() << 16 | measurements.len() << 8 | warnings.len()) as u64));
+        put(
+            bytes,
+            &((rules << 24 | tolerated.len() << 16 | measurements.len() << 8 | warnings.len()) as u64),
+        );
         for Warning { kind, text } in warnings {
             put(bytes, &(*kind as u64, cut(text, NOTE_MAX)));
         }
@@ -370,7 +373,7 @@ impl Notes {
         for Measurement { name, unit, thousandths } in measurements {
             put(bytes, &(cut(name, NOTE_MAX), cut(unit, NOTE_MAX), thousandths));
         }
-        for ToleratedViolation { rule, headline } in slips {
+        for ToleratedViolation { rule, headline } in tolerated {
             put(bytes, &(cut(rule, NOTE_MAX), cut(headline, NOTE_MAX)));
         }
         if let Some(rule) = &self.taught_rule {
@@ -380,12 +383,12 @@ impl Notes {
 
     fn read(from: &mut dyn Read) -> io::Result<Notes> {
         let counts: u64 = fixed(from)?;
-        let (count, measurements, slips, rules) =
+        let (count, measurements, tolerated, rules) =
             (counts & 0xff, counts >> 8 & 0xff, counts >> 16 & 0xff, counts >> 24);
         for (count, max, what) in [
             (count, WARNINGS_MAX, "warnings"),
             (measurements, MEASUREMENTS_MAX, "measurements"),
-            (slips, SLIPS_MAX, "slips"),
+            (tolerated, TOLERATED_MAX, "slips"),
             (rules, 1, "taught rules"),
         ] {
             if count > max as u64 {
@@ -405,10 +408,11 @@ impl Notes {
         let measurement =
             |_| Ok(Measurement { name: note(from)?, unit: note(from)?, thousandths: fixed(from)? });
         let measurements = (0..measurements).map(measurement).collect::<io::Result<_>>()?;
-        let slips = (0..slips).map(|_| Ok(ToleratedViolation { rule: note(from)?, headline: note(from)? }));
-        let slips = slips.collect::<io::Result<_>>()?;
+        let tolerated =
+            (0..tolerated).map(|_| Ok(ToleratedViolation { rule: note(from)?, headline: note(from)? }));
+        let tolerated = tolerated.collect::<io::Result<_>>()?;
         let taught_rule = (rules == 1).then(|| note(from)).transpose()?;
-        Ok(Notes { warnings, diagnosis, measurements, slips, taught_rule })
+        Ok(Notes { warnings, diagnosis, measurements, slips: tolerated, taught_rule })
     }
 }
 

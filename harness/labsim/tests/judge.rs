@@ -96,7 +96,7 @@ fn odd_seeds_fail() {
 fn every_seed_is_tried_and_its_result_reported() {
     let (told, ended) = judged("odd_seeds_fail", &[6, 3, u64::MAX, 4]);
     assert!(ended);
-    let seeds: Vec<_> = told.iter().map(|(seed, became, ..)| (*seed, *became)).collect();
+    let seeds: Vec<_> = told.iter().map(|(seed, status, ..)| (*seed, *status)).collect();
     assert_eq!(seeds, [(3, 1), (4, 0), (6, 0), (u64::MAX, 1)]);
     assert!(told[0].2.contains("odd") && told[1].2 == "even", "{told:?}");
     assert!(told[2].3.contains("seed 6\n"), "{told:?}");
@@ -172,7 +172,7 @@ fn a_running_test_keeps_its_build_when_the_file_is_replaced() {
     assert!(Command::new("cp").arg(std::env::current_exe().unwrap()).arg(&place).status().unwrap().success());
     let (told, ended) = judged_by(&place, &[(REPLACED, place.to_str().unwrap())], "is_built_anew", &[1, 2]);
     fs::remove_file(&place).unwrap();
-    assert!(ended && told.iter().all(|(_, became, ..)| *became == 0), "{told:?}");
+    assert!(ended && told.iter().all(|(_, status, ..)| *status == 0), "{told:?}");
 }
 
 #[test]
@@ -255,12 +255,12 @@ fn evidence_against_a_run_that_passed_is_a_failure() {
     let seeds = [2, 3, 9];
     let (told, ended) = judged_with(&[("LABSIM_REVIEW", "1")], "leaves_evidence", &seeds);
     assert!(ended);
-    let became: Vec<_> = told.iter().map(|(_, became, ..)| *became).collect();
-    assert_eq!(became, [0, 1, 1], "{told:?}");
+    let status: Vec<_> = told.iter().map(|(_, status, ..)| *status).collect();
+    assert_eq!(status, [0, 1, 1], "{told:?}");
     assert!(told[1].2.ends_with("what it recorded contradicts that: [3] is odd"), "{told:?}");
     assert!(told[2].2.ends_with("it cannot be read"), "{told:?}");
     let (told, _) = judged("leaves_evidence", &seeds);
-    assert!(told.iter().all(|(_, became, ..)| *became == 0), "who does not ask is not told: {told:?}");
+    assert!(told.iter().all(|(_, status, ..)| *status == 0), "who does not ask is not told: {told:?}");
 }
 
 /// Computes for ever, but gives up its turn regularly.

@@ -40,13 +40,13 @@ struct Declaration {
     own_rules: BTreeMap<String, Vec<String>>,
     /// By the name of the course. [`Declaration::parse`] adds the default course.
     #[serde(default, rename = "course")]
-    places: BTreeMap<String, Place>,
+    places: BTreeMap<String, Numbering>,
 }
 
-/// The place of a crate's labs in one course.
+/// The numbering of a crate's labs in one course.
 #[derive(Debug, Deserialize, PartialEq, Eq, PartialOrd, Ord)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Place {
+pub(super) struct Numbering {
     pub(super) number: u32,
     /// MIT's name for each part. Empty if MIT has no such lab, or the same names.
     #[serde(default)]
@@ -56,7 +56,8 @@ pub(super) struct Place {
 impl Declaration {
     fn parse(directory: &'static str, text: &str) -> Result<Declaration, String> {
         let mut it: Declaration = toml::from_str(text).map_err(|error| error.to_string())?;
-        it.places.extend(it.number.map(|number| (DEFAULT_COURSE.into(), Place { number, mit: Vec::new() })));
+        it.places
+            .extend(it.number.map(|number| (DEFAULT_COURSE.into(), Numbering { number, mit: Vec::new() })));
         if it.places.is_empty() {
             return Err(
                 "the lab is in no course: give it a `number`, or a table such as [course.2026]".into()
@@ -74,7 +75,7 @@ impl Declaration {
     }
 
     /// The default course if it has the lab, and otherwise the earliest that has it, with the lab's place there.
-    fn home(&self) -> (&String, &Place) {
+    fn home(&self) -> (&String, &Numbering) {
         let default = self.places.get_key_value(DEFAULT_COURSE);
         default.or(self.places.first_key_value()).expect("a lab is in a course")
     }
@@ -168,7 +169,7 @@ impl Package {
         self.declaration().places.keys().map(String::as_str)
     }
 
-    pub(super) fn place_in(self, course: &str) -> Option<&'static Place> {
+    pub(super) fn numbering_in(self, course: &str) -> Option<&'static Numbering> {
         self.declaration().places.get(course)
     }
 
@@ -231,7 +232,7 @@ impl Lab {
 
     /// The labs that a policy grades by default: those of the default course, except exercises and optional labs.
     pub fn graded() -> impl Iterator<Item = Lab> {
-        Lab::all().filter(|lab| lab.is_graded() && lab.package().place_in(DEFAULT_COURSE).is_some())
+        Lab::all().filter(|lab| lab.is_graded() && lab.package().numbering_in(DEFAULT_COURSE).is_some())
     }
 
     /// Whether the lab is neither an exercise nor optional.
@@ -306,7 +307,7 @@ impl FromStr for Lab {
 
     /// Accepts any letter case, and a number that only one lab of the default course has, such as `0`.
     fn from_str(name: &str) -> Result<Lab, String> {
-        let number = |lab: &Lab| lab.package().place_in(DEFAULT_COURSE).map(|it| it.number.to_string());
+        let number = |lab: &Lab| lab.package().numbering_in(DEFAULT_COURSE).map(|it| it.number.to_string());
         let numbered: Vec<Lab> = Lab::all().filter(|lab| number(lab).as_deref() == Some(name)).collect();
         let found = Lab::all().find(|lab| lab.name().eq_ignore_ascii_case(name));
         found.or(numbered.first().copied().filter(|_| numbered.len() == 1)).ok_or_else(|| {

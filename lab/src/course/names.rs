@@ -68,7 +68,7 @@ impl Names {
     pub fn new(syllabus: Syllabus, of_staff: &[Name]) -> Result<Names, String> {
         let mut numbers: BTreeMap<String, Vec<Lab>> = BTreeMap::new();
         for (place, (name, labs)) in of_staff.iter().enumerate() {
-            if let Some(why) = objection(syllabus, name, labs, &of_staff[..place]) {
+            if let Some(why) = problem(syllabus, name, labs, &of_staff[..place]) {
                 return Err(format!("the name `{name}` {why}"));
             }
             let number = name.strip_suffix(char::is_alphabetic).filter(|it| it.parse::<u32>().is_ok());
@@ -203,11 +203,11 @@ fn usual(syllabus: Syllabus) -> Vec<Name> {
 }
 
 /// The reason why the staff cannot give this name to these labs.
-fn objection(syllabus: Syllabus, name: &str, labs: &[Lab], earlier: &[Name]) -> Option<&'static str> {
+fn problem(syllabus: Syllabus, name: &str, labs: &[Lab], earlier: &[Name]) -> Option<&'static str> {
     let is_word = name.starts_with(char::is_alphanumeric)
         && name.ends_with(char::is_alphanumeric)
         && name.chars().all(|c| c.is_alphanumeric() || "-._".contains(c));
-    let objections = [
+    let problems = [
         (!is_word, "must be one word of letters and digits, with only `-`, `.` or `_` between them"),
         (name == "course", "is reserved"),
         (Lab::of_test(&name.to_uppercase()).is_some(), "ends like the name of a test"),
@@ -221,7 +221,7 @@ fn objection(syllabus: Syllabus, name: &str, labs: &[Lab], earlier: &[Name]) -> 
             "belongs to another lab, whose tests end in it",
         ),
     ];
-    objections.into_iter().find_map(|(holds, why)| holds.then_some(why))
+    problems.into_iter().find_map(|(holds, why)| holds.then_some(why))
 }
 
 #[cfg(test)]

@@ -54,7 +54,7 @@ impl Syllabus {
 
     /// The number of a package's labs in this course, if it has them.
     pub fn number(self, package: Package) -> Option<u32> {
-        package.place_in(self.0).map(|place| place.number)
+        package.numbering_in(self.0).map(|place| place.number)
     }
 
     pub fn has(self, package: Package) -> bool {
@@ -82,7 +82,7 @@ impl Syllabus {
     /// MIT's name for a lab in this course, unless it is the same as ours.
     pub fn mit_name(self, lab: Lab) -> Option<&'static str> {
         let part = Lab::all().filter(|it| it.package() == lab.package()).position(|it| it == lab)?;
-        let name = lab.package().place_in(self.0)?.mit.get(part)?;
+        let name = lab.package().numbering_in(self.0)?.mit.get(part)?;
         (name != lab.name()).then_some(name)
     }
 

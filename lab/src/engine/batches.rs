@@ -4,7 +4,7 @@
 //! passed after a batch, the rest is skipped, so that a submission that does nothing right does not take half an
 //! hour. If the runs have used up the CPU time for the whole test before a batch, the test fails. Otherwise runs
 //! that each stay just within their limit could take hours together. A test that is scored by rule ends with the
-//! first batch that has a failure, because a run that continues after a slip can take long to fail.
+//! first batch that has a failure, because a run that continues after a tolerated violation can take long to fail.
 
 use std::collections::VecDeque;
 use std::time::Duration;

@@ -142,32 +142,32 @@ pub(crate) fn witnessed(left: &[u8], output: &[u8]) -> Result<(u64, FinishedRun)
 
 fn run_of(result: SeedResult) -> FinishedRun {
     let SeedResult { status, elapsed, text, record, output, notes, .. } = result;
-    let became = match status {
+    let run_result = match status {
         Status::Passed => RunResult::Passed,
         Status::Failed => RunResult::Failed,
         Status::Killed | Status::NotStarted | Status::Starved => RunResult::Unknown,
     };
-    let (objection, course, log) = Violation::decode_with(&record)
-        .map(|(objection, course)| (objection, course, None))
-        .or_else(|_| Violation::decode_with_log(&record).map(|(objection, log)| (objection, None, Some(log))))
+    let (violation, trimmed_run, log) = Violation::decode_with(&record)
+        .map(|(violation, trimmed_run)| (violation, trimmed_run, None))
+        .or_else(|_| Violation::decode_with_log(&record).map(|(violation, log)| (violation, None, Some(log))))
         // A process that died has left no valid record.
         .unwrap_or_else(|_| (Violation::new(&text), None, None));
-    let Notes { warnings, diagnosis, measurements, slips, taught_rule } =
+    let Notes { warnings, diagnosis, measurements, slips: tolerated, taught_rule } =
         notes.unwrap_or_else(|| notes_of_earlier_release(&output));
     FinishedRun {
-        became,
+        became: run_result,
         text,
-        objection: Box::new(objection),
-        course,
+        objection: Box::new(violation),
+        course: trimmed_run,
         output,
         elapsed,
         warnings,
         diagnosis,
         taught_rule,
         measurements,
-        slips,
+        slips: tolerated,
         log,
-        trace: record.try_into().ok().map(u64::from_le_bytes).filter(|_| became == RunResult::Passed),
+        trace: record.try_into().ok().map(u64::from_le_bytes).filter(|_| run_result == RunResult::Passed),
     }
 }
 

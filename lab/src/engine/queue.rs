@@ -344,8 +344,8 @@ mod tests {
         Queue::new(&selection, seeds, Time::Sim, Stop::AfterSlowFailures, None)
     }
 
-    fn run(became: RunResult) -> FinishedRun {
-        FinishedRun { became, ..FinishedRun::unknown("it is wrong") }
+    fn run(run_result: RunResult) -> FinishedRun {
+        FinishedRun { became: run_result, ..FinishedRun::unknown("it is wrong") }
     }
 
     /// Runs a queue in which `becomes` gives the result for each test and seed. Returns the number of runs.
@@ -404,10 +404,10 @@ mod tests {
     #[test]
     fn the_first_failure_is_known_when_all_smaller_seeds_have_ended() {
         let mut plan = Queue { stop: Stop::AtFirstFailure, ..plan(&[&[1, 2, 3]]) };
-        for (seed, became, is_known) in
+        for (seed, run_result, is_known) in
             [(2, RunResult::Failed, false), (3, RunResult::Failed, false), (1, RunResult::Passed, true)]
         {
-            plan.ran(0, seed, run(became)).unwrap();
+            plan.ran(0, seed, run(run_result)).unwrap();
             assert_eq!(plan.has_enough(), is_known);
         }
     }
@@ -449,7 +449,7 @@ mod tests {
 
     #[test]
     fn a_late_run_among_parallel_runs_is_repeated_alone() {
-        for (became, counts) in [(RunResult::Passed, (1, 0)), (RunResult::Failed, (0, 1))] {
+        for (run_result, counts) in [(RunResult::Passed, (1, 0)), (RunResult::Failed, (0, 1))] {
             let mut plan = Queue { time: Time::Real, ..plan(&[&[7], &[8]]) };
             let (first, second) = (plan.next().unwrap(), plan.next().unwrap());
             let warnings = vec![labsim_protocol::Warning::busy_machine()];
@@ -459,7 +459,7 @@ mod tests {
             plan.ran(1, 8, run(RunResult::Passed)).unwrap();
             plan.ended(1, Duration::ZERO).unwrap();
             assert_eq!((plan.next(), second.test), (Some(first), 1));
-            plan.ran(0, 7, run(became)).unwrap();
+            plan.ran(0, 7, run(run_result)).unwrap();
             plan.ended(0, Duration::ZERO).unwrap();
             assert!(plan.next().is_none());
             let tally = &plan.into_tallies()[0];

@@ -558,7 +558,8 @@ impl Policy {
         self.variables_of_replay(&[]).into_iter().chain(by_rule).collect()
     }
 
-    /// Those of a run that repeats a graded one up to a failure, which came `after` slips under these rules.
+    /// Those of a run that repeats a graded one up to a failure, which came `after` tolerated violations under these
+    /// rules.
     pub fn variables_of_replay(&self, after: &[String]) -> Vec<(&'static str, String)> {
         let without = (!after.is_empty()).then(|| (variable::WITHOUT, after.join(",")));
         self.limits

@@ -93,18 +93,18 @@ mod tests {
 
     /// The deductions for tests with these labs, points and broken rules.
     fn deducted(labs: &[(&str, f64, &str)]) -> String {
-        let breach = |rule: &str| {
+        let violation = |rule: &str| {
             let example =
                 FailedSeed { seed: 1, rule: Some(rule.into()), headline: String::new(), taught_rule: None };
             ViolationSummary { key: rule.into(), example, after: Vec::new(), is_deducted: false }
         };
-        let breaches =
-            Vec::from_iter(labs.iter().map(|(.., rules)| Vec::from_iter(rules.split(' ').map(breach))));
-        let tests = labs.iter().zip(&breaches).map(|((lab, points, _), breaches)| ScoredTest {
+        let violations =
+            Vec::from_iter(labs.iter().map(|(.., rules)| Vec::from_iter(rules.split(' ').map(violation))));
+        let tests = labs.iter().zip(&violations).map(|((lab, points, _), violations)| ScoredTest {
             lab: lab.parse().unwrap(),
             points: *points,
             points_max: 100.0,
-            breaches,
+            breaches: violations,
             is_untested: false,
         });
         let deductions = DeductionPolicy::default().apply(&Vec::from_iter(tests));

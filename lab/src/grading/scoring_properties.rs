@@ -93,11 +93,11 @@ impl Case {
             }
             (test, tally.breaches.list(), tally)
         });
-        let tests = results.each_ref().map(|(test, breaches, tally)| {
+        let tests = results.each_ref().map(|(test, violations, tally)| {
             let (lab, points_max) = (Lab::of_test(test).unwrap(), self.policy.points_of(test));
             let points = if tally.outcome().is_pass() { points_max } else { 0.0 };
             let is_untested = tally.warnings.is_untested(tally.passed.into());
-            ScoredTest { lab, points, points_max, breaches, is_untested }
+            ScoredTest { lab, points, points_max, breaches: violations, is_untested }
         });
         let mut terms = Vec::from(tests.map(|it| (it.lab, it.points)));
         terms.extend(self.policy.deductions(&tests).iter().map(|it| (it.lab, -it.points)));

@@ -31,7 +31,7 @@ pub(crate) struct Diagnosis {
 #[serde(default)]
 pub(crate) struct Located {
     /// The likeliest first.
-    pub(crate) places: Vec<Place>,
+    pub(crate) places: Vec<ReportedPlace>,
     /// Whether the first place is the cause, and not only where the bug showed.
     pub(crate) clear: bool,
     pub(crate) saves: Vec<Save>,
@@ -40,7 +40,7 @@ pub(crate) struct Located {
 }
 
 #[derive(Clone, Debug, Deserialize)]
-pub(crate) struct Place {
+pub(crate) struct ReportedPlace {
     /// File, line and column.
     pub(crate) at: String,
     pub(crate) function: String,
@@ -104,7 +104,7 @@ impl LogLine {
     }
 }
 
-impl Place {
+impl ReportedPlace {
     /// The function, what it did, and when.
     pub(crate) fn sentence(&self) -> String {
         let occasion = self.call.as_ref().map(|call| format!(" ({})", call.occasion)).unwrap_or_default();

@@ -71,24 +71,26 @@ impl FinishedRun {
         self.became == RunResult::Failed && self.warnings.contains(&Warning::busy_machine())
     }
 
-    pub(super) fn objection_of(slip: &ToleratedViolation) -> Violation {
-        Violation { rule: Some(slip.rule.clone()), ..Violation::new(&slip.headline) }
+    pub(super) fn violation_of(tolerated: &ToleratedViolation) -> Violation {
+        Violation { rule: Some(tolerated.rule.clone()), ..Violation::new(&tolerated.headline) }
     }
 
-    /// The rules that the run had broken before it first broke that of `objection`.
-    pub(super) fn slips_before(&self, objection: &Violation) -> Vec<String> {
-        let rules = self.slips.iter().map(|slip| slip.rule.clone());
-        rules.take_while(|rule| Some(rule) != objection.rule.as_ref()).collect()
+    /// The rules that the run had broken before it first broke that of `violation`.
+    pub(super) fn rules_broken_before(&self, violation: &Violation) -> Vec<String> {
+        let rules = self.slips.iter().map(|tolerated| tolerated.rule.clone());
+        rules.take_while(|rule| Some(rule) != violation.rule.as_ref()).collect()
     }
 
-    /// Makes the run fail at its first slip under one of these rules, if it has such a slip.
+    /// Makes the run fail at its first tolerated violation under one of these rules, if it has one.
     pub(super) fn enforce(&mut self, rules: &[String]) {
-        let Some(at) = self.slips.iter().position(|slip| rules.contains(&slip.rule)) else { return };
-        let objection = FinishedRun::objection_of(&self.slips[at]);
+        let Some(at) = self.slips.iter().position(|tolerated| rules.contains(&tolerated.rule)) else {
+            return;
+        };
+        let violation = FinishedRun::violation_of(&self.slips[at]);
         self.slips.truncate(at);
-        (self.became, self.text) = (RunResult::Failed, objection.text.clone());
+        (self.became, self.text) = (RunResult::Failed, violation.text.clone());
         (self.diagnosis, self.taught_rule) = (None, None);
-        *self.objection = objection;
+        *self.objection = violation;
     }
 
     /// The output with the report at its end, as on a terminal. Adds the report if the suite did not include

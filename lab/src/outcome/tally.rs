@@ -166,7 +166,7 @@ impl Outcome<'_> {
 impl FirstFailure {
     pub fn of(seed: u64, run: FinishedRun) -> FirstFailure {
         let (failure, cause) = (FailedSeed::of(seed, &run), Signature::of(&run));
-        let (key, after) = (run.objection.key(), run.slips_before(&run.objection));
+        let (key, after) = (run.objection.key(), run.rules_broken_before(&run.objection));
         let Violation { text, place, .. } = *run.objection;
         #[allow(deprecated)]
         FirstFailure { failure, cause, symptom: key.clone(), text, place, report: run.text, key, after }
@@ -192,18 +192,18 @@ impl FirstFailure {
 mod tests {
     use super::*;
 
-    fn run(became: RunResult) -> FinishedRun {
-        FinishedRun { became, ..FinishedRun::unknown("why") }
+    fn run(run_result: RunResult) -> FinishedRun {
+        FinishedRun { became: run_result, ..FinishedRun::unknown("why") }
     }
 
     /// Published seeds come first, and students can replay those.
     #[test]
     fn the_failure_of_the_earliest_seed_is_kept() {
         let mut tally = Tally::new(&[5, 9, 2]);
-        for (seed, became, is_known) in
+        for (seed, run_result, is_known) in
             [(2, RunResult::Failed, false), (9, RunResult::Failed, false), (5, RunResult::Passed, true)]
         {
-            tally.count(seed, run(became));
+            tally.count(seed, run(run_result));
             assert_eq!(tally.has_first_failure(), is_known);
         }
         assert!(matches!(tally.outcome(), Outcome::Failed(first) if first.failure.seed == 9));

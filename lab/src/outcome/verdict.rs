@@ -42,13 +42,13 @@ impl TestVerdict {
 }
 
 impl FailedSeed {
-    pub fn new(seed: u64, objection: &Violation) -> FailedSeed {
-        let mut headline = objection.headline().to_owned();
+    pub fn new(seed: u64, violation: &Violation) -> FailedSeed {
+        let mut headline = violation.headline().to_owned();
         if let Some((end, _)) = headline.char_indices().nth(HEADLINE_MAX) {
             headline.truncate(end);
             headline += "...";
         }
-        FailedSeed { seed, rule: objection.rule.clone(), headline, taught_rule: None }
+        FailedSeed { seed, rule: violation.rule.clone(), headline, taught_rule: None }
     }
 
     pub(crate) fn of(seed: u64, run: &FinishedRun) -> FailedSeed {

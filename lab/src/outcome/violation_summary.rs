@@ -27,7 +27,7 @@ pub struct ViolationSummary {
     pub is_deducted: bool,
 }
 
-/// The command that repeats a failure that came `after` slips under these rules.
+/// The command that repeats a failure that came `after` tolerated violations under these rules.
 pub fn replay_command(test: &str, seed: &str, after: &[String]) -> String {
     command_for_run("replay", test, seed, after)
 }
@@ -43,15 +43,16 @@ pub(crate) fn command_for_run(command: &str, test: &str, seed: &str, after: &[St
 pub struct ViolationSummaries(Vec<(usize, ViolationSummary)>);
 
 impl ViolationSummaries {
-    /// Adds the violations of a run: its slips, and its failure. `position` is that of `seed` among the test's seeds.
+    /// Adds the violations of a run: its tolerated violations, and its failure. `position` is that of `seed` among the
+    /// test's seeds.
     pub(super) fn add(&mut self, position: usize, seed: u64, run: &FinishedRun) {
-        let slips = run.slips.iter().map(FinishedRun::objection_of);
+        let tolerated = run.slips.iter().map(FinishedRun::violation_of);
         let failure = (run.became == RunResult::Failed).then(|| (*run.objection).clone());
-        for (nth, objection) in slips.chain(failure).enumerate() {
-            let (example, after) = (FailedSeed::new(seed, &objection), run.slips_before(&objection));
+        for (nth, violation) in tolerated.chain(failure).enumerate() {
+            let (example, after) = (FailedSeed::new(seed, &violation), run.rules_broken_before(&violation));
             let is_deducted = nth < run.slips.len();
-            let is_known_rule = objection.rule.as_deref().and_then(rules::named).is_some();
-            let summary = ViolationSummary { key: objection.key(), example, after, is_deducted };
+            let is_known_rule = violation.rule.as_deref().and_then(rules::named).is_some();
+            let summary = ViolationSummary { key: violation.key(), example, after, is_deducted };
             match self.0.iter().position(|(_, known)| known.key == summary.key) {
                 Some(at) => {
                     let is_deducted = summary.is_deducted || self.0[at].1.is_deducted;

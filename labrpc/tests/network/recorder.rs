@@ -80,8 +80,8 @@ impl Recorder {
 
     /// Panics unless each message has one beginning, then one end, and no step outside.
     pub(crate) fn check_conservation(&self) {
-        if let Err(objection) = conserved(&self.records()) {
-            panic!("{objection}");
+        if let Err(violation) = conserved(&self.records()) {
+            panic!("{violation}");
         }
     }
 }

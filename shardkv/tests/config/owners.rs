@@ -162,7 +162,7 @@ impl Owners {
     /// Fails the run if a write was answered by a group that cannot have owned its shard at that time.
     #[track_caller]
     pub(super) fn check(&self, run: &Run, configurations: &BTreeMap<u64, Configuration>) {
-        if let Some(text) = observe(|| objection(&self.0.lock().all, configurations)) {
+        if let Some(text) = observe(|| violation(&self.0.lock().all, configurations)) {
             run.fail_under(&rules::ONE_OWNER, text);
         }
     }
@@ -187,7 +187,7 @@ fn moved(writes: &Writes, clerk: usize, key: &str, text: &str) -> Option<(u64, u
     (from != to || writes.changes.iter().any(has_left)).then_some((from, to))
 }
 
-fn objection(writes: &[Write], configurations: &BTreeMap<u64, Configuration>) -> Option<String> {
+fn violation(writes: &[Write], configurations: &BTreeMap<u64, Configuration>) -> Option<String> {
     // Calls and returns in their order. At its call, a write gets a lower limit: the latest configuration in
     // which an earlier write must have been executed.
     let mut steps: Vec<(u64, usize, bool)> = Vec::new();
@@ -299,20 +299,20 @@ mod tests {
     #[test]
     fn owners_follow_each_other_as_the_configurations_say() {
         let right = [write(1, 2, &[7]), write(3, 4, &[8]), write(5, 6, &[7]), write(7, 8, &[7, 8])];
-        assert_eq!(objection(&right, &configurations()), None);
+        assert_eq!(violation(&right, &configurations()), None);
         // Writes at the same time may have been executed in either order.
         let overlap = [write(1, 6, &[8]), write(2, 3, &[7]), write(4, 5, &[7]), write(7, 8, &[7])];
-        assert_eq!(objection(&overlap, &configurations()), None);
+        assert_eq!(violation(&overlap, &configurations()), None);
     }
 
     #[test]
     fn a_group_that_answers_after_the_next_owner_is_named() {
         let wrong = [write(1, 2, &[7]), write(3, 4, &[8]), write(5, 6, &[7]), write(7, 8, &[8])];
-        let text = objection(&wrong, &configurations()).unwrap();
+        let text = violation(&wrong, &configurations()).unwrap();
         assert!(
             text.contains("answered by group {8}") && text.contains("configuration 3 or later"),
             "{text}"
         );
-        assert!(objection(&[write(1, 2, &[9])], &configurations()).is_some());
+        assert!(violation(&[write(1, 2, &[9])], &configurations()).is_some());
     }
 }

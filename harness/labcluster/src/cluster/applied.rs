@@ -25,7 +25,7 @@ use crate::oracles::rules::{APPLIED_IN_ORDER, SNAPSHOT_BOUNDARY, START_AND_STATE
 use crate::rule::Judged;
 use crate::text::{count, show};
 
-/// The commands that the servers of a run applied. A method that finds a broken rule returns the objection.
+/// The commands that the servers of a run applied. A method that finds a broken rule returns the violation.
 #[derive(Debug)]
 pub struct Applied {
     /// The command at index `i` is `agreed[i - 1]`.
@@ -321,7 +321,7 @@ impl Applied {
 mod tests {
     use super::*;
 
-    /// Records steps of three servers that start with empty disks. Returns the record, or the first objection with its
+    /// Records steps of three servers that start with empty disks. Returns the record, or the first violation with its
     /// rule. A step is one of
     ///
     /// - `1 applies 3 c`: server 1 applies `c` at index 3;
@@ -412,9 +412,9 @@ mod tests {
             ),
             ("0 crashes; 0 starts; 0 installs 3/1", &["is empty. It had restarted"]),
         ] {
-            let objection = record(&format!("{ABC}; {steps}")).expect_err(steps);
+            let violation = record(&format!("{ABC}; {steps}")).expect_err(steps);
             for part in parts {
-                assert!(objection.contains(part), "{part:?} is missing in: {objection}");
+                assert!(violation.contains(part), "{part:?} is missing in: {violation}");
             }
         }
         let in_first_life = record("0 applies 2 x").unwrap_err();
@@ -470,11 +470,11 @@ mod tests {
         assert!(!applied.given_anything() && applied.given_at(1).is_none());
         applied.given(0, Start { index: 1, term: 1 }, b"a");
         assert!(applied.given_anything() && applied.given_at(2).is_none());
-        let objection =
+        let violation =
             applied.apply(0, &ApplyMsg::Command { index: 1, command: b"a".to_vec() }).unwrap_err();
         let said = "server 2 applied `x` there: all servers must apply the same command at an index. `start` returned index 1: \
                     for `a` by server 0 in term 1";
-        assert!(objection.text.ends_with(said), "{}", objection.text);
+        assert!(violation.text.ends_with(said), "{}", violation.text);
         (2..=4).for_each(|term| applied.given(1, Start { index: 1, term }, b"a"));
         let given = "`start` returned index 1: 1 time earlier, for `a` by server 1 in term 2, for `a` by server 1 in term 3, for \
                      `a` by server 1 in term 4";
@@ -486,10 +486,10 @@ mod tests {
         let mut applied = Applied::new(3);
         let start = Start { index: 4, term: 2 };
         applied.given(1, start, b"same");
-        let objection = applied.is_new_place(1, start, b"same").unwrap_err();
+        let violation = applied.is_new_place(1, start, b"same").unwrap_err();
         let said =
             "server 1 accepted `same` at index 4 as leader of term 2, but had already put `same` there";
-        assert!(objection.text.starts_with(said), "{}", objection.text);
+        assert!(violation.text.starts_with(said), "{}", violation.text);
         applied.is_new_place(1, Start { index: 5, term: 2 }, b"same").unwrap();
         applied.is_new_place(0, Start { index: 4, term: 3 }, b"same").unwrap();
     }

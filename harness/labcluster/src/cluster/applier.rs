@@ -31,8 +31,8 @@ impl Applier {
         applied: impl Fn(u64) + Send + 'static,
     ) -> Applier {
         let begun = labsim::no_preempt(|| record.lock().begin(incarnation.server(), snapshot));
-        if let Err(objection) = begun {
-            incarnation.run().fail_server(incarnation, *objection);
+        if let Err(violation) = begun {
+            incarnation.run().fail_server(incarnation, *violation);
         }
         let (stop, stopped) = crossbeam_channel::bounded(0);
         let whose = incarnation.clone();
@@ -76,7 +76,7 @@ fn take(
         });
         match result {
             Some(Ok(())) => {}
-            Some(Err(objection)) => return incarnation.run().fail_server(incarnation, *objection),
+            Some(Err(violation)) => return incarnation.run().fail_server(incarnation, *violation),
             None => return,
         }
         incarnation.run().notify();

@@ -287,8 +287,8 @@ impl<N: Node> Cluster<N> {
             applied.given(server, start, command);
             judged
         };
-        if let Err(objection) = judged {
-            run.fail_server(incarnation, *objection);
+        if let Err(violation) = judged {
+            run.fail_server(incarnation, *violation);
         }
         let Start { index, term } = start;
         if incarnation.is_alive() {

@@ -185,14 +185,14 @@ impl<N: Node> Cluster<N> {
             }
         };
         let promised = promise.what;
-        let objection = RULE.broken(format!(
+        let violation = RULE.broken(format!(
             "server {server} {promised}, but would forget this in a crash: after a restart from its disk, \
              {forgotten}"
         ));
         // The latest event is the answer with the promise.
         let answer = self.run().events(|events| events.next() - 1);
-        if !self.run().tolerates(&objection) {
-            self.run().object(objection.server(server).shown_by([answer]));
+        if !self.run().tolerates(&violation) {
+            self.run().object(violation.server(server).shown_by([answer]));
         }
     }
 

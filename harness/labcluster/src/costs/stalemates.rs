@@ -35,7 +35,7 @@ struct Refusal {
 }
 
 impl Stalemates {
-    /// Looks at the latest event. Returns an objection if it is one refusal too many.
+    /// Looks at the latest event. Returns a violation if it is one refusal too many.
     pub(crate) fn see(&mut self, event: &Event) -> Option<Violation> {
         let refusal = Refusal::of(event)?;
         let Refusal { leader, follower, term, prev_log_index } = refusal;
@@ -48,8 +48,8 @@ impl Stalemates {
             "server {follower} has refused the entries after index {prev_log_index} {REFUSALS_MAX} times in term \
              {term}, and server {leader} keeps sending them"
         );
-        let objection = rules::RPC_BUDGET.broken(text).servers([follower, leader]);
-        Some(objection.term(term).index(prev_log_index).shown_by([event.number]))
+        let violation = rules::RPC_BUDGET.broken(text).servers([follower, leader]);
+        Some(violation.term(term).index(prev_log_index).shown_by([event.number]))
     }
 }
 
@@ -80,30 +80,30 @@ mod tests {
     use super::*;
     use crate::events::script::Script;
 
-    /// The first objection to a history that has these lines `times` times.
-    fn objection(lines: &str, times: u32) -> Option<String> {
+    /// The first violation in a history that has these lines `times` times.
+    fn violation(lines: &str, times: u32) -> Option<String> {
         let mut script = Script::of("servers 3");
         lines.lines().for_each(|line| script.line(line));
         let mut stalemates = Stalemates::default();
         let mut events = (0..times).flat_map(|_| &script.events);
-        events.find_map(|event| stalemates.see(event)).map(|objection| objection.text)
+        events.find_map(|event| stalemates.see(event)).map(|violation| violation.text)
     }
 
     #[test]
     fn the_same_refusal_without_end_ends_the_run() {
         let refused = "0>1 append 1 after 7/1 no";
-        assert_eq!(objection(refused, REFUSALS_MAX - 1), None);
-        let text = objection(refused, REFUSALS_MAX).unwrap();
+        assert_eq!(violation(refused, REFUSALS_MAX - 1), None);
+        let text = violation(refused, REFUSALS_MAX).unwrap();
         assert!(text.starts_with("server 1 has refused the entries after index 7 "), "{text}");
     }
 
     #[test]
     fn waste_is_no_stalemate() {
         assert_eq!(
-            objection("0>1 append 1 after 0/0 ok\n0>2 append 1 after 0/0 lost", 2 * REFUSALS_MAX),
+            violation("0>1 append 1 after 0/0 ok\n0>2 append 1 after 0/0 lost", 2 * REFUSALS_MAX),
             None
         );
         let different = "0>1 append 1 after 7/1 no\n0>1 append 1 after 6/1 no\n0>2 append 1 after 7/1 no";
-        assert_eq!(objection(different, REFUSALS_MAX - 1), None);
+        assert_eq!(violation(different, REFUSALS_MAX - 1), None);
     }
 }

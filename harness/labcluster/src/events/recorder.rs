@@ -67,7 +67,7 @@ pub struct Events {
     activities: VecDeque<Activity>,
     pub(crate) suspicions: Vec<super::Suspicion>,
     /// Whether an oracle has objected.
-    has_objection: bool,
+    has_violation: bool,
     /// The commands that the test has given to `start`, whatever the answer was.
     offered: FxHashSet<Command>,
     /// A server, and the entry of its inferred log that the failure contradicts.
@@ -227,7 +227,7 @@ impl Events {
 
     /// Whether an oracle has objected to an event.
     pub fn has_objection(&self) -> bool {
-        self.has_objection
+        self.has_violation
     }
 
     pub(crate) fn set_cast(&mut self, cast: Cast) {
@@ -474,22 +474,22 @@ impl Events {
             self.kept_entries -= entries_in(&oldest);
             self.before.see(&oldest, &mut Changes::default());
         }
-        let objection = judged.err().map(|mut objection| {
+        let violation = judged.err().map(|mut violation| {
             self.closed = true;
-            self.has_objection = true;
-            self.disproved = disproved_by(&objection);
-            objection.evidence.push(self.next - 1);
-            objection
+            self.has_violation = true;
+            self.disproved = disproved_by(&violation);
+            violation.evidence.push(self.next - 1);
+            violation
         });
         coverage::checkpoint(if self.closed { Number::MAX } else { self.next });
-        Consequences { objection, promise }
+        Consequences { objection: violation, promise }
     }
 }
 
-/// The server and the entry, if the objection is that the server lacks an entry that it has acknowledged.
-fn disproved_by(objection: &Violation) -> Option<(usize, u64)> {
-    objection.rule.filter(|rule| [&rules::ACKNOWLEDGED, &rules::CONSISTENCY_CHECK].contains(rule))?;
-    Some((*objection.servers.first()?, objection.index?))
+/// The server and the entry, if the violation is that the server lacks an entry that it has acknowledged.
+fn disproved_by(violation: &Violation) -> Option<(usize, u64)> {
+    violation.rule.filter(|rule| [&rules::ACKNOWLEDGED, &rules::CONSISTENCY_CHECK].contains(rule))?;
+    Some((*violation.servers.first()?, violation.index?))
 }
 
 /// How many log entries the event adds to memory. All steps of a message share its entries.
@@ -580,19 +580,19 @@ mod tests {
     }
 
     #[test]
-    fn an_objection_names_its_evidence_and_is_the_last_event() {
+    fn a_violation_names_its_evidence_and_is_the_last_event() {
         let mut script = three_watched_servers();
         ["0>2 vote 5 last 0/0 yes", "1>2 vote 5 last 0/0 yes", "wait 1"]
             .iter()
             .for_each(|it| script.line(it));
-        let objection = script.objection.take().expect("an objection");
-        assert_eq!(objection.text, "server 2 voted twice in term 5: for server 0 and for server 1");
+        let violation = script.objection.take().expect("an objection");
+        assert_eq!(violation.text, "server 2 voted twice in term 5: for server 0 and for server 1");
         let shown =
-            objection.evidence.iter().map(|&number| script.recorder.get(number).unwrap().what.to_string());
+            violation.evidence.iter().map(|&number| script.recorder.get(number).unwrap().what.to_string());
         let votes =
             [0, 1].map(|to| format!("server 2 -> server {to}  vote granted, term 5, to RequestVote term 5"));
         assert!(shown.zip(&votes).filter(|(shown, vote)| shown.starts_with(*vote)).count() == 2);
-        assert_eq!(script.recorder.next() - 1, objection.evidence[1], "what comes after is not recorded");
+        assert_eq!(script.recorder.next() - 1, violation.evidence[1], "what comes after is not recorded");
     }
 
     /// Regression test: the follower was drawn with the entry that the failure was about.

@@ -117,7 +117,7 @@ pub struct Script {
     pub events: Vec<Event>,
     /// The promises that servers have made by their answers.
     pub promises: Vec<Promise>,
-    /// The objection of the recorder's watcher, if it has one.
+    /// The violation found by the recorder's watcher, if it has one.
     pub objection: Option<Box<Violation>>,
     now: Duration,
     requests: Vec<Request>,
@@ -243,8 +243,8 @@ impl Script {
     fn record(&mut self, record: impl FnOnce(&mut Events, Duration) -> Consequences) {
         self.recorder.hook(Arc::new(|_, _| ()));
         let before = self.recorder.next();
-        let Consequences { promise, objection } = record(&mut self.recorder, self.now);
-        self.objection = self.objection.take().or(objection);
+        let Consequences { promise, objection: violation } = record(&mut self.recorder, self.now);
+        self.objection = self.objection.take().or(violation);
         self.promises.extend(promise.map(|(promise, _)| promise));
         if self.recorder.next() > before {
             self.events.extend(self.recorder.kept().next_back().cloned());

@@ -68,7 +68,7 @@ impl AppendOnly {
     }
 }
 
-/// The objection to a snapshot whose last entry has the wrong term.
+/// The violation in a snapshot whose last entry has the wrong term.
 pub(super) fn in_snapshot(mut why: Box<Violation>, install: &InstallSnapshot) -> Box<Violation> {
     if install.last_included_term == install.term {
         why.text.push_str(

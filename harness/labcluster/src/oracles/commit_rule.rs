@@ -409,7 +409,7 @@ impl CommitRule {
         }
     }
 
-    /// The objection to an index that a leader wrongly takes for committed. It names what the leader does know.
+    /// The violation in an index that a leader wrongly takes for committed. It names what the leader does know.
     fn unjustified(
         &self,
         (leader, term): (usize, u64),

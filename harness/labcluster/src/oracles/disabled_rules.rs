@@ -74,11 +74,11 @@ impl DisabledRules {
         Ok(DisabledRules { rules, events: false })
     }
 
-    /// Drops an objection if its rule is switched off.
+    /// Drops a violation if its rule is switched off.
     #[inline]
     pub(super) fn pass(&self, judged: Judged) -> Judged {
-        judged.or_else(|objection| {
-            if objection.rule.is_some_and(|rule| self.has(rule)) { Ok(()) } else { Err(objection) }
+        judged.or_else(|violation| {
+            if violation.rule.is_some_and(|rule| self.has(rule)) { Ok(()) } else { Err(violation) }
         })
     }
 }
@@ -88,7 +88,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_objections_under_rules_that_are_off_pass() {
+    fn only_violations_under_rules_that_are_off_pass() {
         let [one, other] = [RULES[0], RULES[1]];
         let judged = |rule: &'static super::super::Rule| rule.broken("no".into()).err();
         let off = DisabledRules::parse(one.id).unwrap();

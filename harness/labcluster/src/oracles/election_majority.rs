@@ -140,7 +140,7 @@ impl ElectionMajority {
         self.too_few_votes(server, term, shown_by, members, configurations.can_change())
     }
 
-    /// The objection to a leader that has asked for votes, but has no majority of `members`.
+    /// The violation by a leader that has asked for votes, but has no majority of `members`.
     fn too_few_votes(
         &self,
         server: usize,

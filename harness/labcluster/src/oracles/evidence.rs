@@ -43,7 +43,7 @@ pub(crate) struct Record<C> {
     /// Each message content once, shared by all steps of the message.
     contents: Vec<C>,
     events: Vec<(Number, Shown)>,
-    /// The rules of the slips that the run has reported.
+    /// The rules of the tolerated violations that the run has reported.
     slips: Vec<String>,
     #[serde(with = "serde_bytes")]
     of_suite: Vec<u8>,
@@ -78,7 +78,7 @@ enum Shown {
 pub(crate) fn encode<'a>(
     groups: &Groups,
     events: impl IntoIterator<Item = &'a Event>,
-    slips: &[ToleratedViolation],
+    tolerated: &[ToleratedViolation],
     of_suite: &[u8],
 ) -> Vec<u8> {
     let mut events = events.into_iter().peekable();
@@ -94,8 +94,9 @@ pub(crate) fn encode<'a>(
     let shown =
         events.filter_map(|event| Some((event.number, Shown::of(&event.what, &mut place)?))).collect();
     let sizes = groups.iter().map(|(_, members)| members.len()).collect();
-    let slips = slips.iter().map(|slip| slip.rule.clone()).collect();
-    let record = Record { sizes, first, contents, events: shown, slips, of_suite: of_suite.to_vec() };
+    let tolerated = tolerated.iter().map(|violation| violation.rule.clone()).collect();
+    let record =
+        Record { sizes, first, contents, events: shown, slips: tolerated, of_suite: of_suite.to_vec() };
     // A record above the limits is left empty, and the process that reads it objects.
     LIMITS.encode(&record).unwrap_or_default()
 }
@@ -107,8 +108,8 @@ pub fn review(evidence: &[u8], of_suite: Option<Review>) -> Result<(), String> {
         return Err("its beginning is missing".to_owned());
     }
     let groups = Groups::of_sizes(&record.sizes);
-    let is_reported = move |objection: &rule::Violation| {
-        let tolerable = objection.rule.filter(|rule| is_scored_by_rule() && rules::is_tolerable(rule));
+    let is_reported = move |violation: &rule::Violation| {
+        let tolerable = violation.rule.filter(|rule| is_scored_by_rule() && rules::is_tolerable(rule));
         tolerable.is_some_and(|rule| record.slips.iter().any(|reported| reported == rule.id))
     };
     let leniency = Leniency::new(DisabledRules::default(), is_reported);
@@ -117,7 +118,7 @@ pub fn review(evidence: &[u8], of_suite: Option<Review>) -> Result<(), String> {
     events
         .iter()
         .try_for_each(|event| oracles.show(event, Oracles::see))
-        .map_err(|objection| rule::in_words(&objection))?;
+        .map_err(|violation| rule::in_words(&violation))?;
     of_suite.map_or(Ok(()), |review| review(&record.of_suite))
 }
 

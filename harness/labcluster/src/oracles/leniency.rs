@@ -1,4 +1,4 @@
-//! [`Leniency`]: decides which objections of the oracles do not end a run.
+//! [`Leniency`]: decides which violations found by the oracles do not end a run.
 
 use std::env;
 use std::sync::Arc;
@@ -6,10 +6,10 @@ use std::sync::Arc;
 use super::{DisabledRules, Judged};
 use crate::rule::Violation;
 
-/// Says whether the run continues after an objection, and takes note of it.
+/// Says whether the run continues after a violation, and takes note of it.
 type Tolerates = dyn Fn(&Violation) -> bool + Send + Sync;
 
-/// Drops the objections under rules that are switched off, and those that the run tolerates.
+/// Drops the violations under rules that are switched off, and those that the run tolerates.
 #[derive(Clone, Default)]
 pub(crate) struct Leniency {
     off: DisabledRules,
@@ -32,14 +32,14 @@ impl Leniency {
     #[inline]
     pub(super) fn pass(&self, judged: Judged) -> Judged {
         let is_tolerated =
-            |objection: &Violation| self.tolerates.as_ref().is_some_and(|tolerates| tolerates(objection));
+            |violation: &Violation| self.tolerates.as_ref().is_some_and(|tolerates| tolerates(violation));
         self.off
             .pass(judged)
-            .or_else(|objection| if is_tolerated(&objection) { Ok(()) } else { Err(objection) })
+            .or_else(|violation| if is_tolerated(&violation) { Ok(()) } else { Err(violation) })
     }
 }
 
-/// Whether runs may continue after a [slip](labsim::ToleratedViolation). Call this as an observer.
+/// Whether runs may continue after a [tolerated violation](labsim::ToleratedViolation). Call this as an observer.
 pub(crate) fn is_scored_by_rule() -> bool {
     env::var_os(labsim::variable::BY_RULE).is_some()
 }

@@ -105,7 +105,7 @@ impl LogMatching {
                 judged = judged.and_then(|()| misplaced(server, index, entry.term, prev_term, append.term));
             }
             let source = Source { server, event: seen.number, prev_term: Some(prev_term), reaches };
-            // Record the remaining entries even after an objection: they have reached the server too.
+            // Record the remaining entries even after a violation: they have reached the server too.
             judged = judged.and(self.enter((index, entry.term), entry.command, source));
             prev_term = entry.term;
         }
@@ -181,7 +181,7 @@ fn bit(server: usize) -> u64 {
     1 << server
 }
 
-/// The objection to an entry that is older than its predecessor or newer than the term of the message that carries it.
+/// The violation in an entry that is older than its predecessor or newer than the term of the message that carries it.
 fn misplaced(server: usize, index: u64, term: u64, prev_term: u64, sent_in: u64) -> Judged {
     let (than, other) = if term < prev_term {
         (", but the entry before it is from term", prev_term)

@@ -190,9 +190,9 @@ mod tests {
     use crate::events::script::{self, Script};
     use crate::rule::{self, Violation};
 
-    /// The first objection to a history, with its rule's name, or else the warnings and the relaxed rules.
+    /// The first violation in a history, with its rule's name, or else the warnings and the relaxed rules.
     /// `? oracles 3 5` asks about groups of these sizes.
-    fn objection(script: &Script, question: &str) -> String {
+    fn violation(script: &Script, question: &str) -> String {
         let sizes: Vec<usize> = question.split(' ').filter_map(|word| word.parse().ok()).collect();
         let groups = if sizes.is_empty() {
             Groups::single(script.recorder.servers())
@@ -209,11 +209,11 @@ mod tests {
         });
         let mut oracles =
             PerGroup::new(&groups, |members| Oracles::new(members, Leniency::default(), allowances.clone()));
-        let objection = script.events.iter().find_map(|event| oracles.show(event, Oracles::see).err());
-        let said = objection.as_ref().map(|objection| rule::in_words(objection));
+        let violation = script.events.iter().find_map(|event| oracles.show(event, Oracles::see).err());
+        let said = violation.as_ref().map(|violation| rule::in_words(violation));
         is_seen_again(script, &groups, said);
-        objection.map_or(String::from_iter(BTreeSet::from_iter(relaxed.try_iter())), |objection| {
-            let Violation { rule, text, evidence, .. } = *objection;
+        violation.map_or(String::from_iter(BTreeSet::from_iter(relaxed.try_iter())), |violation| {
+            let Violation { rule, text, evidence, .. } = *violation;
             assert!(evidence.iter().all(|&event| event < script.events.len() as u64));
             format!("{}: {text}", rule.expect("an oracle's rule").id)
         })
@@ -236,7 +236,7 @@ mod tests {
         let files = fs::read_dir("tests/histories/oracles").expect("the histories are there");
         for file in files {
             let name = file.expect("it can be read").file_name();
-            script::check(&format!("oracles/{}", name.to_string_lossy()), objection);
+            script::check(&format!("oracles/{}", name.to_string_lossy()), violation);
         }
     }
 }

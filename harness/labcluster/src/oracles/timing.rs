@@ -445,9 +445,9 @@ mod tests {
 
     #[test]
     fn an_election_just_after_the_leader_was_answered_is_an_error() {
-        let objection = judge(&(heartbeats(100) + &election_after(30))).unwrap_err();
-        assert_eq!(objection.rule, Some(&ELECTION_TIMEOUT));
-        assert!(objection.text.contains("30 ms after it answered server 0 in term 1"), "{objection:?}");
+        let violation = judge(&(heartbeats(100) + &election_after(30))).unwrap_err();
+        assert_eq!(violation.rule, Some(&ELECTION_TIMEOUT));
+        assert!(violation.text.contains("30 ms after it answered server 0 in term 1"), "{violation:?}");
         for answered in ["0>1 snapshot 1 upto 1/1 yes\n", "0>1 append 1 after 0/0 yes 0\n"] {
             let history = heartbeats(100) + &election_after(30).replace(CALL, answered);
             assert!(judge(&history).is_err(), "{answered}");
@@ -497,9 +497,9 @@ mod tests {
     fn a_leader_that_is_silent_towards_one_server_is_an_error() {
         let heartbeat = format!("{CALL}wait 95\nstate 0 1 leader\n");
         judge(&heartbeat.repeat(11)).unwrap();
-        let objection = judge(&heartbeat.repeat(12)).unwrap_err();
-        assert_eq!(objection.rule, Some(&HEARTBEATS));
-        assert!(objection.text.contains("sent server 2 nothing"), "{objection:?}");
+        let violation = judge(&heartbeat.repeat(12)).unwrap_err();
+        assert_eq!(violation.rule, Some(&HEARTBEATS));
+        assert!(violation.text.contains("sent server 2 nothing"), "{violation:?}");
     }
 
     #[test]

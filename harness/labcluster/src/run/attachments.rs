@@ -38,5 +38,5 @@ pub trait Subject: Send + Sync {
     fn shut_down(&self);
 }
 
-/// Checks the result of a run when the run is over. The error is the objection.
+/// Checks the result of a run when the run is over. The error is the violation.
 pub(crate) type Judge = Box<dyn FnOnce() -> Result<(), Violation> + Send>;

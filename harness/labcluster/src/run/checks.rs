@@ -10,11 +10,11 @@ impl Run {
     /// Fails the run in virtual time. In real time it only prints a warning, because the cause may be a loaded machine.
     #[track_caller]
     pub fn fail_if_virtual(&self, rule: &'static Rule, message: impl Into<Violation>) {
-        let objection = message.into();
+        let violation = message.into();
         if labsim::is_simulated() {
-            self.fail_under(rule, objection);
+            self.fail_under(rule, violation);
         }
-        self.warn(objection.text);
+        self.warn(violation.text);
     }
 
     /// Fails the run with a message and the caller's source location. A check that knows the servers, the index or the
@@ -27,22 +27,22 @@ impl Run {
     /// Fails the run like [`fail`](Run::fail), and names the broken rule if there is one.
     #[track_caller]
     pub fn fail_under(&self, rule: impl Into<Option<&'static Rule>>, message: impl Into<Violation>) -> ! {
-        let mut objection = message.into();
-        objection.rule = rule.into().or(objection.rule);
-        self.fail_with(objection)
+        let mut violation = message.into();
+        violation.rule = rule.into().or(violation.rule);
+        self.fail_with(violation)
     }
 
     #[track_caller]
-    fn fail_with(&self, mut objection: Violation) -> ! {
+    fn fail_with(&self, mut violation: Violation) -> ! {
         // Call this outside of the closure: inside, the location would be the closure's.
         let here = Location::caller();
-        objection.place.get_or_insert_with(|| here.to_string());
-        self.note_failed_check(&objection);
+        violation.place.get_or_insert_with(|| here.to_string());
+        self.note_failed_check(&violation);
         // This is not a panic, which would only add a backtrace of the harness.
         let later = self.record(Failure {
             thread: Some(threads::current_name()),
             server: threads::owner_in(self).and_then(|owner| Some(owner.incarnation?.server())),
-            ..Failure::new(objection, self.elapsed())
+            ..Failure::new(violation, self.elapsed())
         });
         if let Some(later) = later {
             log::warn!(target: "labtest::run", "a check that failed after the end: {later}");
@@ -94,12 +94,12 @@ impl Run {
 
     /// Fails the run because of something that a server did. Threads of the harness call this, not the test's own code.
     /// Does nothing if the server is already dead.
-    pub fn fail_server(&self, incarnation: &Incarnation, objection: Violation) {
+    pub fn fail_server(&self, incarnation: &Incarnation, violation: Violation) {
         if incarnation.is_alive() {
             self.record(Failure {
                 thread: Some(threads::current_name()),
                 server: Some(incarnation.server()),
-                ..Failure::new(objection, self.elapsed())
+                ..Failure::new(violation, self.elapsed())
             });
         }
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crate::rule::Violation;
 
-/// The first objection of a run: from a check, an oracle, a panic or an exceeded limit.
+/// The first violation of a run: from a check, an oracle, a panic or an exceeded limit.
 #[derive(Debug)]
 pub struct Failure {
     pub objection: Violation,
@@ -27,12 +27,12 @@ pub struct Failure {
 
 impl Failure {
     /// A failure that no particular thread caused.
-    pub fn new(objection: impl Into<Violation>, at: Duration) -> Failure {
-        let mut objection = objection.into();
-        objection.evidence.sort_unstable();
-        objection.evidence.dedup();
+    pub fn new(violation: impl Into<Violation>, at: Duration) -> Failure {
+        let mut violation = violation.into();
+        violation.evidence.sort_unstable();
+        violation.evidence.dedup();
         Failure {
-            objection,
+            objection: violation,
             causes: Vec::new(),
             diagnosis: None,
             thread: None,
@@ -57,7 +57,7 @@ impl Failure {
         self.causes.push(sentence);
     }
 
-    /// Adds an objection, and its causes, that a check found after the run.
+    /// Adds a violation, and its causes, that a check found after the run.
     pub fn add(&mut self, found: &Failure) {
         let Violation { rule, core, place, servers, .. } = &found.objection;
         let known = &mut self.objection;

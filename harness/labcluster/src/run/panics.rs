@@ -47,19 +47,19 @@ fn caught(info: &PanicHookInfo<'_>) -> bool {
     let Some(owner) = threads::owner_in(&run) else { return false };
     let backtrace = Backtrace::capture();
     let place = info.location().map(ToString::to_string);
-    let mut objection = Violation { place, ..Violation::new(text_of(info.payload())) };
+    let mut violation = Violation { place, ..Violation::new(text_of(info.payload())) };
     if run.present_call() == Some("snapshot()") {
-        objection.text += IN_SNAPSHOT;
+        violation.text += IN_SNAPSHOT;
     }
     // Reports leave out places in the harness, but a panic there may be our own bug.
-    if let Some(place) = objection.place.as_ref().filter(|place| labrecord::is_in_harness(place)) {
-        objection.text += &format!("\n(the harness panicked at {place})");
+    if let Some(place) = violation.place.as_ref().filter(|place| labrecord::is_in_harness(place)) {
+        violation.text += &format!("\n(the harness panicked at {place})");
     }
     let failure = Failure {
         thread: Some(threads::current_name()),
         server: owner.incarnation.as_ref().map(|incarnation| incarnation.server()),
         backtrace: (backtrace.status() == BacktraceStatus::Captured).then_some(backtrace),
-        ..Failure::new(objection, run.elapsed())
+        ..Failure::new(violation, run.elapsed())
     };
     if owner.incarnation.is_some_and(|incarnation| !incarnation.is_alive()) {
         labsim::eprint(&format!("a killed server panicked, which does not count as a failure: {failure}\n"));

@@ -12,8 +12,8 @@ use crate::rule::Violation;
 pub(crate) struct ReplyCounts {
     /// The number of replies by their receiver, without those of Raft. `None` if no network is watched.
     replies: Option<LiteMap<String, u64>>,
-    /// The objection to the first result that a client returned without having been sent a reply.
-    objection: Option<Violation>,
+    /// The violation in the first result that a client returned without having been sent a reply.
+    violation: Option<Violation>,
 }
 
 /// The number of replies that servers had sent to a machine at some moment.
@@ -54,13 +54,13 @@ impl Run {
         if before.0.is_some() && before.0 == self.replies_to(machine).0 {
             let text = || format!("{}, although no call of {machine} was answered for it", result());
             self.reply_counts(|counts| {
-                counts.objection.get_or_insert_with(|| ANSWERS_HAVE_CAUSES.broken(text()));
+                counts.violation.get_or_insert_with(|| ANSWERS_HAVE_CAUSES.broken(text()));
             });
         }
     }
 
-    /// The objection to the first result without a cause. Call it when the run is over.
+    /// The violation in the first result without a cause. Call it when the run is over.
     pub fn uncaused_result(&self) -> Option<Violation> {
-        self.reply_counts(|counts| counts.objection.take())
+        self.reply_counts(|counts| counts.violation.take())
     }
 }

@@ -15,7 +15,7 @@ pub(crate) struct TrimState {
 
 #[derive(Default)]
 pub(super) struct Counters {
-    pub(super) course: TrimmedRun,
+    pub(super) trimmed_run: TrimmedRun,
     /// The number of server faults that the test has requested. Each fault is named by its number.
     pub(super) server_faults: Name,
     pub(super) waits: Name,
@@ -24,8 +24,8 @@ pub(super) struct Counters {
 
 impl TrimState {
     pub(super) fn new(trim: Trim) -> TrimState {
-        let course = TrimmedRun { trim: trim.to_string(), ..TrimmedRun::default() };
-        TrimState { trim, progress: Mutex::new(Counters { course, ..Counters::default() }) }
+        let trimmed_run = TrimmedRun { trim: trim.to_string(), ..TrimmedRun::default() };
+        TrimState { trim, progress: Mutex::new(Counters { trimmed_run, ..Counters::default() }) }
     }
 
     /// Whether a random event happens. If it does, it is recorded.
@@ -33,7 +33,7 @@ impl TrimState {
         let keeps = self.trim.keeps(part, name);
         if keeps {
             labsim::observe(|| {
-                let made = &mut self.progress.lock().course.made;
+                let made = &mut self.progress.lock().trimmed_run.made;
                 if made.len() < MADE_MAX {
                     made.push((part, name));
                 }

@@ -84,7 +84,7 @@ impl Run {
         let Some(trimmed) = self.shared.trimmed.get() else { return rounds };
         let rounds = trimmed.trim.rounds.map_or(rounds, |enough| rounds.min(enough));
         labsim::observe(|| {
-            let most = &mut trimmed.progress.lock().course.rounds;
+            let most = &mut trimmed.progress.lock().trimmed_run.rounds;
             *most = rounds.max(*most);
         });
         rounds
@@ -112,7 +112,7 @@ impl Run {
     pub(crate) fn count_message(&self) {
         let Some(trimmed) = self.shared.trimmed.get() else { return };
         let messages = labsim::observe(|| {
-            let messages = &mut trimmed.progress.lock().course.messages;
+            let messages = &mut trimmed.progress.lock().trimmed_run.messages;
             *messages += 1;
             *messages
         });
@@ -136,11 +136,11 @@ impl Run {
     /// The record of what happened in a shortened run. `preemptions` is the number of all preemptions, and `named` are
     /// those that have names. Call it when the run is over.
     pub fn course(&self, preemptions: u64, named: &[Preemption]) -> Option<TrimmedRun> {
-        let mut course = self.shared.trimmed.get()?.progress.try_lock()?.course.clone();
+        let mut trimmed_run = self.shared.trimmed.get()?.progress.try_lock()?.trimmed_run.clone();
         if named.len() <= PREEMPTED_MAX {
-            course.made.extend(named.iter().map(|it| (Part::Preemptions, it.name)));
+            trimmed_run.made.extend(named.iter().map(|it| (Part::Preemptions, it.name)));
         }
-        Some(TrimmedRun { preemptions, ..course })
+        Some(TrimmedRun { preemptions, ..trimmed_run })
     }
 }
 
@@ -164,9 +164,9 @@ mod tests {
         assert_eq!([9, 2].map(|rounds| run.rounds(rounds)), [3, 2]);
         assert!((0..100).filter(|_| run.gives()).count() < 2);
         let preemption = Preemption { name: 9, at: Duration::ZERO, thread: None };
-        let course = run.course(5, &[preemption]).expect("the run has a trim");
+        let trimmed_run = run.course(5, &[preemption]).expect("the run has a trim");
         assert_eq!(
-            (course.made, course.rounds, course.preemptions),
+            (trimmed_run.made, trimmed_run.rounds, trimmed_run.preemptions),
             (vec![(Part::ServerFaults, 2), (Part::Preemptions, 9)], 3, 5)
         );
     }

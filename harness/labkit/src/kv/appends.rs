@@ -8,7 +8,7 @@ pub fn text(client: usize, number: usize) -> String {
     format!("x {client} {number} y")
 }
 
-/// The objection to `value`, if it does not fit a `client` that has appended its first `count` texts.
+/// The violation in `value`, if it does not fit a `client` that has appended its first `count` texts.
 pub fn objection(value: &str, client: usize, count: usize) -> Option<(&'static Rule, String)> {
     let mut before = None;
     for number in 0..count {
@@ -91,8 +91,8 @@ mod tests {
             (&[0, 2, 1], "`x 3 2 y` is in the wrong order"),
             (&[], "`x 3 0 y` is missing"),
         ] {
-            let (rule, objection) = objection(&value(numbers), 3, 3).expect(part);
-            assert!(objection.contains(part), "{objection}");
+            let (rule, violation) = objection(&value(numbers), 3, 3).expect(part);
+            assert!(violation.contains(part), "{violation}");
             assert_eq!(rule == &rules::EXECUTED_ONCE, part.contains("2 times"));
         }
     }

@@ -49,15 +49,15 @@ impl Configurations {
     pub(super) fn check_and_add(&self, config: Configuration) {
         let broken = no_preempt(|| {
             let mut seen = self.seen.lock();
-            let objection = objection(&seen, &config);
-            if objection.is_some() && config.number > 0 {
+            let violation = violation(&seen, &config);
+            if violation.is_some() && config.number > 0 {
                 self.run.suspect(&Suspect::Executor(change_behind(&seen, &config)));
             }
             if seen.keys().next_back().is_none_or(|&latest| latest < config.number) {
                 show_owners(&self.run, &config.shards);
             }
             seen.entry(config.number).or_insert(config);
-            objection
+            violation
         });
         if let Some((rule, text)) = broken {
             self.run.fail_under(rule, text);
@@ -100,8 +100,8 @@ fn change_behind(seen: &BTreeMap<u64, Configuration>, config: &Configuration) ->
     }
 }
 
-/// The objection to `config`, if it contradicts the known configurations.
-fn objection(seen: &BTreeMap<u64, Configuration>, config: &Configuration) -> Option<Broken> {
+/// The violation in `config`, if it contradicts the known configurations.
+fn violation(seen: &BTreeMap<u64, Configuration>, config: &Configuration) -> Option<Broken> {
     if let Some(earlier) = seen.get(&config.number) {
         return (earlier != config).then(|| {
             let next = seen.get(&(config.number + 1));
@@ -138,12 +138,12 @@ fn objection(seen: &BTreeMap<u64, Configuration>, config: &Configuration) -> Opt
     }
     let neighbour = |number: u64| seen.get(&number);
     neighbour(config.number - 1)
-        .and_then(|before| step_objection(before, config))
-        .or_else(|| neighbour(config.number + 1).and_then(|after| step_objection(config, after)))
+        .and_then(|before| step_violation(before, config))
+        .or_else(|| neighbour(config.number + 1).and_then(|after| step_violation(config, after)))
 }
 
-/// The objection to a configuration, given the one before it.
-fn step_objection(before: &Configuration, after: &Configuration) -> Option<Broken> {
+/// The violation in a configuration, given the one before it.
+fn step_violation(before: &Configuration, after: &Configuration) -> Option<Broken> {
     let moves = || before.shards.iter().zip(&after.shards).filter(|(from, to)| from != to);
     let (shards, moved) = (after.shards.len(), moves().count());
     let step = || format!("{before} became {after}");
@@ -206,9 +206,9 @@ mod tests {
     fn broken(configs: &[Configuration]) -> Option<&'static str> {
         let mut seen = BTreeMap::new();
         configs.iter().find_map(|config| {
-            let objection = objection(&seen, config);
+            let violation = violation(&seen, config);
             seen.insert(config.number, config.clone());
-            objection.map(|(rule, _)| rule.id)
+            violation.map(|(rule, _)| rule.id)
         })
     }
 
@@ -229,7 +229,7 @@ mod tests {
     #[test]
     fn the_reason_for_needless_moves_is_named() {
         let two = config(2, [7, 7, 7, 7, 7, 8, 8, 8, 8, 8], &[7, 8]);
-        let why = |shards| step_objection(&two, &config(3, shards, &[7, 8, 9])).unwrap().1;
+        let why = |shards| step_violation(&two, &config(3, shards, &[7, 8, 9])).unwrap().1;
         assert!(why([7, 7, 7, 7, 8, 8, 8, 9, 9, 9]).contains("Group 8 both lost and got a shard"));
         assert!(why([7, 7, 7, 9, 9, 8, 8, 8, 9, 9]).contains("The larger shares"));
     }
@@ -237,7 +237,7 @@ mod tests {
     #[test]
     fn uneven_shares_are_blamed_on_the_join_or_the_leave() {
         let why =
-            |groups| step_objection(&config(2, [7; SHARDS], &[7, 8, 9]), &config(3, [7; SHARDS], groups));
+            |groups| step_violation(&config(2, [7; SHARDS], &[7, 8, 9]), &config(3, [7; SHARDS], groups));
         assert!(why(&[7, 8]).unwrap().1.contains("A leave must"));
         assert!(why(&[6, 7, 8, 9]).unwrap().1.contains("A join must"));
     }

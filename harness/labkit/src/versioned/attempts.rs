@@ -33,11 +33,11 @@ impl Attempts {
         observe(|| drop(self.of_puts.lock().insert(clerk, Vec::new())));
     }
 
-    /// Ends the clerk's put. Returns an objection if its result does not fit its requests.
+    /// Ends the clerk's put. Returns a violation if its result does not fit its requests.
     pub(super) fn end(&self, clerk: usize, result: Result<(), PutError>) -> Option<String> {
         observe(|| {
             let calls = self.of_puts.lock().remove(&clerk)?;
-            objection(&Vec::from_iter(calls.into_iter().map(|(_, attempt)| attempt)), result)
+            violation(&Vec::from_iter(calls.into_iter().map(|(_, attempt)| attempt)), result)
         })
     }
 }
@@ -67,7 +67,7 @@ impl Observer for Attempts {
 
 /// The last request is the one that decided the put. Requests of other kinds, such as queries for a
 /// configuration, are no attempts.
-fn objection(requests: &[Attempt], result: Result<(), PutError>) -> Option<String> {
+fn violation(requests: &[Attempt], result: Result<(), PutError>) -> Option<String> {
     let last = requests.last().map(|request| request.method);
     let mut to_service =
         requests.iter().filter(|it| last.is_some_and(|last| it.method.service == last.service));
@@ -100,7 +100,7 @@ mod tests {
 
     fn objects(requests: &[(&'static Method, bool)], error: PutError) -> bool {
         let attempt = |&(method, answered)| Attempt { method, to: Endpoint::Server(0), answered };
-        objection(&Vec::from_iter(requests.iter().map(attempt)), Err(error)).is_some()
+        violation(&Vec::from_iter(requests.iter().map(attempt)), Err(error)).is_some()
     }
 
     #[test]

@@ -78,8 +78,8 @@ impl TestClerk {
             }
             other => other,
         });
-        if let Some(objection) = self.all.newest.enter(known, input, &output, self.run().elapsed()) {
-            let text = format!("{} returned {output}, {objection}", self.describe(input));
+        if let Some(violation) = self.all.newest.enter(known, input, &output, self.run().elapsed()) {
+            let text = format!("{} returned {output}, {violation}", self.describe(input));
             self.run().fail_under(&rules::LINEARIZABLE, text);
         }
         output
@@ -109,8 +109,8 @@ impl TestClerk {
         let VersionedOutput::Put(result) = self.execute(&input) else {
             unreachable!("a store answers a put with a result")
         };
-        if let Some(objection) = self.all.attempts.end(self.number(), result) {
-            self.run().fail(format!("{} {objection}", self.describe(&input)));
+        if let Some(violation) = self.all.attempts.end(self.number(), result) {
+            self.run().fail(format!("{} {violation}", self.describe(&input)));
         }
         result
     }

@@ -65,16 +65,16 @@ impl Tally {
     #[track_caller]
     pub fn check(&self, clerk: &mut TestClerk) {
         for (key, puts) in &self.0 {
-            if let Some(objection) = puts.objection(clerk.version(key)) {
-                clerk.run().fail_under(&rules::LINEARIZABLE, format!("{key:?} {objection}"));
+            if let Some(violation) = puts.violation(clerk.version(key)) {
+                clerk.run().fail_under(&rules::LINEARIZABLE, format!("{key:?} {violation}"));
             }
         }
     }
 }
 
 impl Puts {
-    /// The objection to a key that has this version after these puts, if there is one.
-    fn objection(self, version: u64) -> Option<String> {
+    /// The violation by a key that has this version after these puts, if there is one.
+    fn violation(self, version: u64) -> Option<String> {
         let Puts { done, maybe } = self;
         let why = match version {
             _ if version < done => "each `Ok` must raise the version",
@@ -111,7 +111,7 @@ mod tests {
     #[test]
     fn a_version_lies_between_the_certain_puts_and_all_possible_ones() {
         let [below, least, most, above] =
-            [2, 3, 5, 6].map(|version| Puts { done: 3, maybe: 2 }.objection(version));
+            [2, 3, 5, 6].map(|version| Puts { done: 3, maybe: 2 }.violation(version));
         assert_eq!((least, most), (None, None));
         assert!(below.unwrap().contains("must raise") && above.unwrap().contains("only those"));
     }

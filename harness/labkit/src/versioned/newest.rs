@@ -25,7 +25,7 @@ impl Newest {
         observe(|| self.0.lock().get(key).copied().unwrap_or_default())
     }
 
-    /// Records an answer. Returns an objection if it shows an older version than was `known` when its operation began.
+    /// Records an answer. Returns a violation if it shows an older version than was `known` when its operation began.
     pub(super) fn enter(
         &self,
         known: Known,

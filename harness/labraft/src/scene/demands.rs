@@ -11,7 +11,7 @@ impl Scene<'_> {
     pub(super) fn expect(&self, fact: &Fact, line: &Line) -> Result<(), String> {
         if !self.holds(fact) {
             self.check_no_rival(fact)?;
-            self.cfg.fail(self.objection(line));
+            self.cfg.fail(self.violation(line));
         }
         Ok(())
     }
@@ -23,7 +23,7 @@ impl Scene<'_> {
         if !self.cfg.demand(limit).wait(&mut || self.holds(fact)) {
             no_rival?;
             self.check_leader_can_commit(fact)?;
-            self.cfg.fail(self.objection(line));
+            self.cfg.fail(self.violation(line));
         }
         Ok(())
     }

@@ -9,7 +9,7 @@ use labrpc::CallId;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
-use super::moves::{Address, Deed, Recipe};
+use super::moves::{Address, MoveKind, Recipe};
 use super::walker::{Waiting, Walker};
 use crate::scene::message::Kind;
 
@@ -29,10 +29,10 @@ struct Episode {
     /// Whether a walk may lack it altogether.
     is_optional: bool,
     is_allowed: fn(Needs) -> bool,
-    play: fn(&mut Drawer<'_, '_>),
+    play: fn(&mut MoveGenerator<'_, '_>),
 }
 
-const fn usual(weight: usize, play: fn(&mut Drawer<'_, '_>)) -> Episode {
+const fn usual(weight: usize, play: fn(&mut MoveGenerator<'_, '_>)) -> Episode {
     Episode { weight, is_optional: true, is_allowed: |_| true, play }
 }
 
@@ -55,7 +55,7 @@ const EPISODES: [Episode; 16] = [
     Episode { is_optional: false, is_allowed: |needs| needs.stalls, ..usual(30, race) },
 ];
 
-struct Drawer<'a, 'b> {
+struct MoveGenerator<'a, 'b> {
     walker: &'a mut Walker<'b>,
     random: StdRng,
     servers: usize,
@@ -63,210 +63,219 @@ struct Drawer<'a, 'b> {
 
 /// Makes a random walk.
 pub(super) fn walk(walker: &mut Walker<'_>, &Recipe { number, needs, recovers }: &Recipe) {
-    let mut drawer = Drawer { walker, random: StdRng::seed_from_u64(number.into()), servers: needs.servers };
+    let mut generator =
+        MoveGenerator { walker, random: StdRng::seed_from_u64(number.into()), servers: needs.servers };
     let weights = EPISODES.each_ref().map(|episode| {
-        let factor = drawer.one_of(&FACTORS).unwrap_or(1).max(usize::from(!episode.is_optional));
+        let factor = generator.one_of(&FACTORS).unwrap_or(1).max(usize::from(!episode.is_optional));
         if (episode.is_allowed)(needs) { episode.weight * factor } else { 0 }
     });
-    let length = drawer.one_of(&LENGTHS).unwrap_or_default();
-    election(&mut drawer);
+    let length = generator.one_of(&LENGTHS).unwrap_or_default();
+    election(&mut generator);
     // An episode may make no move, so their number has a limit too.
     for _ in 0..length {
-        if drawer.walker.moves() >= length || drawer.walker.is_over() {
+        if generator.walker.moves() >= length || generator.walker.is_over() {
             break;
         }
-        let episode = drawer.weighted(&weights);
-        (EPISODES[episode].play)(&mut drawer);
+        let episode = generator.weighted(&weights);
+        (EPISODES[episode].play)(&mut generator);
     }
     if recovers {
-        drawer.walker.make(Deed::Recover);
+        generator.walker.make(MoveKind::Recover);
     }
 }
 
 /// A server times out, and mostly asks a bare majority. The other requests stay on their way.
-fn election(drawer: &mut Drawer<'_, '_>) {
-    let others = Vec::from_iter((0..drawer.servers).filter(|server| !drawer.walker.standing(*server).1));
-    let Some(candidate) = drawer.one_of(&others) else { return };
-    let mut voters = drawer.majority_for(candidate);
-    if drawer.chance(15) {
+fn election(generator: &mut MoveGenerator<'_, '_>) {
+    let others =
+        Vec::from_iter((0..generator.servers).filter(|server| !generator.walker.standing(*server).1));
+    let Some(candidate) = generator.one_of(&others) else { return };
+    let mut voters = generator.majority_for(candidate);
+    if generator.chance(15) {
         voters.pop();
     }
     // A candidate whose term is behind loses at first.
-    for _ in 0..drawer.below(3) + 1 {
-        drawer.walker.make(Deed::Timeout(candidate));
+    for _ in 0..generator.below(3) + 1 {
+        generator.walker.make(MoveKind::Timeout(candidate));
         // The first round may be one of pre-votes.
         for kind in [Kind::PreVote, Kind::Vote] {
             for voter in &voters {
-                let request = drawer
+                let request = generator
                     .newest(|address| (address.kind, address.from, address.to) == (kind, candidate, *voter));
-                request.into_iter().for_each(|request| drawer.call(request));
+                request.into_iter().for_each(|request| generator.call(request));
             }
         }
-        if drawer.walker.standing(candidate).1 {
+        if generator.walker.standing(candidate).1 {
             return;
         }
     }
 }
 
-fn commands(drawer: &mut Drawer<'_, '_>) {
-    let Some(leader) = drawer.leader() else { return election(drawer) };
-    for _ in 0..drawer.one_of(&[1, 1, 1, 2, 2, 3]).unwrap_or(1) {
-        drawer.walker.make(Deed::Command(leader));
+fn commands(generator: &mut MoveGenerator<'_, '_>) {
+    let Some(leader) = generator.leader() else { return election(generator) };
+    for _ in 0..generator.one_of(&[1, 1, 1, 2, 2, 3]).unwrap_or(1) {
+        generator.walker.make(MoveKind::Command(leader));
     }
 }
 
-fn one_call(drawer: &mut Drawer<'_, '_>) {
-    let Some(leader) = drawer.leader() else { return election(drawer) };
-    let follower = drawer.follower_of(leader);
-    drawer.next_request(leader, follower).into_iter().for_each(|request| drawer.call(request));
+fn one_call(generator: &mut MoveGenerator<'_, '_>) {
+    let Some(leader) = generator.leader() else { return election(generator) };
+    let follower = generator.follower_of(leader);
+    generator.next_request(leader, follower).into_iter().for_each(|request| generator.call(request));
 }
 
 /// A leader brings one follower up to date.
-fn repair(drawer: &mut Drawer<'_, '_>) {
-    let Some(leader) = drawer.leader() else { return election(drawer) };
-    let follower = drawer.follower_of(leader);
-    drawer.replicate(leader, follower);
+fn repair(generator: &mut MoveGenerator<'_, '_>) {
+    let Some(leader) = generator.leader() else { return election(generator) };
+    let follower = generator.follower_of(leader);
+    generator.replicate(leader, follower);
 }
 
 /// A leader commits a command with a bare majority, and perhaps tells these followers.
-fn commitment(drawer: &mut Drawer<'_, '_>) {
-    let Some(leader) = drawer.leader() else { return election(drawer) };
-    if drawer.chance(70) {
-        drawer.walker.make(Deed::Command(leader));
+fn commitment(generator: &mut MoveGenerator<'_, '_>) {
+    let Some(leader) = generator.leader() else { return election(generator) };
+    if generator.chance(70) {
+        generator.walker.make(MoveKind::Command(leader));
     }
-    let followers = drawer.majority_for(leader);
-    followers.iter().for_each(|follower| drawer.replicate(leader, *follower));
-    if drawer.chance(50) {
-        drawer.walker.make(Deed::Timeout(leader));
-        followers.iter().for_each(|follower| drawer.replicate(leader, *follower));
+    let followers = generator.majority_for(leader);
+    followers.iter().for_each(|follower| generator.replicate(leader, *follower));
+    if generator.chance(50) {
+        generator.walker.make(MoveKind::Timeout(leader));
+        followers.iter().for_each(|follower| generator.replicate(leader, *follower));
     }
 }
 
-fn request_without_answer(drawer: &mut Drawer<'_, '_>) {
-    let sender =
-        drawer.leader().filter(|_| drawer.chance(70)).unwrap_or_else(|| drawer.below(drawer.servers));
-    let receiver = drawer.other_than(sender);
-    if let Some(request) = drawer.next_request(sender, receiver) {
-        drawer.walker.make(Deed::Deliver(request.address));
+fn request_without_answer(generator: &mut MoveGenerator<'_, '_>) {
+    let sender = generator
+        .leader()
+        .filter(|_| generator.chance(70))
+        .unwrap_or_else(|| generator.below(generator.servers));
+    let receiver = generator.other_than(sender);
+    if let Some(request) = generator.next_request(sender, receiver) {
+        generator.walker.make(MoveKind::Deliver(request.address));
     }
 }
 
 /// Any message arrives, however old. Each kind has the same chance, or heartbeats would crowd out the others.
-fn late_message(drawer: &mut Drawer<'_, '_>) {
-    let waits = |kind: &Kind| drawer.newest(|address| address.kind == *kind).is_some();
+fn late_message(generator: &mut MoveGenerator<'_, '_>) {
+    let waits = |kind: &Kind| generator.newest(|address| address.kind == *kind).is_some();
     let kinds = Vec::from_iter(Kind::NAMES.into_iter().map(|(_, kind)| kind).filter(waits));
-    let kind = drawer.one_of(&kinds);
-    let Some(message) = drawer.any(|address| Some(address.kind) == kind) else { return };
-    if drawer.chance(50) {
-        drawer.call(message);
+    let kind = generator.one_of(&kinds);
+    let Some(message) = generator.any(|address| Some(address.kind) == kind) else { return };
+    if generator.chance(50) {
+        generator.call(message);
     } else {
-        drawer.walker.make(Deed::Deliver(message.address));
+        generator.walker.make(MoveKind::Deliver(message.address));
     }
 }
 
-fn backlog(drawer: &mut Drawer<'_, '_>) {
-    let Some(leader) = drawer.leader() else { return };
-    let follower = drawer.follower_of(leader);
-    drawer.deliver_backlog(leader, follower);
+fn backlog(generator: &mut MoveGenerator<'_, '_>) {
+    let Some(leader) = generator.leader() else { return };
+    let follower = generator.follower_of(leader);
+    generator.deliver_backlog(leader, follower);
 }
 
 /// A request arrives, and a copy stays on its way.
-fn copy(drawer: &mut Drawer<'_, '_>) {
-    let Some(request) = drawer.any(|address| address.kind.is_request()) else { return };
-    drawer.walker.make(Deed::Duplicate(request.address));
-    drawer.call(request);
+fn copy(generator: &mut MoveGenerator<'_, '_>) {
+    let Some(request) = generator.any(|address| address.kind.is_request()) else { return };
+    generator.walker.make(MoveKind::Duplicate(request.address));
+    generator.call(request);
 }
 
-fn loss(drawer: &mut Drawer<'_, '_>) {
-    let (leader, is_leaders) = (drawer.leader(), drawer.chance(60));
-    let newest = drawer.newest(|address| is_leaders && Some(address.from) == leader);
-    if let Some(message) = newest.or_else(|| drawer.any(|_| true)) {
-        drawer.walker.make(Deed::Discard(message.address));
+fn loss(generator: &mut MoveGenerator<'_, '_>) {
+    let (leader, is_leaders) = (generator.leader(), generator.chance(60));
+    let newest = generator.newest(|address| is_leaders && Some(address.from) == leader);
+    if let Some(message) = newest.or_else(|| generator.any(|_| true)) {
+        generator.walker.make(MoveKind::Discard(message.address));
     }
 }
 
-fn timeout(drawer: &mut Drawer<'_, '_>) {
-    let server =
-        drawer.leader().filter(|_| drawer.chance(50)).unwrap_or_else(|| drawer.below(drawer.servers));
-    drawer.walker.make(Deed::Timeout(server));
+fn timeout(generator: &mut MoveGenerator<'_, '_>) {
+    let server = generator
+        .leader()
+        .filter(|_| generator.chance(50))
+        .unwrap_or_else(|| generator.below(generator.servers));
+    generator.walker.make(MoveKind::Timeout(server));
 }
 
-fn restart(drawer: &mut Drawer<'_, '_>) {
-    let server = drawer.below(drawer.servers);
-    drawer.walker.make(Deed::Restart(server));
+fn restart(generator: &mut MoveGenerator<'_, '_>) {
+    let server = generator.below(generator.servers);
+    generator.walker.make(MoveKind::Restart(server));
 }
 
-fn snapshot(drawer: &mut Drawer<'_, '_>) {
-    let server = drawer.below(drawer.servers);
-    if !drawer.walker.make(Deed::Snapshot(server)) {
+fn snapshot(generator: &mut MoveGenerator<'_, '_>) {
+    let server = generator.below(generator.servers);
+    if !generator.walker.make(MoveKind::Snapshot(server)) {
         // Nothing is applied there yet.
-        commitment(drawer);
+        commitment(generator);
     }
 }
 
 /// A follower misses a command that the leader's next snapshot covers, and then hears from the leader again.
-fn left_behind(drawer: &mut Drawer<'_, '_>) {
-    let Some(leader) = drawer.leader() else { return election(drawer) };
-    let away = drawer.follower_of(leader);
-    if drawer.chance(20) {
-        drawer.walker.make(Deed::SlowService(away));
+fn left_behind(generator: &mut MoveGenerator<'_, '_>) {
+    let Some(leader) = generator.leader() else { return election(generator) };
+    let away = generator.follower_of(leader);
+    if generator.chance(20) {
+        generator.walker.make(MoveKind::SlowService(away));
     }
-    let others = Vec::from_iter((0..drawer.servers).filter(|server| ![leader, away].contains(server)));
-    for _ in 0..drawer.below(2) + 1 {
-        drawer.walker.make(Deed::Command(leader));
-        others.iter().take(drawer.servers / 2).for_each(|other| drawer.replicate(leader, *other));
-        drawer.walker.make(Deed::Snapshot(leader));
-        if drawer.chance(50) {
-            drawer.walker.make(Deed::Command(leader));
+    let others = Vec::from_iter((0..generator.servers).filter(|server| ![leader, away].contains(server)));
+    for _ in 0..generator.below(2) + 1 {
+        generator.walker.make(MoveKind::Command(leader));
+        others.iter().take(generator.servers / 2).for_each(|other| generator.replicate(leader, *other));
+        generator.walker.make(MoveKind::Snapshot(leader));
+        if generator.chance(50) {
+            generator.walker.make(MoveKind::Command(leader));
         }
-        drawer.walker.make(Deed::Timeout(leader));
-        drawer.replicate(leader, away);
+        generator.walker.make(MoveKind::Timeout(leader));
+        generator.replicate(leader, away);
     }
 }
 
-fn command_for_follower(drawer: &mut Drawer<'_, '_>) {
-    let server = drawer.below(drawer.servers);
-    drawer.walker.make(Deed::Offer(server));
+fn command_for_follower(generator: &mut MoveGenerator<'_, '_>) {
+    let server = generator.below(generator.servers);
+    generator.walker.make(MoveKind::Offer(server));
 }
 
 /// A thread stalls while it handles a message. Its server does something else, and then the thread goes on.
-fn race(drawer: &mut Drawer<'_, '_>) {
-    let Some(server) = drawer.provoke() else { return };
-    let Some(first) = drawer.newest(|address| address.to == server) else { return };
-    let nth = drawer.below(RELEASES_MAX) as u32 + 1;
-    drawer.walker.make(Deed::Preempt(server, nth));
-    drawer.walker.make(Deed::Deliver(first.address));
-    for _ in 0..drawer.below(2) + 1 {
-        match drawer.below(4) {
-            0 => _ = drawer.walker.make(Deed::Timeout(server)),
+fn race(generator: &mut MoveGenerator<'_, '_>) {
+    let Some(server) = generator.provoke() else { return };
+    let Some(first) = generator.newest(|address| address.to == server) else { return };
+    let nth = generator.below(RELEASES_MAX) as u32 + 1;
+    generator.walker.make(MoveKind::Preempt(server, nth));
+    generator.walker.make(MoveKind::Deliver(first.address));
+    for _ in 0..generator.below(2) + 1 {
+        match generator.below(4) {
+            0 => _ = generator.walker.make(MoveKind::Timeout(server)),
             1 => {
-                let rival = drawer.other_than(server);
-                let request = drawer.next_request(rival, server);
-                request.into_iter().for_each(|request| drawer.call(request));
+                let rival = generator.other_than(server);
+                let request = generator.next_request(rival, server);
+                request.into_iter().for_each(|request| generator.call(request));
             }
             _ => {
                 let is_alike = |address: Address| address.to == server && address.kind == first.address.kind;
-                let second = drawer.any(is_alike).or_else(|| drawer.any(|address| address.to == server));
-                second.into_iter().for_each(|second| _ = drawer.walker.make(Deed::Deliver(second.address)));
+                let second =
+                    generator.any(is_alike).or_else(|| generator.any(|address| address.to == server));
+                second
+                    .into_iter()
+                    .for_each(|second| _ = generator.walker.make(MoveKind::Deliver(second.address)));
             }
         }
     }
-    drawer.walker.make(Deed::Resume(server));
+    generator.walker.make(MoveKind::Resume(server));
 }
 
-impl Drawer<'_, '_> {
+impl MoveGenerator<'_, '_> {
     /// Brings a fresh request, or its answer, on its way. Returns the receiver.
     fn provoke(&mut self) -> Option<usize> {
         let sender = self.leader().filter(|_| self.chance(50)).unwrap_or_else(|| self.below(self.servers));
         let receiver = self.other_than(sender);
-        if !self.walker.make(Deed::Command(sender)) {
-            self.walker.make(Deed::Timeout(sender));
+        if !self.walker.make(MoveKind::Command(sender)) {
+            self.walker.make(MoveKind::Timeout(sender));
         }
         let request = self.next_request(sender, receiver)?;
         if self.chance(50) {
             return Some(receiver);
         }
-        self.walker.make(Deed::Deliver(request.address));
+        self.walker.make(MoveKind::Deliver(request.address));
         Some(sender)
     }
 
@@ -333,18 +342,18 @@ impl Drawer<'_, '_> {
     /// The newest request between two servers. If none waits, and now and then anyway, the sender's timer fires first.
     fn next_request(&mut self, from: usize, to: usize) -> Option<Waiting> {
         if self.newest_request(from, to).is_none() || self.walker.standing(from).1 && self.chance(30) {
-            self.walker.make(Deed::Timeout(from));
+            self.walker.make(MoveKind::Timeout(from));
         }
         self.newest_request(from, to)
     }
 
     /// Delivers a message, and its answer if it gets one.
     fn call(&mut self, Waiting { address, call, .. }: Waiting) {
-        self.walker.make(Deed::Deliver(address));
+        self.walker.make(MoveKind::Deliver(address));
         let is_answer = |waiting: &Waiting| waiting.call == call && waiting.address.from == address.to;
         let answer = self.walker.waiting().rfind(is_answer);
         if let Some(answer) = answer.filter(|_| address.kind.is_request()) {
-            self.walker.make(Deed::Deliver(answer.address));
+            self.walker.make(MoveKind::Deliver(answer.address));
         }
     }
 
@@ -357,17 +366,18 @@ impl Drawer<'_, '_> {
             // Snapshots are rare, and most of their faults need one that comes late or twice.
             match (last.address.kind, self.below(3)) {
                 (Kind::Snapshot, 0) => return self.overtake(last),
-                (Kind::Snapshot, 1) => _ = self.walker.make(Deed::Duplicate(last.address)),
+                (Kind::Snapshot, 1) => _ = self.walker.make(MoveKind::Duplicate(last.address)),
                 _ => {}
             }
             self.call(last);
-            let newer =
-                |drawer: &Self| drawer.newest_request(leader, follower).filter(|next| next.call > last.call);
+            let newer = |generator: &Self| {
+                generator.newest_request(leader, follower).filter(|next| next.call > last.call)
+            };
             request = newer(self);
             if request.is_none() && !self.walker.was_accepted(last.call) && self.walker.standing(leader).1 {
                 // The leader may wait for the answer to an earlier call, or for its next heartbeat.
                 request = self.newest_data(leader, follower, Some(last.call)).or_else(|| {
-                    self.walker.make(Deed::Timeout(leader));
+                    self.walker.make(MoveKind::Timeout(leader));
                     newer(self)
                 });
             }
@@ -381,7 +391,7 @@ impl Drawer<'_, '_> {
             for address in
                 Vec::from_iter(addresses.filter(|address| (address.kind, address.from, address.to) == way))
             {
-                self.walker.make(Deed::Deliver(address));
+                self.walker.make(MoveKind::Deliver(address));
             }
         }
     }
@@ -390,10 +400,10 @@ impl Drawer<'_, '_> {
     fn overtake(&mut self, Waiting { address, .. }: Waiting) {
         for _ in 0..self.below(3) {
             self.deliver_backlog(address.from, address.to);
-            self.walker.make(Deed::Timeout(address.from));
+            self.walker.make(MoveKind::Timeout(address.from));
         }
         if self.chance(70) {
-            self.walker.make(Deed::Deliver(address));
+            self.walker.make(MoveKind::Deliver(address));
         }
     }
 

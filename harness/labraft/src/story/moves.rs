@@ -17,7 +17,7 @@ pub(crate) enum Plan {
     Draw(Recipe),
     /// These moves, as far as they apply.
     Replay(Vec<Move>),
-    /// These moves, then the beginning of a recovery as single moves, and then [`Deed::RecoverAfterLoss`].
+    /// These moves, then the beginning of a recovery as single moves, and then [`MoveKind::RecoverAfterLoss`].
     SpellOut(Vec<Move>),
 }
 
@@ -27,7 +27,7 @@ pub(crate) struct Recipe {
     /// Seeds the choice of moves.
     pub(super) number: u32,
     pub(super) needs: Needs,
-    /// Whether the walk ends with [`Deed::Recover`].
+    /// Whether the walk ends with [`MoveKind::Recover`].
     pub(super) recovers: bool,
 }
 
@@ -35,12 +35,12 @@ pub(crate) struct Recipe {
 pub(crate) struct Move {
     /// Its position in the walk that drew it, from 1. It stays when other moves are removed.
     pub(super) id: u32,
-    pub(super) deed: Deed,
+    pub(super) deed: MoveKind,
 }
 
 /// One statement. The numbers are servers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) enum Deed {
+pub(super) enum MoveKind {
     Timeout(usize),
     Command(usize),
     Restart(usize),
@@ -70,7 +70,7 @@ pub(super) struct Address {
 
 /// A move that a walk has made.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Made {
+pub(super) struct RecordedMove {
     pub(super) what: Move,
     pub(super) statement: String,
     /// The number of its first event.
@@ -94,20 +94,20 @@ impl Move {
         let address = |old: Address| {
             Some(Address { from: new(old.from)?, to: new(old.to)?, ..old }).filter(|new| new.from != new.to)
         };
-        let deed = match self.deed {
-            Deed::Timeout(server) => Deed::Timeout(new(server)?),
-            Deed::Command(server) => Deed::Command(new(server)?),
-            Deed::Restart(server) => Deed::Restart(new(server)?),
-            Deed::Snapshot(server) => Deed::Snapshot(new(server)?),
-            Deed::SlowService(server) => Deed::SlowService(new(server)?),
-            Deed::Offer(server) => Deed::Offer(new(server)?),
-            Deed::Preempt(server, nth) => Deed::Preempt(new(server)?, nth),
-            Deed::Resume(server) => Deed::Resume(new(server)?),
-            Deed::Deliver(old) => Deed::Deliver(address(old)?),
-            Deed::Discard(old) => Deed::Discard(address(old)?),
-            Deed::Duplicate(old) => Deed::Duplicate(address(old)?),
-            Deed::Recover | Deed::RecoverAfterLoss => self.deed,
+        let move_kind = match self.deed {
+            MoveKind::Timeout(server) => MoveKind::Timeout(new(server)?),
+            MoveKind::Command(server) => MoveKind::Command(new(server)?),
+            MoveKind::Restart(server) => MoveKind::Restart(new(server)?),
+            MoveKind::Snapshot(server) => MoveKind::Snapshot(new(server)?),
+            MoveKind::SlowService(server) => MoveKind::SlowService(new(server)?),
+            MoveKind::Offer(server) => MoveKind::Offer(new(server)?),
+            MoveKind::Preempt(server, nth) => MoveKind::Preempt(new(server)?, nth),
+            MoveKind::Resume(server) => MoveKind::Resume(new(server)?),
+            MoveKind::Deliver(old) => MoveKind::Deliver(address(old)?),
+            MoveKind::Discard(old) => MoveKind::Discard(address(old)?),
+            MoveKind::Duplicate(old) => MoveKind::Duplicate(address(old)?),
+            MoveKind::Recover | MoveKind::RecoverAfterLoss => self.deed,
         };
-        Some(Move { deed, ..self })
+        Some(Move { deed: move_kind, ..self })
     }
 }

@@ -3,7 +3,7 @@
 //! A recovery delivers all messages that wait. So shrinking can remove the very delivery that causes the fault, and the
 //! story would only say "all faults end".
 
-use super::moves::{Deed, Move, Plan};
+use super::moves::{Move, MoveKind, Plan};
 use super::trials::{Trials, Walk};
 use super::walker::Walker;
 
@@ -28,18 +28,18 @@ pub(super) fn with_decisive_moves(
     let mut before_recovery = walk.moves();
     before_recovery.pop();
     let long = same_fault(walk, Plan::SpellOut(before_recovery))?;
-    if long.ends_in_recovery() && same_fault(walk, ending_with(Deed::RecoverAfterLoss, walk)).is_some() {
+    if long.ends_in_recovery() && same_fault(walk, ending_with(MoveKind::RecoverAfterLoss, walk)).is_some() {
         // No message that waits is needed.
         return None;
     }
     let short = shrunk(long);
-    same_fault(&short, ending_with(Deed::Recover, &short))
+    same_fault(&short, ending_with(MoveKind::Recover, &short))
 }
 
 /// The moves of a walk, with this kind of recovery if it has one.
-fn ending_with(recovery: Deed, walk: &Walk) -> Plan {
+fn ending_with(recovery: MoveKind, walk: &Walk) -> Plan {
     let replaced = |one: Move| match one.deed {
-        Deed::Recover | Deed::RecoverAfterLoss => Move { deed: recovery, ..one },
+        MoveKind::Recover | MoveKind::RecoverAfterLoss => Move { deed: recovery, ..one },
         _ => one,
     };
     Plan::Replay(walk.moves().into_iter().map(replaced).collect())
@@ -49,22 +49,22 @@ fn ending_with(recovery: Deed, walk: &Walk) -> Plan {
 pub(super) fn spell_out(walker: &mut Walker<'_>, moves: &[Move], servers: usize) {
     moves.iter().for_each(|one| _ = walker.replay(*one));
     for one in moves {
-        if let Deed::Preempt(server, _) = one.deed {
-            walker.make(Deed::Resume(server));
+        if let MoveKind::Preempt(server, _) = one.deed {
+            walker.make(MoveKind::Resume(server));
         }
     }
     // A solution of lab 2A takes no commands.
-    let has_commands = moves.iter().any(|one| matches!(one.deed, Deed::Command(_)));
+    let has_commands = moves.iter().any(|one| matches!(one.deed, MoveKind::Command(_)));
     for round in 0..ROUNDS {
         for _ in 0..DELIVERIES_MAX {
             let Some(oldest) = walker.waiting().next() else { break };
-            walker.make(Deed::Deliver(oldest.address));
+            walker.make(MoveKind::Deliver(oldest.address));
         }
         walker.make(match walker.newest_leader() {
-            Some(leader) if has_commands && round % 2 == 1 => Deed::Command(leader),
-            Some(leader) => Deed::Timeout(leader),
-            None => Deed::Timeout(round % servers),
+            Some(leader) if has_commands && round % 2 == 1 => MoveKind::Command(leader),
+            Some(leader) => MoveKind::Timeout(leader),
+            None => MoveKind::Timeout(round % servers),
         });
     }
-    walker.make(Deed::RecoverAfterLoss);
+    walker.make(MoveKind::RecoverAfterLoss);
 }

@@ -3,7 +3,7 @@
 use labrecord::story::{Fault, Nature, Needs, Story};
 use labtest::{RunFinding, count};
 
-use super::moves::{Deed, Plan, Recipe};
+use super::moves::{MoveKind, Plan, Recipe};
 use super::recovery::with_decisive_moves;
 use super::shrink::{Candidate, shrink};
 use super::trials::{Job, Runner, SEED, Setting, Trials, Walk};
@@ -151,7 +151,7 @@ fn finish(target: &Target<'_>, walk: Walk, runner: Runner<'_>) -> Option<(usize,
     let mut trials = Trials::new(runner);
     let walk = shrunk(walk, runner);
     let usual = Setting { servers: USUAL_SERVERS, ..walk.setting.clone() };
-    let is_bare = walk.made.iter().all(|one| one.what.deed == Deed::Recover);
+    let is_bare = walk.made.iter().all(|one| one.what.deed == MoveKind::Recover);
     if is_bare && trials.walk(&usual, &Plan::Replay(walk.moves())).is_some() {
         // An ordinary cluster fails without any move, so the test has shown no less.
         return None;
@@ -220,43 +220,50 @@ mod tests {
 
     use super::*;
     use crate::scene::message::Kind;
-    use crate::story::moves::{Address, Made, Move};
+    use crate::story::moves::{Address, Move, RecordedMove};
     use crate::story::trials::Outcome;
 
-    const DELIVERY: Deed = Deed::Deliver(Address { kind: Kind::Append, from: 0, to: 1, origin: 1 });
+    const DELIVERY: MoveKind = MoveKind::Deliver(Address { kind: Kind::Append, from: 0, to: 1, origin: 1 });
     /// The moves of every random walk.
-    const DRAWN: [Deed; 5] = [Deed::Timeout(0), Deed::Snapshot(0), Deed::Restart(1), DELIVERY, Deed::Recover];
+    const DRAWN: [MoveKind; 5] =
+        [MoveKind::Timeout(0), MoveKind::Snapshot(0), MoveKind::Restart(1), DELIVERY, MoveKind::Recover];
 
     /// An invented solution. It gets the played statements and the seed, and returns its symptom if it fails.
     type Solution = fn(&[&str], u64) -> Option<&'static str>;
 
-    fn statement(deed: Deed) -> &'static str {
-        match deed {
-            Deed::Timeout(_) => "timeout",
-            Deed::Restart(_) => "restart",
-            Deed::Deliver(_) => "deliver",
-            Deed::Recover => "recover",
-            Deed::RecoverAfterLoss => "recover after loss",
+    fn statement(move_kind: MoveKind) -> &'static str {
+        match move_kind {
+            MoveKind::Timeout(_) => "timeout",
+            MoveKind::Restart(_) => "restart",
+            MoveKind::Deliver(_) => "deliver",
+            MoveKind::Recover => "recover",
+            MoveKind::RecoverAfterLoss => "recover after loss",
             _ => "other",
         }
     }
 
     /// Makes a run of the invented solution, without a process.
     fn run(job: Job<'_>, nature: Nature, solution: Solution) -> Outcome {
-        let deeds = |moves: &[Move]| Vec::from_iter(moves.iter().map(|one| one.deed));
-        let deeds = match job.plan {
+        let move_kinds = |moves: &[Move]| Vec::from_iter(moves.iter().map(|one| one.deed));
+        let move_kinds = match job.plan {
             Some(Plan::Draw(_)) => DRAWN.to_vec(),
-            Some(Plan::Replay(moves)) => deeds(moves),
-            Some(Plan::SpellOut(moves)) => [deeds(moves), vec![DELIVERY, Deed::RecoverAfterLoss]].concat(),
+            Some(Plan::Replay(moves)) => move_kinds(moves),
+            Some(Plan::SpellOut(moves)) => {
+                [move_kinds(moves), vec![DELIVERY, MoveKind::RecoverAfterLoss]].concat()
+            }
             None => {
-                let deed = |line| DRAWN.into_iter().find(|deed| statement(*deed) == line);
-                job.scenario.lines().filter_map(deed).collect()
+                let move_kind = |line| DRAWN.into_iter().find(|move_kind| statement(*move_kind) == line);
+                job.scenario.lines().filter_map(move_kind).collect()
             }
         };
         let (mut made, mut statements) = (Vec::new(), Vec::new());
-        for (id, deed) in (1..).zip(deeds) {
-            made.push(Made { what: Move { id, deed }, statement: statement(deed).into(), event: id.into() });
-            statements.push(statement(deed));
+        for (id, move_kind) in (1..).zip(move_kinds) {
+            made.push(RecordedMove {
+                what: Move { id, deed: move_kind },
+                statement: statement(move_kind).into(),
+                event: id.into(),
+            });
+            statements.push(statement(move_kind));
             if let Some(symptom) = solution(&statements, job.seed) {
                 let chronicle = Chronicle { told: Vec::new(), walked: story::encode(&made) };
                 let facts = Some(story::encode(&Fault { nature, chronicle, ..Fault::default() }));

@@ -79,11 +79,11 @@ impl Shrinker<'_, '_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::story::moves::Deed;
+    use crate::story::moves::MoveKind;
 
     /// The fault needs the moves with these ids, and the run ends with the last of them.
     fn shrunk(needed: &[u32], servers_min: usize) -> Candidate {
-        let moves = (1..=40).map(|id| Move { id, deed: Deed::Timeout(id as usize % 5) }).collect();
+        let moves = (1..=40).map(|id| Move { id, deed: MoveKind::Timeout(id as usize % 5) }).collect();
         shrink(Candidate { servers: 5, moves }, &mut |candidate| {
             let position = |id: &u32| candidate.moves.iter().position(|one| one.id == *id);
             let positions: Vec<usize> = needed.iter().map(position).collect::<Option<_>>()?;
@@ -95,8 +95,8 @@ mod tests {
     #[test]
     fn only_the_moves_and_the_servers_that_the_fault_needs_are_left() {
         let Candidate { servers, moves } = shrunk(&[4, 9, 21, 40], 2);
-        let expected =
-            [(4, 2), (9, 2), (21, 1), (40, 0)].map(|(id, server)| Move { id, deed: Deed::Timeout(server) });
+        let expected = [(4, 2), (9, 2), (21, 1), (40, 0)]
+            .map(|(id, server)| Move { id, deed: MoveKind::Timeout(server) });
         assert_eq!((servers, moves), (3, expected.to_vec()));
     }
 

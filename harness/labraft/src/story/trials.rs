@@ -7,7 +7,7 @@ use labrecord::play::{Order, TEST};
 use labrecord::story::{self, Fault, Nature, Needs};
 use labtest::{RunFinding, Trial};
 
-use super::moves::{Deed, Made, Move, Plan};
+use super::moves::{Move, MoveKind, Plan, RecordedMove};
 
 /// The seed of all walks, and of the scenarios of stories.
 pub(super) const SEED: u64 = 1;
@@ -32,7 +32,7 @@ pub(super) struct Setting {
 pub(super) struct Walk {
     pub(super) setting: Setting,
     /// An oracle ends a walk at once, but a wrong step does not.
-    pub(super) made: Vec<Made>,
+    pub(super) made: Vec<RecordedMove>,
     pub(super) finding: RunFinding,
     pub(super) fault: Fault,
 }
@@ -175,21 +175,21 @@ impl Walk {
     pub(super) fn ends_in_recovery(&self) -> bool {
         self.until_fault()
             .last()
-            .is_some_and(|last| matches!(last.what.deed, Deed::Recover | Deed::RecoverAfterLoss))
+            .is_some_and(|last| matches!(last.what.deed, MoveKind::Recover | MoveKind::RecoverAfterLoss))
     }
 
     /// The moves that begin before the fault. Some checks need later ones as their evidence.
-    pub(super) fn until_fault(&self) -> &[Made] {
+    pub(super) fn until_fault(&self) -> &[RecordedMove] {
         let event = self.fault.wrong_step.as_ref().map_or(u64::MAX, |step| step.event);
         &self.made[..self.made.partition_point(|one| one.event <= event)]
     }
 
     /// The statements of the moves. Commands that follow each other share one.
     pub(super) fn statements(&self) -> Vec<String> {
-        let is_same_start = |one: &Made, next: &Made| {
-            matches!(one.what.deed, Deed::Command(_)) && one.what.deed == next.what.deed
+        let is_same_start = |one: &RecordedMove, next: &RecordedMove| {
+            matches!(one.what.deed, MoveKind::Command(_)) && one.what.deed == next.what.deed
         };
-        let joined = |series: &[Made]| {
+        let joined = |series: &[RecordedMove]| {
             let further = series[1..].iter().filter_map(|one| one.statement.rsplit(' ').next());
             Vec::from_iter([&*series[0].statement].into_iter().chain(further)).join(" ")
         };

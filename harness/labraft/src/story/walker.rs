@@ -10,7 +10,7 @@ use labrpc::{CallId, MessageId};
 use labtest::events::{Events, Number};
 use parking_lot::Mutex;
 
-use super::moves::{Address, Deed, Made, Move};
+use super::moves::{Address, Move, MoveKind, RecordedMove};
 use crate::scene::message::{Kind, Message};
 use crate::scene::{Scene, standing};
 use crate::testbed::Testbed;
@@ -19,7 +19,7 @@ pub(super) struct Walker<'a> {
     cfg: &'a Testbed,
     scene: Scene<'a>,
     /// Only observers lock it. It is attached to the run at the end, because a failure unwinds the walk.
-    made: Arc<Mutex<Vec<Made>>>,
+    made: Arc<Mutex<Vec<RecordedMove>>>,
     /// Gets each statement before it is made, because a run that hangs attaches nothing.
     notes: Option<File>,
     /// The messages that wait, oldest first, each with the move during which it was sent.
@@ -41,7 +41,7 @@ pub(super) struct Waiting {
 impl<'a> Walker<'a> {
     pub(super) fn new(cfg: &'a Testbed, scene: Scene<'a>, notes: Option<&Path>) -> Walker<'a> {
         let notes = labtest::observe(|| File::create(notes?).ok());
-        let made: Arc<Mutex<Vec<Made>>> = Arc::default();
+        let made: Arc<Mutex<Vec<RecordedMove>>> = Arc::default();
         let (run, result) = (cfg.clone(), made.clone());
         cfg.judge_afterwards(move || {
             run.attached(|attached| attached.chronicle.walked = story::encode(&*result.lock()));
@@ -91,23 +91,29 @@ impl<'a> Walker<'a> {
     }
 
     /// Makes a new move. Returns whether it applied.
-    pub(super) fn make(&mut self, deed: Deed) -> bool {
+    pub(super) fn make(&mut self, move_kind: MoveKind) -> bool {
         let last = labtest::observe(|| self.made.lock().last().map_or(0, |last| last.what.id));
-        self.replay(Move { id: last + 1, deed })
+        self.replay(Move { id: last + 1, deed: move_kind })
     }
 
     /// Makes a move if it applies, and returns whether it did.
-    pub(super) fn replay(&mut self, Move { id, deed }: Move) -> bool {
-        let Some((deed, statement)) = self.resolve(deed).filter(|_| !self.is_over) else { return false };
+    pub(super) fn replay(&mut self, Move { id, deed: move_kind }: Move) -> bool {
+        let Some((move_kind, statement)) = self.resolve(move_kind).filter(|_| !self.is_over) else {
+            return false;
+        };
         let event = self.cfg.events(Events::next);
         labtest::observe(|| {
-            self.made.lock().push(Made { what: Move { id, deed }, statement: statement.clone(), event });
+            self.made.lock().push(RecordedMove {
+                what: Move { id, deed: move_kind },
+                statement: statement.clone(),
+                event,
+            });
             if let Some(notes) = &mut self.notes {
                 _ = writeln!(notes, "{statement}");
             }
         });
-        self.commands += usize::from(matches!(deed, Deed::Command(_) | Deed::Offer(_)));
-        if deed == Deed::RecoverAfterLoss {
+        self.commands += usize::from(matches!(move_kind, MoveKind::Command(_) | MoveKind::Offer(_)));
+        if move_kind == MoveKind::RecoverAfterLoss {
             self.lose_old_messages();
         }
         self.is_over = self.scene.make(&statement).is_err();
@@ -127,29 +133,32 @@ impl<'a> Walker<'a> {
         }
     }
 
-    /// The deed with the exact address of its message, and its statement. `None` if it does not apply now.
-    fn resolve(&self, deed: Deed) -> Option<(Deed, String)> {
-        let on_message = |verb: &str, deed: fn(Address) -> Deed, address: Address| {
+    /// The move with the exact address of its message, and its statement. `None` if it does not apply now.
+    fn resolve(&self, move_kind: MoveKind) -> Option<(MoveKind, String)> {
+        let on_message = |verb: &str, move_kind: fn(Address) -> MoveKind, address: Address| {
             let (message, origin) = self.find(address)?;
-            Some((deed(Address { origin, ..address }), format!("{verb} {}", self.scene.words_for(message)?)))
+            Some((
+                move_kind(Address { origin, ..address }),
+                format!("{verb} {}", self.scene.words_for(message)?),
+            ))
         };
-        let statement = match deed {
-            Deed::Deliver(address) => return on_message("deliver", Deed::Deliver, address),
-            Deed::Discard(address) => return on_message("discard now", Deed::Discard, address),
-            Deed::Duplicate(address) => return on_message("duplicate", Deed::Duplicate, address),
-            Deed::Command(server) if !self.standing(server).1 => return None,
-            Deed::Command(server) => format!("start {server} {}", command_name(self.commands)),
-            Deed::Snapshot(server) if self.cfg.last_applied(server) == 0 => return None,
-            Deed::Snapshot(server) => format!("snapshot {server}"),
-            Deed::Timeout(server) => format!("timeout {server}"),
-            Deed::Restart(server) => format!("restart {server}"),
-            Deed::SlowService(server) => format!("busy {server}"),
-            Deed::Offer(server) => format!("offer {server} {}", command_name(self.commands)),
-            Deed::Preempt(server, nth) => format!("preempt {server} at {nth}"),
-            Deed::Resume(server) => format!("resume {server}"),
-            Deed::Recover | Deed::RecoverAfterLoss => "recover".to_owned(),
+        let statement = match move_kind {
+            MoveKind::Deliver(address) => return on_message("deliver", MoveKind::Deliver, address),
+            MoveKind::Discard(address) => return on_message("discard now", MoveKind::Discard, address),
+            MoveKind::Duplicate(address) => return on_message("duplicate", MoveKind::Duplicate, address),
+            MoveKind::Command(server) if !self.standing(server).1 => return None,
+            MoveKind::Command(server) => format!("start {server} {}", command_name(self.commands)),
+            MoveKind::Snapshot(server) if self.cfg.last_applied(server) == 0 => return None,
+            MoveKind::Snapshot(server) => format!("snapshot {server}"),
+            MoveKind::Timeout(server) => format!("timeout {server}"),
+            MoveKind::Restart(server) => format!("restart {server}"),
+            MoveKind::SlowService(server) => format!("busy {server}"),
+            MoveKind::Offer(server) => format!("offer {server} {}", command_name(self.commands)),
+            MoveKind::Preempt(server, nth) => format!("preempt {server} at {nth}"),
+            MoveKind::Resume(server) => format!("resume {server}"),
+            MoveKind::Recover | MoveKind::RecoverAfterLoss => "recover".to_owned(),
         };
-        Some((deed, statement))
+        Some((move_kind, statement))
     }
 
     fn find(&self, Address { kind, from, to, origin }: Address) -> Option<(MessageId, u32)> {

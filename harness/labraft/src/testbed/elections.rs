@@ -8,7 +8,7 @@ use labnode::State;
 use labtest::Violation;
 use litemap::LiteMap;
 
-/// The leaders and terms that servers have reported. A method that finds a broken rule returns the objection.
+/// The leaders and terms that servers have reported. A method that finds a broken rule returns the violation.
 #[derive(Default)]
 pub(super) struct Elections {
     /// The server that led each term.
@@ -23,17 +23,17 @@ pub(super) struct Elections {
 
 impl Elections {
     /// Records that `server` led `term`, because it said so or accepted a command as leader. Returns an
-    /// objection if another server has led that term.
+    /// violation if another server has led that term.
     pub(super) fn leads(&mut self, server: usize, term: u64) -> Result<(), Violation> {
         let first = *self.leaders.entry(term).or_insert(server);
         if first == server {
             return Ok(());
         }
-        let objection = Violation::new(format!(
+        let violation = Violation::new(format!(
             "servers {first} and {server} both led term {term}: a term can have only one leader (section 5.2; figure \
              3, Election Safety)"
         ));
-        Err(objection.servers([first, server]).term(term))
+        Err(violation.servers([first, server]).term(term))
     }
 
     /// Whether a server has led a later term than this.
@@ -68,7 +68,7 @@ impl Elections {
         self.settled = term;
     }
 
-    /// The objection if `term`, the highest of all servers, is later than the settled one although nothing
+    /// The violation if `term`, the highest of all servers, is later than the settled one although nothing
     /// failed.
     pub(super) fn needless(&self, term: u64) -> Option<String> {
         let calm = self.calm.filter(|&calm| !self.disturbed && calm < term)?;
@@ -95,9 +95,9 @@ mod tests {
         for (server, term) in [(0, 1), (2, 3), (0, 1), (0, 4), (1, 2)] {
             elections.leads(server, term).unwrap();
         }
-        let objection = elections.leads(1, 3).unwrap_err().text;
+        let violation = elections.leads(1, 3).unwrap_err().text;
         for part in ["servers 2 and 1", "led term 3", "section 5.2", "Election Safety"] {
-            assert!(objection.contains(part), "{part:?} is missing in: {objection}");
+            assert!(violation.contains(part), "{part:?} is missing in: {violation}");
         }
     }
 
@@ -108,8 +108,8 @@ mod tests {
         elections.look(&led_by_the_first(&[2, 2, 2]));
         assert!(!elections.wants_look());
         assert_eq!(elections.needless(2), None);
-        let objection = elections.needless(4).unwrap();
-        assert!(objection.contains("from 2 to 4"), "{objection}");
+        let violation = elections.needless(4).unwrap();
+        assert!(violation.contains("from 2 to 4"), "{violation}");
         elections.disturb();
         assert_eq!(elections.needless(4), None);
     }

@@ -151,17 +151,17 @@ impl Testbed {
         if !self.leads_term(leader, term) {
             return false;
         }
-        let objection = silent(&behind(), index, leader, term);
+        let violation = silent(&behind(), index, leader, term);
         // No client can see that a minority of followers is behind.
         let is_hidden = !behind().contains(&leader) && 2 * self.appliers(index) > self.servers();
-        if !(is_hidden && self.tolerate(&rules::NO_AGREEMENT, objection.headline())) {
-            self.fail_under(&rules::NO_AGREEMENT, objection);
+        if !(is_hidden && self.tolerate(&rules::NO_AGREEMENT, violation.headline())) {
+            self.fail_under(&rules::NO_AGREEMENT, violation);
         }
         true
     }
 }
 
-/// The objection if servers have not applied the last command.
+/// The violation if servers have not applied the last command.
 fn silent(behind: &[usize], index: u64, leader: usize, term: impl Display) -> Violation {
     let text = format!(
         "{} did not apply index {index} within {CATCH_UP}, although server {leader} accepted it as leader of term \

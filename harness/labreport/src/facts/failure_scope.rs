@@ -32,7 +32,7 @@ pub(crate) struct Answer {
 }
 
 impl About {
-    /// Collects the servers that the objection names, the server of the thread that failed, and the servers in the
+    /// Collects the servers that the violation names, the server of the thread that failed, and the servers in the
     /// events that show the failure.
     pub(crate) fn of(failure: &Failure, events: &Events) -> About {
         let Violation { servers, index, term, evidence, core, .. } = &failure.objection;

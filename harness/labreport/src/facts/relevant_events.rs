@@ -488,8 +488,8 @@ mod tests {
     #[test]
     fn the_snapshot_that_ends_at_the_index_is_shown() {
         let events = Script::of("servers 2\n0>1 snapshot 2 upto 5/2\n0>1 snapshot 2 upto 9/2").recorder;
-        let objection = Violation::new("server 1 applied a snapshot up to index 9").server(1).index(9);
-        let failure = Failure::new(objection, Duration::ZERO);
+        let violation = Violation::new("server 1 applied a snapshot up to index 9").server(1).index(9);
+        let failure = Failure::new(violation, Duration::ZERO);
         let shown = events_of(&failure, &About::of(&failure, &events), &events);
         let snapshot = "InstallSnapshot term 2, up to entry 9 of term 2";
         assert!(

@@ -26,7 +26,7 @@ pub(crate) const SETTLED: Duration = Duration::from_secs(1);
 /// A failure whose cause we look for.
 pub(crate) struct Case<'a> {
     pub(crate) failure: &'a Failure,
-    pub(crate) objection: &'a Violation,
+    pub(crate) violation: &'a Violation,
     pub(crate) at: Duration,
     pub(crate) events: &'a Events,
     pub(crate) history: &'a History<'a>,
@@ -54,7 +54,7 @@ impl<'a> Case<'a> {
     pub(crate) fn of(failure: &'a Failure, events: &'a Events, history: &'a History<'a>) -> Case<'a> {
         Case {
             failure,
-            objection: &failure.objection,
+            violation: &failure.objection,
             at: failure.at,
             events,
             history,
@@ -73,8 +73,8 @@ impl<'a> Case<'a> {
     }
 
     /// Whether the run failed although no answer was wrong, no oracle objected, and no server's thread failed.
-    pub(crate) fn is_stalled(&self) -> bool {
-        self.objection.core.is_empty() && !self.events.has_objection() && self.failure.server.is_none()
+    pub(crate) fn lacks_progress(&self) -> bool {
+        self.violation.core.is_empty() && !self.events.has_objection() && self.failure.server.is_none()
     }
 
     /// The origin of this kind in the event with this number, if the event is still kept.

@@ -47,7 +47,7 @@ pub(crate) enum When {
     /// A time limit for an election, an agreement or an answer has passed.
     Waiting,
     /// Nothing wrong has happened, so perhaps too little has. This includes a test's own checks of progress.
-    Stalled,
+    NoProgress,
     /// This rule was broken.
     Rule(&'static Rule),
     /// A client may have got a wrong result.
@@ -105,13 +105,13 @@ impl Finder {
 impl When {
     fn holds(self, case: &Case<'_>) -> bool {
         const OF_TIME: [&Rule; 3] = [&rules::NO_AGREEMENT, &rules::ELECTION_TIMEOUT, &rules::CLERKS_ANSWERED];
-        let (broken, is_of_thread) = (case.objection.rule, case.failure.thread.is_some());
+        let (broken, is_of_thread) = (case.violation.rule, case.failure.thread.is_some());
         match self {
             When::Always => true,
             When::Waiting => broken.map_or(!is_of_thread, |rule| OF_TIME.contains(&rule)),
-            When::Stalled => case.is_stalled(),
+            When::NoProgress => case.lacks_progress(),
             When::Rule(rule) => broken == Some(rule),
-            When::WrongResult => !case.is_stalled() || broken.is_none_or(rules::is_of_safety),
+            When::WrongResult => !case.lacks_progress() || broken.is_none_or(rules::is_of_safety),
             When::Thread => broken.is_none() && is_of_thread,
         }
     }

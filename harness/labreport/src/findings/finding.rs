@@ -38,7 +38,7 @@ pub(crate) struct Finding {
     /// The contract's type of the message that is due. If the thread that makes it still wakes, no wake-up was lost,
     /// and that thread is the first place.
     pub(crate) overdue: Option<&'static str>,
-    /// The objection of the check, if the finding is a wrong step that the variables show.
+    /// The violation found by the check, if the finding is a wrong step that the variables show.
     pub(crate) step: Option<RejectedStep>,
     /// The way of the request, if the finding is about one. Its lines are in the evidence.
     pub(crate) life: Option<Life>,

@@ -155,7 +155,7 @@ fn can_lead(finding: &Finding, case: &Case<'_>) -> bool {
     match finding.kind {
         Kind::WrongStep | Kind::Decision => true,
         // A command that waits does not explain a wrong result.
-        Kind::StuckLink(_) => case.is_stalled(),
+        Kind::StuckLink(_) => case.lacks_progress(),
         Kind::Cause => finding.server.is_some(),
         Kind::HeldLock | Kind::SharedThread => false,
     }
@@ -195,11 +195,11 @@ mod tests {
     fn found(script: &Script, question: &str) -> String {
         let (events, value) = (&script.recorder, |name| script::value(question, name));
         let mut failure = Failure::new("it is wrong", script.events.last().expect("an event").at);
-        let objection = &mut failure.objection;
-        objection.rule = Some(question.split(' ').find_map(rules::named).expect("a rule"));
-        objection.servers.extend(value("server").map(|server| server as usize));
-        (objection.index, objection.term) = (value("index"), value("term"));
-        objection.evidence.extend(value("since").into_iter().chain(value("until")));
+        let violation = &mut failure.objection;
+        violation.rule = Some(question.split(' ').find_map(rules::named).expect("a rule"));
+        violation.servers.extend(value("server").map(|server| server as usize));
+        (violation.index, violation.term) = (value("index"), value("term"));
+        violation.evidence.extend(value("since").into_iter().chain(value("until")));
         let stored = History::with(events, |history| cause(&Case::of(&failure, events, history)));
         stored.into_iter().for_each(|cause| failure.explain(cause));
         let findings = Findings::of(events, Some(&failure), &Stuck::default(), false, None);

@@ -108,11 +108,11 @@ mod tests {
         let history = History { groups, ..History::of(&before, &script.events) };
         let mut failure =
             Failure::new("it is wrong", script.events.last().map_or(Duration::ZERO, |event| event.at));
-        let objection = &mut failure.objection;
-        objection.rule = rules::named(words[0]);
-        objection.servers = value("server").into_iter().chain(value("peer")).map(|it| it as usize).collect();
-        (objection.index, objection.term) = (value("index"), value("term"));
-        objection.evidence = value("since").into_iter().chain(value("until")).collect();
+        let violation = &mut failure.objection;
+        violation.rule = rules::named(words[0]);
+        violation.servers = value("server").into_iter().chain(value("peer")).map(|it| it as usize).collect();
+        (violation.index, violation.term) = (value("index"), value("term"));
+        violation.evidence = value("since").into_iter().chain(value("until")).collect();
         failure.thread = Some("test".to_owned()).filter(|_| words[0] == "panic");
         let case =
             Case { stalls: words.contains(&"stalls"), ..Case::of(&failure, &script.recorder, &history) };

@@ -2,7 +2,7 @@
 
 use super::style::Style;
 use crate::facts::basis::Basis;
-use crate::places::{Place, Places};
+use crate::places::{CodePlace, Places};
 
 /// How much the part says about the run.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -25,7 +25,7 @@ pub(crate) fn text(places: &Places, detail: Detail, style: Style) -> String {
         }
         false => lines.push("the bug showed here, and its cause may be in other code:".to_owned()),
     }
-    for (position, Place { at, function, code, did, basis, call }) in places.all.iter().enumerate() {
+    for (position, CodePlace { at, function, code, did, basis, call }) in places.all.iter().enumerate() {
         let occasion = call.as_ref().map(|call| format!(" ({})", call.occasion)).unwrap_or_default();
         let doubt = if *basis == Basis::Guessed { " (a guess)" } else { "" };
         lines.push(format!("  {at}: `{function}`{doubt} {did}{occasion}"));

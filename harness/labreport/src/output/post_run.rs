@@ -38,29 +38,29 @@ pub fn complete(
         stuck::nested_reads::warnings(&report.nested_reads).into_iter().for_each(|warning| run.warn(warning));
     }
     let Output { places, log, excerpt, next } = write_output(run, made, style, length, report);
-    let objection = cause.or_else(|| record(run, report))?;
+    let violation = cause.or_else(|| record(run, report))?;
     let named = run.preemptions(report);
     // Preemptions without a name here came after the failure, so they are not counted.
     let preemptions = report.preemptions - (report.preempted.len() - named.len()) as u64;
-    let course = run.course(preemptions, &named);
-    report.evidence = match (course, log) {
-        (Some(course), _) => objection.encode_with(&course),
-        (None, Some(log)) => objection.encode_with_log(&log),
-        (None, None) => objection.encode(),
+    let trimmed_run = run.course(preemptions, &named);
+    report.evidence = match (trimmed_run, log) {
+        (Some(trimmed_run), _) => violation.encode_with(&trimmed_run),
+        (None, Some(log)) => violation.encode_with_log(&log),
+        (None, None) => violation.encode(),
     };
     if let Some(mut notes) = run.lock_after_end(&run.shared.notes) {
         notes.taught_rule = places.findings.rule().map(|rule| rule.id.to_owned());
     }
     // Only the tests of a harness ask for the full length, and they fail on purpose.
     let bookmark = if length == Length::Short { eventlog::bookmark(run) } else { None };
-    Some(Finding { excerpt, next, bookmark, ..finding(run, &objection, places) })
+    Some(Finding { excerpt, next, bookmark, ..finding(run, &violation, places) })
 }
 
-fn finding(run: &Run, objection: &Violation, places: Places) -> Finding {
+fn finding(run: &Run, violation: &Violation, places: Places) -> Finding {
     let mut finding = Finding {
-        symptom: objection.key(),
-        headline: objection.headline().to_owned(),
-        facts: story::fault(run, objection, &places).map(|fault| labrecord::story::encode(&fault)),
+        symptom: violation.key(),
+        headline: violation.headline().to_owned(),
+        facts: story::fault(run, violation, &places).map(|fault| labrecord::story::encode(&fault)),
         ..Finding::default()
     };
     places.complete(&mut finding);
@@ -109,8 +109,8 @@ fn write_output(
         made = report::deadlock(run, &stuck.deadlock(), report.elapsed, style);
     }
     let places = Places::of(run, report, &stuck);
-    if let Some(objection) = places.objection.filter(|_| report.result.is_ok()) {
-        report.result = Err(labsim::RunFailure::Reported(format!("{objection}\n")));
+    if let Some(violation) = places.violation.filter(|_| report.result.is_ok()) {
+        report.result = Err(labsim::RunFailure::Reported(format!("{violation}\n")));
     }
     let log = eventlog::attachment(run, report, &stuck.all(), &places);
     let mut page_line = String::new();

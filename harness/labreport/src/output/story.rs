@@ -24,14 +24,14 @@ const OF_THREADS: [&Rule; 5] = [
 ];
 
 /// The facts that the search needs. `None` for a service, and for a run that was ended from outside.
-pub(super) fn fault(run: &Run, objection: &Violation, places: &Places) -> Option<Fault> {
+pub(super) fn fault(run: &Run, violation: &Violation, places: &Places) -> Option<Fault> {
     let (events, progress) =
         (run.lock_after_end(&run.shared.events)?, run.lock_after_end(&run.shared.progress)?);
     let first = places.findings.first();
     let wrong_step = first.and_then(|first| Some((first, first.step.as_ref()?)));
-    let is_of_threads = objection.rule.is_some_and(|rule| OF_THREADS.contains(&rule))
+    let is_of_threads = violation.rule.is_some_and(|rule| OF_THREADS.contains(&rule))
         || first.is_some_and(|first| matches!(first.kind, Kind::HeldLock | Kind::SharedThread));
-    if events.before().cast.is_some() || progress.failure.is_none() && places.objection.is_none() {
+    if events.before().cast.is_some() || progress.failure.is_none() && places.violation.is_none() {
         return None;
     }
     let nature = match &progress.failure {
@@ -49,7 +49,7 @@ pub(super) fn fault(run: &Run, objection: &Violation, places: &Places) -> Option
     let ending = match wrong_step {
         Some((_, step)) => vec![step.sentence.clone()],
         None => {
-            [objection.headline().to_owned()].into_iter().chain(places.headline()).chain(message).collect()
+            [violation.headline().to_owned()].into_iter().chain(places.headline()).chain(message).collect()
         }
     };
     let location = places.all.first().and_then(|place| place.at.parse::<SourceLocation>().ok());
@@ -59,7 +59,7 @@ pub(super) fn fault(run: &Run, objection: &Violation, places: &Places) -> Option
         nature,
         needs: Needs {
             stalls,
-            promises: objection.rule == Some(&rules::PERSIST_BEFORE_ANSWER),
+            promises: violation.rule == Some(&rules::PERSIST_BEFORE_ANSWER),
             ..needs(&events)
         },
         ending,

@@ -1,4 +1,4 @@
-//! [`Place`]: a line of the student's code, with its part in a failure.
+//! [`CodePlace`]: a line of the student's code, with its part in a failure.
 
 use labcluster::events::{Endpoint, Events, Number};
 use labcluster::text::seconds;
@@ -11,7 +11,7 @@ use crate::facts::basis::Basis;
 /// How many lines of code are kept before that of a place.
 const LINES_BEFORE: u32 = 4;
 
-pub(crate) struct Place {
+pub(crate) struct CodePlace {
     /// File, line and column.
     pub(crate) at: String,
     pub(crate) function: String,
@@ -35,13 +35,13 @@ pub(crate) struct Call {
     pub(crate) stop: (u32, u32, Number),
 }
 
-impl Place {
-    pub(super) fn at(sources: &Sources, Found { line, did, basis }: Found) -> Place {
+impl CodePlace {
+    pub(super) fn at(sources: &Sources, Found { line, did, basis }: Found) -> CodePlace {
         let function = sources.function_of(line);
         let first = line.number.saturating_sub(LINES_BEFORE).max(function.first.number);
         let text = |number| (number, sources.line(Line { number, ..line }).text.clone());
         let code = (first..=line.number).map(text).collect();
-        Place { at: sources.place(line), function: function.name.clone(), code, did, basis, call: None }
+        CodePlace { at: sources.place(line), function: function.name.clone(), code, did, basis, call: None }
     }
 }
 

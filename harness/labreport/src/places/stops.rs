@@ -6,7 +6,7 @@ use labsim::ThreadDump;
 use labsim::coverage::Line;
 
 use super::locate::Found;
-use super::place::Place;
+use super::place::CodePlace;
 use super::sources::{Function, Sources};
 use super::stages::call_at;
 use crate::facts::backtrace;
@@ -22,7 +22,7 @@ pub(super) fn stops(
     stuck: &[ThreadDump],
     sources: &mut Sources,
     is_unwritten: bool,
-) -> Vec<Place> {
+) -> Vec<CodePlace> {
     let (Err(ended), mut stops) = (&report.result, Vec::new()) else { return Vec::new() };
     let panic = failure.map_or(report.panics.first().map(|panic| &*panic.location), |failure| {
         failure.objection.place.as_deref()
@@ -33,7 +33,10 @@ pub(super) fn stops(
             Some(_) => "broke the rule",
             None => "panicked",
         };
-        stops.push(Place { at: at.replace('\\', "/"), ..Place::at(sources, Found::observed(line, did)) });
+        stops.push(CodePlace {
+            at: at.replace('\\', "/"),
+            ..CodePlace::at(sources, Found::observed(line, did))
+        });
     }
     // Threads that wait do not explain a wrong message.
     let is_safety = failure.and_then(|failure| failure.objection.rule).is_some_and(rules::is_of_safety);
@@ -43,7 +46,7 @@ pub(super) fn stops(
         // The thread of an earlier lab goes on because the tested one has not ended it.
         let outlives = failure.is_some_and(|failure| failure.objection.rule == Some(&rules::KILL_ENDS));
         let line = lines_of(thread, sources).into_iter().find(|line| !outlives || sources.is_tested(*line));
-        stops.extend(line.map(|line| Place::at(sources, Found::observed(line, did))));
+        stops.extend(line.map(|line| CodePlace::at(sources, Found::observed(line, did))));
     }
     stops
 }
@@ -54,7 +57,7 @@ pub(super) fn lines_of(thread: &ThreadDump, sources: &mut Sources) -> Vec<Line> 
 }
 
 /// The places in the stack of a thread that the test has sent into the solution, the best first.
-pub(super) fn of_stack(thread: &ThreadDump, did: &str, sources: &mut Sources) -> Vec<Place> {
+pub(super) fn of_stack(thread: &ThreadDump, did: &str, sources: &mut Sources) -> Vec<CodePlace> {
     let mut lines = Vec::new();
     for frame in thread.stack.iter().rev().map(|frame| backtrace::tidy(frame)) {
         // A lock calls its clerk through the test, which has checked the clerk's answers.
@@ -74,7 +77,7 @@ pub(super) fn of_stack(thread: &ThreadDump, did: &str, sources: &mut Sources) ->
     lines
         .iter()
         .enumerate()
-        .map(|(position, line)| Place::at(sources, Found::observed(*line, did(position))))
+        .map(|(position, line)| CodePlace::at(sources, Found::observed(*line, did(position))))
         .collect()
 }
 

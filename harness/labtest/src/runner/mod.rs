@@ -154,10 +154,10 @@ pub fn objection(
     files: Option<PathBuf>,
     body: impl FnOnce(&Run) + Send + 'static,
 ) -> Option<String> {
-    objection_of(name, files, Box::new(body))
+    failure_report(name, files, Box::new(body))
 }
 
-fn objection_of(name: TestName, files: Option<PathBuf>, body: Body) -> Option<String> {
+fn failure_report(name: TestName, files: Option<PathBuf>, body: Body) -> Option<String> {
     let files = files.map_or(TimelineSetting::Never, |files| TimelineSetting::Always(Some(files)));
     let (test, body) = prepare(name, 1, Style::default(), Some(files), body);
     test.try_run(body).err()
@@ -616,7 +616,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn an_objection_of_a_judge_fails_a_run_that_passed() {
+    fn a_violation_that_a_judge_finds_fails_a_run_that_passed() {
         let body = |run: &Run| {
             let run_is_over = run.clone();
             run.judge_afterwards(move || {
@@ -645,7 +645,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn a_run_that_passed_has_no_objection() {
+    fn a_run_that_passed_has_no_violation() {
         let body = |run: &Run| run.judge_afterwards(|| Ok(()));
         assert_eq!(objection(name_of(&body), None, body), None);
     }

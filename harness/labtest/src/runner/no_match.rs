@@ -15,13 +15,13 @@ use super::filter::FAILED;
 labsim::before_main!(refuse_if_no_test_matches);
 
 fn refuse_if_no_test_matches() {
-    if let Some(why) = objection() {
+    if let Some(why) = problem() {
         eprintln!("\nerror: {why}");
         process::exit(FAILED);
     }
 }
 
-fn objection() -> Option<String> {
+fn problem() -> Option<String> {
     let arguments = Vec::from_iter(env::args_os().skip(1).map(|it| it.to_string_lossy().into_owned()));
     let request = Request::new(&arguments);
     if request.is_question || request.filters.is_empty() || env::var_os(labindex::FROM_ROOT).is_some() {

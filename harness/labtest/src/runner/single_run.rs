@@ -116,8 +116,8 @@ fn wait_for_end(run: &Run) -> bool {
         let is_held_up = now >= halfway && run.last_stall_end() > begun;
         no_stalls = is_held_up.then(|| no_stalls.unwrap_or_else(labsim::node::suspend_stalls));
         let overdue_call = oldest_call.as_ref().filter(|_| now >= call_due);
-        if let Some(objection) = limit_passed(limits, overdue_call, now) {
-            progress.failure = Some(Failure::new(objection, run.elapsed()));
+        if let Some(violation) = limit_passed(limits, overdue_call, now) {
+            progress.failure = Some(Failure::new(violation, run.elapsed()));
             run.end(&mut progress);
         } else {
             let next_look = if now < halfway { halfway } else { call_due.min(now + SLOW_CALL_POLL) };
@@ -127,7 +127,7 @@ fn wait_for_end(run: &Run) -> bool {
     progress.failure.is_none()
 }
 
-/// The objection if a limit has been exceeded.
+/// The violation if a limit has been exceeded.
 fn limit_passed(limits: Limits, overdue_call: Option<&Call>, now: Duration) -> Option<Violation> {
     if let Some(call) = overdue_call {
         return Some(rules::CALLS_RETURN.broken(call.overdue(limits.call)).server(call.server));

@@ -123,8 +123,8 @@ fn each_way_around_messages_and_disks_fails() {
     ] {
         let SeedResult { status, text, record, .. } = judged("probe::register", &[shortcut]);
         assert_eq!(status, Status::Failed, "{shortcut}");
-        let objection = labrecord::Violation::decode(&record).unwrap();
-        assert!(objection.text.contains(part) && text.contains(rule), "{shortcut}: {text}");
+        let violation = labrecord::Violation::decode(&record).unwrap();
+        assert!(violation.text.contains(part) && text.contains(rule), "{shortcut}: {text}");
     }
 }
 

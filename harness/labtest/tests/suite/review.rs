@@ -81,13 +81,13 @@ fn a_pass_that_the_record_contradicts_is_a_failure() {
 }
 
 #[test]
-fn a_run_that_is_scored_by_rule_continues_but_cannot_hide_its_slip() {
+fn a_run_that_is_scored_by_rule_continues_but_cannot_hide_its_violation() {
     let by_rule = [variable::REVIEW, variable::NOTES, variable::BY_RULE];
     let result = judged_without("heartbeats", "review::votes_twice", &by_rule);
     assert_eq!(result.status, Status::Passed, "{}", result.text);
-    let slips = result.notes.unwrap().slips;
+    let tolerated = result.notes.unwrap().slips;
     assert!(
-        matches!(&slips[..], [it] if it.rule == "one-vote-per-term" && it.headline.contains("voted twice"))
+        matches!(&tolerated[..], [it] if it.rule == "one-vote-per-term" && it.headline.contains("voted twice"))
     );
     assert_eq!(judged_without("heartbeats", "review::votes_twice", &by_rule[..2]).status, Status::Failed);
     let SeedResult { status, text, .. } = judged("review::votes_twice", &by_rule);
@@ -97,8 +97,8 @@ fn a_run_that_is_scored_by_rule_continues_but_cannot_hide_its_slip() {
 #[test]
 fn the_log_of_a_failure_is_attached_on_request() {
     let record = judged_without("heartbeats", "review::votes_twice", &[variable::ATTACH_LOG]).record;
-    let (objection, log) = labrecord::Violation::decode_with_log(&record).unwrap();
-    assert!(objection.headline().contains("voted twice") && log.len() > 100, "{log}");
+    let (violation, log) = labrecord::Violation::decode_with_log(&record).unwrap();
+    assert!(violation.headline().contains("voted twice") && log.len() > 100, "{log}");
 }
 
 /// Regression test: graders saw "failed after 0.5 s" as the cause of every run that was ended by a limit or by a call
@@ -107,9 +107,9 @@ fn the_log_of_a_failure_is_attached_on_request() {
 fn the_record_of_a_run_that_ended_early_names_the_cause() {
     let SeedResult { status, text, record, .. } = judged("review::exits", &[]);
     assert_eq!(status, Status::Failed, "{text}");
-    let objection = labrecord::Violation::decode(&record).unwrap();
+    let violation = labrecord::Violation::decode(&record).unwrap();
     let cause = "the test's process ended before the test: a thread called `process::exit(0)`";
-    assert_eq!(objection.headline(), cause);
+    assert_eq!(violation.headline(), cause);
     assert!(text.starts_with("exits failed after ") && text.contains(cause), "{text}");
 }
 

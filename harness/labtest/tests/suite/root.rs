@@ -33,17 +33,17 @@ inherits = "dev"
 const LAYOUTS: [(&str, &str); 2] = [("false", "deps"), ("true", "build/raft")];
 
 /// A directory that is removed when this value is dropped.
-struct Place(PathBuf);
+struct TempTree(PathBuf);
 
-impl Drop for Place {
+impl Drop for TempTree {
     fn drop(&mut self) {
         let _ = fs::remove_dir_all(&self.0);
     }
 }
 
 /// Creates a tree of labs 0, 2 and 3 and an optional one, with almost empty crates.
-fn tree(name: &str) -> Place {
-    let place = Place(env::temp_dir().join(format!("root-{name}-{}", process::id())));
+fn tree(name: &str) -> TempTree {
+    let place = TempTree(env::temp_dir().join(format!("root-{name}-{}", process::id())));
     let put = |name: &str, text: &str| {
         let path = place.0.join(name);
         fs::create_dir_all(path.parent().unwrap()).unwrap();
@@ -169,7 +169,7 @@ fn the_tests_that_are_asked_for_run_or_their_absence_is_an_error() {
 
         // Regression test: if a tree was moved together with its build directory, no tests were found, and the result
         // was still a success.
-        let moved = Place(root.with_extension("moved"));
+        let moved = TempTree(root.with_extension("moved"));
         fs::rename(root, &moved.0).unwrap();
         self::assert_runs(&moved.0, new_layout, "L0", Ok(&["answers_L0"]));
     }
@@ -237,7 +237,7 @@ fn a_crate_is_chosen_by_the_names_of_its_tests_and_modules() {
 
 #[test]
 fn names_in_comments_are_ignored() {
-    let place = Place(env::temp_dir().join(format!("mentioned-{}", process::id())));
+    let place = TempTree(env::temp_dir().join(format!("mentioned-{}", process::id())));
     fs::create_dir_all(place.0.join("src")).unwrap();
     fs::write(place.0.join("src/lib.rs"), "// three\ntests! { one, two }\n").unwrap();
     let sources = Sources::read(&place.0);

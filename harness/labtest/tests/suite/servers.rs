@@ -25,7 +25,7 @@ fn simulate<F: Fn(&Run) + Send + 'static>(test: F) {
 }
 
 /// The report of a test that must fail.
-fn objection<F: Fn(&Run) + Send + 'static>(test: F) -> Option<String> {
+fn failure_report<F: Fn(&Run) + Send + 'static>(test: F) -> Option<String> {
     labtest::objection(TestName::of::<F>(), None, test)
 }
 
@@ -197,7 +197,8 @@ fn a_killed_server_of_a_fresh_cluster_may_panic() {
 #[test]
 fn a_living_server_of_a_fresh_cluster_must_not_panic() {
     if is_virtual() {
-        let report = objection(|run| panic_in_fresh_cluster(run, 100 * MS)).expect("the panic was ignored");
+        let report =
+            failure_report(|run| panic_in_fresh_cluster(run, 100 * MS)).expect("the panic was ignored");
         assert!(report.contains("the channel is closed"), "{report}");
     }
 }
@@ -231,7 +232,7 @@ fn a_server_that_votes_before_it_saves_is_accused() {
     if !is_virtual() {
         return;
     }
-    let report = objection(|run| one_vote(run, false)).expect("the shadow's answer was not objected to");
+    let report = failure_report(|run| one_vote(run, false)).expect("the shadow's answer was not objected to");
     for part in [
         "server 2 voted for server 0 in term 7, but would forget this in a crash: after a restart from its disk, \
          it is in term 0.",

@@ -83,7 +83,7 @@ fn report(script: &Script, question: &str) -> String {
     let (columns, failure) = question.split_once(' ').unwrap_or((question, ""));
     let columns = columns.parse().expect("a width");
     let (rule, text) = failure.split_once(' ').unwrap_or_default();
-    let objection = Violation {
+    let violation = Violation {
         rule: rules::named(rule),
         text: text.to_owned(),
         servers: value(text, "server").into_iter().map(|server| server as usize).collect(),
@@ -97,7 +97,7 @@ fn report(script: &Script, question: &str) -> String {
         let judged = events.clone();
         run.judge_afterwards(move || judge(&judged));
         play(events, run);
-        run.object(objection);
+        run.object(violation);
     });
     let (_, report) = report.split_once("FAILED with seed 7\n").expect("a title");
     let (report, _) = report.split_once("\nto see it again:\n").expect("a command");

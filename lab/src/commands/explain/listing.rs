@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 use labrecord::SourceLocation;
 
 use crate::commands::debug::gdb::Values;
-use crate::outcome::places::{Call, Diagnosis, Located, Place, Save};
+use crate::outcome::places::{Call, Diagnosis, Located, ReportedPlace, Save};
 use crate::terminal::text::{counted, folded, one_line};
 
 /// How many lines of source the first place gets, and each of the others.
@@ -55,7 +55,7 @@ impl Listing {
 
 /// At most `most` lines of the function around `line`. Most of them come before it, because they led there. If the
 /// place is a whole function, it gets twice as many.
-fn window(place: &Place, line: u32, most: u32, end: u32) -> RangeInclusive<u32> {
+fn window(place: &ReportedPlace, line: u32, most: u32, end: u32) -> RangeInclusive<u32> {
     let [first, last] =
         place.call.as_ref().map_or([line.saturating_sub(4).max(1), line + 2], |call| call.extent);
     let most = if line == first { 2 * most } else { most };

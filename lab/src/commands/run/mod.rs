@@ -192,14 +192,14 @@ fn run_tests(
     }
     preview.text().iter().for_each(|text| println!("\n{}", folded(text, 0)));
     let any = |of: fn(&Outcome<'_>) -> bool| tallies.iter().any(|tally| of(&tally.outcome()));
-    let has_slips = tallies.iter().any(has_slips);
+    let has_tolerated_violations = tallies.iter().any(has_tolerated_violations);
     Ok(match over {
         Over::Interrupted => {
             println!("interrupted: not all seeds were tried");
             exit::INTERRUPTED
         }
         _ if any(|outcome| outcome.is_failure())
-            || has_slips
+            || has_tolerated_violations
             || policy.is_some() && preview.refusal.is_some() =>
         {
             exit::FAILED
@@ -262,8 +262,8 @@ fn seeds(
 }
 
 /// Whether a run has continued after a broken rule. The test would then have another result without a policy.
-fn has_slips(tally: &Tally) -> bool {
-    tally.breaches.list().iter().any(|breach| tally.first.is_none() || !breach.after.is_empty())
+fn has_tolerated_violations(tally: &Tally) -> bool {
+    tally.breaches.list().iter().any(|violation| tally.first.is_none() || !violation.after.is_empty())
 }
 
 /// Stores the results for `cargo lab status`.
@@ -274,7 +274,9 @@ fn save_results(
     tallies: &[Tally],
 ) -> io::Result<()> {
     let mut progress = Progress::read(workspace.root())?;
-    for (test, tally) in selection.tests.iter().zip(tallies).filter(|(_, tally)| !has_slips(tally)) {
+    for (test, tally) in
+        selection.tests.iter().zip(tallies).filter(|(_, tally)| !has_tolerated_violations(tally))
+    {
         progress.note_tally(selection.name_of(test), sources.of(test.lab.package()), tally);
     }
     progress.write()

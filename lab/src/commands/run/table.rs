@@ -93,23 +93,28 @@ fn losses<'a>(selection: &'a Selection, tallies: &[Tally], policy: &Policy) -> (
     let (mut deducted, mut losses) = (0.0, Losses::new());
     let Some(formula) = policy.deduction_policy() else { return (deducted, losses) };
     for (test, tally) in selection.tests.iter().zip(tallies) {
-        let (points, breaches) = (policy.points_of(&test.name), &tally.breaches.list());
+        let (points, violations) = (policy.points_of(&test.name), &tally.breaches.list());
         let mut add = |rule: Option<String>, lost: f64, share: String| {
-            let breach = breaches.iter().find(|it| it.example.rule == rule).cloned();
+            let violation = violations.iter().find(|it| it.example.rule == rule).cloned();
             losses.entry(rule).or_default().push(Loss {
                 test: selection.name_of(test),
                 points,
                 lost,
                 share,
-                breach,
+                violation,
             });
         };
         if tally.outcome().is_failure() {
             add(tally.first.as_ref().and_then(|it| it.failure.rule.clone()), points, "failed: all".into());
         } else if tally.outcome().is_pass() {
             // With 100 points, each deduction is a percentage.
-            let scored =
-                ScoredTest { lab: test.lab, points: 100.0, points_max: 100.0, breaches, is_untested: false };
+            let scored = ScoredTest {
+                lab: test.lab,
+                points: 100.0,
+                points_max: 100.0,
+                breaches: violations,
+                is_untested: false,
+            };
             for Deduction { rule, points: percent, .. } in formula.apply(&[scored]) {
                 let lost = points * percent / 100.0;
                 deducted += lost;
@@ -127,7 +132,7 @@ struct Loss<'a> {
     lost: f64,
     /// The test's result and that part, in words.
     share: String,
-    breach: Option<ViolationSummary>,
+    violation: Option<ViolationSummary>,
 }
 
 /// The cost of a rule, the terms of that sum, and a run that shows it.
@@ -139,9 +144,9 @@ fn entry(rule: Option<&str>, cost: f64, losses: &mut [Loss<'_>]) -> String {
         let points = points_text(alike.iter().map(|it| it.points).sum());
         text += &format!("  {} {} of {points} points\n", counted(alike.len(), "test"), alike[0].share);
     }
-    let breaches = losses.iter().filter_map(|it| Some((it.test, it.breach.as_ref()?)));
+    let violations = losses.iter().filter_map(|it| Some((it.test, it.violation.as_ref()?)));
     if let Some((test, ViolationSummary { example, after, .. })) =
-        breaches.min_by_key(|(_, it)| it.after.len())
+        violations.min_by_key(|(_, it)| it.after.len())
     {
         let command = replay_command(test, &example.seed.to_string(), after);
         text += &format!("  {}\n  {command}\n", folded(&example.headline, 2));

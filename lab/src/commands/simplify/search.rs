@@ -49,16 +49,16 @@ const SINGLE_MAX: usize = 1_000;
 pub(crate) struct FailingRun {
     pub(crate) seed: u64,
     pub(crate) trim: Trim,
-    pub(crate) objection: Violation,
+    pub(crate) violation: Violation,
     pub(crate) trimmed_run: TrimmedRun,
 }
 
 impl FailingRun {
     /// Returns `None` if the run has not failed, or if its process died without a record.
     pub(crate) fn of(seed: u64, run: FinishedRun) -> Option<FailingRun> {
-        let (trimmed_run, objection) = (run.course?, *run.objection);
+        let (trimmed_run, violation) = (run.course?, *run.objection);
         let trim = Trim { messages_max: None, ..trimmed_run.trim.parse().ok()? };
-        Some(FailingRun { seed, trim, objection, trimmed_run })
+        Some(FailingRun { seed, trim, violation, trimmed_run })
     }
 
     /// The effort to read the run, in messages.
@@ -75,13 +75,13 @@ impl FailingRun {
     /// Whether a search is likely to make the run much shorter. If a check of the test has failed, all that the test
     /// does to the servers must stay.
     fn is_promising(&self) -> bool {
-        self.trimmed_run.messages >= MANY && self.objection.is_of_any_run()
+        self.trimmed_run.messages >= MANY && self.violation.is_of_any_run()
     }
 
-    /// The objection's key without its numbers, since a simpler run may fail at an earlier line of the same file, and
+    /// The violation's key without its numbers, since a simpler run may fail at an earlier line of the same file, and
     /// whether the harness found the failure rather than a check in the test.
     pub(crate) fn key(&self) -> (String, bool) {
-        (self.objection.key().replace(|c: char| c.is_ascii_digit(), ""), self.objection.place.is_none())
+        (self.violation.key().replace(|c: char| c.is_ascii_digit(), ""), self.violation.place.is_none())
     }
 }
 
@@ -200,11 +200,11 @@ impl Search {
 
     fn learn(&mut self, seed: u64, run: FinishedRun) {
         self.runs += 1;
-        let (became, text) = (run.became, run.text.clone());
+        let (run_result, text) = (run.became, run.text.clone());
         match (&self.first, FailingRun::of(seed, run)) {
             (None, Some(first)) => self.begin(first),
             (None, None) => {
-                self.why_not = Some(match became {
+                self.why_not = Some(match run_result {
                     RunResult::Passed => NotSimplified::Passes,
                     RunResult::Failed => NotSimplified::Unknown(format!("its process died: {text}")),
                     RunResult::Unknown => NotSimplified::Unknown(text),
@@ -282,7 +282,7 @@ const APART: [u32; 2] = [16, 128];
 /// The variants of a run that leave something out, largest savings first.
 fn less(of: &FailingRun) -> Vec<(Step, Trim)> {
     use Part::{Delays, MessageFaults, Preemptions, ServerFaults, Waits};
-    let (by_oracle, any_run) = (of.objection.place.is_none(), of.objection.is_of_any_run());
+    let (by_oracle, any_run) = (of.violation.place.is_none(), of.violation.is_of_any_run());
     // A check in the test may rely on a crash or on a wait. Without it, the check would report an error in
     // correct code.
     let may_lack = |part: Part| match part {
@@ -343,7 +343,7 @@ fn less(of: &FailingRun) -> Vec<(Step, Trim)> {
 /// The decisions worth leaving out in runs with other seeds, most first.
 fn levels(first: &FailingRun) -> Vec<Trim> {
     use Part::{Delays, MessageFaults, Preemptions, ServerFaults};
-    let (by_oracle, any_run) = (first.objection.place.is_none(), first.objection.is_of_any_run());
+    let (by_oracle, any_run) = (first.violation.place.is_none(), first.violation.is_of_any_run());
     let parts: [&[Part]; 4] = [
         &[Preemptions, Delays, MessageFaults, ServerFaults],
         &[Preemptions, Delays, MessageFaults],
@@ -454,12 +454,12 @@ mod tests {
                     made: made.into_iter().map(|name| (Part::MessageFaults, name)).collect(),
                     ..TrimmedRun::default()
                 });
-                let became = if trimmed_run.is_some() { RunResult::Failed } else { RunResult::Passed };
-                let objection =
+                let run_result = if trimmed_run.is_some() { RunResult::Failed } else { RunResult::Passed };
+                let violation =
                     Violation { rule: Some("one-vote".into()), ..Violation::new("server 2 voted twice") };
                 let run = FinishedRun {
-                    became,
-                    objection: Box::new(objection),
+                    became: run_result,
+                    objection: Box::new(violation),
                     course: trimmed_run,
                     ..FinishedRun::unknown("")
                 };
@@ -497,9 +497,9 @@ mod tests {
     fn an_automatic_search_needs_a_long_run_that_a_rule_has_ended() {
         let is_promising = |messages, place: Option<&str>| {
             let (rule, place) = (Some("one-vote".to_owned()), place.map(str::to_owned));
-            let objection = Violation { rule, place, ..Violation::new("it is wrong") };
+            let violation = Violation { rule, place, ..Violation::new("it is wrong") };
             let trimmed_run = TrimmedRun { messages, ..TrimmedRun::default() };
-            FailingRun { seed: 1, trim: Trim::default(), objection, trimmed_run }.is_promising()
+            FailingRun { seed: 1, trim: Trim::default(), violation, trimmed_run }.is_promising()
         };
         assert!(is_promising(MANY, None));
         assert!(!is_promising(MANY - 1, None) && !is_promising(MANY, Some("raft/tests/lab_2b.rs:1:1")));
@@ -518,7 +518,7 @@ mod tests {
             FailingRun {
                 seed: 1,
                 trim: Trim::default(),
-                objection: Violation::new("not yet implemented"),
+                violation: Violation::new("not yet implemented"),
                 trimmed_run,
             }
         };
@@ -529,13 +529,13 @@ mod tests {
     #[test]
     fn crashes_stay_if_the_failed_check_may_rely_on_them() {
         let levels_of = |rule: Option<&str>, place: Option<&str>| {
-            let objection = Violation {
+            let violation = Violation {
                 rule: rule.map(str::to_owned),
                 place: place.map(str::to_owned),
                 ..Violation::new("it is wrong")
             };
             let trimmed_run = TrimmedRun { rounds: 20, ..TrimmedRun::default() };
-            levels(&FailingRun { seed: 1, trim: Trim::default(), objection, trimmed_run })
+            levels(&FailingRun { seed: 1, trim: Trim::default(), violation, trimmed_run })
         };
         let has_crashes = |trim: &Trim| !trim.kept.contains_key(&Part::ServerFaults);
         assert!(levels_of(None, Some("raft/tests/a.rs:1:1")).iter().all(has_crashes));

@@ -56,7 +56,7 @@ pub fn gain(suite: &Suite, test: &str, seed: u64, cpu_max: Duration) -> io::Resu
         Gain {
             test: test.short_name().to_owned(),
             seeds: [first.seed.to_string(), format!("{}~{}", best.seed, best.trim)],
-            cause: best.objection.key(),
+            cause: best.violation.key(),
             sizes: [size(&first.trimmed_run), size(&best.trimmed_run)],
             found_cpu_s: found_cpu.as_secs_f64(),
             runs,

@@ -151,7 +151,7 @@ mod tests {
         let found = FailingRun {
             seed: 1,
             trim: Trim::default(),
-            objection: Violation::new("server 2 voted twice"),
+            violation: Violation::new("server 2 voted twice"),
             trimmed_run: TrimmedRun::default(),
         };
         let mut neighbours = Neighbours::new(0, found);

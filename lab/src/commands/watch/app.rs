@@ -660,7 +660,7 @@ mod tests {
         assert!(screen(&app).contains(closing), "it can be read again");
     }
 
-    fn breach_of(rule: &str) -> Option<FirstFailure> {
+    fn violation_of(rule: &str) -> Option<FirstFailure> {
         let mut run = FinishedRun::unknown("it is wrong");
         run.objection.rule = Some(rule.into());
         Some(FirstFailure::of(7, run))
@@ -684,7 +684,7 @@ mod tests {
         let (_place, mut app, tests) = app_at_end_of_2b();
         tried(&mut app, &tests[0], None);
         for (rule, lab, step) in [("commit-rule", 1, 3), ("one-vote-per-term", 0, 2)] {
-            tried(&mut app, &tests[1], breach_of(rule));
+            tried(&mut app, &tests[1], violation_of(rule));
             press(&mut app, 'h');
             let lines = view::lines(&app, 1000, 40);
             let has_task = |at: At| {
@@ -701,7 +701,7 @@ mod tests {
     fn a_rule_leads_neither_ahead_nor_to_a_step_of_a_mere_symptom() {
         let (_place, app, _) = app_at_end_of_2b();
         for (rule, reached) in [("commit-rule", At { lab: 1, step: 0 }), ("no-agreement", app.shown())] {
-            let failure = breach_of(rule).unwrap().failure;
+            let failure = violation_of(rule).unwrap().failure;
             assert_eq!(app.course.advising(&failure, reached), reached);
         }
     }
@@ -720,7 +720,7 @@ mod tests {
     #[test]
     fn a_step_that_may_be_unwritten_keeps_its_task() {
         let (_place, mut app, tests) = app_at_end_of_2b();
-        tried(&mut app, &tests[0], breach_of("commit-rule"));
+        tried(&mut app, &tests[0], violation_of("commit-rule"));
         let text = String::from_iter(view::lines(&app, 1000, 40).into_iter().map(|line| line.text));
         let own = app.course.step(app.shown()).words(Language::English).clone();
         assert!(text.contains("step 2B.4") && text.contains(&own.task), "{text}");

@@ -176,7 +176,7 @@ mod tests {
         let each = |seed, run: FinishedRun| results.push((seed, run.became, run.output));
         let (_, broken) = Running::default().try_seeds(&command, &[1, 2, 3], None, each, || {}).unwrap();
         assert_eq!(broken, None);
-        let seen = |seed, became| (seed, became, "to be seen\n".to_owned());
+        let seen = |seed, run_result| (seed, run_result, "to be seen\n".to_owned());
         assert_eq!(
             results,
             [seen(1, RunResult::Passed), seen(2, RunResult::Failed), seen(3, RunResult::Passed)]

@@ -182,10 +182,10 @@ impl TestController {
 
     #[track_caller]
     fn record(&self, function: &'static str, event: &str, config: &Configuration, before: u64) {
-        if let Err(objection) =
+        if let Err(violation) =
             self.cfg.controllers.published(|published| published.add(function, config, before))
         {
-            let text = format!("{}'s {event} {}, {objection}", self.name, describe(config));
+            let text = format!("{}'s {event} {}, {violation}", self.name, describe(config));
             // A query only reads the configuration that a change has published.
             self.cfg.suspect(&Suspect::Function(if function == "query" {
                 "change_config_to"

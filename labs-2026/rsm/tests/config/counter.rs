@@ -126,8 +126,8 @@ impl Counter {
     fn object(&self, rule: &'static Rule, suspect: &Suspect, text: String) {
         self.server.run().suspect(suspect);
         let server = self.server.server();
-        let objection: Violation = rule.broken(format!("server {server} {text}"));
-        self.server.run().object(objection.server(server));
+        let violation: Violation = rule.broken(format!("server {server} {text}"));
+        self.server.run().object(violation.server(server));
     }
 }
 

@@ -9,20 +9,20 @@ use labdocs::workspace::root;
 use crate::check;
 
 fn lost(addresses: &str) -> Vec<String> {
-    let mut objections = Vec::new();
+    let mut problems = Vec::new();
     for line in addresses.lines() {
         let mut words = line.split(' ');
         let page = words.next().unwrap_or_default();
         let path = root().join("docs").join(page);
         if !path.is_file() {
-            objections.push(format!("docs/{page} is gone"));
+            problems.push(format!("docs/{page} is gone"));
             continue;
         }
         let anchors = Page::read(&path).anchors();
         let missing = words.filter(|old| !anchors.iter().any(|anchor| anchor == old));
-        objections.extend(missing.map(|old| format!("docs/{page}#{old} is gone")));
+        problems.extend(missing.map(|old| format!("docs/{page}#{old} is gone")));
     }
-    objections
+    problems
 }
 
 #[test]

@@ -10,7 +10,7 @@ use labdocs::workspace::{lab_tests, packages, root};
 use crate::{check, name, pages};
 
 /// The mistake in a command, if there is one.
-fn objection(command: &str, tests: &[String]) -> Option<String> {
+fn problem(command: &str, tests: &[String]) -> Option<String> {
     let words: Vec<&str> = command.split_whitespace().skip_while(|word| is_assignment(word)).collect();
     match words[..] {
         ["make", ..] => make(&words[1..]),
@@ -85,20 +85,20 @@ fn lab(arguments: &[&str]) -> Option<String> {
 
 #[test]
 fn all_commands_are_known() {
-    let (tests, mut objections, mut count) = (lab_tests(), Vec::new(), 0);
+    let (tests, mut problems, mut count) = (lab_tests(), Vec::new(), 0);
     for page in pages() {
         for command in page.commands() {
             count += 1;
             // Skip commands with placeholders.
             if !command.contains(['<', '$']) && !command.ends_with("...") {
-                objections.extend(
-                    objection(&command, &tests).map(|why| format!("{}: `{command}`: {why}", name(&page))),
+                problems.extend(
+                    problem(&command, &tests).map(|why| format!("{}: `{command}`: {why}", name(&page))),
                 );
             }
         }
     }
     assert!(count > 30, "only {count} commands were read");
-    check(objections);
+    check(problems);
 }
 
 #[test]
@@ -110,7 +110,7 @@ fn unknown_commands_and_options_are_found() {
         "make test_2b",
         "cargo lab mutants",
     ] {
-        assert_eq!(objection(right, &tests), None, "{right}");
+        assert_eq!(problem(right, &tests), None, "{right}");
     }
     for wrong in [
         "cargo test 2b",
@@ -120,6 +120,6 @@ fn unknown_commands_and_options_are_found() {
         "cargo test 2B -- --exact no_such_2B",
         "cargo lab dance",
     ] {
-        assert!(objection(wrong, &tests).is_some(), "{wrong}");
+        assert!(problem(wrong, &tests).is_some(), "{wrong}");
     }
 }

@@ -78,15 +78,15 @@ fn has_function(name: &str, test: bool) -> bool {
     part.contains(&format!("fn {function}(")) || part.contains(&format!("fn {function}<"))
 }
 
-fn objections(page: &Page, known: &Known) -> Vec<String> {
+fn problems(page: &Page, known: &Known) -> Vec<String> {
     let rows = &page.rows;
-    let mut objections = Vec::new();
+    let mut problems = Vec::new();
     for row in rows {
         let [rule, _, functions, units, watched, mutants] = &row[..] else {
-            objections.push(format!("a row has {} cells: {row:?}", row.len()));
+            problems.push(format!("a row has {} cells: {row:?}", row.len()));
             continue;
         };
-        let mut none = |what: &str| objections.push(format!("{rule}: there is no {what}"));
+        let mut none = |what: &str| problems.push(format!("{rule}: there is no {what}"));
         let mut need = |what: &str, cell: &str, exists: &dyn Fn(&str) -> bool| {
             let unknown = names(cell).into_iter().filter(|name| !exists(name));
             unknown.for_each(|name| none(&format!("{what} {name}")));
@@ -108,25 +108,25 @@ fn objections(page: &Page, known: &Known) -> Vec<String> {
     for rule in &rules {
         let times = rows.iter().filter(|row| row[0] == *rule).count();
         if times != 1 {
-            objections.push(format!("the table has {times} rows for {rule}, expected 1"));
+            problems.push(format!("the table has {times} rows for {rule}, expected 1"));
         }
     }
     if rows.len() != rules.len() {
-        objections.push(format!("the table has {} rows for {} rules", rows.len(), rules.len()));
+        problems.push(format!("the table has {} rows for {} rules", rows.len(), rules.len()));
     }
     let mut mentioned: Vec<&str> = rows.iter().flat_map(|row| names(row.last().unwrap())).collect();
     let demands = crate::demands::demands();
     mentioned.extend(demands.iter().flat_map(|demand| demand.bugs.split_whitespace()));
     let safety = known.mutants.iter().filter(|(_, kind, raft)| kind == "safety" && *raft);
     for (number, ..) in safety.filter(|(number, ..)| !mentioned.contains(&number.as_str())) {
-        objections.push(format!("mutant {number} breaks no rule of the table, and no demand of a guide"));
+        problems.push(format!("mutant {number} breaks no rule of the table, and no demand of a guide"));
     }
-    objections
+    problems
 }
 
 #[test]
 fn every_rule_has_a_row_and_every_name_exists() {
-    check(objections(&Page::read(&root().join("docs/staff/conformance.md")), &known()));
+    check(problems(&Page::read(&root().join("docs/staff/conformance.md")), &known()));
 }
 
 #[test]
@@ -143,6 +143,6 @@ fn wrong_names_and_gaps_are_found() {
     ] {
         assert!(text.contains(right), "{right}");
         let wrong = Page::parse(&path, &text.replacen(right, wrong, 1));
-        assert!(!objections(&wrong, &known()).is_empty(), "{right}");
+        assert!(!problems(&wrong, &known()).is_empty(), "{right}");
     }
 }

@@ -50,16 +50,16 @@ fn finders() -> BTreeMap<String, Lab> {
         .collect()
 }
 
-fn objections(demands: &[Demand]) -> Vec<String> {
-    let (finders, mut objections) = (finders(), Vec::new());
+fn problems(demands: &[Demand]) -> Vec<String> {
+    let (finders, mut problems) = (finders(), Vec::new());
     for lab in Lab::all() {
         let guide = fs::read_to_string(root().join("docs").join(lab.guide())).unwrap();
         let paragraphs = guide.split("\n\n").map(|it| Vec::from_iter(it.split_whitespace()).join(" "));
         let paragraphs = Vec::from_iter(paragraphs);
         let own = Vec::from_iter(demands.iter().filter(|demand| demand.lab == lab.name()));
-        objections.extend(own.is_empty().then(|| format!("lab {lab} has no demands")));
+        problems.extend(own.is_empty().then(|| format!("lab {lab} has no demands")));
         for Demand { words, bugs, remark, .. } in own {
-            let mut object = |why: String| objections.push(format!("lab {lab}, {words:?}: {why}"));
+            let mut object = |why: String| problems.push(format!("lab {lab}, {words:?}: {why}"));
             let Some(paragraph) = paragraphs.iter().find(|it| it.contains(words)) else {
                 object("the guide does not say this".into());
                 continue;
@@ -79,13 +79,13 @@ fn objections(demands: &[Demand]) -> Vec<String> {
         }
     }
     let unknown = demands.iter().filter(|demand| Lab::all().all(|lab| lab.name() != demand.lab));
-    objections.extend(unknown.map(|demand| format!("there is no lab {}", demand.lab)));
-    objections
+    problems.extend(unknown.map(|demand| format!("there is no lab {}", demand.lab)));
+    problems
 }
 
 #[test]
 fn each_demand_is_checked_in_its_lab() {
-    check(objections(&demands()));
+    check(problems(&demands()));
 }
 
 #[test]
@@ -97,7 +97,7 @@ fn wrong_rows_are_found() {
         "2A\tno longer say that you lead\t2003\t",
         "2F\tno longer say that you lead\t2001\t",
     ] {
-        let more = objections(&parse(&format!("{}{row}\n", table()))).len() - objections(&demands()).len();
+        let more = problems(&parse(&format!("{}{row}\n", table()))).len() - problems(&demands()).len();
         assert_eq!(more, 1, "{row}");
     }
 }

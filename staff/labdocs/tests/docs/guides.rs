@@ -26,30 +26,30 @@ fn the_tables_of_tests_list_exactly_the_tests_of_the_suites() {
 
 #[test]
 fn each_guide_ends_with_what_comes_next() {
-    let mut objections = Vec::new();
+    let mut problems = Vec::new();
     for lab in Lab::all() {
         let text = std::fs::read_to_string(root().join("docs").join(guide(lab))).unwrap();
         let last = text.rsplit("\n\n").find(|paragraph| !paragraph.starts_with("<!--")).unwrap_or_default();
         if !last.starts_with("Next") {
-            objections.push(format!("the guide of {lab} does not end with \"Next\""));
+            problems.push(format!("the guide of {lab} does not end with \"Next\""));
         }
     }
-    check(objections);
+    check(problems);
 }
 
 /// All guides have the same structure.
 #[test]
 fn each_guide_has_all_parts() {
-    let mut objections = Vec::new();
+    let mut problems = Vec::new();
     for lab in Lab::all() {
         let headings = guide_of(lab).headings;
         for part in ["What you build", "Read first", "Step by step", "Hints", "What the tests do"] {
             if !headings.iter().any(|(_, heading)| heading == part) {
-                objections.push(format!("the guide of {lab} has no part {part:?}"));
+                problems.push(format!("the guide of {lab} has no part {part:?}"));
             }
         }
     }
-    check(objections);
+    check(problems);
 }
 
 #[test]
@@ -62,9 +62,9 @@ fn generated_parts_are_current() {
 fn each_of_mits_present_tests_has_a_twin() {
     let twins = Twins::of("2026".parse().unwrap());
     assert_eq!(twins.count(), 98);
-    let objection =
+    let problem =
         |test: &str| format!("MIT's {test} has no twin: name it in harness/labindex/src/mit-2026.txt");
-    check(twins.unported(&lab_tests()).into_iter().map(objection).collect());
+    check(twins.unported(&lab_tests()).into_iter().map(problem).collect());
 }
 
 #[test]

@@ -14,19 +14,19 @@ use crate::{check, name, pages};
 fn broken(page: &Page) -> Vec<String> {
     let dir = page.path.parent().unwrap_or(Path::new("."));
     let inner = page.links.iter().filter(|link| !link.contains("://") && !link.starts_with("mailto:"));
-    let mut objections = Vec::new();
+    let mut problems = Vec::new();
     for link in inner {
         let (file, anchor) =
             link.split_once('#').map_or((&**link, None), |(file, anchor)| (file, Some(anchor)));
         let target = dir.join(file);
         let anchors = || if file.is_empty() { page.anchors() } else { Page::read(&target).anchors() };
         if !file.is_empty() && !target.exists() {
-            objections.push(format!("{}: there is no {file}", name(page)));
+            problems.push(format!("{}: there is no {file}", name(page)));
         } else if anchor.is_some_and(|anchor| !anchors().iter().any(|it| it == anchor)) {
-            objections.push(format!("{}: {link} leads to no heading", name(page)));
+            problems.push(format!("{}: {link} leads to no heading", name(page)));
         }
     }
-    objections
+    problems
 }
 
 #[test]
@@ -42,16 +42,16 @@ fn a_broken_link_or_anchor_is_named() {
     fs::write(dir.path().join("b.md"), "# There\n").unwrap();
     let text = "[a](b.md) [b](b.md#there) [c](b.md#not-there) [d](c.md) [e](#here) \
         [f](https://example.org/x)\n# Here\n";
-    let objections = broken(&Page::parse(&dir.path().join("a.md"), text));
-    assert_eq!(objections.len(), 2, "{objections:?}");
-    assert!(objections[0].contains("#not-there") && objections[1].contains("c.md"), "{objections:?}");
+    let problems = broken(&Page::parse(&dir.path().join("a.md"), text));
+    assert_eq!(problems.len(), 2, "{problems:?}");
+    assert!(problems[0].contains("#not-there") && problems[1].contains("c.md"), "{problems:?}");
 }
 
 /// The contents page of each book must list each of its pages once, and so must the staff's list.
 /// `simplest-run.md` only keeps an old address working.
 #[test]
 fn contents_pages_list_each_page_once() {
-    let mut objections = Vec::new();
+    let mut problems = Vec::new();
     for (list, left_out) in [
         ("docs/SUMMARY.md", &["SUMMARY.md", "simplest-run.md", "kill-matrix.md", "zh/", "staff/"][..]),
         ("docs/zh/SUMMARY.md", &["SUMMARY.md", "simplest-run.md"]),
@@ -64,11 +64,11 @@ fn contents_pages_list_each_page_once() {
             let page = path.strip_prefix(dir).unwrap().display().to_string();
             let times = listed.iter().filter(|link| **link == page).count();
             if times != 1 && !left_out.iter().any(|it| page.starts_with(it)) {
-                objections.push(format!("{list} lists {page} {times} times"));
+                problems.push(format!("{list} lists {page} {times} times"));
             }
         }
     }
-    check(objections);
+    check(problems);
 }
 
 /// The students' tree of each course must contain all pages and files that its pages name. The tests of `labgrade`

@@ -39,8 +39,8 @@ fn pages() -> Vec<Page> {
 
 /// Fails with all mistakes, one per line.
 #[track_caller]
-fn check(objections: Vec<String>) {
-    assert!(objections.is_empty(), "{} objections:\n{}\n", objections.len(), objections.join("\n"));
+fn check(problems: Vec<String>) {
+    assert!(problems.is_empty(), "{} objections:\n{}\n", problems.len(), problems.join("\n"));
 }
 
 /// The name of a page in messages.

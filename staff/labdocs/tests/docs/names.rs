@@ -11,8 +11,8 @@ use crate::{check, name, pages};
 
 /// Finds unknown names in the inline code of a page.
 fn unknown(page: &Page, tests: &[String], variables: &BTreeSet<String>) -> Vec<String> {
-    let mut objections = Vec::new();
-    let mut object = |what: String| objections.push(format!("{}: {what}", name(page)));
+    let mut problems = Vec::new();
+    let mut object = |what: String| problems.push(format!("{}: {what}", name(page)));
     for span in &page.code_spans {
         if Lab::of_test(span).is_some() && is_word(span) && !tests.contains(span) {
             object(format!("there is no test `{span}`"));
@@ -29,7 +29,7 @@ fn unknown(page: &Page, tests: &[String], variables: &BTreeSet<String>) -> Vec<S
             object(format!("nothing reads `{variable}`"));
         }
     }
-    objections
+    problems
 }
 
 fn is_word(text: &str) -> bool {
@@ -76,12 +76,10 @@ fn unknown_names_are_found() {
     let text = "`basic_agree_2B` `basic_disagree_2B` `LAB_SEED` `LAB_SOOD=1` `raft/src/lib.rs` \
         `raft/src/none.rs` `docs/rules/<id>.md`";
     let page = Page::parse(&root().join("docs/page.md"), text);
-    let objections = unknown(&page, &lab_tests(), &variables());
-    assert_eq!(objections.len(), 3, "{objections:?}");
-    for (objection, part) in
-        objections.iter().zip(["`basic_disagree_2B`", "`LAB_SOOD`", "`raft/src/none.rs`"])
-    {
-        assert!(objection.contains(part), "{objection}");
+    let problems = unknown(&page, &lab_tests(), &variables());
+    assert_eq!(problems.len(), 3, "{problems:?}");
+    for (problem, part) in problems.iter().zip(["`basic_disagree_2B`", "`LAB_SOOD`", "`raft/src/none.rs`"]) {
+        assert!(problem.contains(part), "{problem}");
     }
 }
 
@@ -97,7 +95,7 @@ fn rules_of(text: &str) -> Vec<&str> {
 /// Every rule that a suite may name in a failure must have a page whose title is the rule's name.
 #[test]
 fn each_rule_that_a_failure_names_has_a_page() {
-    let (mut objections, mut count) = (Vec::new(), 0);
+    let (mut problems, mut count) = (Vec::new(), 0);
     let suites = Package::all().map(|package| format!("{}/tests", package.directory()));
     for dir in suites.chain(
         ["harness/labtest/src", "harness/labreport/src", "harness/labcluster/src", "harness/labkit/src"]
@@ -112,13 +110,13 @@ fn each_rule_that_a_failure_names_has_a_page() {
                 let page = root().join(format!("docs/rules/{rule}.md"));
                 let head = fs::read_to_string(&page).unwrap_or_default();
                 if !head.starts_with(&format!("# {rule}\n")) {
-                    objections.push(format!("{}: rule {rule} has no page", file.display()));
+                    problems.push(format!("{}: rule {rule} has no page", file.display()));
                 }
             }
         }
     }
     assert!(count > 30, "only {count} rules were read");
-    check(objections);
+    check(problems);
 }
 
 #[test]

@@ -59,15 +59,15 @@ fn quoted_reports_are_those_of_the_recorded_runs() {
     let page = fs::read_to_string(root().join("docs/three-failures.md")).unwrap();
     let sections: Vec<&str> = page.split("\n## ").skip(1).collect();
     assert_eq!(sections.len(), 3);
-    let mut objections = Vec::new();
+    let mut problems = Vec::new();
     for section in sections {
         let link = section.split_once("](runs/").and_then(|(_, rest)| rest.split_once(".html"));
         let path = format!("docs/runs/{}.ndjson.gz", link.expect("a link to the section's run").0);
         assert!(!quotations(section).is_empty(), "nothing is quoted from {path}");
         let wrong = misquoted(section, &output("gzip", &["-dc", &path]));
-        objections.extend(wrong.iter().map(|quotation| format!("{path} does not say: {quotation}")));
+        problems.extend(wrong.iter().map(|quotation| format!("{path} does not say: {quotation}")));
     }
-    check(objections);
+    check(problems);
 }
 
 #[test]

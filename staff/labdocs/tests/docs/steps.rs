@@ -17,10 +17,10 @@ fn all_steps() -> Vec<(Lab, Vec<Step>)> {
 
 /// Finds unknown names in a lab's steps, and tests that do not belong to exactly one step.
 fn unfit(lab: Lab, steps: &[Step], tests: &[String], functions: &str) -> Vec<String> {
-    let mut objections = Vec::new();
+    let mut problems = Vec::new();
     let mut belongs: BTreeMap<&str, usize> = BTreeMap::new();
     for (number, step) in (1..).zip(steps) {
-        let mut object = |what: String| objections.push(format!("step {lab}.{number}: {what}"));
+        let mut object = |what: String| problems.push(format!("step {lab}.{number}: {what}"));
         if step.tests.is_empty() {
             object("it has no test".into());
         }
@@ -42,10 +42,10 @@ fn unfit(lab: Lab, steps: &[Step], tests: &[String], functions: &str) -> Vec<Str
     for test in tests.iter().filter(|test| lab.has(test)) {
         let times = belongs.get(test.as_str()).copied().unwrap_or_default();
         if times != 1 {
-            objections.push(format!("{test} belongs to {times} steps of {lab}"));
+            problems.push(format!("{test} belongs to {times} steps of {lab}"));
         }
     }
-    objections
+    problems
 }
 
 /// The text of the starter files of a lab's crate. The functions of an optional lab are only in its contract.

@@ -35,12 +35,12 @@ pub(crate) struct Rules {
     #[arg(long, value_name = "SECONDS")]
     within: Option<u64>,
     #[command(flatten)]
-    place: Place,
+    directories: Directories,
 }
 
 /// The course and the working directory of the grader.
 #[derive(Debug, clap::Args)]
-pub(crate) struct Place {
+pub(crate) struct Directories {
     /// The course's workspace [default: the one around the current directory]
     #[arg(long, value_name = "DIR", env = "LABGRADE_COURSE")]
     course: Option<PathBuf>,
@@ -54,7 +54,7 @@ pub(crate) struct Place {
     without_namespaces: bool,
 }
 
-impl Place {
+impl Directories {
     pub(super) fn course(&self) -> io::Result<PathBuf> {
         find_course(self.course.as_deref())
     }
@@ -113,8 +113,8 @@ pub(super) fn find_course(named: Option<&Path>) -> io::Result<PathBuf> {
 impl Rules {
     /// Prepares grading. Returns an error if a correct solution fails with this policy.
     pub(super) fn open(&self) -> io::Result<Session> {
-        let policy = read_policy(&self.place.course()?, self.policy.as_deref(), &self.labs)?;
-        let mut session = self.place.open(policy)?;
+        let policy = read_policy(&self.directories.course()?, self.policy.as_deref(), &self.labs)?;
+        let mut session = self.directories.open(policy)?;
         self.policy.iter().try_for_each(|file| session.apply_check(file))?;
         session.within = self.within.map(Duration::from_secs);
         Ok(session)
@@ -123,7 +123,7 @@ impl Rules {
     /// Returns an error if submissions could read the secrets of the policy, unless the user accepts that with
     /// `--without-namespaces`.
     pub(super) fn check_secrets(&self, session: &Session) -> io::Result<()> {
-        if self.place.without_namespaces { Ok(()) } else { session.check_secrets() }
+        if self.directories.without_namespaces { Ok(()) } else { session.check_secrets() }
     }
 }
 

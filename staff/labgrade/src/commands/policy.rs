@@ -10,7 +10,7 @@ use lab::grading::policy::names_of_staff;
 
 use super::grade::grade_and_print;
 use super::host_time::Host;
-use super::options::{Place, see};
+use super::options::{Directories, see};
 use crate::class::deadlines::late::Deadline;
 use crate::intake::course;
 use crate::intake::policy::Policy;
@@ -55,7 +55,7 @@ enum PolicyCommand {
         #[command(flatten)]
         host: Host,
         #[command(flatten)]
-        place: Place,
+        directories: Directories,
     },
     /// Say how much of a host's time the correct solutions needed in the last check, and warn above half of it
     Time {
@@ -63,7 +63,7 @@ enum PolicyCommand {
         #[command(flatten)]
         host: Host,
         #[command(flatten)]
-        place: Place,
+        directories: Directories,
     },
     /// Print the part of a policy that students may have: published seeds, the points of their tests, limits
     Student {
@@ -84,12 +84,12 @@ pub(crate) fn run(args: &PolicyArgs) -> io::Result<ExitCode> {
             theirs.differences_at_home().iter().for_each(|why| eprintln!("note: students will read: {why}"));
             Ok(ExitCode::SUCCESS)
         }
-        PolicyCommand::Check { policy, solution, variants, host, place } => {
-            let code = check(policy, solution, *variants, place)?;
-            host.report(policy, &place.read_policy(policy)?).map(|()| code)
+        PolicyCommand::Check { policy, solution, variants, host, directories } => {
+            let code = check(policy, solution, *variants, directories)?;
+            host.report(policy, &directories.read_policy(policy)?).map(|()| code)
         }
-        PolicyCommand::Time { policy, host, place } => {
-            host.report(policy, &place.read_policy(policy)?).map(|()| ExitCode::SUCCESS)
+        PolicyCommand::Time { policy, host, directories } => {
+            host.report(policy, &directories.read_policy(policy)?).map(|()| ExitCode::SUCCESS)
         }
     }
 }
@@ -114,13 +114,18 @@ fn for_students(file: &Path, course: Option<&Path>) -> io::Result<Policy> {
 }
 
 /// Runs `labgrade policy check`.
-fn check(file: &Path, solutions: &[PathBuf], variants: bool, place: &Place) -> io::Result<ExitCode> {
+fn check(
+    file: &Path,
+    solutions: &[PathBuf],
+    variants: bool,
+    directories: &Directories,
+) -> io::Result<ExitCode> {
     solutions.iter().try_for_each(|solution| see(solution))?;
-    let policy = place.read_policy(file)?;
+    let policy = directories.read_policy(file)?;
     Deadline::of(&policy).map_err(|error| text::naming(file, error))?;
     let (graded, mut checked) = (policy.labs.clone(), Checked::read(file)?);
     checked.keep(&graded);
-    let mut session = place.open(policy)?;
+    let mut session = directories.open(policy)?;
     let own = tempfile::tempdir()?;
     let mut correct: Vec<(PathBuf, Vec<Lab>)> =
         solutions.iter().map(|solution| (solution.clone(), graded.clone())).collect();

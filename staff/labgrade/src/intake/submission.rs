@@ -187,7 +187,7 @@ fn original_name(name: &str) -> Option<(String, bool)> {
 /// Takes the files of the tree at `root`, which was found by the file `first`.
 fn from_root(
     found: &[SubmittedFile],
-    root: Place<'_>,
+    root: SubmittedDir<'_>,
     first: &str,
     handed_out: &[Tree],
 ) -> Result<Submission, Refusal> {
@@ -197,7 +197,7 @@ fn from_root(
     // Each lab may be in its own archive or directory.
     for dir in student_dirs() {
         let entry = format!("{dir}/lib.rs");
-        let places = Place::of(&entry, found);
+        let places = SubmittedDir::of(&entry, found);
         if !submission.files.contains_key(&entry) {
             if let Some(place) = places.iter().find(|place| place.is_beside(root)) {
                 let files = place.files_in(dir, found);
@@ -212,7 +212,7 @@ fn from_root(
             }
         }
     }
-    if let Some(packed) = Place::of(first, found).iter().find(|place| place.nested > root.nested) {
+    if let Some(packed) = SubmittedDir::of(first, found).iter().find(|place| place.nested > root.nested) {
         submission
             .notes
             .push(format!("{}{first} was ignored: the copy outside of that archive counts", packed.at));
@@ -222,20 +222,20 @@ fn from_root(
 
 /// A directory in a submission. The ordering puts less deeply nested directories first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Place<'a> {
+struct SubmittedDir<'a> {
     nested: usize,
     depth: usize,
     /// The path, with a `/` at its end.
     at: &'a str,
 }
 
-impl<'a> Place<'a> {
+impl<'a> SubmittedDir<'a> {
     /// All directories that contain a file with this name.
-    fn of(name: &str, found: &'a [SubmittedFile]) -> Vec<Place<'a>> {
+    fn of(name: &str, found: &'a [SubmittedFile]) -> Vec<SubmittedDir<'a>> {
         let before = found.iter().filter_map(|file| Some((file.nested, file.name.strip_suffix(name)?)));
         let whole = before.filter(|(_, at)| at.is_empty() || at.ends_with('/'));
         let mut places: Vec<_> =
-            whole.map(|(nested, at)| Place { nested, depth: at.matches('/').count(), at }).collect();
+            whole.map(|(nested, at)| SubmittedDir { nested, depth: at.matches('/').count(), at }).collect();
         places.sort();
         places
     }
@@ -252,20 +252,24 @@ impl<'a> Place<'a> {
         below.filter(|(name, _)| name.strip_prefix(dir).is_some_and(|rest| rest.starts_with('/'))).collect()
     }
 
-    fn is_beside(self, other: Place<'_>) -> bool {
+    fn is_beside(self, other: SubmittedDir<'_>) -> bool {
         (other.nested, other.depth) == (self.nested, self.depth)
     }
 
     /// Another directory at the same depth with different contents, which makes the choice unclear.
-    fn rival(self, places: &[Place<'a>], is_same: impl Fn(Place<'a>) -> bool) -> Option<Place<'a>> {
+    fn rival(
+        self,
+        places: &[SubmittedDir<'a>],
+        is_same: impl Fn(SubmittedDir<'a>) -> bool,
+    ) -> Option<SubmittedDir<'a>> {
         places.iter().copied().find(|other| other.is_beside(self) && !is_same(*other))
     }
 }
 
 /// The outermost directory that contains an entry such as `raft/src/lib.rs`, with that entry.
-fn find_root(found: &[SubmittedFile]) -> Result<(Place<'_>, &'static str), Refusal> {
+fn find_root(found: &[SubmittedFile]) -> Result<(SubmittedDir<'_>, &'static str), Refusal> {
     let roots =
-        entries().map(|entry| (Place::of(entry, found), entry)).filter(|(roots, _)| !roots.is_empty());
+        entries().map(|entry| (SubmittedDir::of(entry, found), entry)).filter(|(roots, _)| !roots.is_empty());
     let Some((roots, entry)) = roots.min_by_key(|(roots, _)| roots[0]) else {
         let leads_there = |file: &&SubmittedFile| file.is == Content::NotAFile && leads_to_entry(&file.name);
         return Err(match found.iter().find(leads_there) {
@@ -274,8 +278,9 @@ fn find_root(found: &[SubmittedFile]) -> Result<(Place<'_>, &'static str), Refus
         });
     };
     let first = roots[0];
-    let is_same =
-        |other: Place<'_>| student_dirs().all(|dir| other.files_in(dir, found) == first.files_in(dir, found));
+    let is_same = |other: SubmittedDir<'_>| {
+        student_dirs().all(|dir| other.files_in(dir, found) == first.files_in(dir, found))
+    };
     match first.rival(&roots, is_same) {
         None => Ok((first, entry)),
         Some(other) => Err(unclear(first.at, other.at, entry)),
@@ -312,7 +317,7 @@ impl LooseLab<'_> {
         submission: &mut Submission,
     ) -> Result<(), Refusal> {
         let LooseLab { dir, mark, has } = self;
-        let places = Place::of(mark, found);
+        let places = SubmittedDir::of(mark, found);
         let Some(first) = places.first() else { return Ok(()) };
         if let Some(other) = first.rival(&places, |other| other == *first) {
             return Err(unclear(first.at, other.at, mark));
@@ -338,7 +343,7 @@ impl LooseLab<'_> {
 
 /// Finds a directory with `raft.rs`, and perhaps one with the `server.rs` of the service.
 fn loose_raft(found: &[SubmittedFile], starter: &Tree, submission: &mut Submission) -> Result<(), Refusal> {
-    let [rafts, services] = ["raft.rs", "server.rs"].map(|mark| Place::of(mark, found));
+    let [rafts, services] = ["raft.rs", "server.rs"].map(|mark| SubmittedDir::of(mark, found));
     let share = !rafts.is_empty() && rafts.first() == services.first();
     // The files of two labs were uploaded one by one, and some of them had the same name.
     let mut twice = found.iter().filter(|file| share && original_name(&file.name).is_some());
@@ -364,7 +369,7 @@ fn loose(found: &[SubmittedFile], given: Given<'_>) -> Result<Submission, Refusa
     } else if let [package] = given.graded {
         let dir = package.sources();
         let names = given.starter.files.keys().filter_map(|name| name.strip_prefix(dir)?.strip_prefix('/'));
-        let marks = names.filter_map(|name| Some((*Place::of(name, found).first()?, name)));
+        let marks = names.filter_map(|name| Some((*SubmittedDir::of(name, found).first()?, name)));
         if let Some((_, mark)) = marks.min() {
             LooseLab { dir, mark, has: &|_| true }.take(found, given.starter, &mut submission)?;
         }

@@ -160,11 +160,11 @@ mod tests {
 
     #[test]
     fn lines_that_do_not_occur_once_are_errors() {
-        let objection = |lines: &str| changed(&format!("Mutant: 1-a\nIn: a.rs\n{lines}")).unwrap_err();
-        assert_eq!(objection("-one\n"), ":2: a.rs has these lines 2 times, not once");
-        assert_eq!(objection("-wo\n"), ":2: a.rs has these lines 0 times, not once");
-        assert!(objection("+new\n").ends_with("not once"));
-        assert!(objection("new\n").starts_with(":3: after `In:`"));
+        let error_of = |lines: &str| changed(&format!("Mutant: 1-a\nIn: a.rs\n{lines}")).unwrap_err();
+        assert_eq!(error_of("-one\n"), ":2: a.rs has these lines 2 times, not once");
+        assert_eq!(error_of("-wo\n"), ":2: a.rs has these lines 0 times, not once");
+        assert!(error_of("+new\n").ends_with("not once"));
+        assert!(error_of("new\n").starts_with(":3: after `In:`"));
         assert_eq!(changed("Mutant: 1-a\nIn: b.rs\n-one\n").unwrap_err(), ":2: there is no text file b.rs");
         assert!(parse("\nBug: b\n").unwrap_err().starts_with(":2: "));
     }

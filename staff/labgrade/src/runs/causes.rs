@@ -1,4 +1,4 @@
-//! Chooses the [causes](ExampleRun) of a grade: one run for the breaches of each kind in all tests of a submission.
+//! Chooses the [causes](ExampleRun) of a grade: one run for the violations of each kind in all tests of a submission.
 
 use std::collections::BTreeMap;
 
@@ -17,23 +17,23 @@ const PACKED_MAX: usize = 3 << 20;
 pub(crate) type Log = Result<String, String>;
 
 impl Results {
-    /// One breach of each cause that costs points, with the position of its test, in the order of the tests.
-    /// If there is a choice, it is one that the student may see and that no other breach precedes.
+    /// One violation of each cause that costs points, with the position of its test, in the order of the tests.
+    /// If there is a choice, it is one that the student may see and that no other violation precedes.
     pub(crate) fn examples(&self) -> Vec<(usize, &ViolationSummary)> {
         let all = || {
             self.tests.iter().enumerate().flat_map(|(at, test)| test.breaches.iter().map(move |it| (at, it)))
         };
-        let rank = |(at, breach): (usize, &ViolationSummary)| {
-            (self.tests[at].visibility, !self.is_published(breach.example.seed), breach.after.len(), at)
+        let rank = |(at, violation): (usize, &ViolationSummary)| {
+            (self.tests[at].visibility, !self.is_published(violation.example.seed), violation.after.len(), at)
         };
         let mut best: BTreeMap<&str, (usize, &ViolationSummary)> = BTreeMap::new();
-        for (at, breach) in all() {
-            let known = best.entry(&breach.key).or_insert((at, breach));
-            *known = std::cmp::min_by_key(*known, (at, breach), |it| rank(*it));
+        for (at, violation) in all() {
+            let known = best.entry(&violation.key).or_insert((at, violation));
+            *known = std::cmp::min_by_key(*known, (at, violation), |it| rank(*it));
         }
         let costs = |key: &&str| {
             all()
-                .filter(|(_, breach)| breach.key == *key)
+                .filter(|(_, violation)| violation.key == *key)
                 .any(|(at, _)| self.tests[at].status == Status::Passed || self.tests[at].failed_by(key))
         };
         let mut examples = Vec::from_iter(best.into_iter().filter(|(key, _)| costs(key)).map(|(_, it)| it));
@@ -49,13 +49,17 @@ impl Results {
         mut evidence: impl FnMut(usize, &ViolationSummary) -> (String, Log),
     ) {
         let (mut causes, mut pages, mut packed) = (Vec::new(), 0, 0);
-        for (place, breach) in self.examples() {
+        for (place, violation) in self.examples() {
             let test = &self.tests[place];
-            let (mut report, log) = evidence(place, breach);
-            if report.is_empty() && test.failed_by(&breach.key) && test.seed == Some(breach.example.seed) {
+            let (mut report, log) = evidence(place, violation);
+            if report.is_empty()
+                && test.failed_by(&violation.key)
+                && test.seed == Some(violation.example.seed)
+            {
                 report.clone_from(&test.report);
             }
-            let is_public = test.visibility == Visibility::Visible && self.is_published(breach.example.seed);
+            let is_public =
+                test.visibility == Visibility::Visible && self.is_published(violation.example.seed);
             let (log, why_no_page) = match log {
                 _ if !is_public => (None, None),
                 Ok(log) if pages < PAGES_MAX && packed + log.len() <= PACKED_MAX => (Some(log), None),
@@ -65,7 +69,7 @@ impl Results {
             log.iter().for_each(|log| (pages, packed) = (pages + 1, packed + log.len()));
             causes.push(ExampleRun {
                 test: test.name.clone(),
-                breach: breach.clone(),
+                breach: violation.clone(),
                 report,
                 log,
                 why_no_page,
@@ -78,8 +82,8 @@ impl Results {
     pub(crate) fn renew_causes(&mut self) {
         let earlier = std::mem::take(&mut self.causes);
         let names = Vec::from_iter(self.tests.iter().map(|test| test.name.clone()));
-        self.choose_causes(|place, breach| {
-            let cause = earlier.iter().find(|it| it.test == names[place] && it.breach == *breach).cloned();
+        self.choose_causes(|place, violation| {
+            let cause = earlier.iter().find(|it| it.test == names[place] && it.breach == *violation).cloned();
             let (report, log, why) = cause.map(|it| (it.report, it.log, it.why_no_page)).unwrap_or_default();
             (report, log.ok_or(why.unwrap_or_else(|| "its run was not recorded".to_owned())))
         });

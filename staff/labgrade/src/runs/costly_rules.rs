@@ -38,10 +38,10 @@ pub(super) fn notes(results: &Results) -> Vec<String> {
 fn spared_rule(test: &GradedTest) -> Option<&'static str> {
     let own_rules = own_rules(test.short_name());
     let mut cause = None;
-    for breach in &test.breaches {
-        let name = breach.example.rule.as_ref().filter(|name| !own_rules.contains(name))?;
+    for violation in &test.breaches {
+        let name = violation.example.rule.as_ref().filter(|name| !own_rules.contains(name))?;
         let rule = rules::named(name).filter(|rule| rules::is_tolerable(rule))?;
-        if test.failed_by(&breach.key) {
+        if test.failed_by(&violation.key) {
             cause = Some(rule.id);
         }
     }
@@ -58,7 +58,7 @@ mod tests {
 
     /// The notes for a lab of two tests. The first fails under `commit-rule`, and the second under these rules.
     fn notes_with(second: &str, broken: &[&str]) -> Vec<String> {
-        let breach = |rule: &&str| {
+        let violation = |rule: &&str| {
             let key = (*rule).to_owned();
             let example =
                 FailedSeed { seed: 1, rule: Some(key.clone()), headline: String::new(), taught_rule: None };
@@ -66,7 +66,7 @@ mod tests {
         };
         let test = |name, broken: &[&str]| GradedTest {
             cause: broken.first().map(|rule| (*rule).to_owned()),
-            breaches: broken.iter().map(breach).collect(),
+            breaches: broken.iter().map(violation).collect(),
             ..GradedTest::waiting(name, "2B".parse().unwrap(), Visibility::Visible, 1.0, 1)
         };
         notes(&Results {

@@ -17,7 +17,7 @@ use lab::outcome::violation_summary::ViolationSummary;
 use lab::starter::student_files::is_student_file;
 use labsim_protocol::variable::{ATTACH_LOG, SHOWS};
 
-use super::results::{GradedTest, Place, Results};
+use super::results::{GradedTest, Results, ViolationPlace};
 use super::session::Session;
 use super::trial;
 use crate::intake::policy::Visibility;
@@ -38,7 +38,7 @@ pub(crate) struct Evidence<'a> {
     handed_in: &'a Tree,
     /// Each suite with the positions of its tests in the results.
     suites: &'a [(BuiltSuite, Vec<usize>)],
-    /// The repeated runs, by the position of the test and the key of the breach, or the reason why one is missing.
+    /// The repeated runs, by the position of the test and the key of the violation, or the reason why one is missing.
     repeated: BTreeMap<(usize, String), Result<FinishedRun, &'static str>>,
     spent: Duration,
     error: Option<io::Error>,
@@ -56,24 +56,24 @@ impl<'a> Evidence<'a> {
     /// Repeats the examples of the causes that are new, as long as there is time. Then repeats the failures under
     /// secret seeds that lack a place in the student's code, because the student cannot do that.
     pub(super) fn gather(&mut self, results: &Results) {
-        let lacks_place = |test: &GradedTest, breach: &ViolationSummary| {
-            test.failed_by(&breach.key)
+        let lacks_place = |test: &GradedTest, violation: &ViolationSummary| {
+            test.failed_by(&violation.key)
                 && test.visibility != Visibility::Hidden
-                && !results.is_published(breach.example.seed)
-                && test.places.get(&breach.key).is_none_or(|place| !is_student_file(&place.at))
+                && !results.is_published(violation.example.seed)
+                && test.places.get(&violation.key).is_none_or(|place| !is_student_file(&place.at))
         };
         let secret = results.tests.iter().enumerate().filter_map(|(place, test)| {
-            Some((place, test.breaches.iter().find(|breach| lacks_place(test, breach))?))
+            Some((place, test.breaches.iter().find(|violation| lacks_place(test, violation))?))
         });
-        for (place, breach) in results.examples().into_iter().chain(secret) {
-            let (test, key) = (&results.tests[place], (place, breach.key.clone()));
+        for (place, violation) in results.examples().into_iter().chain(secret) {
+            let (test, key) = (&results.tests[place], (place, violation.key.clone()));
             let has_time = self.spent < BUDGET && !self.session.is_over(Duration::ZERO);
             if !has_time || self.repeated.contains_key(&key) {
                 continue;
             }
             let begun = Instant::now();
             let is_quick = test.cpu_s <= SLOW_S * f64::from(test.known);
-            let run = match is_quick.then(|| self.repeat(place, test, breach)) {
+            let run = match is_quick.then(|| self.repeat(place, test, violation)) {
                 None => Err("its test is too slow for the grader to run it again"),
                 Some(Ok(run)) => run.ok_or("its run ended in another way when the grader recorded it"),
                 Some(Err(error)) => {
@@ -90,18 +90,18 @@ impl<'a> Evidence<'a> {
         &self,
         place: usize,
         test: &GradedTest,
-        breach: &ViolationSummary,
+        violation: &ViolationSummary,
     ) -> io::Result<Option<FinishedRun>> {
         let Some((suite, _)) = self.suites.iter().find(|(_, places)| places.contains(&place)) else {
             return Ok(None);
         };
         let sources = suite.binary.with_extension("sources");
         jail::write_for(suite.user, &sources, &self.with_course_files(suite))?;
-        let mut variables = self.session.policy.variables_of_replay(&breach.after);
+        let mut variables = self.session.policy.variables_of_replay(&violation.after);
         variables.extend([(SHOWS, "all".to_owned()), (ATTACH_LOG, "1".to_owned())]);
-        let seed = breach.example.seed;
+        let seed = violation.example.seed;
         let is_same = |run: &FinishedRun| {
-            run.became == RunResult::Failed && trial::headline(&run.objection.key()) == breach.key
+            run.became == RunResult::Failed && trial::headline(&run.objection.key()) == violation.key
         };
         let run_in = |sources| {
             let mut attempt =
@@ -140,11 +140,11 @@ impl<'a> Evidence<'a> {
             if let Some((at, is_certain)) = of_panic.or_else(|| first_place(&events?)) {
                 results.tests[*place]
                     .places
-                    .insert(key.clone(), Place { at: trial::headline(&at), is_certain });
+                    .insert(key.clone(), ViolationPlace { at: trial::headline(&at), is_certain });
             }
         }
-        results.choose_causes(|place, breach| {
-            let run = self.repeated.remove(&(place, breach.key.clone()));
+        results.choose_causes(|place, violation| {
+            let run = self.repeated.remove(&(place, violation.key.clone()));
             match run.unwrap_or(Err("the grader had no time left to record its run")) {
                 Ok(run) => (trial::report(&run.text), run.log.ok_or(NO_LOG.to_owned())),
                 Err(why) => (String::new(), Err(why.to_owned())),

@@ -161,18 +161,18 @@ pub(crate) struct GradedTest {
     pub(crate) diagnosis: Option<String>,
     /// The harness's report for that seed. The code under test may have written parts of it.
     pub(crate) report: String,
-    /// The key of the breach by which it failed.
+    /// The key of the violation by which it failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) cause: Option<String>,
-    /// The rules that the run of `seed` had broken before that breach, whose example may be another run.
+    /// The rules that the run of `seed` had broken before that violation, whose example may be another run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) after: Vec<String>,
-    /// Everything that went wrong in its runs, including slips after which they passed.
+    /// Everything that went wrong in its runs, including violations after which they passed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) breaches: Vec<ViolationSummary>,
-    /// The known places of these breaches, by their keys.
+    /// The known places of these violations, by their keys.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub(crate) places: BTreeMap<String, Place>,
+    pub(crate) places: BTreeMap<String, ViolationPlace>,
     /// A digest of the runs that passed. If it is equal in two grades, they made the same runs.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) traces: String,
@@ -188,9 +188,9 @@ pub(crate) struct GradedTest {
     pub(crate) published_relaxed_checks: Vec<RelaxedCheck>,
 }
 
-/// The place of a breach: in the student's code if that is known, and otherwise in the test.
+/// The place of a violation: in the student's code if that is known, and otherwise in the test.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Place {
+pub(crate) struct ViolationPlace {
     /// File, line and column.
     pub(crate) at: String,
     pub(crate) is_certain: bool,
@@ -341,20 +341,20 @@ impl GradedTest {
     }
 
     fn scored(&self) -> ScoredTest<'_> {
-        let GradedTest { lab, points, points_max, ref breaches, .. } = *self;
-        ScoredTest { lab, points, points_max, breaches, is_untested: self.is_untested() }
+        let GradedTest { lab, points, points_max, breaches: ref violations, .. } = *self;
+        ScoredTest { lab, points, points_max, breaches: violations, is_untested: self.is_untested() }
     }
 
     pub(crate) fn broken_rules(&self) -> Vec<&'static str> {
         self.breaches.iter().filter_map(|it| Some(rules::named(it.example.rule.as_ref()?)?.id)).collect()
     }
 
-    /// Whether it has failed by the breach with this key.
+    /// Whether it has failed by the violation with this key.
     pub(crate) fn failed_by(&self, key: &str) -> bool {
         self.cause.as_deref() == Some(key)
     }
 
-    /// Whether it has passed without a slip.
+    /// Whether it has passed without a tolerated violation.
     pub(crate) fn is_flawless(&self) -> bool {
         self.status == Status::Passed && self.breaches.is_empty()
     }
@@ -386,8 +386,8 @@ impl GradedTest {
         match (self.headline.as_str(), self.seed) {
             ("", _) => {
                 let rules = self.broken_rules();
-                let slip = (!rules.is_empty()).then(|| format!("they broke {}", rules.join(", ")));
-                let remarks = self.warnings.remark(self.passed.into()).into_iter().chain(slip);
+                let broken_rules = (!rules.is_empty()).then(|| format!("they broke {}", rules.join(", ")));
+                let remarks = self.warnings.remark(self.passed.into()).into_iter().chain(broken_rules);
                 remarks.fold(self.runs(), |line, remark| format!("{line}; {remark}"))
             }
             (headline, Some(seed)) => format!("{}; seed {seed}: {headline}", self.runs()),

@@ -17,7 +17,7 @@ use lab::outcome::tally::{Outcome, Tally};
 use lab::outcome::violation_summary::ViolationSummary;
 use lab::outcome::warnings::RelaxedCheck;
 
-use super::results::{GradedTest, NOT_RUNNABLE, Place, Status};
+use super::results::{GradedTest, NOT_RUNNABLE, Status, ViolationPlace};
 use crate::intake::policy::Published;
 use crate::support::text::shortened;
 
@@ -114,7 +114,8 @@ impl Trial {
                 (test.seed, test.report) = (Some(first.failure.seed), report(&first.report));
                 test.cause = Some(headline(&first.key));
                 test.after = first.after.iter().map(|rule| headline(rule)).collect();
-                let place = first.place.as_ref().map(|at| Place { at: headline(at), is_certain: true });
+                let place =
+                    first.place.as_ref().map(|at| ViolationPlace { at: headline(at), is_certain: true });
                 test.places.extend(test.cause.clone().zip(place));
                 if let Signature::Diagnosis { name, .. } = &first.cause {
                     test.diagnosis = Some(headline(name));
@@ -137,10 +138,13 @@ impl Trial {
     }
 }
 
-fn without_control_characters(mut breach: ViolationSummary) -> ViolationSummary {
-    let texts = [&mut breach.key, &mut breach.example.headline].into_iter();
-    texts.chain(&mut breach.example.rule).chain(&mut breach.after).for_each(|text| *text = headline(text));
-    breach
+fn without_control_characters(mut violation: ViolationSummary) -> ViolationSummary {
+    let texts = [&mut violation.key, &mut violation.example.headline].into_iter();
+    texts
+        .chain(&mut violation.example.rule)
+        .chain(&mut violation.after)
+        .for_each(|text| *text = headline(text));
+    violation
 }
 
 pub(crate) fn headline(text: &str) -> String {
@@ -168,15 +172,15 @@ mod tests {
 
     const FOUR: Published = Published { first: 1, count: 4 };
 
-    /// Judges a test with ten seeds, of which four are published. `became` gives the result of each seed at
+    /// Judges a test with ten seeds, of which four are published. `run_result` gives the result of each seed at
     /// each attempt.
-    fn judged(became: impl Fn(u64, usize) -> Option<RunResult>) -> (GradedTest, Vec<Vec<u64>>) {
-        judged_within(Duration::MAX, became)
+    fn judged(run_result: impl Fn(u64, usize) -> Option<RunResult>) -> (GradedTest, Vec<Vec<u64>>) {
+        judged_within(Duration::MAX, run_result)
     }
 
     fn judged_within(
         cpu_max: Duration,
-        became: impl Fn(u64, usize) -> Option<RunResult>,
+        run_result: impl Fn(u64, usize) -> Option<RunResult>,
     ) -> (GradedTest, Vec<Vec<u64>>) {
         let mut test = GradedTest::waiting("lab::a_2B", "2B".parse().unwrap(), Visibility::Visible, 2.0, 10);
         let seeds: Vec<u64> = (1..=10).collect();
@@ -187,9 +191,17 @@ mod tests {
             let one = |seed: &u64| {
                 let attempt = asked.iter().filter(|batch| batch.contains(seed)).count();
                 let text = "a_2B failed after 1 s:\n\nit does not hold".to_owned();
-                let (became, objection) =
-                    (became(*seed, attempt)?, Box::new(Violation::new("it does not hold")));
-                Some((*seed, FinishedRun { became, text, objection, ..FinishedRun::unknown("") }))
+                let (run_result, violation) =
+                    (run_result(*seed, attempt)?, Box::new(Violation::new("it does not hold")));
+                Some((
+                    *seed,
+                    FinishedRun {
+                        became: run_result,
+                        text,
+                        objection: violation,
+                        ..FinishedRun::unknown("")
+                    },
+                ))
             };
             let runs: BTreeMap<_, _> = seeds.iter().filter_map(one).collect();
             let broken = (runs.len() < seeds.len()).then(|| "it ended".to_owned());
@@ -273,10 +285,10 @@ mod tests {
         let mut test = GradedTest::waiting("lab::a_2B", "2B".parse().unwrap(), Visibility::Visible, 2.0, 10);
         let mut trial = Trial::new(Batches::graded(&Vec::from_iter(1..=10), 4, Duration::MAX), FOUR);
         let run = |seeds: &[u64]| {
-            let became = |seed| if seed == fails { RunResult::Failed } else { RunResult::Passed };
+            let run_result = |seed| if seed == fails { RunResult::Failed } else { RunResult::Passed };
             let ended = seeds.iter().filter(|seed| **seed <= finished);
             let runs = ended
-                .map(|seed| (*seed, FinishedRun { became: became(*seed), ..FinishedRun::unknown("no") }));
+                .map(|seed| (*seed, FinishedRun { became: run_result(*seed), ..FinishedRun::unknown("no") }));
             let answer = Answer { runs: runs.collect(), broken: None };
             Ok(Attempt { is_cut_short: answer.runs.len() < seeds.len(), answer, cpu: Duration::ZERO })
         };

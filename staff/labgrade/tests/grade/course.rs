@@ -21,12 +21,12 @@ pub(crate) fn workspace(root: &Path, crates: &[(&str, &str, &[&str])]) {
 const TESTS: [&str; 2] = ["lab::a_2A", "lab::b_2B"];
 
 /// The temporary directory of a test, with the lock of the shared course if it uses that.
-pub(crate) struct Place {
+pub(crate) struct TestDir {
     directory: TempDir,
     _alone: Option<MutexGuard<'static, ()>>,
 }
 
-impl Deref for Place {
+impl Deref for TestDir {
     type Target = Path;
 
     fn deref(&self) -> &Path {
@@ -34,12 +34,12 @@ impl Deref for Place {
     }
 }
 
-pub(crate) fn empty() -> Place {
-    Place { directory: tempfile::tempdir().unwrap(), _alone: None }
+pub(crate) fn empty() -> TestDir {
+    TestDir { directory: tempfile::tempdir().unwrap(), _alone: None }
 }
 
 /// A directory with a course and a policy of its own.
-pub(crate) fn course() -> Place {
+pub(crate) fn course() -> TestDir {
     let place = empty();
     put_course(&place);
     place
@@ -56,9 +56,9 @@ fn put_course(place: &Path) {
 
 /// Like [`course`], but all tests share the course and what the grader has built of it. So only one of them
 /// runs at a time, until it drops the result.
-pub(crate) fn shared_course() -> Place {
+pub(crate) fn shared_course() -> TestDir {
     static ALONE: Mutex<()> = Mutex::new(());
-    let place = Place { _alone: Some(ALONE.lock().unwrap_or_else(PoisonError::into_inner)), ..empty() };
+    let place = TestDir { _alone: Some(ALONE.lock().unwrap_or_else(PoisonError::into_inner)), ..empty() };
     let shared = Path::new(env!("CARGO_TARGET_TMPDIR"));
     put_course(shared);
     for name in ["policy.toml", "hidden/raft/tests/suite.rs"] {

@@ -83,7 +83,7 @@ fn the_staff_learns_of_a_rule_that_costs_most_of_a_lab() {
 
 /// Regression test: if an earlier seed had passed despite the same rule, the command stopped at another failure.
 #[test]
-fn the_command_of_a_failed_test_skips_the_earlier_slips_of_its_own_run() {
+fn the_command_of_a_failed_test_skips_the_earlier_violations_of_its_own_run() {
     let code = r#"pub fn behave(_: &str, seed: u64) -> (u64, &'static str) {
         match seed {
             2 => (1, "slips terms-never-go-back\nit commits too early\nrule commit-rule"),

@@ -28,10 +28,10 @@ pub(crate) struct Topic {
 
 impl Topic {
     pub(crate) fn of(failure: &Failure, all: &[Operation<'_>], cast: &Cast) -> Topic {
-        let objection = &failure.objection;
-        let mut blamed: Vec<_> = all.iter().filter(|it| objection.core.contains(&it.asked.number)).collect();
+        let violation = &failure.objection;
+        let mut blamed: Vec<_> = all.iter().filter(|it| violation.core.contains(&it.asked.number)).collect();
         if blamed.is_empty() && failure.server.is_none() {
-            let is_safety = objection.rule.map(rules::is_of_safety);
+            let is_safety = violation.rule.map(rules::is_of_safety);
             let checked =
                 all.iter().filter(|it| it.returned.is_some_and(|end| end.at + AT_ONCE >= failure.at));
             let checked = checked.max_by_key(|it| it.returned.map(|end| end.number));

@@ -26,7 +26,7 @@ const ON_A_CHANNEL: &str = "waits on a channel";
 
 /// A thread that has delayed a call which must return at once.
 pub(super) struct Delay {
-    pub(super) objection: Violation,
+    pub(super) violation: Violation,
     /// The thread, at the place where it has waited.
     pub(super) holder: ThreadDump,
     /// Whether it may explain a failure. A short wait on a channel may be deliberate, and beside another mistake.
@@ -44,7 +44,7 @@ pub fn judge(run: &Run, report: &RunReport<String>) {
     match longest_delay(&report.blocking_holds) {
         // The report of the failure names it as a cause.
         Some(_) if report.result.is_err() => {}
-        Some(Delay { objection, .. }) if is_forbidden => run.judge_afterwards(|| Err(objection)),
+        Some(Delay { violation, .. }) if is_forbidden => run.judge_afterwards(|| Err(violation)),
         _ => warnings(&report.blocking_holds).into_iter().for_each(|warning| run.warn(warning)),
     }
 }
@@ -62,9 +62,9 @@ pub(super) fn longest_delay(holds: &[BlockingHold]) -> Option<Delay> {
         hold.delay.as_millis(),
     );
     let place = holder.split_once(" at ").map(|(_, place)| place.to_string());
-    let objection = rules::NO_WAIT_WITH_LOCK.broken(text).servers(Endpoint::of(&hold.holder.node).server());
+    let violation = rules::NO_WAIT_WITH_LOCK.broken(text).servers(Endpoint::of(&hold.holder.node).server());
     Some(Delay {
-        objection: Violation { place, ..objection },
+        violation: Violation { place, ..violation },
         holder: backtrace::of_thread(&hold.holder),
         is_harmful: activity(hold) != ON_A_CHANNEL || hold.delay >= HARMFUL_DELAY,
     })
@@ -152,7 +152,7 @@ pub(crate) mod tests {
     #[test]
     fn a_long_delay_of_a_call_breaks_the_rule() {
         let found =
-            longest_delay(&[hold(900, &[LOCKS]), hold(70, &[LOCKS, CALLS])]).expect("a delay").objection;
+            longest_delay(&[hold(900, &[LOCKS]), hold(70, &[LOCKS, CALLS])]).expect("a delay").violation;
         let said = "thread `sender` of server 1 waits for the answer to an RPC while it holds a lock: send at \
                     raft/src/raft.rs:3:4. A call that must return at once has waited 70 ms for that lock: state at \
                     raft/src/raft.rs:1:2";

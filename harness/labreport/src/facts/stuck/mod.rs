@@ -110,7 +110,7 @@ impl Stuck {
         self.circle().first().copied().or(self.holders.first()).or(earlier).filter(|_| is_of_delay)
     }
 
-    /// The objection to a run that ended because threads can never continue. It names their server.
+    /// The violation in a run that ended because threads can never continue. It names their server.
     pub(crate) fn deadlock(&self) -> Violation {
         let server = |thread: &&ThreadDump| Endpoint::of(&thread.node).server();
         let server = self.circle().first().and_then(server);
@@ -131,7 +131,7 @@ impl Stuck {
         let circle = self.circle();
         let (thread, does) = match circle[..] {
             [] if self.holders.is_empty() => {
-                return self.delay.as_ref().map(|delay| delay.objection.text.clone());
+                return self.delay.as_ref().map(|delay| delay.violation.text.clone());
             }
             [] => (self.holders.first()?, "holds a lock that other threads need, and waits"),
             [thread] => (thread, "waits for a lock that it already holds"),

@@ -74,7 +74,7 @@ fn unsaved_state(
     let mut own = saves.filter(|save| save.server == restart.server && save.before <= restart.event.number);
     let last_save = own.next_back().map_or(0, |save| save.before);
     // A design may put off a save until a promise needs it, so only the variable of the broken promise counts.
-    let rule = case.objection.rule?;
+    let rule = case.violation.rule?;
     let (name, differs): (_, fn(Persistent, Persistent) -> bool) = if rule == &rules::ONE_VOTE {
         ("vote", |old, new| new.vote.is_some() && (old.term, old.vote) != (new.term, new.vote))
     } else if [&rules::TERMS, &rules::STALE_TERM].contains(&rule) {
@@ -110,7 +110,7 @@ fn unsaved_snapshot(
     let EventKind::Start { snapshot_bytes: restored, .. } = restart.event.what else { return None };
     // A server that continues after a snapshot has saved the log that it cut there.
     let next_index =
-        case.objection.index.filter(|_| case.objection.rule == Some(&rules::APPLIED_IN_ORDER))?;
+        case.violation.index.filter(|_| case.violation.rule == Some(&rules::APPLIED_IN_ORDER))?;
     let index = next_index.checked_sub(1)?;
     let change = changes
         .iter()

@@ -62,7 +62,7 @@ fn triggers<'a>(finding: &'a Finding, case: &Case<'a>) -> Vec<Action<'a>> {
 
 /// The rule of the step in which the guide teaches the blamed action, where the broken rule would lead to another one.
 fn rule_of_action(finding: &Finding, case: &Case<'_>) -> Option<&'static Rule> {
-    let rule = finding.rule.or(case.objection.rule);
+    let rule = finding.rule.or(case.violation.rule);
     match &finding.origin {
         Origin::Sender(event) => rule_of_sender(event, rule),
         Origin::Function("state" | "start") if finding.rule.is_none() => Some(&rules::START_AND_STATE),

@@ -71,9 +71,9 @@ pub(crate) const DECISION: Finder = Finder {
 };
 
 fn decision(case: &Case<'_>) -> Option<Finding> {
-    let rule = case.objection.rule?;
-    let server = case.objection.servers.first().copied().or(case.failure.server);
-    let last = case.objection.evidence.last().copied().unwrap_or(case.events.next().saturating_sub(1));
+    let rule = case.violation.rule?;
+    let server = case.violation.servers.first().copied().or(case.failure.server);
+    let last = case.violation.evidence.last().copied().unwrap_or(case.events.next().saturating_sub(1));
     let output = case.events.get(last).and_then(|event| output_in(event, server?, case));
     let is_state = output.is_some_and(|output| matches!(output.what, EventKind::State { .. }));
     let duty = DUTIES.iter().find(|(its, ..)| *its == rule && !(is_state && rule == &START_AND_STATE));
@@ -135,7 +135,7 @@ fn earlier_decision(rule: &Rule, server: usize, case: &Case<'_>) -> Option<(Orig
         .history
         .elections
         .iter()
-        .any(|own| own.server == server && Some(own.term) == case.objection.term);
+        .any(|own| own.server == server && Some(own.term) == case.violation.term);
     let leads = case.history.now.servers.get(server)?.is.role == Role::Leader;
     let handler_of = |answer: &Event| Action::of(case.events.get(answer.seen().answer?.begun)?);
     DECISIONS.iter().filter(|(rules, ..)| rules.contains(&rule)).find_map(|(_, decided, did)| {
@@ -162,7 +162,7 @@ fn earlier_decision(rule: &Rule, server: usize, case: &Case<'_>) -> Option<(Orig
 
 /// The server's outputs among the evidence of the failure, oldest first.
 fn cited_outputs<'a>(server: usize, case: &Case<'a>) -> impl DoubleEndedIterator<Item = &'a Event> {
-    case.objection
+    case.violation
         .evidence
         .iter()
         .filter_map(move |number| output_in(case.events.get(*number)?, server, case))
@@ -176,9 +176,9 @@ fn last_right(found: &Finding, output: Option<&Event>, case: &Case<'_>) -> Optio
         matches!(event.what, EventKind::Apply { life, .. } | EventKind::ApplySnapshot { life, .. }
             if life.server == server)
     };
-    let right = if applies(output?) && case.objection.rule != Some(&COMMIT) {
+    let right = if applies(output?) && case.violation.rule != Some(&COMMIT) {
         case.events.kept().rfind(|event| event.number < end && applies(event))
-    } else if OF_PROMISES.contains(&case.objection.rule?) {
+    } else if OF_PROMISES.contains(&case.violation.rule?) {
         cited_outputs(server, case).rfind(|event| event.number < end)
     } else {
         None

@@ -11,7 +11,7 @@ pub(crate) const CUSTOM_CALL: Finder = Finder {
     name: "heartbeats::custom_call",
     seeks: Seeks::Lead,
     layer: Layer::Raft,
-    when: When::Stalled,
+    when: When::NoProgress,
     needs: Needs::Events,
     rank: Rank::WrongStep,
     find: custom_call,

@@ -67,7 +67,7 @@ pub(crate) const STUCK_LINK: Finder = Finder {
 pub(crate) const FIRST_MISSING: Finder = Finder {
     name: "links::first_missing",
     seeks: Seeks::Lead,
-    when: When::Stalled,
+    when: When::NoProgress,
     needs: Needs::Events,
     ..STUCK_LINK
 };

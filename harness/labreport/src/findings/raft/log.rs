@@ -29,8 +29,8 @@ pub(crate) const WRONG_COMMAND: Finder = Finder {
 
 /// Explains how a server came to apply the wrong command.
 fn wrong_command(case: &Case<'_>) -> Option<Finding> {
-    let index = case.objection.index?;
-    case.objection.servers.iter().find_map(|&server| {
+    let index = case.violation.index?;
+    case.violation.servers.iter().find_map(|&server| {
         let mut slot = Slot { server, index, ..Slot::default() };
         let mut picture = case.history.before.clone();
         // The last explanation counts: in an earlier life the server may have applied the right command.
@@ -137,7 +137,7 @@ pub(crate) const EARLY_COMMIT: Finder = Finder {
 
 /// Explains why a server took an entry for committed that no leader had confirmed.
 fn early_commit(case: &Case<'_>) -> Option<Finding> {
-    let (server, index) = (*case.objection.servers.first()?, case.objection.index?);
+    let (server, index) = (*case.violation.servers.first()?, case.violation.index?);
     // The last event that may have raised the commit index: a leader's message, a vote, or a restart.
     let text = case.history.events.iter().rev().find_map(|event| match &event.what {
         EventKind::Start { life, .. } if life.server == server => Some(None),
@@ -178,7 +178,7 @@ pub(crate) const LOST_AFTER_ANSWER: Finder = Finder {
 
 /// A server that lacks an entry that it had acknowledged. The finding says what happened to the server since.
 fn lost_after_answer(case: &Case<'_>) -> Option<Finding> {
-    let (server, index) = (*case.objection.servers.first()?, case.objection.index?);
+    let (server, index) = (*case.violation.servers.first()?, case.violation.index?);
     let accepted =
         |call: &&Call<'_>| call.to == server && call.appended().is_some_and(|(_, reply)| reply.success);
     let newest = case.history.calls.iter().filter(accepted).filter_map(|call| call.request.term()).max()?;
@@ -231,7 +231,7 @@ pub(crate) const OWN_ENTRY_LOST: Finder = Finder {
 /// Explains how a leader could be elected without a committed entry. No server that had acknowledged the entry voted
 /// for it, or an oracle would have objected to the vote. So a voter had sent the entry itself, as a leader.
 fn own_entry_lost(case: &Case<'_>) -> Option<Finding> {
-    let (leader, index) = (*case.objection.servers.first()?, case.objection.index?);
+    let (leader, index) = (*case.violation.servers.first()?, case.violation.index?);
     let calls = &case.history.calls;
     let carries = |call: &&Call<'_>| match call.request {
         Content::AppendEntries(sent) => sent.prev_log_index < index && index <= sent.last_index(),

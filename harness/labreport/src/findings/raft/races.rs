@@ -29,7 +29,7 @@ pub(crate) const DEPOSED_DURING_CALL: Finder = Finder {
 fn deposed_during_call(case: &Case<'_>) -> Option<Finding> {
     /// The time in which a server acts on a message, unless its threads stall.
     const HANDLED: Duration = Duration::from_millis(5);
-    let (server, term) = (*case.objection.servers.first()?, case.objection.term?);
+    let (server, term) = (*case.violation.servers.first()?, case.violation.term?);
     let led = case.history.elections.iter().rfind(|it| it.server == server).filter(|it| it.term < term)?.term;
     case.history.reigns.iter().find(|it| it.server == server && it.term < term)?;
     let (asked, lock) = case.history.events.iter().rev().find_map(|event| match event.what {
@@ -85,7 +85,7 @@ pub(crate) const SHIFTED_ENTRIES: Finder = Finder {
 /// A leader that sends a command at another index than the one at which it accepted it.
 fn shifted_entries(case: &Case<'_>) -> Option<Finding> {
     let (server, index, term) =
-        (*case.objection.servers.first()?, case.objection.index?, case.objection.term?);
+        (*case.violation.servers.first()?, case.violation.index?, case.violation.term?);
     let arrival = case.history.events.iter().rev().find_map(|event| event.seen().arrival.filter(|_| {
         matches!(&event.what, EventKind::Message(it) if matches!(it.from, Party::Server(from) if from.server == server))
     }))?;

@@ -300,7 +300,7 @@ pub(crate) const UNSENT_ENTRIES_COUNTED: Finder = Finder {
 
 /// A leader that takes the answer to a shorter message for an acknowledgement of its whole log.
 fn unsent_entries_counted(case: &Case<'_>) -> Option<Finding> {
-    let (leader, index) = (*case.objection.servers.first()?, case.objection.index?);
+    let (leader, index) = (*case.violation.servers.first()?, case.violation.index?);
     let appended = case.history.events.iter().rev().find_map(|event| match event.what {
         EventKind::Accept { life, asked, index: at, .. } if (life.server, at) == (leader, index) => {
             Some(asked)
@@ -310,7 +310,7 @@ fn unsent_entries_counted(case: &Case<'_>) -> Option<Finding> {
     let heard = case.history.calls.iter().filter_map(|call| {
         let (sent, _) = call
             .appended()
-            .filter(|(sent, reply)| reply.success && Some(sent.term) == case.objection.term)?;
+            .filter(|(sent, reply)| reply.success && Some(sent.term) == case.violation.term)?;
         (call.from == leader).then_some((call.to, sent.last_index(), call.heard?.number))
     });
     let heard: Vec<(usize, u64, u64)> = heard.collect();
@@ -342,18 +342,18 @@ pub(crate) const EARLIER_ANSWER_COUNTED: Finder = Finder {
 /// late.
 fn earlier_answer_counted(case: &Case<'_>) -> Option<Finding> {
     let (leader, index, term) =
-        (*case.objection.servers.first()?, case.objection.index?, case.objection.term?);
+        (*case.violation.servers.first()?, case.violation.index?, case.violation.term?);
     let elected = case.history.elections.iter().find(|it| (it.server, it.term) == (leader, term))?.begun;
-    // The objection names the servers that have the entry in this term. If they are a majority, the entry's term is the
+    // The violation names the servers that have the entry in this term. If they are a majority, the entry's term is the
     // problem.
-    if case.objection.servers.len() > case.history.now.servers.len() / 2 {
+    if case.violation.servers.len() > case.history.now.servers.len() / 2 {
         return None;
     }
     let answers = case
         .history
         .calls
         .iter()
-        .filter(|call| call.from == leader && !case.objection.servers.contains(&call.to));
+        .filter(|call| call.from == leader && !case.violation.servers.contains(&call.to));
     let earlier = answers.filter_map(|call| {
         let (sent, _) = call
             .appended()

@@ -23,9 +23,9 @@ pub(crate) const SNAPSHOT_NOT_APPLIED: Finder = Finder {
 
 /// A server that applied an index too early: it was sent a snapshot, but did not pass it to its service.
 fn snapshot_not_applied(case: &Case<'_>) -> Option<Finding> {
-    let index = case.objection.index;
+    let index = case.violation.index;
     let pending = |&server: &usize| Some((server, case.history.pending_snapshot(server, index)?));
-    let (server, (upto, at)) = case.objection.servers.iter().find_map(pending)?;
+    let (server, (upto, at)) = case.violation.servers.iter().find_map(pending)?;
     let is_passed = |event: &&Event| match event.what {
         EventKind::ApplySnapshot { life, index, .. } => (life.server, index) == (server, upto),
         _ => false,
@@ -68,8 +68,8 @@ pub(crate) const LOST_BY_SNAPSHOT: Finder = Finder {
 
 /// A server that lacks an entry that it had acknowledged, and has received or made a snapshot near it.
 fn lost_by_snapshot(case: &Case<'_>) -> Option<Finding> {
-    let (server, index) = (*case.objection.servers.first()?, case.objection.index?);
-    let acknowledged = case.objection.evidence.iter().copied().min().unwrap_or(0);
+    let (server, index) = (*case.violation.servers.first()?, case.violation.index?);
+    let acknowledged = case.violation.evidence.iter().copied().min().unwrap_or(0);
     let since = || case.history.events.iter().filter(|event| event.number > acknowledged);
     // A snapshot that arrived earlier may have waited for a lock, so its answer counts too.
     let handled = |event: &Event| match event.seen().answer.map(|it| (it.from.server, it.request)) {
@@ -111,7 +111,7 @@ pub(crate) const SNAPSHOT_OVERTAKEN: Finder = Finder {
 
 /// A server that hands a snapshot to its service after entries that follow the snapshot.
 fn snapshot_overtaken(case: &Case<'_>) -> Option<Finding> {
-    let (server, index) = (*case.objection.servers.first()?, case.objection.index?);
+    let (server, index) = (*case.violation.servers.first()?, case.violation.index?);
     let came = case.history.events.iter().rfind(|event| snapshot_for(server, event) == Some(index))?;
     let applied =
         case.history.picture_until(|event| event.number >= came.number).servers.get(server)?.is.applied;
@@ -143,7 +143,7 @@ pub(crate) const SNAPSHOT_MISLABELLED: Finder = Finder {
 
 /// A snapshot whose data ends at another index than its message says. The finding says who has had that data.
 fn snapshot_mislabelled(case: &Case<'_>) -> Option<Finding> {
-    let (server, data) = (*case.objection.servers.first()?, case.objection.index?);
+    let (server, data) = (*case.violation.servers.first()?, case.violation.index?);
     let events = &case.history.events;
     let named = events.iter().rev().find_map(|event| match event.what {
         EventKind::ApplySnapshot { life, index, .. } if life.server == server => Some(index),
@@ -180,7 +180,7 @@ pub(crate) const WRONG_END_OF_SNAPSHOT: Finder = Finder {
 
 /// A leader that names the wrong term for an entry that its snapshot covers.
 fn wrong_end_of_snapshot(case: &Case<'_>) -> Option<Finding> {
-    let (server, index) = (*case.objection.servers.first()?, case.objection.index?);
+    let (server, index) = (*case.violation.servers.first()?, case.violation.index?);
     let (base, _) = case.history.now.servers.get(server)?.log.base();
     let sent = case.history.calls.iter().filter_map(|call| match call.request {
         Content::AppendEntries(sent) if call.from == server => Some((call.arrived?.number, sent)),

@@ -66,8 +66,8 @@ mod tests {
     use super::*;
 
     fn text_after(history: &str, place: Option<&str>) -> String {
-        let objection = Violation { place: place.map(str::to_owned), ..COMMIT.broken("too early".into()) };
-        let mut failure = Failure::new(objection, Duration::ZERO);
+        let violation = Violation { place: place.map(str::to_owned), ..COMMIT.broken("too early".into()) };
+        let mut failure = Failure::new(violation, Duration::ZERO);
         explain(&mut failure, &Script::of(&format!("servers 3\n{history}")).recorder);
         failure.text()
     }

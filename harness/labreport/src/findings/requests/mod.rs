@@ -95,7 +95,7 @@ const fn safety(name: &'static str, find: fn(&Case<'_>) -> Option<Finding>) -> F
 
 /// A row for a stage that a request must pass in time.
 const fn liveness(name: &'static str, find: fn(&Case<'_>) -> Option<Finding>) -> Finder {
-    Finder { when: When::Stalled, rank: Rank::Missing, ..safety(name, find) }
+    Finder { when: When::NoProgress, rank: Rank::Missing, ..safety(name, find) }
 }
 
 /// The earliest finding for any key of the case.

@@ -14,7 +14,7 @@ use crate::findings::finding::{Finding, Origin, Stage, WINDOW};
 pub(super) fn suspicion<'a>(case: &Case<'a>) -> Option<&'a Suspicion> {
     let checker = case.failure.thread.as_ref();
     let is_its = |suspicion: &&Suspicion| checker.is_none_or(|name| *name == suspicion.checker);
-    case.events.suspicions().iter().find(is_its).filter(|_| case.objection.core.is_empty())
+    case.events.suspicions().iter().find(is_its).filter(|_| case.violation.core.is_empty())
 }
 
 pub(crate) const ACTING_SUSPECT: Finder = Finder {

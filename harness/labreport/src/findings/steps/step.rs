@@ -83,8 +83,8 @@ impl Trace<'_> {
 
     /// The event to which an oracle has objected, if the run failed under this rule.
     pub(crate) fn event_that_broke(&self, rule: &Rule) -> Option<Number> {
-        let objection = &self.failure?.objection;
-        objection.evidence.last().copied().filter(|_| objection.rule == Some(rule))
+        let violation = &self.failure?.objection;
+        violation.evidence.last().copied().filter(|_| violation.rule == Some(rule))
     }
 }
 

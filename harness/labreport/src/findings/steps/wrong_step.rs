@@ -112,7 +112,7 @@ struct Suspect {
 }
 
 impl Suspects {
-    /// Whether a further objection of this check could change the result.
+    /// Whether a further violation found by this check could change the result.
     fn wants(&self, check: &Check, relevance: Relevance) -> bool {
         !self.all.iter().any(|earlier| {
             earlier.relevance == Relevance::Possible

@@ -25,13 +25,13 @@ fn blocker(case: &Case<'_>) -> Option<Finding> {
     if let Some(text) = &stuck.sharing {
         // A wrong message, a deadlock or the panic of a server is a mistake of its own.
         let is_own = |rule| rules::is_of_safety(rule) || rule == &rules::NO_DEADLOCK;
-        return Some(match case.objection.rule.map_or(case.failure.server.is_some(), is_own) {
+        return Some(match case.violation.rule.map_or(case.failure.server.is_some(), is_own) {
             true => Finding::cause(text.clone()),
             false => Finding::new(Kind::SharedThread, "shared thread", None, text.clone(), Origin::Unknown),
         });
     }
-    // Threads that wait do not explain a wrong message, and the objection to a deadlock names them itself.
-    if case.objection.rule.is_some_and(|rule| rules::is_of_safety(rule) || rule == &rules::NO_DEADLOCK) {
+    // Threads that wait do not explain a wrong message, and the report of a deadlock names them itself.
+    if case.violation.rule.is_some_and(|rule| rules::is_of_safety(rule) || rule == &rules::NO_DEADLOCK) {
         return None;
     }
     let text = stuck.blocker()?;

@@ -32,12 +32,12 @@ pub(super) fn render(events: &Events, failure: Option<&Failure>) -> Option<Strin
     let marks = events.origins().marks()?;
     let end = marks.get(events.next() as usize)?;
     let mut out = String::new();
-    let objection = failure.map(|failure| &failure.objection);
+    let violation = failure.map(|failure| &failure.objection);
     Object::new(&mut out)
         .plain("version", VERSION)
         .plain("trace", end.trace)
-        .maybe("rule", objection.and_then(|it| Some(it.rule?.id)))
-        .maybe("place", objection.and_then(|it| it.place.as_deref()))
+        .maybe("rule", violation.and_then(|it| Some(it.rule?.id)))
+        .maybe("place", violation.and_then(|it| it.place.as_deref()))
         .maybe("diagnosis", failure.and_then(|it| it.diagnosis))
         .list("starred", failure.map_or_else(Vec::new, |it| starred(it, events)), number)
         .list("servers", failure.map_or_else(Vec::new, |it| About::of(it, events).servers), number)
@@ -58,7 +58,7 @@ pub(super) fn render(events: &Events, failure: Option<&Failure>) -> Option<Strin
         }
     }
     let at = failure.map(|it| it.at).or(events.kept().next_back().map(|it| it.at)).unwrap_or_default();
-    let text = objection.map_or("the test ends".to_owned(), |it| format!("the failure: {}", it.headline()));
+    let text = violation.map_or("the test ends".to_owned(), |it| format!("the failure: {}", it.headline()));
     let line = Object::new(&mut out).plain("t", at.as_micros()).plain("trace", end.trace).text("text", &text);
     let line = failure.and_then(|it| it.server).into_iter().fold(line, |line, it| line.plain("server", it));
     line.text("table", &table(&events.picture(), &[])).end();
@@ -68,8 +68,8 @@ pub(super) fn render(events: &Events, failure: Option<&Failure>) -> Option<Strin
 /// The events that the report stars. An operation that returns is replaced by the server's reply to it. The end of
 /// the run counts too, if no event shows the failure or a server's thread has failed later.
 fn starred(failure: &Failure, events: &Events) -> Vec<Number> {
-    let Failure { objection, server, .. } = failure;
-    let mut starred = objection.evidence[objection.evidence.len().saturating_sub(EVIDENCE)..].to_vec();
+    let Failure { objection: violation, server, .. } = failure;
+    let mut starred = violation.evidence[violation.evidence.len().saturating_sub(EVIDENCE)..].to_vec();
     let history = History::of(events.before(), events.kept());
     let answers = About::of(failure, events).answers;
     for answer in &answers[answers.len().saturating_sub(ANSWERS)..] {

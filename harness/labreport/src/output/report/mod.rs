@@ -52,7 +52,7 @@ pub struct Report {
     is_of_failure: bool,
     /// For a shortened run: the faults that it still needs in order to fail.
     needed: String,
-    /// Objections of the checks that are made after the run.
+    /// Violations found by the checks that are made after the run.
     found: String,
     /// The places in the student's code.
     places: String,
@@ -199,7 +199,7 @@ impl Report {
         }
     }
 
-    /// Adds the objection of a check made after the run, also to `failure`, which is the run's failure.
+    /// Adds the violation found by a check made after the run, also to `failure`, which is the run's failure.
     pub(crate) fn add(&mut self, found: &Violation, failure: &mut Failure, run: &Run, style: Style) {
         let events = run.shared.events.lock();
         let mut found = Failure::new(found.clone(), failure.at);

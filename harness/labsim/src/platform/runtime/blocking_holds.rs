@@ -63,10 +63,10 @@ struct Suspect {
     delay: Nanos,
     longest: Nanos,
     /// The place of that wait. It is recorded from [`DELAY_MIN`] on.
-    place: Option<Rc<Place>>,
+    site: Option<Rc<WaitSite>>,
 }
 
-struct Place {
+struct WaitSite {
     stack: Backtrace,
     /// The number of bytes on the stack. It tells places apart without the cost of resolving their names.
     depth: usize,
@@ -76,7 +76,7 @@ struct Place {
 /// The longest delay that holders at one place have caused, either to visitors or to the node's own threads.
 struct Found {
     holder: ThreadId,
-    place: Rc<Place>,
+    site: Rc<WaitSite>,
     waiter: ThreadId,
     waiter_stack: Backtrace,
     waiter_visits: bool,
@@ -135,7 +135,7 @@ impl BlockingHolds {
         }
         let node = scheduler.thread(me.id).node;
         let began = began.max(scheduler.node(node).calm_since);
-        let mut here: Option<Rc<Place>> = None;
+        let mut here: Option<Rc<WaitSite>> = None;
         for waiter in waiters.iter_mut().filter(|waiter| waiter.node == node) {
             let delay = scheduler.idle() - began.max(waiter.since);
             if delay == 0 || scheduler.has_stalled_thread(node) {
@@ -144,13 +144,13 @@ impl BlockingHolds {
             let suspect = waiter.suspect(me.id);
             suspect.delay += delay;
             if suspect.delay >= DELAY_MIN && delay > suspect.longest && self.stacks.get() < STACKS_MAX {
-                let place = here.get_or_insert_with(|| Rc::new(self.place(me, waiting)));
-                (suspect.longest, suspect.place) = (delay, Some(Rc::clone(place)));
+                let site = here.get_or_insert_with(|| Rc::new(self.site(me, waiting)));
+                (suspect.longest, suspect.site) = (delay, Some(Rc::clone(site)));
             }
         }
     }
 
-    fn place(&self, me: Caller, waiting: &Waiting) -> Place {
+    fn site(&self, me: Caller, waiting: &Waiting) -> WaitSite {
         self.stacks.set(self.stacks.get() + 1);
         let awaited = match waiting {
             Waiting { join: Some(_), .. } => Awaited::Thread,
@@ -159,7 +159,7 @@ impl BlockingHolds {
         };
         let top = me.carrier.stack.start + me.carrier.stack.size;
         let depth = top.wrapping_sub(std::hint::black_box(&raw const awaited).addr());
-        Place { stack: Backtrace::force_capture(), depth, awaited }
+        WaitSite { stack: Backtrace::force_capture(), depth, awaited }
     }
 
     /// Must be called when `me` is about to wake the threads at `futex`.
@@ -190,18 +190,17 @@ impl BlockingHolds {
     }
 
     fn blame(&self, suspect: Suspect, waiter: &Waiter, threads: &Threads<'_>) {
-        let Suspect { thread: holder, delay, place: Some(place), .. } = suspect else { return };
+        let Suspect { thread: holder, delay, site: Some(site), .. } = suspect else { return };
         let Waiter { thread, node, .. } = *waiter;
         let waiter_visits = thread.visits;
         let mut all = self.found.borrow_mut();
-        let same =
-            all.iter().position(|it| (it.place.depth, it.waiter_visits) == (place.depth, waiter_visits));
+        let same = all.iter().position(|it| (it.site.depth, it.waiter_visits) == (site.depth, waiter_visits));
         if same.map_or(all.len() == FOUND_MAX, |same| all[same].delay >= delay) {
             return;
         }
         let Some(waiter_stack) = (threads.stack_of)(thread.id) else { return };
         let at = threads.scheduler.borrow().now();
-        let found = Found { holder, place, waiter: thread.id, waiter_stack, waiter_visits, node, delay, at };
+        let found = Found { holder, site, waiter: thread.id, waiter_stack, waiter_visits, node, delay, at };
         match same {
             Some(same) => all[same] = found,
             None => all.push(found),
@@ -216,7 +215,7 @@ impl BlockingHolds {
         name_of: impl Fn(ThreadId) -> String,
     ) -> Vec<BlockingHold> {
         let is_proven = |found: &Found| {
-            let holder = &found.place.stack;
+            let holder = &found.site.stack;
             at_lock(&found.waiter_stack).is_some() && at_lock(holder).is_none() && !at_bucket_lock(holder)
         };
         let describe = |found: Found| {
@@ -229,8 +228,8 @@ impl BlockingHolds {
                 ..ThreadDump::default()
             };
             BlockingHold {
-                holder: dump(found.holder, "waits while it holds a lock", &found.place.stack),
-                awaited: found.place.awaited,
+                holder: dump(found.holder, "waits while it holds a lock", &found.site.stack),
+                awaited: found.site.awaited,
                 waiter: dump(found.waiter, "waits for that lock", &found.waiter_stack),
                 delay: Duration::from_nanos(found.delay),
                 at: Duration::from_nanos(found.at),
@@ -245,7 +244,7 @@ impl BlockingHolds {
 impl Waiter {
     fn suspect(&mut self, thread: ThreadId) -> &mut Suspect {
         let at = self.suspects.iter().position(|suspect| suspect.thread == thread).unwrap_or_else(|| {
-            self.suspects.push(Suspect { thread, delay: 0, longest: 0, place: None });
+            self.suspects.push(Suspect { thread, delay: 0, longest: 0, site: None });
             self.suspects.len() - 1
         });
         &mut self.suspects[at]

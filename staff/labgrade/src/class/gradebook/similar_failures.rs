@@ -210,10 +210,11 @@ mod tests {
     /// Regression test: each wording of a rule's failure had its own row.
     #[test]
     fn a_rule_has_one_row_with_its_number_of_students() {
-        let breach = r#"[{"key": "k", "seed": 1, "headline": "", "rule": "one-vote", "is_deducted": false}]"#;
+        let violation =
+            r#"[{"key": "k", "seed": 1, "headline": "", "rule": "one-vote", "is_deducted": false}]"#;
         let mut members = ["amy-1", "amy-2", "bob"].map(|name| failing(name, name, 3));
         for test in members.iter_mut().flat_map(|it| &mut it.results).flat_map(|it| &mut it.tests) {
-            (test.cause, test.breaches) = (Some("k".into()), serde_json::from_str(breach).unwrap());
+            (test.cause, test.breaches) = (Some("k".into()), serde_json::from_str(violation).unwrap());
         }
         let text = class(members, Some(roster::tests::roster(&["amy", "bob"]))).common_causes();
         assert!(text.contains("| 2 | rule one-vote |") && !text.contains("at index"), "{text}");

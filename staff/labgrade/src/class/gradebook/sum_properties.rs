@@ -40,15 +40,15 @@ fn random_test(random: &mut Random, name: &str, lab: &str, points: f64) -> Grade
     let visibility = if random.below(6) == 0 { later } else { Visibility::Visible };
     let mut test = GradedTest::waiting(name, lab.parse().unwrap(), visibility, points, 1);
     for rule in RULES.into_iter().filter(|_| random.below(3) == 0) {
-        let breach =
+        let violation =
             json!({ "key": rule, "seed": 1, "rule": rule, "headline": "wrong", "is_deducted": true });
-        test.breaches.push(serde_json::from_value::<ViolationSummary>(breach).unwrap());
+        test.breaches.push(serde_json::from_value::<ViolationSummary>(violation).unwrap());
     }
     test.headline.clear();
     (test.status, test.points) = (Status::Passed, points);
     if random.below(4) == 0 {
-        // Without a breach, it fails like a test that has used up its time.
-        test.cause = test.breaches.last().map(|breach| breach.key.clone());
+        // Without a violation, it fails like a test that has used up its time.
+        test.cause = test.breaches.last().map(|violation| violation.key.clone());
         (test.status, test.points) = (Status::Failed, 0.0);
     }
     test
@@ -214,7 +214,7 @@ fn the_check_objects_to_a_wrong_term_and_to_another_total() {
     let is_suitable =
         |files: &Files| ["+7.50", ": costs 1"].iter().all(|part| files["grade.md"].contains(part));
     let files = (0..200).map(|seed| random_grade(seed).0).find(is_suitable).unwrap();
-    for (name, right, wrong, objection) in [
+    for (name, right, wrong, error_start) in [
         ("grade.md", "+7.50", "+7.51", "the terms of grade.md"),
         ("grade.md", ": costs 1", ": costs 2", "the causes of grade.md"),
         ("grade.html", "<pre>", "<pre>1", "the first line of grade.html"),
@@ -223,7 +223,7 @@ fn the_check_objects_to_a_wrong_term_and_to_another_total() {
     ] {
         let mut files = files.clone();
         files.insert(name.to_owned(), files[name].replacen(right, wrong, 1));
-        let error = check(&files).expect_err(objection);
-        assert!(error.starts_with(objection), "{error}");
+        let error = check(&files).expect_err(error_start);
+        assert!(error.starts_with(error_start), "{error}");
     }
 }

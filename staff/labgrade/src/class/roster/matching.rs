@@ -69,7 +69,7 @@ impl Matching {
         let candidates = matcher.candidates();
         for candidate in &candidates {
             let Candidate { key, explained, .. } = *candidate;
-            match matcher.objection(candidate, &candidates) {
+            match matcher.problem(candidate, &candidates) {
                 None => {
                     keys.push(key);
                     let share = format!("{explained} of {} submissions", members.len());
@@ -83,7 +83,7 @@ impl Matching {
             }
         }
         matching.senders = matcher.senders(&keys, &mut matching.columns);
-        let namesakes = matching.separate_namesakes(members);
+        let same_names = matching.separate_same_names(members);
         let names = Vec::from_iter(members.iter().map(|member| member.name));
         matching.by_name = by_name(roster, &keys);
         for (member, students) in roster.matches.settle(roster, &names, &matching.by_name)? {
@@ -91,7 +91,7 @@ impl Matching {
             matching.senders[member] = (students.into_iter().collect(), "--matches".to_owned());
         }
         matching.proposals = matcher.proposals(&matching, &candidates);
-        matching.warnings.extend(namesakes);
+        matching.warnings.extend(same_names);
         if matching.open().next().is_none() {
             matching.warnings.clear();
         }
@@ -107,7 +107,7 @@ impl Matching {
     }
 
     /// Takes a student's submissions away if Brightspace has them under several users. Returns a warning for each.
-    fn separate_namesakes(&mut self, members: &[Named<'_>]) -> Vec<String> {
+    fn separate_same_names(&mut self, members: &[Named<'_>]) -> Vec<String> {
         let mut users: BTreeMap<usize, BTreeSet<&str>> = BTreeMap::new();
         let user = |at: usize| match (&members[at].entry.sender, &self.senders[at].0[..]) {
             // The name of a team's submission has more parts.
@@ -193,7 +193,7 @@ impl Matcher<'_> {
     }
 
     /// The reason not to use a column.
-    fn objection(&self, candidate: &Candidate, all: &[Candidate]) -> Option<String> {
+    fn problem(&self, candidate: &Candidate, all: &[Candidate]) -> Option<String> {
         let class = self.members.len().min(self.roster.students.len());
         let holds = |it: &&Candidate| !it.is_contradicted && it.explained * 2 > class;
         if candidate.is_contradicted {

@@ -34,7 +34,7 @@ pub(super) fn render(view: &StudentView) -> Result<String, SerializeError> {
 fn case_of(test: &Row) -> TestCase {
     let (line, details) = (test.line(), test.details());
     let (name, class) = (test.name.as_str(), test.lab_name());
-    let objection = match test.status {
+    let non_success = match test.status {
         Status::Passed => None,
         Status::Failed => Some((NonSuccessKind::Failure, line.as_str(), details.as_str())),
         Status::NotJudged => Some((NonSuccessKind::Error, line.as_str(), "")),
@@ -44,15 +44,20 @@ fn case_of(test: &Row) -> TestCase {
             return TestCase::new(name, status);
         }
     };
-    let mut case = case(name, class, objection, test.cpu_s);
+    let mut case = case(name, class, non_success, test.cpu_s);
     if !test.warnings.is_empty() {
         case.set_system_out(test.text());
     }
     case
 }
 
-fn case(name: &str, class: &str, objection: Option<(NonSuccessKind, &str, &str)>, seconds: f64) -> TestCase {
-    let status = objection.map_or_else(TestCaseStatus::success, |(kind, message, text)| {
+fn case(
+    name: &str,
+    class: &str,
+    non_success: Option<(NonSuccessKind, &str, &str)>,
+    seconds: f64,
+) -> TestCase {
+    let status = non_success.map_or_else(TestCaseStatus::success, |(kind, message, text)| {
         let mut status = TestCaseStatus::non_success(kind);
         status.set_message(message).set_description(text);
         status

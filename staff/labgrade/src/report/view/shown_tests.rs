@@ -59,33 +59,37 @@ impl<'a> ShownTests<'a> {
         unique_name(&test.name, self.results.tests.iter().map(|it| it.name.as_str()))
     }
 
-    /// The only constructor of a [`Failure`]. Grades of early releases have no `breach`.
+    /// The only constructor of a [`Failure`]. Grades of early releases have no `violation`.
     fn failure(
         &self,
         test: &'a GradedTest,
         seed: u64,
-        breach: Option<&ViolationSummary>,
+        violation: Option<&ViolationSummary>,
         texts: [&str; 2],
     ) -> Failure {
         let [headline, report] = texts.map(str::to_owned);
         if self.results.is_published(seed) {
-            let command = self.command(test, seed, breach);
+            let command = self.command(test, seed, violation);
             return Failure::Published { seed, headline, report, command };
         }
-        let rule = breach.and_then(|it| it.example.rule.as_deref());
-        Failure::Secret(SecretFailure::new(rule, &headline, breach.and_then(|it| test.places.get(&it.key))))
+        let rule = violation.and_then(|it| it.example.rule.as_deref());
+        Failure::Secret(SecretFailure::new(
+            rule,
+            &headline,
+            violation.and_then(|it| test.places.get(&it.key)),
+        ))
     }
 
-    /// The command that repeats a run up to a breach, in the student's tree.
-    fn command(&self, test: &'a GradedTest, seed: u64, breach: Option<&ViolationSummary>) -> String {
+    /// The command that repeats a run up to a violation, in the student's tree.
+    fn command(&self, test: &'a GradedTest, seed: u64, violation: Option<&ViolationSummary>) -> String {
         let Results { built_with, memory_mib, .. } = self.results;
-        let after = breach.filter(|it| it.example.seed == seed).map_or(&test.after, |it| &it.after);
+        let after = violation.filter(|it| it.example.seed == seed).map_or(&test.after, |it| &it.after);
         let processor = built_with.split_whitespace().rev().nth(1);
         let platform = processor.map(|processor| format!("@{}", Platform::of(built_with, processor)));
         let seed = format!("{seed}{}", platform.unwrap_or_default());
         // Only a failure without a rule can come from the limit.
         let memory = memory_mib
-            .filter(|_| breach.is_none_or(|it| it.example.rule.is_none()))
+            .filter(|_| violation.is_none_or(|it| it.example.rule.is_none()))
             .map(|mib| format!("LAB_MEMORY={mib} "));
         memory.unwrap_or_default() + &replay_command(self.name(test), &seed, after)
     }
@@ -120,8 +124,8 @@ impl<'a> ShownTests<'a> {
     }
 
     fn failure_of_test(&self, test: &'a GradedTest, seed: u64) -> Failure {
-        let breach = test.breaches.iter().find(|it| test.failed_by(&it.key));
-        let failure = |headline: &str, report: &str| self.failure(test, seed, breach, [headline, report]);
+        let violation = test.breaches.iter().find(|it| test.failed_by(&it.key));
+        let failure = |headline: &str, report: &str| self.failure(test, seed, violation, [headline, report]);
         let is_listed = self.results.scoring == Scoring::ByRule && self.results.is_published(seed);
         let is_this_run = |cause: &ExampleRun| cause.test == test.name && cause.breach.example.seed == seed;
         match (1..).zip(&self.causes).find(|(_, (cause, _))| test.failed_by(&cause.breach.key)) {
@@ -168,18 +172,18 @@ impl<'a> ShownTests<'a> {
     }
 
     fn row_of_cause(&self, at: usize, costs: &[&Cost<'a>]) -> Row {
-        let (ExampleRun { breach, report, .. }, test) = self.causes[at];
-        let rule = breach.example.rule.as_deref().and_then(rules::named);
+        let (ExampleRun { breach: violation, report, .. }, test) = self.causes[at];
+        let rule = violation.example.rule.as_deref().and_then(rules::named);
         let rule = rule.map(|rule| format!(", rule {}", rule.id)).unwrap_or_default();
         let mut result = self.cost_and_example(costs, test);
-        let earlier = Vec::from_iter(breach.after.iter().filter_map(|rule| Some(rules::named(rule)?.id)));
+        let earlier = Vec::from_iter(violation.after.iter().filter_map(|rule| Some(rules::named(rule)?.id)));
         if !earlier.is_empty() {
             result +=
                 &format!(" (that run had broken {} before, which may be the reason)", earlier.join(", "));
         }
-        let texts = [&breach.example.headline, report].map(String::as_str);
+        let texts = [&violation.example.headline, report].map(String::as_str);
         Row {
-            failure: Some(self.failure(test, breach.example.seed, Some(breach), texts)),
+            failure: Some(self.failure(test, violation.example.seed, Some(violation), texts)),
             ..Row::of_cause(&format!("Cause {}{rule}", at + 1), Some(test.lab), test.visibility, result)
         }
     }

@@ -13,17 +13,17 @@ fn sum_of_rows(view: &StudentView) -> f64 {
 
 /// Four tests of 2 points that break the rule `heartbeats`. `backup_2B` fails by another rule, and is the
 /// example of both causes.
-fn with_slips() -> Results {
-    let breach = |rule: &str| {
-        let breach =
+fn with_tolerated_violations() -> Results {
+    let violation = |rule: &str| {
+        let violation =
             json!({ "key": rule, "seed": 1, "rule": rule, "headline": "wrong", "is_deducted": true });
-        serde_json::from_value(breach).unwrap()
+        serde_json::from_value(violation).unwrap()
     };
     let mut results = Results { state: State::Graded, scoring: Scoring::ByRule, ..example() };
     results.tests.swap(0, 1);
-    results.tests.iter_mut().for_each(|test| test.breaches = vec![breach("heartbeats")]);
+    results.tests.iter_mut().for_each(|test| test.breaches = vec![violation("heartbeats")]);
     results.tests[1..].iter_mut().for_each(|test| (test.status, test.points) = (Status::Passed, 2.0));
-    results.tests[0].breaches.push(breach("commit-rule"));
+    results.tests[0].breaches.push(violation("commit-rule"));
     results.tests[0].cause = Some("commit-rule".into());
     results.deduct(Some(DeductionPolicy::default()));
     results.renew_causes();
@@ -33,7 +33,7 @@ fn with_slips() -> Results {
 /// Regression test: a cause said "passed despite it", and named a test that had failed.
 #[test]
 fn a_cause_names_the_tests_in_which_it_costs_points() {
-    let summary = StudentView::of(&with_slips()).summary();
+    let summary = StudentView::of(&with_tolerated_violations()).summary();
     let cause = "rule heartbeats: costs 0.4 points (0.4 in 2 tests that passed despite it), in basic_agree_2B, \
                  count_2B. It also shows in backup_2B, which failed for another reason; seed 1";
     assert!(summary.contains(cause), "{summary}");
@@ -46,12 +46,12 @@ fn a_cause_names_the_tests_in_which_it_costs_points() {
 /// Regression test: a hidden test lost points without a reason, and no cause had them.
 #[test]
 fn the_loss_of_a_hidden_test_has_a_reason_but_stays_secret_on_gradescope() {
-    let view = StudentView::of(&with_slips());
+    let view = StudentView::of(&with_tolerated_violations());
     let cost = "Tests that are not shown: cost 0.2 points (0.2 in 1 test that passed but broke a rule).";
     assert!(view.summary().contains(cost), "{}", view.summary());
     assert!(view.rows.last().unwrap().line().ends_with("broken rules cost a part of the points"));
 
-    let mut results = with_slips();
+    let mut results = with_tolerated_violations();
     let late = Some(LateWork { cost: 8.0, reason: "9 days late".into() });
     results.gradebook = Some(GradebookTerms { late, scale: Some(10.0), own_grades: Vec::new() });
     let view = StudentView::with_later_tests(&results);

@@ -34,7 +34,7 @@ pub(super) struct Check {
     pub(super) finds: fn(&Step<'_>) -> Option<Wrong>,
 }
 
-/// A check's objection to a step.
+/// A violation that a check finds in a step.
 pub(super) struct Wrong {
     /// The code that is responsible.
     pub(super) origin: Origin,
@@ -42,7 +42,7 @@ pub(super) struct Wrong {
     pub(super) action: String,
 }
 
-/// Decides in which runs an objection counts.
+/// Decides in which runs a violation counts.
 #[derive(Clone, Copy)]
 pub(super) enum Severity {
     /// The variables contradict the server's own messages. It is a wrong step only if the run failed under one of

@@ -115,7 +115,7 @@ impl Omissions {
         Omissions { fields: fields.collect() }
     }
 
-    /// The reason why no check's objection can be trusted, as the end of a sentence about `inspect()`.
+    /// The reason why no check can be trusted, as the end of a sentence about `inspect()`.
     pub(in crate::findings::steps) fn fault(&self) -> Option<String> {
         let misleading = Vec::from_iter(self.fields.iter().filter(|(field, _)| field.misleads));
         let (first, occasion) = misleading.first()?;

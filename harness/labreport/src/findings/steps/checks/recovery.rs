@@ -1,4 +1,4 @@
-//! [`Recovery`]: tells a step that may have stalled a run from one that the run got over.
+//! [`Recovery`]: tells a step that may have stopped a run's progress from one that the run got over.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -27,7 +27,7 @@ pub(in crate::findings::steps) enum Relevance {
 /// How far the cluster had got when the run failed.
 pub(in crate::findings::steps) struct Recovery {
     /// Whether the failure may be a lack of progress. Later progress says nothing about any other broken rule.
-    is_stall: bool,
+    lacks_progress: bool,
     has_steady_leader: bool,
     /// For each server, the highest commit index that it has reached.
     commits: Vec<u64>,
@@ -35,7 +35,7 @@ pub(in crate::findings::steps) struct Recovery {
 
 impl Recovery {
     pub(in crate::findings::steps) fn of(trace: &Trace<'_>) -> Recovery {
-        let stall = trace
+        let no_progress = trace
             .failure
             .filter(|failure| failure.objection.rule.is_none_or(|rule| rule == &rules::NO_AGREEMENT));
         let highest_commit = |server| {
@@ -43,14 +43,14 @@ impl Recovery {
             own_steps.map(|step| step.to.values.commit_index).max().unwrap_or(0)
         };
         Recovery {
-            is_stall: stall.is_some(),
-            has_steady_leader: stall.is_some_and(|failure| has_steady_leader(trace, failure.at)),
+            lacks_progress: no_progress.is_some(),
+            has_steady_leader: no_progress.is_some_and(|failure| has_steady_leader(trace, failure.at)),
             commits: (0..trace.servers).map(highest_commit).collect(),
         }
     }
 
     pub(in crate::findings::steps) fn relevance(&self, harm: Harm, step: &Step<'_>) -> Relevance {
-        if !self.is_stall || harm == Harm::Lasting {
+        if !self.lacks_progress || harm == Harm::Lasting {
             return Relevance::Possible;
         }
         if harm == Harm::DelaysElections && self.has_steady_leader {

@@ -8,8 +8,8 @@ use crate::events::Number;
 use crate::oracles::{self, rules};
 use crate::rule::{Rule, Violation};
 
-/// How many events a run with a slip may continue after a storm of calls has begun. The longest runs of the reference
-/// solution have 60,000 events in all.
+/// How many events a run with a tolerated violation may continue after a storm of calls has begun. The longest runs of
+/// the reference solution have 60,000 events in all.
 const STORM_EVENTS_MAX: Number = 200_000;
 
 impl Run {
@@ -18,19 +18,20 @@ impl Run {
     pub fn tolerate(&self, rule: &Rule, headline: &str) -> bool {
         labsim::observe(|| {
             let is_by_rule = oracles::is_scored_by_rule();
-            let slips = &mut self.shared.notes.lock().slips;
-            if is_by_rule && slips.iter().all(|slip| slip.rule != rule.id) {
-                slips.push(ToleratedViolation { rule: rule.id.to_owned(), headline: headline.to_owned() });
+            let tolerated = &mut self.shared.notes.lock().slips;
+            if is_by_rule && tolerated.iter().all(|violation| violation.rule != rule.id) {
+                tolerated
+                    .push(ToleratedViolation { rule: rule.id.to_owned(), headline: headline.to_owned() });
             }
             is_by_rule
         })
     }
 
-    /// Whether the run continues after this objection of an oracle.
-    pub(crate) fn tolerates(&self, objection: &Violation) -> bool {
-        objection
+    /// Whether the run continues after this violation found by an oracle.
+    pub(crate) fn tolerates(&self, violation: &Violation) -> bool {
+        violation
             .rule
-            .is_some_and(|rule| rules::is_tolerable(rule) && self.tolerate(rule, objection.headline()))
+            .is_some_and(|rule| rules::is_tolerable(rule) && self.tolerate(rule, violation.headline()))
     }
 
     /// Whether the run has continued after a broken rule.
@@ -38,15 +39,16 @@ impl Run {
         labsim::observe(|| !self.shared.notes.lock().slips.is_empty())
     }
 
-    /// Returns the first slip as a failure if a storm has lasted too long by event `number`. A follower that has
-    /// lost entries may refuse its leader for ever, and millions of calls would use up the grader's time and memory.
-    pub(super) fn slip_in_long_storm(&self, number: Number) -> Option<Box<Violation>> {
+    /// Returns the first tolerated violation as a failure if a storm has lasted too long by event `number`. A follower
+    /// that has lost entries may refuse its leader for ever, and millions of calls would use up the grader's time and
+    /// memory.
+    pub(super) fn tolerated_in_long_storm(&self, number: Number) -> Option<Box<Violation>> {
         self.shared.storms.lock().first().filter(|first| number > first + STORM_EVENTS_MAX)?;
-        self.first_slip_as_failure()
+        self.first_tolerated_as_failure()
     }
 
-    /// The failure of a run that has slipped, and whose servers then call each other without end.
-    pub(super) fn first_slip_as_failure(&self) -> Option<Box<Violation>> {
+    /// The failure of a run that has a tolerated violation, and whose servers then call each other without end.
+    pub(super) fn first_tolerated_as_failure(&self) -> Option<Box<Violation>> {
         let ToleratedViolation { rule, headline } = self.shared.notes.lock().slips.first()?.clone();
         let text =
             format!("{headline}\nThe run continued, but then its servers called each other without end.");
