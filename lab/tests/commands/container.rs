@@ -18,6 +18,7 @@ PATH=/usr/bin:/bin
 arguments=$(printf '%s\n' "$@")
 outside() { echo "$arguments" | sed -n "s|^type=bind,\"source=\(.*\)\",target=$1\$|\1|p"; }
 case "$1 $2" in
+    "info ${UNKNOWN_OPTION:-none}") exit 125 ;;
     info*) [ "$STOPPED" != "${0##*/}" ] && echo linux ;;
     'image inspect') [ -n "$HAS_GDB" ] ;;
     'volume inspect') [ -n "$VOLUME" ] && echo "$VOLUME" ;;
@@ -106,6 +107,42 @@ fn an_engine_that_is_not_started_stops_the_command() {
     assert_says(&laptop.lab(&[("LAB_CONTAINER", "container")], "run", 2), &["are not supported"]);
     laptop.install("podman", ENGINE);
     assert_says(&laptop.lab(&stopped, "doctor", 0), &["podman run ", " -- doctor\n"]);
+}
+
+#[test]
+fn podman_may_have_the_name_of_docker() {
+    let (laptop, chosen) = (Laptop::with(&["docker"]), ("LAB_CONTAINER", "docker"));
+    assert_says(&laptop.lab(&[chosen, ("UNKNOWN_OPTION", "--format")], "container true", 0), &["docker run"]);
+    assert_says(&laptop.lab(&[chosen, ("STOPPED", "docker")], "container true", 2), &["start Docker"]);
+}
+
+#[test]
+fn an_empty_variable_chooses_no_engine() {
+    Laptop::with(&[]).lab(&[("LAB_CONTAINER", "")], "container git --version", 0);
+}
+
+#[test]
+fn only_a_name_can_be_the_image() {
+    let laptop = Laptop::with(&["docker"]);
+    for image in ["https://mirror.test/rust", "mirror.test/", "--help", "a b", "rust\r"] {
+        assert_says(&laptop.lab(&[("LAB_IMAGE", image)], "container true", 2), &["the name of an image"]);
+    }
+    laptop.lab(&[("LAB_IMAGE", "mirror.test:5000/rust@sha256:ab")], "container true", 0);
+}
+
+#[test]
+fn the_container_uses_its_own_devices() {
+    let said = Laptop::with(&["docker"]).lab(&[], "container cat /dev/stdin", 0);
+    assert!(said.ends_with(" cat /dev/stdin\n") && !said.contains("/host"), "{said}");
+}
+
+#[test]
+fn a_shared_home_does_not_bring_its_settings_of_cargo() {
+    let laptop = Laptop::of_teacher(&["docker"]);
+    put(laptop.home.path(), ".cargo/config.toml", "build.rustc-wrapper = 'absent'");
+    let cover = r#"/empty.toml",target=~/.cargo/config.toml "#;
+    assert_says(&laptop.lab(&[], "handout --out ../tree", 0), &["source=~,", cover]);
+    assert!(!laptop.lab(&[], "handout --out ../bin/tree", 0).contains(cover));
 }
 
 #[test]

@@ -32,7 +32,11 @@ impl Engine {
     /// The engine to use, or `None` if commands are to run without a container. Blocks while it asks the engines.
     pub(crate) fn wanted() -> Option<Result<Engine, NoEngine>> {
         Some(match choice()?.as_str() {
-            "docker" => Engine::Docker.check(),
+            "docker" => match Engine::Docker.check() {
+                // Podman can be installed under this name, and does not know Docker's format.
+                Err(NoEngine::Stopped(engine)) if engine.ask(&["info"]).is_ok() => Ok(engine),
+                checked => checked,
+            },
             "podman" => Engine::Podman.check(),
             "auto" => Engine::Docker.check().or_else(|of_docker| match (of_docker, Engine::Podman.check()) {
                 (NoEngine::Missing(_), Err(NoEngine::Missing(_))) => Err(NoEngine::NotInstalled),
@@ -98,5 +102,6 @@ impl fmt::Display for Engine {
 /// The value of [`VARIABLE`] or its default, unless commands are to run without a container.
 pub(crate) fn choice() -> Option<String> {
     let default = if cfg!(target_os = "linux") { "no" } else { "auto" };
-    Some(env::var(VARIABLE).unwrap_or_else(|_| default.to_owned())).filter(|choice| choice != "no")
+    let chosen = env::var(VARIABLE).ok().filter(|value| !value.is_empty());
+    Some(chosen.unwrap_or_else(|| default.to_owned())).filter(|choice| choice != "no")
 }

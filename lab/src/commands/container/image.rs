@@ -54,7 +54,7 @@ fn of_user(words: impl Iterator<Item = String>, toolchain: Option<String>) -> Op
 /// The image with this version of Rust, for x86_64 and aarch64. If a command can use gdb, the engine adds it and a
 /// pager on this machine. From then on every command uses that image, so that all have the same libraries.
 pub(super) fn prepare(engine: Engine, rust: &str, gdb: Gdb) -> io::Result<String> {
-    let (plain, with_gdb) = names(env::var(settings::IMAGE).ok().filter(|name| !name.is_empty()), rust);
+    let (plain, with_gdb) = names(chosen_image()?, rust);
     if engine.ask(&["image", "inspect", &with_gdb]).is_ok() {
         return Ok(with_gdb);
     }
@@ -73,6 +73,20 @@ pub(super) fn prepare(engine: Engine, rust: &str, gdb: Gdb) -> io::Result<String
         true => Ok(with_gdb),
         false if gdb == Gdb::Useful => Ok(plain),
         false => Err(io::Error::other(format!("{engine} could not add gdb to the image; see above"))),
+    }
+}
+
+/// The value of [`settings::IMAGE`]. It becomes an argument of the engine and a word in a Dockerfile.
+fn chosen_image() -> io::Result<Option<String>> {
+    let is_part = |part: &str| {
+        part.starts_with(|first| first != '-') && part.bytes().all(|byte| byte.is_ascii_graphic())
+    };
+    match env::var(settings::IMAGE).ok().filter(|name| !name.is_empty()) {
+        Some(name) if !name.split('/').all(is_part) => Err(io::Error::other(format!(
+            "{}={name:?}: it takes the name of an image, such as mirror.example.edu/library/rust",
+            settings::IMAGE
+        ))),
+        chosen => Ok(chosen),
     }
 }
 

@@ -124,9 +124,7 @@ impl Container {
         private.permissions(std::os::unix::fs::PermissionsExt::from_mode(0o700));
         let requests = private.prefix("container-").tempdir_in(self.root.join("target"))?;
         self.mounts.bind(requests.path(), REQUESTS);
-        if let Some(text) = settings::of_cargo(self.engine, &mut self.mounts)? {
-            let file = requests.path().join("config.toml");
-            fs::write(&file, text)?;
+        if let Some(file) = settings::of_cargo(self.engine, &mut self.mounts, requests.path())? {
             self.mounts.bind(&file, &format!("{CARGO_HOME}/config.toml"));
         }
         let mut command = self.engine.command();

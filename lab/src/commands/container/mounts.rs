@@ -64,14 +64,25 @@ impl Mounts {
         Ok(in_linux(&path.to_string_lossy()))
     }
 
+    /// Shows the file `cover` in place of `file`, if that is in a shared directory outside the tree.
+    pub(super) fn hide(&mut self, file: &Path, cover: &Path) -> io::Result<()> {
+        let file = real(file)?;
+        if !file.starts_with(&self.root) && self.all.values().any(|(_, source)| file.starts_with(source)) {
+            self.bind(cover, &in_linux(&file.to_string_lossy()));
+        }
+        Ok(())
+    }
+
     /// A word of a command line as the program inside needs it. If it leads out of the tree, that place is shared.
     pub(super) fn argument(&mut self, word: &OsStr) -> io::Result<OsString> {
         let Some(text) = word.to_str() else { return Ok(word.to_owned()) };
         let (option, value) =
             text.split_at(text.find('=').filter(|_| text.starts_with("--")).map_or(0, |at| at + 1));
         let path = Path::new(value);
+        // The container has its own `/dev/stdin` and `/dev/null`.
+        let is_device = path.parent() == Some(Path::new("/dev")) && !path.is_dir();
         // On Windows, a path that begins with `/` was printed in the container.
-        if value.is_empty() || cfg!(windows) && value.starts_with('/') {
+        if value.is_empty() || is_device || cfg!(windows) && value.starts_with('/') {
             return Ok(word.to_owned());
         }
         let is_link = |place: &Path| place.is_symlink();

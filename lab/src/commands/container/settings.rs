@@ -1,7 +1,7 @@
 //! The user's settings that a container gets: variables, proxies, and the sources of crates.
 
 use std::path::{Path, PathBuf};
-use std::{env, io};
+use std::{env, fs, io};
 
 use labsim_protocol::variable::SHOWN;
 use toml::{Table, Value};
@@ -75,8 +75,9 @@ fn local_proxy(address: &str, engine: Engine) -> Option<String> {
     })
 }
 
-/// The text of Cargo's settings for the container, if the user has any that it needs.
-pub(super) fn of_cargo(engine: Engine, mounts: &mut Mounts) -> io::Result<Option<String>> {
+/// Writes Cargo's settings for the container to a file in `directory`, if the user has any that it needs. Call this
+/// after all other paths are shared.
+pub(super) fn of_cargo(engine: Engine, mounts: &mut Mounts, directory: &Path) -> io::Result<Option<PathBuf>> {
     let user = env::var_os(if cfg!(windows) { "USERPROFILE" } else { "HOME" }).unwrap_or_default();
     let home = env::var_os("CARGO_HOME").map_or_else(|| Path::new(&user).join(".cargo"), PathBuf::from);
     // Cargo prefers the older name.
@@ -86,7 +87,12 @@ pub(super) fn of_cargo(engine: Engine, mounts: &mut Mounts) -> io::Result<Option
     let mut settings: Table = settings.map_err(naming(file))?;
     settings.retain(|name, _| TABLES.contains(&name));
     adapt(&mut settings, home.parent().unwrap_or(&home), engine, mounts)?;
-    Ok((!settings.is_empty()).then(|| settings.to_string()))
+    let [adapted, empty] = ["config.toml", "empty.toml"].map(|name| directory.join(name));
+    fs::write(&adapted, settings.to_string())?;
+    fs::write(&empty, "")?;
+    // If the home directory is shared, Cargo would find the original above the tree, and prefer it.
+    mounts.hide(file, &empty)?;
+    Ok((!settings.is_empty()).then_some(adapted))
 }
 
 /// Removes tokens, and makes paths and proxies work in the container. Paths are relative to `base`.
