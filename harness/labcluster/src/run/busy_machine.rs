@@ -26,12 +26,22 @@ thread_local! {
 }
 
 impl Run {
+    pub(super) fn note_client(&self) {
+        if !self.shared.is_simulated {
+            self.progress(|progress| progress.has_clients = true);
+        }
+    }
+
     /// Notes whether delays can explain a failed check. Call it on the check's thread, before the failure is recorded.
     pub(super) fn note_failed_check(&self, check: &Violation) {
         if self.shared.is_simulated {
             return;
         }
-        let assumes_a_leader = check.rule.is_none_or(|rule| ASSUME_A_LEADER.contains(&rule));
+        let assumes_a_leader = match check.rule {
+            Some(rule) => ASSUME_A_LEADER.contains(&rule),
+            // Clients find the leader by themselves, so no election excuses their answers.
+            None => !self.progress(|progress| progress.has_clients),
+        };
         if IS_OVER_LIMIT.get() || assumes_a_leader && self.has_had_second_election() {
             self.progress(|progress| progress.doubtful_checks.extend(check.place.clone()));
         }

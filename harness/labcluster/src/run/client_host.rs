@@ -15,6 +15,7 @@ pub struct ClientHost {
 impl ClientHost {
     /// Creates a machine with this name.
     pub fn new(run: &Run, name: &str) -> ClientHost {
+        run.note_client();
         ClientHost { run: run.clone(), node: Node::new(name) }
     }
 }

@@ -7,7 +7,7 @@ use std::process::Command;
 use std::time::Duration;
 use std::{env, fs};
 
-use labtest::{Cluster, Limit, Run, Violation, rules};
+use labtest::{ClientHost, Cluster, Limit, Run, Violation, rules};
 
 use crate::voter::{Voter, cluster, voter};
 
@@ -60,7 +60,11 @@ fn fail(run: &Run, how: &str) {
         }
         "a wrong index" => run.fail_under(&rules::START_AND_STATE, text),
         "a wrong value" => run.fail_under(&rules::LINEARIZABLE, text),
-        "a wrong answer" => run.fail(text),
+        "a refusal" => run.fail(text),
+        "a wrong answer" => {
+            let _clerk = ClientHost::new(run, "clerk");
+            run.fail(text)
+        }
         "an objection" => run.object(rules::COMMIT.broken(text)),
         _ => panic!("{text}"),
     }
@@ -90,7 +94,8 @@ fn a_failure_that_no_delay_explains_is_final() {
         "an objection after elections",
         "a panic after elections",
         "a wrong value after elections",
-        "a wrong answer",
+        "a wrong answer after elections",
+        "a refusal",
         "a wrong index",
         "late with a wrong history",
     ] {
@@ -100,7 +105,7 @@ fn a_failure_that_no_delay_explains_is_final() {
 
 #[test]
 fn a_failure_that_delays_explain_is_shown_and_the_run_alone_counts() {
-    for how in ["late", "without progress", "a wrong index after elections"] {
+    for how in ["late", "without progress", "a wrong index after elections", "a refusal after elections"] {
         assert_verdict(how, true);
     }
     assert_verdict("always late", false);
