@@ -90,6 +90,7 @@ impl Builder {
                 toolchain.display()
             )));
         }
+        #[allow(deprecated, reason = "Rust 1.85 warns of its behaviour on Windows")]
         let home = || env::home_dir().map(|home| home.join(".cargo"));
         let cargo_home = env::var_os("CARGO_HOME").map(PathBuf::from).or_else(home);
         let cargo_home = cargo_home.ok_or_else(|| io::Error::other("neither CARGO_HOME nor HOME is set"))?;
