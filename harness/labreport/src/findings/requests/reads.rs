@@ -45,10 +45,12 @@ pub(super) fn unconfirmed_read(inquiry: &Inquiry<'_, '_>) -> Option<Finding> {
     }
     life.marks.push(reply.moment.number);
     let text = format!("{} answered {operation} from its own state, {lack}", requests.name(accepted.server));
+    // A handler that has waited may have got a wrong confirmation from Raft, which no event shows.
+    let has_waited = reply.moment.number > accepted.arrived?.number + 1;
     Some(CONFIRMED_READ.broken(
         reply.moment.number,
         text,
-        Owner::handler(accepted, requests).cause_if(true),
+        Owner::handler(accepted, requests).cause_if(!has_waited),
         life,
     ))
 }
