@@ -559,11 +559,19 @@ fn hold_two_snapshots(cfg: &Config, stage: &Stage, away: usize) -> Names {
     stage.rule(pattern("snapshot * -> A"), &names, Fate::Hold);
     // A leader may send snapshots in place of heartbeats. The server then hears nothing, and must not depose it.
     stage.rule(pattern("vote A -> *"), &names, Fate::Drop(Notice::AtOnce));
+    let set_fate_of_replies = |fate, names: &Names| {
+        for reply in ["vote-reply A -> *", "append-reply A -> *"] {
+            stage.rule(pattern(reply), names, fate);
+        }
+    };
     for part in 0..2 {
+        // The server's term keeps rising, so its replies could depose each new leader before it accepts a command.
+        set_fate_of_replies(Fate::Drop(Notice::AtOnce), &names);
         let mut last = 0;
         for _ in 0..SNAPSHOT_INTERVAL {
             last = cfg.one_retry(cfg.random_command(), 2);
         }
+        set_fate_of_replies(Fate::Deliver, &names);
         if part == 0 {
             let index = last + 1;
             names.commands.insert("K".into(), Command { index, ..Command::default() });
