@@ -556,6 +556,10 @@ fn are_both_held(stage: &Stage, names: &Names) -> bool {
 fn hold_two_snapshots(cfg: &Config, stage: &Stage, away: usize) -> Names {
     let mut names = Names::of([("A", away)]);
     cfg.disconnect(away);
+    // With a slow clock it stays in its leader's term. Otherwise the two snapshots may come from different leaders.
+    if cfg.random_below(2) == 0 {
+        cfg.set_drift(away, -900_000);
+    }
     stage.rule(pattern("snapshot * -> A"), &names, Fate::Hold);
     // A leader may send snapshots in place of heartbeats. The server then hears nothing, and must not depose it.
     stage.rule(pattern("vote A -> *"), &names, Fate::Drop(Notice::AtOnce));
@@ -565,7 +569,7 @@ fn hold_two_snapshots(cfg: &Config, stage: &Stage, away: usize) -> Names {
         }
     };
     for part in 0..2 {
-        // The server's term keeps rising, so its replies could depose each new leader before it accepts a command.
+        // If the server's term rises, its replies could depose each new leader before it accepts a command.
         set_fate_of_replies(Fate::Drop(Notice::AtOnce), &names);
         let mut last = 0;
         for _ in 0..SNAPSHOT_INTERVAL {
@@ -580,6 +584,7 @@ fn hold_two_snapshots(cfg: &Config, stage: &Stage, away: usize) -> Names {
             cfg.connect(away);
         }
         cfg.sleep(Duration::from_millis(1500));
+        cfg.set_drift(away, 0);
     }
     names
 }
