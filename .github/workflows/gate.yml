@@ -24,3 +24,5 @@ jobs:
       # The grader's jail needs user namespaces, which Ubuntu restricts.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run
+      # These build harness and suites once more, which does not fit the time of `.ci/run` on slow cores.
+      - run: make check_mutants check_solutions RELEASES=fcb3217 UNLIKE=plain
