@@ -40,6 +40,12 @@ use waiting_report::WaitingReport;
 /// The ids of the groups.
 pub(crate) const GROUPS: [u64; 3] = [100, 101, 102];
 
+/// After this time without a message between groups, the next one is taken to belong to the next hand-over.
+pub(crate) const ROUND_GAP_MS: u64 = 150;
+
+/// After this time without a message between groups, none waits for another. It is ten of the guide's pauses.
+pub(crate) const SETTLED_MS: u64 = 1000;
+
 /// The id under which the harness knows the controller's servers. No group can have it.
 const CONTROLLER: u64 = 0;
 

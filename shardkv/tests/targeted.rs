@@ -20,12 +20,6 @@ use crate::config::{Config, End, Letter, TestClerk, shard_of};
 /// The key that these tests use.
 const KEY: &str = "k";
 
-/// After this time without a message between groups, the next one is taken to belong to the next hand-over.
-const ROUND_GAP_MS: u64 = 150;
-
-/// After this time without a message between groups, none waits for another. It is ten of the guide's pauses.
-const SETTLED_MS: u64 = 1000;
-
 /// Joins two groups, and gives the shard of `KEY` to the first. Returns the shard.
 fn two_groups(cfg: &Config) -> usize {
     cfg.join(&[100, 101]);

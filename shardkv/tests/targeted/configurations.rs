@@ -7,10 +7,10 @@ use std::time::Duration;
 use labrpc::{Fate, Kind, Notice};
 use labtest::rules;
 
-use super::{KEY, SETTLED_MS, two_groups};
+use super::{KEY, two_groups};
 use crate::appends;
 use crate::config::limits::{CATCH_UP, PAST_A_FAULT, SERVED};
-use crate::config::{Config, End, GROUPS, NO_SNAPSHOTS, Net, members, shard_of, shard_test};
+use crate::config::{Config, End, GROUPS, NO_SNAPSHOTS, Net, SETTLED_MS, members, shard_of, shard_test};
 use crate::load::Keys;
 
 /// Agreement is slow within the group that gives a shard away. Its log therefore has many requests after the

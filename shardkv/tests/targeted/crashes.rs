@@ -7,10 +7,10 @@ use std::time::Duration;
 use labrpc::{Fate, Kind, Notice};
 use labtest::{Run, rules};
 
-use super::{KEY, ROUND_GAP_MS, append_unanswered, two_groups};
+use super::{KEY, append_unanswered, two_groups};
 use crate::appends;
 use crate::config::limits::{PAST_A_FAULT, SERVED};
-use crate::config::{End, GROUPS, NO_SNAPSHOTS, Net, shard_test};
+use crate::config::{End, GROUPS, NO_SNAPSHOTS, Net, ROUND_GAP_MS, shard_test};
 use crate::load::Keys;
 
 /// A group has executed an append and cannot answer. It gives the shard away, but restarts from a snapshot

@@ -7,10 +7,12 @@ use labrpc::{Fate, Notice};
 use labswarm::make_leader;
 use labtest::rules;
 
-use super::{KEY, SETTLED_MS, two_groups};
+use super::{KEY, two_groups};
 use crate::appends;
 use crate::config::limits::{COPIES, DELETION, HEALTHY, SERVED};
-use crate::config::{Config, End, GROUPS, NO_SNAPSHOTS, Net, TestClerk, members, shard_of, shard_test};
+use crate::config::{
+    Config, End, GROUPS, NO_SNAPSHOTS, Net, SETTLED_MS, TestClerk, members, shard_of, shard_test,
+};
 use crate::lab_4b::keys_of;
 
 /// Two groups get shards from a third in the same change, and one of the two is down. The other must still
