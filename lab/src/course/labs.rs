@@ -307,7 +307,9 @@ impl FromStr for Lab {
 
     /// Accepts any letter case, and a number that only one lab of the default course has, such as `0`.
     fn from_str(name: &str) -> Result<Lab, String> {
-        let number = |lab: &Lab| lab.package().numbering_in(DEFAULT_COURSE).map(|it| it.number.to_string());
+        let number = |lab: &Lab| {
+            lab.package().numbering_in(DEFAULT_COURSE).map(|numbering| numbering.number.to_string())
+        };
         let numbered: Vec<Lab> = Lab::all().filter(|lab| number(lab).as_deref() == Some(name)).collect();
         let found = Lab::all().find(|lab| lab.name().eq_ignore_ascii_case(name));
         found.or(numbered.first().copied().filter(|_| numbered.len() == 1)).ok_or_else(|| {

@@ -479,7 +479,7 @@ mod tests {
     #[test]
     fn a_service_learns_that_its_server_has_ceased_to_lead() {
         let cluster = Cluster::start(3);
-        // Only server 0 may stand at first, so it stays the leader however late its heartbeats are.
+        // Only server 0 may campaign at first, so it stays the leader however late its heartbeats are.
         let set_members_of_others = |members: &[usize]| {
             for raft in &cluster.rafts[1..] {
                 raft.shared.run(|locked, _| locked.core.initial_members = members.iter().copied().collect());

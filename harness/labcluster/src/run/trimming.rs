@@ -138,7 +138,7 @@ impl Run {
     pub fn course(&self, preemptions: u64, named: &[Preemption]) -> Option<TrimmedRun> {
         let mut trimmed_run = self.shared.trimmed.get()?.progress.try_lock()?.trimmed_run.clone();
         if named.len() <= PREEMPTED_MAX {
-            trimmed_run.made.extend(named.iter().map(|it| (Part::Preemptions, it.name)));
+            trimmed_run.made.extend(named.iter().map(|preemption| (Part::Preemptions, preemption.name)));
         }
         Some(TrimmedRun { preemptions, ..trimmed_run })
     }

@@ -110,7 +110,8 @@ mod tests {
             Failure::new("it is wrong", script.events.last().map_or(Duration::ZERO, |event| event.at));
         let violation = &mut failure.objection;
         violation.rule = rules::named(words[0]);
-        violation.servers = value("server").into_iter().chain(value("peer")).map(|it| it as usize).collect();
+        violation.servers =
+            value("server").into_iter().chain(value("peer")).map(|server| server as usize).collect();
         (violation.index, violation.term) = (value("index"), value("term"));
         violation.evidence = value("since").into_iter().chain(value("until")).collect();
         failure.thread = Some("test".to_owned()).filter(|_| words[0] == "panic");

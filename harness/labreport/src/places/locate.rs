@@ -184,8 +184,10 @@ impl<'a> Execution<'a> {
         };
         let parameter = if message.is_reply { name.to_owned() } else { format!("{name}Args") };
         let result = if message.method == "request_vote" { ".vote_granted" } else { ".success" };
-        self.busiest(&|it| sources.takes(it, &parameter)).or_else(|| {
-            self.busiest(&|it| message.method != "install_snapshot" && sources.find(it, result).is_some())
+        self.busiest(&|function| sources.takes(function, &parameter)).or_else(|| {
+            self.busiest(&|function| {
+                message.method != "install_snapshot" && sources.find(function, result).is_some()
+            })
         })
     }
 

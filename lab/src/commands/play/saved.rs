@@ -16,7 +16,7 @@ use crate::system::exit;
 /// The result of a saved scenario that did not pass.
 #[derive(Debug)]
 pub(crate) struct NotPassed {
-    /// [`exit::FAILED`], or [`exit::UNKNOWN`] if there is no verdict.
+    /// [`exit::FAILED`], or [`exit::UNKNOWN`] if the result is inconclusive.
     pub(crate) code: u8,
     /// The file, the reason, and the command that shows more.
     pub(crate) text: String,

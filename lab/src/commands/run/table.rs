@@ -95,7 +95,7 @@ fn losses<'a>(selection: &'a Selection, tallies: &[Tally], policy: &Policy) -> (
     for (test, tally) in selection.tests.iter().zip(tallies) {
         let (points, violations) = (policy.points_of(&test.name), &tally.breaches.list());
         let mut add = |rule: Option<String>, lost: f64, share: String| {
-            let violation = violations.iter().find(|it| it.example.rule == rule).cloned();
+            let violation = violations.iter().find(|violation| violation.example.rule == rule).cloned();
             losses.entry(rule).or_default().push(Loss {
                 test: selection.name_of(test),
                 points,
@@ -144,7 +144,7 @@ fn entry(rule: Option<&str>, cost: f64, losses: &mut [Loss<'_>]) -> String {
         let points = points_text(alike.iter().map(|it| it.points).sum());
         text += &format!("  {} {} of {points} points\n", counted(alike.len(), "test"), alike[0].share);
     }
-    let violations = losses.iter().filter_map(|it| Some((it.test, it.violation.as_ref()?)));
+    let violations = losses.iter().filter_map(|loss| Some((loss.test, loss.violation.as_ref()?)));
     if let Some((test, ViolationSummary { example, after, .. })) =
         violations.min_by_key(|(_, it)| it.after.len())
     {

@@ -29,7 +29,7 @@ impl Results {
         let mut best: BTreeMap<&str, (usize, &ViolationSummary)> = BTreeMap::new();
         for (at, violation) in all() {
             let known = best.entry(&violation.key).or_insert((at, violation));
-            *known = std::cmp::min_by_key(*known, (at, violation), |it| rank(*it));
+            *known = std::cmp::min_by_key(*known, (at, violation), |candidate| rank(*candidate));
         }
         let costs = |key: &&str| {
             all()
@@ -83,7 +83,10 @@ impl Results {
         let earlier = std::mem::take(&mut self.causes);
         let names = Vec::from_iter(self.tests.iter().map(|test| test.name.clone()));
         self.choose_causes(|place, violation| {
-            let cause = earlier.iter().find(|it| it.test == names[place] && it.breach == *violation).cloned();
+            let cause = earlier
+                .iter()
+                .find(|cause| cause.test == names[place] && cause.breach == *violation)
+                .cloned();
             let (report, log, why) = cause.map(|it| (it.report, it.log, it.why_no_page)).unwrap_or_default();
             (report, log.ok_or(why.unwrap_or_else(|| "its run was not recorded".to_owned())))
         });

@@ -29,7 +29,8 @@ pub(crate) struct Topic {
 impl Topic {
     pub(crate) fn of(failure: &Failure, all: &[Operation<'_>], cast: &Cast) -> Topic {
         let violation = &failure.objection;
-        let mut blamed: Vec<_> = all.iter().filter(|it| violation.core.contains(&it.asked.number)).collect();
+        let mut blamed: Vec<_> =
+            all.iter().filter(|operation| violation.core.contains(&operation.asked.number)).collect();
         if blamed.is_empty() && failure.server.is_none() {
             let is_safety = violation.rule.map(rules::is_of_safety);
             let checked =

@@ -36,8 +36,8 @@ pub(super) fn render(events: &Events, failure: Option<&Failure>) -> Option<Strin
     Object::new(&mut out)
         .plain("version", VERSION)
         .plain("trace", end.trace)
-        .maybe("rule", violation.and_then(|it| Some(it.rule?.id)))
-        .maybe("place", violation.and_then(|it| it.place.as_deref()))
+        .maybe("rule", violation.and_then(|violation| Some(violation.rule?.id)))
+        .maybe("place", violation.and_then(|violation| violation.place.as_deref()))
         .maybe("diagnosis", failure.and_then(|it| it.diagnosis))
         .list("starred", failure.map_or_else(Vec::new, |it| starred(it, events)), number)
         .list("servers", failure.map_or_else(Vec::new, |it| About::of(it, events).servers), number)
@@ -58,7 +58,8 @@ pub(super) fn render(events: &Events, failure: Option<&Failure>) -> Option<Strin
         }
     }
     let at = failure.map(|it| it.at).or(events.kept().next_back().map(|it| it.at)).unwrap_or_default();
-    let text = violation.map_or("the test ends".to_owned(), |it| format!("the failure: {}", it.headline()));
+    let text = violation
+        .map_or("the test ends".to_owned(), |violation| format!("the failure: {}", violation.headline()));
     let line = Object::new(&mut out).plain("t", at.as_micros()).plain("trace", end.trace).text("text", &text);
     let line = failure.and_then(|it| it.server).into_iter().fold(line, |line, it| line.plain("server", it));
     line.text("table", &table(&events.picture(), &[])).end();

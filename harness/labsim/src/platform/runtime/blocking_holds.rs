@@ -194,7 +194,8 @@ impl BlockingHolds {
         let Waiter { thread, node, .. } = *waiter;
         let waiter_visits = thread.visits;
         let mut all = self.found.borrow_mut();
-        let same = all.iter().position(|it| (it.site.depth, it.waiter_visits) == (site.depth, waiter_visits));
+        let same =
+            all.iter().position(|hold| (hold.site.depth, hold.waiter_visits) == (site.depth, waiter_visits));
         if same.map_or(all.len() == FOUND_MAX, |same| all[same].delay >= delay) {
             return;
         }

@@ -72,24 +72,26 @@ impl<'a> ShownTests<'a> {
             let command = self.command(test, seed, violation);
             return Failure::Published { seed, headline, report, command };
         }
-        let rule = violation.and_then(|it| it.example.rule.as_deref());
+        let rule = violation.and_then(|violation| violation.example.rule.as_deref());
         Failure::Secret(SecretFailure::new(
             rule,
             &headline,
-            violation.and_then(|it| test.places.get(&it.key)),
+            violation.and_then(|violation| test.places.get(&violation.key)),
         ))
     }
 
     /// The command that repeats a run up to a violation, in the student's tree.
     fn command(&self, test: &'a GradedTest, seed: u64, violation: Option<&ViolationSummary>) -> String {
         let Results { built_with, memory_mib, .. } = self.results;
-        let after = violation.filter(|it| it.example.seed == seed).map_or(&test.after, |it| &it.after);
+        let after = violation
+            .filter(|violation| violation.example.seed == seed)
+            .map_or(&test.after, |violation| &violation.after);
         let processor = built_with.split_whitespace().rev().nth(1);
         let platform = processor.map(|processor| format!("@{}", Platform::of(built_with, processor)));
         let seed = format!("{seed}{}", platform.unwrap_or_default());
         // Only a failure without a rule can come from the limit.
         let memory = memory_mib
-            .filter(|_| violation.is_none_or(|it| it.example.rule.is_none()))
+            .filter(|_| violation.is_none_or(|violation| violation.example.rule.is_none()))
             .map(|mib| format!("LAB_MEMORY={mib} "));
         memory.unwrap_or_default() + &replay_command(self.name(test), &seed, after)
     }
@@ -124,7 +126,7 @@ impl<'a> ShownTests<'a> {
     }
 
     fn failure_of_test(&self, test: &'a GradedTest, seed: u64) -> Failure {
-        let violation = test.breaches.iter().find(|it| test.failed_by(&it.key));
+        let violation = test.breaches.iter().find(|violation| test.failed_by(&violation.key));
         let failure = |headline: &str, report: &str| self.failure(test, seed, violation, [headline, report]);
         let is_listed = self.results.scoring == Scoring::ByRule && self.results.is_published(seed);
         let is_this_run = |cause: &ExampleRun| cause.test == test.name && cause.breach.example.seed == seed;
