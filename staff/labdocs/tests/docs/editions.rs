@@ -17,7 +17,10 @@ fn pairs() -> Vec<(Page, Page)> {
         (Page::read(&english), Page::read(&path))
     };
     let mut pairs: Vec<(Page, Page)> = chinese.map(pair).collect();
-    pairs.push((Page::read(&root().join("README.md")), Page::read(&root().join("README.zh-CN.md"))));
+    for name in ["README", "CHANGELOG"] {
+        let read = |ending: &str| Page::read(&root().join(format!("{name}.{ending}")));
+        pairs.push((read("md"), read("zh-CN.md")));
+    }
     pairs
 }
 

@@ -48,13 +48,13 @@ fn a_broken_link_or_anchor_is_named() {
 }
 
 /// The contents page of each book must list each of its pages once, and so must the staff's list.
-/// `simplest-run.md` only keeps an old address working.
+/// `simplest-run.md` and `commands.md` only keep old addresses working.
 #[test]
 fn contents_pages_list_each_page_once() {
     let mut problems = Vec::new();
     for (list, left_out) in [
-        ("docs/SUMMARY.md", &["SUMMARY.md", "simplest-run.md", "kill-matrix.md", "zh/", "staff/"][..]),
-        ("docs/zh/SUMMARY.md", &["SUMMARY.md", "simplest-run.md"]),
+        ("docs/SUMMARY.md", &["SUMMARY.md", "simplest-run.md", "commands.md", "kill-matrix.md", "zh/", "staff/"][..]),
+        ("docs/zh/SUMMARY.md", &["SUMMARY.md", "simplest-run.md", "commands.md"]),
         ("docs/staff/README.md", &["README.md"]),
     ] {
         let list_path = root().join(list);

@@ -26,6 +26,8 @@ fn pages() -> Vec<Page> {
         "README.md",
         "README.zh-CN.md",
         "ARCHITECTURE.md",
+        "CHANGELOG.md",
+        "CHANGELOG.zh-CN.md",
         "CONTRIBUTING.md",
         "staff/habits/README.md",
         "staff/handout/README.md",

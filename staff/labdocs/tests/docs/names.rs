@@ -149,7 +149,7 @@ fn unheaded(page: &Page, sources: &str) -> Vec<String> {
 
 #[test]
 fn explained_parts_of_a_report_have_the_right_headings() {
-    let page = Page::read(&root().join("docs/understanding-your-results.md"));
+    let page = Page::read(&root().join("docs/reports.md"));
     assert!(page.rows.len() > 10, "{:?}", page.rows);
     check(unheaded(&page, &harness()));
 }
