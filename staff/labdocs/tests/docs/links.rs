@@ -53,7 +53,10 @@ fn a_broken_link_or_anchor_is_named() {
 fn contents_pages_list_each_page_once() {
     let mut problems = Vec::new();
     for (list, left_out) in [
-        ("docs/SUMMARY.md", &["SUMMARY.md", "simplest-run.md", "commands.md", "kill-matrix.md", "zh/", "staff/"][..]),
+        (
+            "docs/SUMMARY.md",
+            &["SUMMARY.md", "simplest-run.md", "commands.md", "kill-matrix.md", "zh/", "staff/"][..],
+        ),
         ("docs/zh/SUMMARY.md", &["SUMMARY.md", "simplest-run.md", "commands.md"]),
         ("docs/staff/README.md", &["README.md"]),
     ] {

@@ -7,7 +7,6 @@ mod conformance;
 mod demands;
 mod editions;
 mod guides;
-mod length;
 mod links;
 mod names;
 mod pictures;
