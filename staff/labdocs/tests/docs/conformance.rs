@@ -124,15 +124,23 @@ fn problems(page: &Page, known: &Known) -> Vec<String> {
     problems
 }
 
+/// The page's path, and its part on the figures of the paper. The table of the sharded store has other columns.
+fn figures() -> (PathBuf, String) {
+    let path = root().join("docs/staff/conformance.md");
+    let text = fs::read_to_string(&path).unwrap();
+    let (figures, _) = text.split_once("\n## Labs 4A and 4B\n").expect("the heading after the figures");
+    (path, figures.to_owned())
+}
+
 #[test]
 fn every_rule_has_a_row_and_every_name_exists() {
-    check(problems(&Page::read(&root().join("docs/staff/conformance.md")), &known()));
+    let (path, text) = figures();
+    check(problems(&Page::parse(&path, &text), &known()));
 }
 
 #[test]
 fn wrong_names_and_gaps_are_found() {
-    let path = root().join("docs/staff/conformance.md");
-    let text = fs::read_to_string(&path).unwrap();
+    let (path, text) = figures();
     for (right, wrong) in [
         ("`election::is_up_to_date`", "`election::is_out_of_date`"),
         ("`replication::a_majority_commits`", "`replication::advance_commit_index`"),

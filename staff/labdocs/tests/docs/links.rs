@@ -48,7 +48,7 @@ fn a_broken_link_or_anchor_is_named() {
 }
 
 /// The contents page of each book must list each of its pages once, and so must the staff's list.
-/// `simplest-run.md` and `commands.md` only keep old addresses working.
+/// Pages that only keep an old address working, such as `simplest-run.md`, are left out.
 #[test]
 fn contents_pages_list_each_page_once() {
     let mut problems = Vec::new();
@@ -58,7 +58,7 @@ fn contents_pages_list_each_page_once() {
             &["SUMMARY.md", "simplest-run.md", "commands.md", "kill-matrix.md", "zh/", "staff/"][..],
         ),
         ("docs/zh/SUMMARY.md", &["SUMMARY.md", "simplest-run.md", "commands.md"]),
-        ("docs/staff/README.md", &["README.md"]),
+        ("docs/staff/README.md", &["README.md", "conformance-4.md", "localization.md"]),
     ] {
         let list_path = root().join(list);
         let dir = list_path.parent().unwrap();

@@ -9,7 +9,7 @@ mod tests {
     #[test]
     fn the_documented_policy_is_valid_and_has_the_default_seeds_and_limits() {
         let page = std::fs::read_to_string("../../docs/staff/policy.md").unwrap();
-        let text = page.split_once("```toml\n").unwrap().1.split_once("```").unwrap().0;
+        let text = page.rsplit_once("```toml\n").unwrap().1.split_once("```").unwrap().0;
         let place = tempfile::tempdir().unwrap();
         std::fs::create_dir(place.path().join("hidden")).unwrap();
         std::fs::write(place.path().join("policy.toml"), text).unwrap();

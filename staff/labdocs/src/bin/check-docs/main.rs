@@ -92,7 +92,9 @@ fn check(args: &Args) -> io::Result<Vec<String>> {
     let pages = if args.pages.is_empty() { english_pages(&reader.sandbox.clone) } else { args.pages.clone() };
     let mut failed = Vec::new();
     for page in pages {
-        if !reader.follows(&page)? {
+        if plan::CONTRIBUTORS_PAGES.contains(&page.as_str()) {
+            println!("\n{page}\n  left out  all commands  (they change the repository, or are checks)");
+        } else if !reader.follows(&page)? {
             failed.push(page);
         }
     }

@@ -4,6 +4,14 @@ use std::path::Path;
 
 use labdocs::markdown::{is_assignment, is_command};
 
+/// Pages whose commands are not run, because they change the repository or are checks of their own.
+pub(crate) const CONTRIBUTORS_PAGES: [&str; 4] = [
+    "docs/staff/checks.md",
+    "docs/staff/conventions.md",
+    "docs/staff/making-a-release.md",
+    "docs/staff/recipes.md",
+];
+
 /// Commands that run only in the script of a walkthrough: the words with which they begin, and the reason. A `*`
 /// stands for any ending.
 const LEFT_OUT: &[(&str, &str)] = &[

@@ -86,9 +86,9 @@ impl Sandbox {
             "git archive --format=zip -o ../alice.zip HEAD raft/src kvraft/src \
              && mkdir submissions && cp ../alice.zip submissions && cp ../alice.zip submissions/bob.zip",
         )?;
-        let page = fs::read_to_string(self.clone.join("docs/staff/grading.md"))?;
+        let page = fs::read_to_string(self.clone.join("docs/staff/policy.md"))?;
         let policy = page.split_once("```toml\n").and_then(|(_, rest)| rest.split_once("```"));
-        let (policy, _) = policy.ok_or_else(|| io::Error::other("docs/staff/grading.md shows no policy"))?;
+        let (policy, _) = policy.ok_or_else(|| io::Error::other("docs/staff/policy.md shows no policy"))?;
         fs::write(self.clone.join("student.toml"), "labs = [\"2A\"]\nseeds.derived = 0\n")?;
         fs::create_dir(self.clone.join("course"))?;
         fs::write(self.clone.join("course/policy.toml"), policy)?;

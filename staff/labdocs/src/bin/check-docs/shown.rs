@@ -105,11 +105,13 @@ fn mistake(sandbox: &Sandbox) -> Result<(), String> {
 /// The page on policies shows a hidden test in Rust, and the commands that add it to the suite. The grader must find
 /// that test, and the solution must pass it.
 fn hidden_test(sandbox: &Sandbox) -> Result<(), String> {
-    const POLICY: &str = "labs = ['2A']\nonly = ['nine_servers_2A']\nhidden = 'hidden'\nseeds.derived = 0\n";
+    const POLICY: &str = "labs = ['2A']\nonly = ['seven_servers_2A']\nhidden = 'hidden'\nseeds.derived = 0\n";
     let path = sandbox.clone.join("docs/staff/policy.md");
     let page = fs::read_to_string(&path).map_err(|error| error.to_string())?;
-    let test = *blocks(&page, "rust").first().ok_or("the page shows no test")?;
-    sandbox.run(&Page::parse(&path, &page).script().join(" && "))?;
+    let (_, section) =
+        page.split_once("\n## Hidden tests\n").ok_or("the page has no section on hidden tests")?;
+    let test = *blocks(section, "rust").first().ok_or("the page shows no test")?;
+    sandbox.run(&Page::parse(&path, section).script().join(" && "))?;
     for (name, text) in [("course/hidden/raft/tests/ours.rs", test), ("course/policy.toml", POLICY)] {
         fs::write(sandbox.clone.join(name), text).map_err(|error| format!("{name}: {error}"))?;
     }
