@@ -13,7 +13,8 @@ use crate::course::steps::{LabSteps, Language};
 use crate::engine::workspace::Workspace;
 use crate::outcome::verdict::FailedSeed;
 use crate::outcome::warnings::Warnings;
-use crate::terminal::text::folded;
+use crate::terminal::markdown::lay_out;
+use crate::terminal::text::{folded, terminal_width};
 use crate::tracking::saved_results::{Progress, Sources, State};
 use crate::tracking::step_order::{At, StepOrder};
 
@@ -210,16 +211,17 @@ fn advice(course: &StepOrder, at: At, failure: Option<&FailedSeed>, language: La
     let (name, lab, step) = (course.name(at), course.lab(at), course.step(at));
     let words = step.words(language);
     let named = if lab.is_optional() { format!(" {lab}") } else { String::new() };
+    let width = terminal_width().unwrap_or(usize::MAX);
+    let task = |step: At| lay_out(&course.step(step).words(language).task, width).join("\n");
     let earlier = failure.map(|failure| course.advising(failure, at)).filter(|advising| *advising != at);
     let earlier = earlier.map_or_else(String::new, |earlier| {
-        let task = folded(&course.step(earlier).words(language).task, 0);
-        format!("For the broken rule, see {}\n{task}\n\n", course.citation(earlier, language))
+        format!("For the broken rule, see {}\n{}\n\n", course.citation(earlier, language), task(earlier))
     });
     format!(
         "Next is {name}, {}:\n{}\n\n{earlier}  cargo lab watch{named}    runs its tests whenever you save, and has \
          hints\n  cargo lab run {}\n",
         words.title,
-        folded(&words.task, 0),
+        task(at),
         step.tests.join(" ")
     )
 }

@@ -1,4 +1,5 @@
 //! Output for a terminal.
 
+pub(crate) mod markdown;
 pub(crate) mod progress_display;
 pub(crate) mod text;

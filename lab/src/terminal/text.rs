@@ -19,12 +19,15 @@ pub(crate) fn cut(text: &str, width: usize) -> String {
 }
 
 /// Breaks a line into several. Further lines are aligned with the text of the first, after its spaces and a
-/// `- ` or `= note: `.
+/// `- `, `1. ` or `= note: `.
 pub(crate) fn wrap(line: &str, width: usize) -> Vec<String> {
     let line = line.replace('\t', "    ");
     let mut indent = line.len() - line.trim_start().len();
+    let digits = line[indent..].bytes().take_while(u8::is_ascii_digit).count();
     if line[indent..].starts_with("- ") {
         indent += 2;
+    } else if digits > 0 && line[indent + digits..].starts_with(". ") {
+        indent += digits + 2;
     } else if line[indent..].starts_with("= ") {
         indent += line[indent..].find(": ").map_or(0, |colon| colon + 2);
     }
@@ -43,12 +46,27 @@ pub(crate) fn wrap(line: &str, width: usize) -> Vec<String> {
 fn break_at_spaces(text: &str, width: usize) -> Vec<String> {
     let width = width.max(2);
     let text: String = text.replace('\t', "    ").chars().filter(|c| !c.is_control()).collect();
-    let words = WordSeparator::Custom(|line| {
-        Box::new(line.split_inclusive(|c: char| c == ' ' || c.width() == Some(2)).map(Word::from))
-    });
+    let words = WordSeparator::Custom(|line| Box::new(words(line)));
     let options = Options::new(width).word_separator(words).word_splitter(WordSplitter::NoHyphenation);
     let lines = textwrap::wrap(&text, options);
     lines.iter().map(|line| line.trim_end().to_owned()).collect()
+}
+
+/// The parts of a line between which it may break, each with the space that follows it.
+fn words(mut line: &str) -> impl Iterator<Item = Word<'_>> {
+    std::iter::from_fn(move || {
+        let mut pairs = line.chars().zip(line.char_indices().skip(1));
+        let end = pairs.find_map(|(before, (at, after))| may_break(before, after).then_some(at));
+        let (word, rest) = line.split_at(end.unwrap_or(line.len()));
+        line = rest;
+        (!word.is_empty()).then(|| Word::from(word))
+    })
+}
+
+/// A Chinese line neither begins with closing punctuation nor ends with opening punctuation.
+fn may_break(before: char, after: char) -> bool {
+    let is_chinese = before.width() == Some(2) || after.width() == Some(2);
+    before == ' ' || is_chinese && !"（“《*".contains(before) && !" ，。、；：？！）”》*".contains(after)
 }
 
 /// Breaks lines at the width of the terminal, if there is one. Indents all lines but the first by `indent`
@@ -68,7 +86,7 @@ pub(crate) fn counted(number: impl Display, noun: &str) -> String {
     format!("{number} {noun}{}", if number == "1" { "" } else { "s" })
 }
 
-fn terminal_width() -> Option<usize> {
+pub(crate) fn terminal_width() -> Option<usize> {
     terminal_size_of(io::stdout()).or_else(|| terminal_size_of(io::stderr())).map(|(width, _)| width.0.into())
 }
 
@@ -109,6 +127,13 @@ mod tests {
             let lines = wrap("who 投票 votes for\tall", width);
             assert!(lines.iter().all(|line| line.width() <= width.max(2)), "{lines:?}");
         }
+    }
+
+    #[test]
+    fn chinese_punctuation_stays_with_its_text() {
+        assert_eq!(wrap("退位了。任期", 6), ["退位", "了。任", "期"]);
+        assert_eq!(wrap("退位（图）", 6), ["退位", "（图）"]);
+        assert_eq!(wrap("先调用 `new`", 6), ["先调用", "`new`"]);
     }
 
     #[test]

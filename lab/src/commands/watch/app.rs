@@ -64,6 +64,8 @@ pub(crate) struct App {
     finished: Option<At>,
     /// The hints that the user asked for, by step and by the step that advises on its failure.
     hints: BTreeMap<(At, At), Vec<String>>,
+    /// The step at which the user has pressed space, and how often. Any other key and a new job reset it.
+    turns: Option<(At, usize)>,
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -110,6 +112,7 @@ impl App {
             chosen: None,
             finished: None,
             hints: BTreeMap::new(),
+            turns: None,
         })
     }
 
@@ -124,6 +127,7 @@ impl App {
         self.begun = Instant::now();
         self.doing = Some("looking".into());
         self.took = None;
+        self.turns = None;
         self.story_news = None;
         self.scenario = None;
         let (number, news) = (self.number, news.clone());
@@ -340,9 +344,9 @@ impl App {
         self.course.step(at).tests.iter().find_map(of)
     }
 
-    /// Whether the key `l` has something to show.
-    pub(crate) fn has_text(&self, at: At) -> bool {
-        !self.errors.is_empty() || self.report(at).is_some_and(|report| log(report).is_some())
+    /// How often the user has asked for the next part of the text on the screen.
+    pub(crate) fn turns(&self) -> usize {
+        self.turns.filter(|(at, _)| *at == self.shown()).map_or(0, |(_, turns)| turns)
     }
 
     /// A failure in this step that an earlier command found: the test and its failure.
@@ -427,6 +431,7 @@ impl App {
         }
         self.remark = None;
         let at = self.shown();
+        self.turns = (key.code == KeyCode::Char(' ')).then(|| (at, self.turns() + 1));
         if key.modifiers.contains(KeyModifiers::CONTROL) {
             return match key.code {
                 KeyCode::Char('c' | 'd') => Some(Action::Quit),
@@ -524,6 +529,7 @@ mod tests {
     use crate::system::files::write_whole;
 
     use super::*;
+    use crate::terminal::markdown::lay_out;
 
     /// A course with two labs of one step each.
     fn app() -> (tempfile::TempDir, App) {
@@ -636,13 +642,13 @@ mod tests {
         assert!(head(&mut app).contains("  building raft ... "));
     }
 
-    /// If an error does not fit on the screen, `l` shows it and the ones after it.
+    /// If an error does not fit on the screen, space shows its rest, and `l` all errors.
     #[test]
     fn a_long_error_names_the_key_that_shows_the_rest() {
         let (_place, mut app) = app();
         let error = "error: wrong\n".repeat(30);
         app.receive((0, News::NotBuilt(vec![error, "error: worse".into()]))).unwrap();
-        assert!(screen(&app).contains("\n... 13 more lines: press l\n"), "{}", screen(&app));
+        assert!(screen(&app).contains(" more lines: press space\n"), "{}", screen(&app));
         assert_eq!(app.key(KeyEvent::new(KeyCode::Char('l'), KeyModifiers::NONE)), Some(Action::ReadErrors));
     }
 
@@ -679,6 +685,35 @@ mod tests {
         (place, App { chosen: Some(last), ..App::new(course, Language::English).unwrap() }, tests)
     }
 
+    fn shows_task(app: &App, at: At) -> bool {
+        let screen = view::lines(app, 1000, 80);
+        let task = lay_out(&app.course.step(at).words(app.language).task, 1000);
+        task.iter().all(|text| screen.iter().any(|line| line.text == *text))
+    }
+
+    #[test]
+    fn space_leads_from_a_failure_through_the_whole_task_on_a_small_screen() {
+        let (_place, mut app, tests) = app_at_end_of_2b();
+        tried(&mut app, &tests[0], failure());
+        for (language, width, height) in [(Language::English, 80, 24), (Language::Chinese, 50, 14)] {
+            app.language = language;
+            let text =
+                |app: &App| Vec::from_iter(view::lines(app, width, height).into_iter().map(|line| line.text));
+            let mut unseen = lay_out(&app.course.step(app.shown()).words(language).task, width);
+            for _ in 0..5 {
+                let screen = text(&app);
+                unseen.retain(|line| !screen.contains(line));
+                press(&mut app, ' ');
+            }
+            assert_eq!(unseen, [""; 0]);
+            press(&mut app, 'x');
+            assert!(
+                text(&app).concat().contains("failed with seed"),
+                "another key leads back to the failure"
+            );
+        }
+    }
+
     #[test]
     fn advice_comes_from_the_step_that_teaches_the_broken_rule() {
         let (_place, mut app, tests) = app_at_end_of_2b();
@@ -687,9 +722,7 @@ mod tests {
             tried(&mut app, &tests[1], violation_of(rule));
             press(&mut app, 'h');
             let lines = view::lines(&app, 1000, 40);
-            let has_task = |at: At| {
-                lines.iter().any(|line| line.text == app.course.step(at).words(Language::English).task)
-            };
+            let has_task = |at: At| shows_task(&app, at);
             let teaching = At { lab, step };
             assert!(has_task(teaching) && !has_task(app.shown()), "{lines:#?}");
             let hints = &app.course.step(teaching).words(Language::English).hints;
@@ -723,7 +756,7 @@ mod tests {
         tried(&mut app, &tests[0], violation_of("commit-rule"));
         let text = String::from_iter(view::lines(&app, 1000, 40).into_iter().map(|line| line.text));
         let own = app.course.step(app.shown()).words(Language::English).clone();
-        assert!(text.contains("step 2B.4") && text.contains(&own.task), "{text}");
+        assert!(text.contains("step 2B.4") && shows_task(&app, app.shown()), "{text}");
         "hhhh".chars().for_each(|key| press(&mut app, key));
         assert_eq!(app.hints(app.shown())[3], own.hints[0]);
     }

@@ -14,6 +14,7 @@
 mod app;
 mod changes;
 mod job;
+mod pages;
 mod screen;
 mod snapshot;
 mod view;
@@ -52,7 +53,7 @@ const TICK: Duration = Duration::from_millis(50);
 /// Keys: `h` a hint, up to three for each step; `e` the lines of your code that led to the failure;
 /// `s` step through the failure's story; `r` run again; `a` run everything up to this step with all
 /// seeds; `o` open the page of the failure in a browser; `l` its log and report, or all compiler errors; `d`
-/// debug the failure in gdb; `n` and `p` look at other steps; `q` quit.
+/// debug the failure in gdb; `n` and `p` look at other steps; space shows the rest of a long text; `q` quit.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   cargo lab watch         begins with the first step that is not done

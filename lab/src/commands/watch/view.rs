@@ -5,6 +5,7 @@ use crate::commands::play::StoryVerdict;
 use crate::course::steps::Language;
 use crate::engine::time::Time;
 use crate::outcome::tally::FirstFailure;
+use crate::terminal::markdown::lay_out;
 use crate::terminal::text::{cut, wrap};
 use crate::tracking::step_order::{At, Done};
 use labrecord::story::Story;
@@ -12,6 +13,7 @@ use unicode_width::UnicodeWidthStr as _;
 
 use super::app::App;
 use super::job::FailedTest;
+use super::pages::turn_to;
 use super::wrap_errors::fold;
 
 /// The style of a line.
@@ -37,32 +39,18 @@ const KEYS_SHORT: &str = "h e r a o l d n p q";
 /// The lines of the whole screen: exactly `height` lines, each at most `width` columns wide.
 pub(crate) fn lines(app: &App, width: usize, height: usize) -> Vec<Line> {
     let at = app.shown();
-    let (steps, detail) = (steps(app, at), detail(app, at, width));
-    let mut detail = with_cautions(app, at, width, detail);
+    let detail = with_cautions(app, at, width, detail(app, at, width));
+    // The title, one step, an empty line and the two lines at the bottom are always there.
+    let left = height.saturating_sub(5);
+    let (mut detail, more) = turn_to(&detail, &tasks_after_error(app, at, width), left, app.turns());
+    detail.extend(more.map(|more| Line { style: Style::Strong, text: cut(&more, width) }));
     // If there is not enough room, show only the selected step, because the details matter more.
+    let steps = steps(app, at);
     let room = height.saturating_sub(steps.len() + 4) >= detail.len().max(8);
     let steps = if room { steps } else { steps.into_iter().skip(at.step).take(1).collect() };
     let mut screen = vec![Line { style: Style::Strong, text: head(app, at, width) }];
     screen.extend(steps.into_iter().map(|line| Line { text: cut(&line.text, width), ..line }));
     screen.push(Line { style: Style::Plain, text: String::new() });
-    let left = height.saturating_sub(screen.len() + 2);
-    // Also show the advice beside an error, as far as there is room.
-    if !app.errors.is_empty() || app.report(at).is_some() {
-        for paragraph in advice(app, at) {
-            let lines = Vec::from_iter(paragraph.lines().flat_map(|line| wrap(line, width)));
-            if detail.len() + 1 + lines.len() <= left {
-                let lines = std::iter::once(String::new()).chain(lines);
-                detail.extend(lines.map(|text| Line { style: Style::Plain, text }));
-            }
-        }
-    }
-    if detail.len() > left {
-        let kept = left.saturating_sub(1);
-        let all = if app.has_text(at) { ": press l" } else { "" };
-        let more = format!("... {} more lines{all}", detail.len() - kept);
-        detail.truncate(kept);
-        detail.push(Line { style: Style::Faint, text: cut(&more, width) });
-    }
     screen.extend(detail);
     let meanwhile = app.doing.as_ref().filter(|_| app.took.is_some());
     let meanwhile = meanwhile.map(|doing| format!("You can go on. In the background: {doing}"));
@@ -72,6 +60,15 @@ pub(crate) fn lines(app: &App, width: usize, height: usize) -> Vec<Line> {
     screen.push(Line { style: Style::Faint, text: cut(keys, width) });
     screen.truncate(height);
     screen
+}
+
+/// The tasks that follow an error or a failure. Without either, the task is a part of the details.
+fn tasks_after_error(app: &App, at: At, width: usize) -> Vec<Vec<Line>> {
+    if app.errors.is_empty() && app.report(at).is_none() {
+        return Vec::new();
+    }
+    let plain = |text| Line { style: Style::Plain, text };
+    advice(app, at).iter().map(|task| lay_out(task, width).into_iter().map(plain).collect()).collect()
 }
 
 /// The title of the lab on the left, and the current activity on the right.
@@ -148,7 +145,7 @@ fn detail(app: &App, at: At, width: usize) -> Vec<Line> {
         add(Style::Bad, text);
     }
     for (number, hint) in (1..).zip(app.hints(at)) {
-        add(Style::Good, &format!("hint {number}: {hint}"));
+        add(Style::Good, &lay_out(&format!("hint {number}: {hint}"), width).join("\n"));
     }
     if app.present().is_none() && app.errors.is_empty() {
         match app.left_over() {
@@ -165,7 +162,7 @@ fn detail(app: &App, at: At, width: usize) -> Vec<Line> {
         if app.errors.len() > 1 {
             lines.push(Line {
                 style: Style::Faint,
-                text: cut(&format!("and {} more errors", app.errors.len() - 1), width),
+                text: cut(&format!("and {} more errors: press l", app.errors.len() - 1), width),
             });
         }
         return lines;
@@ -191,7 +188,7 @@ fn detail(app: &App, at: At, width: usize) -> Vec<Line> {
         add(Style::Bad, &format!("{test} failed with seed {}: {}", failure.seed, failure.headline));
     }
     let step = app.course.step(at);
-    add(Style::Plain, &advice(app, at).join("\n"));
+    add(Style::Plain, &(lay_out(&advice(app, at).join("\n"), width).join("\n") + "\n\n"));
     if let Some((sentence, place)) = &step.paper {
         add(Style::Faint, &format!("\"{sentence}\" ({place})"));
     }
@@ -294,7 +291,7 @@ mod tests {
         let shown = |height| {
             let lines = lines(&app, 1000, height);
             let has = |text: &str| lines.iter().any(|line| line.text == text);
-            (has("it hangs"), has(&task))
+            (has("it hangs"), lay_out(&task, 1000).iter().all(|line| has(line)))
         };
         assert_eq!([shown(40), shown(8)], [(true, true), (true, false)]);
     }
