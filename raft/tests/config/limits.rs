@@ -136,9 +136,10 @@ pub(crate) const TABLES: &[LimitTable] = &[
             Limit::TEST,
         ],
         [
-            "Sure to pass: a heartbeat every 50 to 150 ms, and election timeouts between 300 and 1,000 ms. Their \
-             interval is at least 150 ms wide, and begins at three heartbeats or more. A lost call takes up to 7 s to \
-             fail, so [keep sending meanwhile](rules/heartbeats.md).",
+            "These timeouts are sure to pass: a heartbeat every 50 to 150 ms, and election timeouts between 300 and \
+             1,000 ms. Draw the latter from a range that is at least 150 ms wide, and whose shortest timeout lasts at \
+             least three heartbeats. A lost call takes up to 7 s to fail, so \
+             [keep sending meanwhile](rules/heartbeats.md).",
             "稳妥的取值：每 50 到 150 ms 发一次心跳，选举超时在 300 到 1,000 ms 之间；其区间至少宽 150 ms，\
              下限不小于三次心跳。丢失的调用最多要 7 s 才会失败，所以[其间要继续发送](rules/heartbeats.md)。",
         ],

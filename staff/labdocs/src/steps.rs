@@ -119,7 +119,7 @@ fn step_by_step(lab: &LabSteps, language: Language) -> String {
         if let Some((sentence, place)) = &step.paper {
             text += &format!("> \"{sentence}\" {}\n\n", where_it_stands(place, language));
         }
-        text += &format!("{}\n\n", words.task);
+        text += &format!("{}\n\n", words.task.trim_end());
         let code = |names: &[String]| {
             names.iter().map(|name| format!("`{name}`")).collect::<Vec<_>>().join(frame.comma)
         };

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use lab::course::labs::{Lab, own_rules};
 use lab::course::steps::{LabSteps, Language};
 
+use crate::mit_tests::ported;
 use crate::workspace::root;
 
 /// The comment after which the page is generated.
@@ -20,9 +21,13 @@ pub(crate) fn pointer(lab: Lab, language: Language) -> String {
     let anchor = heading(lab, language).to_lowercase().replace(' ', "-");
     let table = format!("tests.md#{anchor}");
     match language {
-        Language::Chinese => format!("每个测试做什么、失败时该查哪里，见[测试一览]({table})。\n\n"),
+        Language::Chinese => {
+            format!("每个测试做什么、失败时该查哪里、是否来自 MIT，见[测试一览]({table})。\n\n")
+        }
         Language::English => {
-            format!("[Tests by name]({table}) says what each test does, and why it may fail.\n\n")
+            format!(
+                "[Tests by name]({table}) says what each test does, why it may fail, and whether it is MIT's.\n\n"
+            )
         }
     }
 }
@@ -50,12 +55,14 @@ fn table(lab: &LabSteps, language: Language) -> String {
         Language::Chinese => ("测试 | 做什么 | 如果失败", "。检查：", "、"),
         Language::English => ("test | what happens | if it fails", ". Checks: ", ", "),
     };
+    let ported = Vec::from_iter(ported());
     let rows = lab.tests.iter().map(|test| {
         let [story, causes] = test.cells(language);
         let rules = own_rules(&test.name);
         let rules = Vec::from_iter(rules.iter().map(|rule| format!("[{rule}](rules/{rule}.md)")));
         let checks = if rules.is_empty() { "" } else { checks };
-        format!("| `{}` | {story}{checks}{} | {causes} |\n", test.name, rules.join(comma))
+        let origin = if ported.contains(&test.name.as_str()) { " (MIT)" } else { "" };
+        format!("| `{}`{origin} | {story}{checks}{} | {causes} |\n", test.name, rules.join(comma))
     });
     format!("| {header} |\n|---|---|---|\n{}", String::from_iter(rows))
 }

@@ -10,7 +10,7 @@ pub(crate) const TABLES: &[LimitTable] = &[
         &[OPERATION, LEADER, AFTER_PARTITION, LATENCY, SERVER_SWITCHES],
         [
             "A clerk is sure to pass with a timeout of 200 ms to 3 s, and pauses of up to 20 ms between \
-             servers and 100 ms between rounds. The limits and the sure timeouts of [lab \
+             servers and 100 ms between rounds. The limits and the safe timeouts of [lab \
              2A](lab-2a.md#limits) hold too.",
             "clerk 的超时在 200 毫秒到 3 秒之间，换服务器时最多停 20 毫秒，两轮之间最多停 100 毫秒，\
              就一定能通过。[实验 2A](lab-2a.md#限额) 的限额和一定能通过的超时范围同样适用。",

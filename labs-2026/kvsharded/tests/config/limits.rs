@@ -68,7 +68,7 @@ pub(crate) const TABLES: &[LimitTable] = &[
             SHARD_DELETED,
         ],
         [
-            "Each call of a controller counts as one operation. The sure timeouts and pauses of [lab \
+            "Each call of a controller counts as one operation. The safe timeouts and pauses of [lab \
              KV4](lab-kv4.md#limits) hold for clerks and controllers.",
             "控制器的每次调用都算一次操作。[实验 KV4](lab-kv4.md#限额) 中一定能通过的超时和停顿，\
              对 clerk 和控制器都适用。",

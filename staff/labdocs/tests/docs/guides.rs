@@ -16,7 +16,9 @@ fn guide_of(lab: Lab) -> Page {
 fn the_tables_of_tests_list_exactly_the_tests_of_the_suites() {
     let tests = lab_tests();
     let rows = Page::read(&labdocs::test_tables::path(Language::English)).rows;
-    let listed = Vec::from_iter(rows.iter().map(|row| row[0].trim_matches('`').to_string()));
+    let listed = Vec::from_iter(
+        rows.iter().map(|row| row[0].trim_end_matches(" (MIT)").trim_matches('`').to_string()),
+    );
     let missing = tests.iter().filter(|test| !listed.contains(test)).map(|test| {
         format!("{test} has no description: add a [[test]] to the steps of its lab, and run `make generate`")
     });
@@ -65,6 +67,24 @@ fn each_of_mits_present_tests_has_a_twin() {
     let problem =
         |test: &str| format!("MIT's {test} has no twin: name it in harness/labindex/src/mit-2026.txt");
     check(twins.unported(&lab_tests()).into_iter().map(problem).collect());
+}
+
+#[test]
+fn the_tables_mark_as_many_of_mits_tests_as_the_list_of_labs_counts() {
+    let rows = Page::read(&labdocs::test_tables::path(Language::English)).rows;
+    let marked =
+        Vec::from_iter(rows.iter().filter_map(|row| row[0].strip_prefix('`')?.strip_suffix("` (MIT)")));
+    let unmarked = labdocs::mit_tests::ported().filter(|test| !marked.contains(test));
+    check(unmarked.map(|test| format!("{test} is listed as MIT's, but no table marks it")).collect());
+    for row in Page::read(&root().join("docs/README.md")).rows {
+        if let Some(lab) = Lab::all().find(|lab| row[0] == lab.name()) {
+            let count = marked.iter().filter(|test| lab.has(test)).count();
+            assert!(
+                row[2].ends_with(&format!("({count})")),
+                "docs/README.md: {count} tests of {lab} are MIT's"
+            );
+        }
+    }
 }
 
 #[test]

@@ -12,6 +12,7 @@ mod names;
 mod pictures;
 mod quoted;
 mod replication;
+mod step_form;
 mod steps;
 mod systems;
 
