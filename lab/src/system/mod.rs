@@ -1,5 +1,6 @@
 //! The operating system: files, processes, signals and exit codes.
 
+pub mod cargo_settings;
 pub mod exit;
 pub mod files;
 pub(crate) mod git;

@@ -10,7 +10,7 @@ use super::engine::{self, Engine};
 use super::mounts::Mounts;
 use crate::course::steps::Language;
 use crate::sources::NO_STAFF_FILE;
-use crate::system::files::{naming, read_text};
+use crate::system::cargo_settings;
 
 /// The variable that replaces the official image, for example by that of a mirror.
 pub(super) const IMAGE: &str = "LAB_IMAGE";
@@ -80,24 +80,19 @@ fn local_proxy(address: &str, engine: Engine) -> Option<String> {
 pub(super) fn of_cargo(engine: Engine, mounts: &mut Mounts, directory: &Path) -> io::Result<Option<PathBuf>> {
     let user = env::var_os(if cfg!(windows) { "USERPROFILE" } else { "HOME" }).unwrap_or_default();
     let home = env::var_os("CARGO_HOME").map_or_else(|| Path::new(&user).join(".cargo"), PathBuf::from);
-    // Cargo prefers the older name.
-    let files = ["config", "config.toml"].map(|name| home.join(name));
-    let Some(file) = files.iter().find(|file| file.is_file()) else { return Ok(None) };
-    let settings = read_text(file).and_then(|text| toml::from_str(&text).map_err(io::Error::other));
-    let mut settings: Table = settings.map_err(naming(file))?;
-    settings.retain(|name, _| TABLES.contains(&name));
+    let Some(file) = cargo_settings::file_in(&home) else { return Ok(None) };
+    let mut settings = cargo_settings::without_secrets(&file, &TABLES)?;
     adapt(&mut settings, home.parent().unwrap_or(&home), engine, mounts)?;
     let [adapted, empty] = ["config.toml", "empty.toml"].map(|name| directory.join(name));
     fs::write(&adapted, settings.to_string())?;
     fs::write(&empty, "")?;
     // If the home directory is shared, Cargo would find the original above the tree, and prefer it.
-    mounts.hide(file, &empty)?;
+    mounts.hide(&file, &empty)?;
     Ok((!settings.is_empty()).then_some(adapted))
 }
 
-/// Removes tokens, and makes paths and proxies work in the container. Paths are relative to `base`.
+/// Makes paths and proxies work in the container. Paths are relative to `base`.
 fn adapt(table: &mut Table, base: &Path, engine: Engine, mounts: &mut Mounts) -> io::Result<()> {
-    table.remove("token");
     for (key, value) in table.iter_mut() {
         match (key.as_str(), value) {
             (_, Value::Table(inner)) => adapt(inner, base, engine, mounts)?,

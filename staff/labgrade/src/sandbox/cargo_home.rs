@@ -2,13 +2,14 @@
 //!
 //! A personal `config.toml` may name a compiler wrapper, another build directory, flags or profiles. None of
 //! these belongs to the course, and most do not exist in a jail. So builds get a cargo home of their own,
-//! which takes only the sources of crates from the person who grades.
+//! which takes only the sources of crates from the person who grades. Builds are offline, so they need no token.
 
 use std::fs;
 use std::io;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 
+use lab::system::cargo_settings;
 use lab::system::files::write_whole;
 use toml::{Table, Value};
 
@@ -33,12 +34,10 @@ impl Crates {
             let _ = fs::remove_file(&link);
             symlink(&registry, &link)?;
         }
-        let files = ["config.toml", "config"].map(|name| theirs.join(name));
-        let text = files.iter().find_map(|file| fs::read_to_string(file).ok()).unwrap_or_default();
-        let mut config: Table = toml::from_str(&text).map_err(|error| {
-            io::Error::other(format!("the configuration of cargo in {}: {error}", theirs.display()))
-        })?;
-        config.retain(|name, _| SOURCES.iter().any(|source| *name == **source));
+        let mut config = match cargo_settings::file_in(theirs) {
+            Some(file) => cargo_settings::without_secrets(&file, &SOURCES)?,
+            None => Table::new(),
+        };
         let mut places = vec![registry];
         if let Some(Value::Table(sources)) = config.get_mut("source") {
             for source in sources.iter_mut().filter_map(|(_, source)| source.as_table_mut()) {
@@ -84,6 +83,6 @@ mod tests {
         }
         fs::write(theirs.join("config.toml"), "[build").unwrap();
         let error = Crates::lend(&theirs, &home).err().unwrap().to_string();
-        assert!(error.contains("the configuration of cargo in"), "{error}");
+        assert!(error.contains(".cargo/config.toml"), "{error}");
     }
 }

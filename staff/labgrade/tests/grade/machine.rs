@@ -42,3 +42,15 @@ fn the_container_of_cargo_lab_must_allow_namespaces() {
         .env("LABCONTAINER_OUTSIDE", &*place);
     assert_says(&said(&mut grader, 2), &["this container refuses namespaces"]);
 }
+
+#[test]
+fn no_token_of_a_registry_reaches_the_jail_of_the_build() {
+    let place = &*course();
+    let settings = "registry.token = 'PLANTED'\n[registries.ours]\nindex = 'sparse+https://mirror.test/'\n\
+                    token = 'PLANTED'\nsecret-key = 'PLANTED'";
+    put(place, "home/config.toml", settings);
+    let mut prepare = labgrade(place, &["grade", "--prepare", "--labs", "2A", "--work", "work"]);
+    said(prepare.env("CARGO_HOME", place.join("home")), 0);
+    let taken = file(place, "work/cargo-home/config.toml");
+    assert!(taken.contains("mirror.test") && !taken.contains("PLANTED"), "{taken}");
+}
