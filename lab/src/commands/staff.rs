@@ -64,7 +64,7 @@ fn start(root: &Path, command: &str, arguments: &[OsString]) -> io::Result<ExitC
     if WITH_JAIL.contains(&command) {
         container.allow_jail();
     }
-    container.run(&LABGRADE, arguments).map(ExitCode::from)
+    container.build_and_run("labgrade", &LABGRADE, arguments)
 }
 
 /// Lets the clone's own grader make the package, because this program may be older than the clone.

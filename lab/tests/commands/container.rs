@@ -250,3 +250,12 @@ fn a_release_is_made_inside_and_pushed_from_outside() {
     assert_says(&said, &["Released: L0."]);
     laptop.git(&["--git-dir=../labs.git", "show", "HEAD:handout/release.toml"]);
 }
+
+#[test]
+fn a_failed_build_of_our_programs_has_the_same_exit_code_as_on_linux() {
+    let (laptop, failure) = (Laptop::of_teacher(&["docker"]), [("INSIDE", "exit 101")]);
+    for line in ["grade --prepare", "run 2A"] {
+        assert_says(&laptop.lab(&failure, line, 2), &["does not build"]);
+    }
+    laptop.lab(&failure, "container cargo build", 101);
+}

@@ -3,6 +3,7 @@
 use std::ffi::OsString;
 use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
+use std::process::ExitCode;
 use std::{env, fs};
 
 use super::engine::Engine;
@@ -17,6 +18,8 @@ use crate::system::{git, signals};
 const SHARED: [&str; 2] = [REPORTS, "target/lab-stress"];
 /// Cargo's directory in the image.
 const CARGO_HOME: &str = "/usr/local/cargo";
+/// The exit code of Cargo after any error, and of a program that panics.
+const CARGO_FAILED: u8 = 101;
 /// The path in the container of the directory for requests.
 const REQUESTS: &str = "/cargo-lab-outside";
 /// Shared files belong to another user than the container's, and git would refuse to list them.
@@ -112,6 +115,22 @@ impl Container {
         self.variables.push(format!("{PUBLISHED}={port}"));
         self.port = Some(port);
         Ok(())
+    }
+
+    /// Like [`run`](Container::run), for a `cargo run` of our own program `name`. Returns an error in place of Cargo's
+    /// exit code for a failed build, which none of our commands has.
+    pub(crate) fn build_and_run(
+        self,
+        name: &str,
+        cargo: &[&str],
+        arguments: &[OsString],
+    ) -> io::Result<ExitCode> {
+        match self.run(cargo, arguments)? {
+            CARGO_FAILED => {
+                Err(io::Error::other(format!("{name} does not build, or has panicked; see above")))
+            }
+            code => Ok(code.into()),
+        }
     }
 
     /// Runs `program` with the user's `arguments`, which may name files outside. Blocks, and returns the exit code.

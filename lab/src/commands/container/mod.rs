@@ -108,7 +108,7 @@ fn start(engine: Engine, gdb: Gdb, arguments: &[OsString]) -> io::Result<ExitCod
     // The student waits for this build, and the program itself mostly waits for the tests.
     let quick = ["--config=profile.dev.opt-level=0", "--config=profile.dev.debug=false"];
     let cargo = ["cargo", "run", "--quiet", "--package=raft-labs", "--bin=cargo-lab", &manifest, &target];
-    container.run(&[&cargo[..], &quick, &["--"]].concat(), arguments).map(ExitCode::from)
+    container.build_and_run("`cargo lab`", &[&cargo[..], &quick, &["--"]].concat(), arguments)
 }
 
 /// Leaves the sources of this program for the dev container, because a student's tree has neither them nor their
