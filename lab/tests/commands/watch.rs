@@ -3,7 +3,7 @@
 use std::io::{BufRead as _, BufReader};
 use std::process::Stdio;
 
-use crate::{assert_says, command, lab, output, tree};
+use crate::{assert_says, command, lab, lab_with, output, tree};
 use lab::stand_in::{GOOD, LACKS_2E, put, put_optional_lab, suite};
 
 /// `b_2B` fails with every seed.
@@ -160,4 +160,16 @@ fn a_saved_scenario_that_fails_or_cannot_run_is_no_pass() {
         assert_says(&output(root, line, 1), &parts);
     }
     assert_says(&output(root, "run own_scenarios --time real", 3), &["it needs virtual time"]);
+    for arguments in [&["run"][..], &["watch", "--once"]] {
+        let (said, code) = lab_with(&[("LAB_TIME", "real")], root, arguments);
+        assert!(code == Some(0) && said.contains("skipped raft/scenarios/lost.txt"), "{code:?}: {said}");
+    }
+}
+
+#[test]
+fn a_step_with_a_skipped_test_is_not_done() {
+    let place = tree(&BAD.replace("(1, \"index 7 is lost", "(0, \"warns 2 it needs virtual time"));
+    let (said, _) = lab_with(&[("LAB_TIME", "real")], place.path(), &["watch", "--once"]);
+    assert_says(&said, &["done    2A", "2B.1 has tests that need virtual time"]);
+    assert!(!said.contains("done    2B") && !said.contains("all steps are done"), "{said}");
 }

@@ -18,6 +18,8 @@ use crate::system::exit;
 pub(crate) struct NotPassed {
     /// [`exit::FAILED`], or [`exit::UNKNOWN`] if the result is inconclusive.
     pub(crate) code: u8,
+    /// Whether it did not run, because it needs virtual time.
+    pub(crate) is_skipped: bool,
     /// The file, the reason, and the command that shows more.
     pub(crate) text: String,
 }
@@ -40,7 +42,11 @@ pub(crate) fn run(suite: &Suite, path: &Path, time: Time) -> io::Result<Option<N
     let file = shown(path);
     let end = match prepare(suite, path, &file) {
         Err(why) => End::Refused(why),
-        Ok(_) if time == Time::Real => End::Unknown("it needs virtual time".into()),
+        Ok(_) if time == Time::Real => {
+            let remedy = "to run it: cargo lab run own_scenarios --time sim";
+            let text = format!("skipped {file}: it needs virtual time\n  {remedy}");
+            return Ok(Some(NotPassed { code: exit::UNKNOWN, is_skipped: true, text }));
+        }
         Ok((replayer, order)) => replayer.run(order, tempfile::tempdir()?.path())?.end,
     };
     let (code, line) = match end {
@@ -52,7 +58,11 @@ pub(crate) fn run(suite: &Suite, path: &Path, time: Time) -> io::Result<Option<N
         End::DoesNotApply(line, why) => (exit::UNKNOWN, format!("{file}:{line}: no verdict: {why}")),
         End::Unknown(why) => (exit::UNKNOWN, format!("{file}: no verdict: {why}")),
     };
-    Ok(Some(NotPassed { code, text: format!("{line}\n  to play it: cargo lab play {file}") }))
+    Ok(Some(NotPassed {
+        code,
+        is_skipped: false,
+        text: format!("{line}\n  to play it: cargo lab play {file}"),
+    }))
 }
 
 fn prepare(suite: &Suite, path: &Path, file: &str) -> Result<(Replayer, Order), String> {

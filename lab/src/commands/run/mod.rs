@@ -104,8 +104,9 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     if !with_scenarios || of_tests == exit::INTERRUPTED {
         return Ok(of_tests.into());
     }
-    let codes = [of_tests, scenarios::run(workspace.root(), Time::choose(args.time), &interrupts()?)?];
-    Ok(exit::worst(&codes).into())
+    let of_scenarios =
+        scenarios::run(workspace.root(), Time::choose(args.time), !named.is_empty(), &interrupts()?)?;
+    Ok(exit::worst(&[of_tests, of_scenarios]).into())
 }
 
 /// Runs the course's tests that match the filters, and prints their results. Returns the exit code.

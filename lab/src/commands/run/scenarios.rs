@@ -25,8 +25,9 @@ pub(super) fn require(root: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Runs them all, and prints their results. Returns the exit code.
-pub(super) fn run(root: &Path, time: Time, interrupts: &Receiver<()>) -> io::Result<u8> {
+/// Runs them all, and prints their results. Returns the exit code. Like a skipped test, a skipped scenario does not
+/// change that code, unless the user has named the scenarios.
+pub(super) fn run(root: &Path, time: Time, are_named: bool, interrupts: &Receiver<()>) -> io::Result<u8> {
     let mut codes = Vec::new();
     for package in Package::all().filter(|package| !saved::files(root, *package).is_empty()) {
         let suite = Suite::open(build_shown(root, package).map_err(io::Error::other)?, package, root)?;
@@ -38,7 +39,9 @@ pub(super) fn run(root: &Path, time: Time, interrupts: &Receiver<()>) -> io::Res
                 None => println!("ok      {}", shown(&file)),
                 Some(result) => {
                     println!("{}", result.text);
-                    codes.push(result.code);
+                    if are_named || !result.is_skipped {
+                        codes.push(result.code);
+                    }
                 }
             }
         }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::commands::play::StoryVerdict;
+use crate::commands::play::{StoryVerdict, saved};
 use crate::course::labs::{Lab, Package};
 use crate::course::steps::Language;
 use crate::engine::workspace::short_name;
@@ -51,7 +51,7 @@ pub(crate) struct App {
     /// That result, if the user should see it: the story still fails, or its result has just changed.
     pub(crate) story_news: Option<StoryVerdict>,
     /// The result of the first saved scenario that does not pass.
-    pub(crate) scenario: Option<String>,
+    pub(crate) scenario: Option<saved::NotPassed>,
     /// The changes that the grader would refuse or ignore.
     pub(crate) preview: Preview,
     /// The manifests of the labs' crates, which are no part of `sources`.
@@ -244,7 +244,7 @@ impl App {
                 self.story_news = (!is_known || verdict == StoryVerdict::Fails).then_some(verdict);
                 self.story_news.as_ref().map(|verdict| format!("story   {}", verdict.sentence()))
             }
-            News::Scenario(text) => Some(self.scenario.insert(text).clone()),
+            News::Scenario(result) => Some(self.scenario.insert(result).text.clone()),
             News::Checked(preview) => {
                 self.preview = preview;
                 self.preview.text()
@@ -294,7 +294,10 @@ impl App {
 
     /// Whether there are no known errors, failures or messages.
     pub(crate) fn is_content(&self) -> bool {
-        self.errors.is_empty() && self.reports.is_empty() && self.scenario.is_none() && self.remark.is_none()
+        self.errors.is_empty()
+            && self.reports.is_empty()
+            && self.scenario.as_ref().is_none_or(|result| result.is_skipped)
+            && self.remark.is_none()
     }
 
     pub(crate) fn title(&self, at: At) -> &str {

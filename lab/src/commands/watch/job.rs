@@ -62,8 +62,8 @@ pub(crate) enum News {
     Failed(Box<FailedTest>),
     /// The last story was run with the present code.
     Story(StoryVerdict),
-    /// A saved scenario did not pass, as this text says.
-    Scenario(String),
+    /// A saved scenario did not pass.
+    Scenario(saved::NotPassed),
     /// The grader's notes on the tree.
     Checked(Preview),
     /// A problem with the machine or the tree.
@@ -262,7 +262,7 @@ impl Work {
         let files = saved::files(&self.course.root, suite.package());
         for file in files.iter().take_while(|_| !is_closed(&self.stopped)) {
             if let Some(result) = saved::run(suite, file, Time::choose(None))? {
-                (self.send)(News::Scenario(result.text));
+                (self.send)(News::Scenario(result));
                 break;
             }
         }

@@ -141,7 +141,7 @@ fn detail(app: &App, at: At, width: usize) -> Vec<Line> {
     if let Some(verdict) = &app.story_news {
         add(if *verdict == StoryVerdict::Holds { Style::Good } else { Style::Strong }, &verdict.sentence());
     }
-    if let Some(text) = &app.scenario {
+    if let Some(text) = app.scenario.as_ref().map(|result| &result.text) {
         add(Style::Bad, text);
     }
     for (number, hint) in (1..).zip(app.hints(at)) {
