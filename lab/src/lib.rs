@@ -141,6 +141,9 @@ pub fn main(arguments: Vec<OsString>) -> ExitCode {
 }
 
 fn dispatch(arguments: Vec<OsString>) -> ExitCode {
+    if let Some(done) = commands::assignments::hand_over(&arguments) {
+        return end(done);
+    }
     let tree = tree_around(&env::current_dir().unwrap_or_default());
     let earlier = tree.as_ref().and_then(|tree| legacy_tree::hand_over(tree, &arguments));
     if let Some(done) = earlier.or_else(|| commands::staff::hand_over(&arguments)) {

@@ -1,6 +1,7 @@
-//! The commands, each in a module of its name, and the steps before any of them runs: `legacy_tree`, [`staff`]
-//! and [`container`] pass a command to another program, and `env_vars` checks the environment.
+//! The commands, each in a module of its name, and the steps before any of them runs: [`assignments`] sets variables,
+//! `legacy_tree`, [`staff`] and [`container`] pass a command to another program, and `env_vars` checks the environment.
 
+pub mod assignments;
 pub(crate) mod completions;
 pub mod container;
 pub(crate) mod debug;

@@ -34,8 +34,13 @@ pub fn replay_command(test: &str, seed: &str, after: &[String]) -> String {
 
 /// Like [`replay_command`], with any command that takes a test and a seed.
 pub(crate) fn command_for_run(command: &str, test: &str, seed: &str, after: &[String]) -> String {
-    let without = if after.is_empty() { String::new() } else { format!("{WITHOUT}={} ", after.join(",")) };
-    format!("{without}cargo lab {command} {test} {seed}")
+    let without = match after {
+        [] => String::new(),
+        [rule] => format!("{WITHOUT}={rule} "),
+        // A comma is an operator in PowerShell.
+        _ => format!("\"{WITHOUT}={}\" ", after.join(",")),
+    };
+    format!("cargo lab {without}{command} {test} {seed}")
 }
 
 /// The violations of a test, each with the position of its example's seed among the test's seeds.

@@ -65,7 +65,7 @@ fn a_policy_that_scores_by_rule_gives_the_graders_points() {
     assert_eq!(code, Some(1), "{said}");
     put(root, "student.toml", &(policy + "[test.b_2B]\nrules = [\"commit-rule\"]\n"));
     let said = lab(root, &["run", "--policy", "student.toml"]).0;
-    assert_says(&said, &["LAB_WITHOUT=terms-never-go-back cargo lab replay b_2B 1", "0.9 of 2 points"]);
+    assert_says(&said, &["cargo lab LAB_WITHOUT=terms-never-go-back replay b_2B 1", "0.9 of 2 points"]);
     assert_says(&said, &["-1 points, rule commit-rule\n  1 test failed: all of 1 points\n"]);
     assert!(!said.contains("The second run did not fail"), "{said}");
 }
@@ -156,4 +156,15 @@ fn a_policy_has_points_for_each_lab_and_no_unknown_test() {
         &said,
         &["note: The grader also runs tests that are not published", "may be worth less", "secret seeds"],
     );
+}
+
+#[test]
+fn variables_before_the_command_need_no_shell() {
+    let place = tree(SLIPS);
+    let root = place.path();
+    assert_says(&output(root, "replay b_2B 1", 1), &["it breaks terms-never-go-back"]);
+    let line = "LAB_MEMORY=512 LAB_WITHOUT=heartbeats,terms-never-go-back replay b_2B 1";
+    assert_says(&output(root, line, 1), &["it breaks commit-rule"]);
+    assert_says(&output(root, "LAB_MEMORY=1G replay b_2B 1", 2), &["it takes MiB"]);
+    output(root, "EDITOR=ed replay b_2B 1", 2);
 }

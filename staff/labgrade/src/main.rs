@@ -94,6 +94,9 @@ fn main() -> ExitCode {
 }
 
 fn dispatch() -> ExitCode {
+    if let Some(done) = lab::commands::assignments::hand_over(&Vec::from_iter(std::env::args_os().skip(1))) {
+        return lab::end(done);
+    }
     lab::end(match &Cli::parse().command {
         Command::Students(lab::Command::Doctor(_)) => doctor::run(),
         Command::Students(command) => command.run(Cli::command()),

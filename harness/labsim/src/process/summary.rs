@@ -79,7 +79,14 @@ fn with_variables<'a>(
     command: &str,
     windows: bool,
 ) -> String {
-    if windows {
+    if let Some(arguments) = command.strip_prefix("cargo lab ") {
+        // This form suits every shell, also that of a user outside our container. PowerShell needs a comma quoted.
+        let words = variables.map(|(name, value)| match value.contains(',') {
+            true => format!("\"{name}={value}\" "),
+            false => format!("{name}={value} "),
+        });
+        format!("cargo lab {}{arguments}", String::from_iter(words))
+    } else if windows {
         // The two shells of Windows have different syntax, but both accept this line. A space before `&&`
         // would become part of the value.
         let set: String = variables.map(|(name, value)| format!("set {name}={value}&& ")).collect();

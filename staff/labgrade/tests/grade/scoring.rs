@@ -40,7 +40,7 @@ fn a_rule_fails_its_own_tests_and_costs_a_part_of_the_others() {
             "Cause 2, rule commit-rule: costs 2 points (2 in 1 test that failed).",
             "| a_2A | 0.75 of 1 | passed: 6 of 6 runs passed; they broke terms-never-go-back |",
             "to see it again: cargo lab replay a_2A 1@rust-",
-            "to see it again: LAB_WITHOUT=terms-never-go-back cargo lab replay b_2B 1@rust-",
+            "to see it again: cargo lab LAB_WITHOUT=terms-never-go-back replay b_2B 1@rust-",
             "- b_2B, seed 1: cause-2.timeline.html\n- c_3A: no timeline, because its seed is secret",
             "Cause 3, rule leader-completeness: costs 1 point",
         ],
@@ -92,7 +92,7 @@ fn the_command_of_a_failed_test_skips_the_earlier_violations_of_its_own_run() {
     }"#;
     let place = &*shared_course();
     grade(place, code, "by-rule", "");
-    let command = "to see it again: LAB_WITHOUT=terms-never-go-back cargo lab replay b_2B 2@rust-";
+    let command = "to see it again: cargo lab LAB_WITHOUT=terms-never-go-back replay b_2B 2@rust-";
     assert_says(&file(place, "to/amy/grade.md"), &[command]);
 }
 

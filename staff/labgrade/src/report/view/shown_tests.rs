@@ -89,11 +89,12 @@ impl<'a> ShownTests<'a> {
         let processor = built_with.split_whitespace().rev().nth(1);
         let platform = processor.map(|processor| format!("@{}", Platform::of(built_with, processor)));
         let seed = format!("{seed}{}", platform.unwrap_or_default());
+        let command = replay_command(self.name(test), &seed, after);
         // Only a failure without a rule can come from the limit.
-        let memory = memory_mib
-            .filter(|_| violation.is_none_or(|violation| violation.example.rule.is_none()))
-            .map(|mib| format!("LAB_MEMORY={mib} "));
-        memory.unwrap_or_default() + &replay_command(self.name(test), &seed, after)
+        match memory_mib.filter(|_| violation.is_none_or(|violation| violation.example.rule.is_none())) {
+            Some(mib) => command.replacen("cargo lab", &format!("cargo lab LAB_MEMORY={mib}"), 1),
+            None => command,
+        }
     }
 
     fn warnings(&self, test: &'a GradedTest) -> impl Iterator<Item = &'a CountedWarning> {
