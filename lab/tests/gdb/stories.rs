@@ -4,6 +4,8 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use labrecord::story::{self, Story};
+
 use crate::{TEST, assert_says, assert_says_as_guide, lab, run, tree};
 
 /// Another test that the mistake fails, with a longer run.
@@ -96,4 +98,24 @@ fn the_last_failure_is_known_without_its_files_or_a_story() {
         assert_says(&tested, &["searching for a story", "no story was found"]);
         assert_says(&run(&tree, &mut lab(&["explain"]), "").0, &[&format!("{test} 1: ")]);
     }
+}
+
+#[test]
+fn the_story_that_a_grader_gets_is_saved_and_played_by_one_command() {
+    let tree = tree();
+    let tested = cargo_test(&tree, &["LABSIM_ATTACH_LOG=1", "LAB_MEMORY=512"], &[TEST]);
+    assert_says(&tested, &["cargo lab LAB_MEMORY=512 explain "]);
+    let story: Story = tested.lines().find_map(story::decode).expect(&tested);
+    let moves = Vec::from_iter(story.scenario.lines()).join("; ");
+    let assert_played = |moves: &str, code: i32, words: &str| {
+        let (played, its_code) = run(&tree, &mut lab(&["play", "--save", "graded", "--moves", moves]), "");
+        assert!(its_code == Some(code) && played.contains(words), "{played}");
+    };
+    assert_played("servers 3; pause; dance", 2, "your moves:3");
+    assert_played(&moves, 1, "the story fails because of this action");
+    assert_played(&moves.replace(" -> ", "\n  -> "), 1, "Saved as raft/scenarios/graded.txt");
+    assert_played("servers 3; pause", 2, "exists already");
+    let file = tree.join("raft/scenarios/graded.txt");
+    assert_eq!(fs::read_to_string(&file).unwrap(), story.scenario);
+    fs::remove_file(file).unwrap();
 }

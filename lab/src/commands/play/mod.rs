@@ -10,7 +10,7 @@
 //! | [`session`] | the commands that page and prompt share |
 //! | [`server`] | the HTTP server for the page |
 //! | [`prompt`] | the same in a terminal |
-//! | [`saved`] | runs the student's saved scenarios |
+//! | [`saved`] | adds and runs the student's saved scenarios |
 //! | [`story`] | one run of the last story, for `cargo lab watch` |
 
 mod prompt;
@@ -48,6 +48,9 @@ use session::{Session, lock};
 pub(crate) use session::{own_scenario, shown};
 pub(crate) use story::{StoryVerdict, try_last_story};
 
+/// The arguments that choose another scenario than `--moves`.
+const OTHER_SCENARIOS: [&str; 5] = ["what", "exercise", "story", "servers", "snapshots"];
+
 /// Opens your Raft, paused, and lets you drive it
 ///
 /// You deliver, drop and copy messages, fire timers and crash servers, in a browser or at a prompt. The moves
@@ -77,6 +80,12 @@ pub struct Args {
     /// Open the last story that a report has shown
     #[arg(long, conflicts_with_all = ["what", "exercise", "servers", "snapshots"])]
     story: bool,
+    /// A scenario in one line, with `;` between its statements. A grade prints its story in this form
+    #[arg(long, value_name = "TEXT", conflicts_with_all = OTHER_SCENARIOS)]
+    moves: Option<String>,
+    /// First save these moves as raft/scenarios/NAME.txt, where `run` and `watch` run them
+    #[arg(long, value_name = "NAME", requires = "moves", conflicts_with_all = OTHER_SCENARIOS)]
+    save: Option<String>,
     /// The number of servers in a new cluster
     #[arg(
         long,
@@ -110,7 +119,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
             "this needs the tests of Raft from this release: run `cargo lab update` once they are released",
         )
     })?;
-    let (file, text) = args.scenario(root, package)?;
+    let (mut file, text) = args.scenario(root, package)?;
     let beginning = Beginning::of(&file, &text).map_err(io::Error::other)?;
     let of_file = beginning.seed.as_deref().unwrap_or("1").parse();
     let seed =
@@ -122,7 +131,13 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     }
     let script = Script::new(&text, &seed);
     let replayer = Replayer::new(suite, beginning.test(), seed);
-    let is_file = args.story || args.what.is_some() && args.at.is_none();
+    if let Some(name) = &args.save {
+        let path = own_scenario(root, package, name)?;
+        saved::add(&replayer, &path, &text)?;
+        file = shown(&path);
+        println!("Saved as {file}. `cargo lab run own_scenarios` runs it.");
+    }
+    let is_file = args.story || args.moves.is_some() || args.what.is_some() && args.at.is_none();
     if is_file && !(io::stdin().is_terminal() && io::stdout().is_terminal()) {
         return only_run(&replayer, Order { file, text, notes: None, pauses: false });
     }
@@ -136,6 +151,11 @@ impl Args {
         let read = |path: &Path, file: String| {
             read_scenario(path, &file).map(|text| (file, text)).map_err(io::Error::other)
         };
+        if let Some(moves) = &self.moves {
+            // A host may have wrapped the line.
+            let line = |statement: &str| Vec::from_iter(statement.split_whitespace()).join(" ") + "\n";
+            return new(moves.split(';').map(line).collect());
+        }
         match (&self.what, self.at, &self.exercise) {
             (Some(test), Some(event), _) => {
                 let (selection, seed) = run_to_repeat(test, self.seed.as_ref())?;

@@ -1,4 +1,4 @@
-//! Runs the scenarios that the student has saved, for `cargo lab run` and `cargo lab watch`.
+//! The scenarios that the student has saved, which `cargo lab run` and `cargo lab watch` run.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -12,6 +12,7 @@ use crate::engine::seed::Seed;
 use crate::engine::suite::Suite;
 use crate::engine::time::Time;
 use crate::system::exit;
+use crate::system::files::write_whole;
 
 /// The result of a saved scenario that did not pass.
 #[derive(Debug)]
@@ -35,6 +36,19 @@ pub(crate) fn files(root: &Path, package: Package) -> Vec<PathBuf> {
     let mut files = Vec::from_iter(scenarios.map(|entry| entry.path()));
     files.sort();
     files
+}
+
+/// Saves a scenario. Returns an error if the suite cannot read it, or if `path` has another one.
+pub(super) fn add(replayer: &Replayer, path: &Path, text: &str) -> io::Result<()> {
+    let file = shown(path);
+    if path.exists() && read_scenario(path, &file).as_deref() != Ok(text) {
+        return Err(io::Error::other(format!("{file} exists already: choose another name")));
+    }
+    let order = Order { file: "your moves".to_owned(), text: text.to_owned(), notes: None, pauses: true };
+    match replayer.run(order, tempfile::tempdir()?.path())?.end {
+        End::Refused(why) => Err(io::Error::other(why)),
+        _ => write_whole(path, text),
+    }
 }
 
 /// Runs a scenario as `cargo lab play FILE` does. Returns `None` if it passes. Usually blocks for milliseconds.

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use lab::outcome::violation_summary::ViolationSummary;
 
 use super::results::{ExampleRun, Results, Status};
-use crate::intake::policy::Visibility;
 
 /// The number of causes that get a report. A solution with more has one mistake that hides the others.
 const REPORTS_MAX: usize = 12;
@@ -58,10 +57,8 @@ impl Results {
             {
                 report.clone_from(&test.report);
             }
-            let is_public =
-                test.visibility == Visibility::Visible && self.is_published(violation.example.seed);
             let (log, why_no_page) = match log {
-                _ if !is_public => (None, None),
+                _ if !self.is_public(test, violation) => (None, None),
                 Ok(log) if pages < PAGES_MAX && packed + log.len() <= PACKED_MAX => (Some(log), None),
                 Ok(_) => (None, Some("the timelines before it fill the room that a grade has".to_owned())),
                 Err(why) => (None, Some(why)),
@@ -73,22 +70,26 @@ impl Results {
                 report,
                 log,
                 why_no_page,
+                story: None,
             });
         }
         self.causes = causes;
     }
 
-    /// Chooses the causes again, after the policy has changed. A new example has no page.
+    /// Chooses the causes again, after the policy has changed. A new example has no page and no story.
     pub(crate) fn renew_causes(&mut self) {
         let earlier = std::mem::take(&mut self.causes);
         let names = Vec::from_iter(self.tests.iter().map(|test| test.name.clone()));
+        let known = |test: &str, violation: &ViolationSummary| {
+            earlier.iter().find(|cause| cause.test == test && cause.breach == *violation)
+        };
         self.choose_causes(|place, violation| {
-            let cause = earlier
-                .iter()
-                .find(|cause| cause.test == names[place] && cause.breach == *violation)
-                .cloned();
+            let cause = known(&names[place], violation).cloned();
             let (report, log, why) = cause.map(|it| (it.report, it.log, it.why_no_page)).unwrap_or_default();
             (report, log.ok_or(why.unwrap_or_else(|| "its run was not recorded".to_owned())))
         });
+        for cause in &mut self.causes {
+            cause.story = known(&cause.test, &cause.breach).and_then(|known| known.story.clone());
+        }
     }
 }

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::{self, Read as _};
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use base64::Engine as _;
@@ -92,26 +93,39 @@ impl<'a> Evidence<'a> {
         test: &GradedTest,
         violation: &ViolationSummary,
     ) -> io::Result<Option<FinishedRun>> {
-        let Some((suite, _)) = self.suites.iter().find(|(_, places)| places.contains(&place)) else {
-            return Ok(None);
-        };
-        let sources = suite.binary.with_extension("sources");
-        jail::write_for(suite.user, &sources, &self.with_course_files(suite))?;
+        let Some(suite) = self.suite_of(place) else { return Ok(None) };
         let mut variables = self.session.policy.variables_of_replay(&violation.after);
         variables.extend([(SHOWS, "all".to_owned()), (ATTACH_LOG, "1".to_owned())]);
         let seed = violation.example.seed;
         let is_same = |run: &FinishedRun| {
             run.became == RunResult::Failed && trial::headline(&run.objection.key()) == violation.key
         };
-        let run_in = |sources| {
-            let mut attempt =
-                self.session.run(suite, &test.name, &[seed], &variables, sources, Duration::ZERO)?;
+        let run_in = |sources: Option<&Path>| {
+            let until = self.session.deadline(Duration::ZERO);
+            let mut attempt = self.session.run(suite, &test.name, &[seed], &variables, sources, until)?;
             Ok(attempt.answer.runs.remove(&seed).filter(is_same))
         };
-        let run: io::Result<_> = run_in(Some(&sources));
-        fs::remove_dir_all(&sources)?;
+        let run = self.with_sources(suite, |sources| run_in(Some(sources)));
         // The sources are read-only, so code that keeps a log file fails in another way there. It gets no places.
         run?.map_or_else(|| run_in(None), |run| Ok(Some(run)))
+    }
+
+    /// The suite of the test with this position in the results.
+    pub(super) fn suite_of(&self, place: usize) -> Option<&'a BuiltSuite> {
+        self.suites.iter().find(|(_, places)| places.contains(&place)).map(|(suite, _)| suite)
+    }
+
+    /// Calls `run` with a temporary copy of the sources, in which a report finds its places.
+    pub(super) fn with_sources<T>(
+        &self,
+        suite: &BuiltSuite,
+        run: impl FnOnce(&Path) -> io::Result<T>,
+    ) -> io::Result<T> {
+        let sources = suite.binary.with_extension("sources");
+        jail::write_for(suite.user, &sources, &self.with_course_files(suite))?;
+        let result = run(&sources);
+        fs::remove_dir_all(&sources)?;
+        result
     }
 
     /// The student's files, and those by which a suite recognises its tree and its lab. None of them is a secret.
@@ -131,7 +145,7 @@ impl<'a> Evidence<'a> {
     }
 
     /// Stores the places and the causes in the results.
-    pub(super) fn store(mut self, results: &mut Results) {
+    pub(super) fn store(&mut self, results: &mut Results) {
         for ((place, key), run) in &mut self.repeated {
             let Ok(run) = run else { continue };
             let events = run.log.as_deref().and_then(unpacked);
@@ -152,7 +166,7 @@ impl<'a> Evidence<'a> {
         });
         results
             .staff_notes
-            .extend(self.error.map(|error| format!("some reports lack their details: {error}")));
+            .extend(self.error.take().map(|error| format!("some reports lack their details: {error}")));
     }
 }
 

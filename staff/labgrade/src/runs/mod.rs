@@ -2,12 +2,13 @@
 //!
 //! 1. [`lab::engine::protocol`] runs each test in a jail over its seeds, each seed in a process of its own. Verdicts
 //!    come back over a socket that the student's code cannot access. They are marked with a random number for
-//!    this test, and without the end message none of them counts. Standard output is never read.
+//!    this test, and without the end message none of them counts. No verdict comes from standard output.
 //!    [`rounds`] orders the runs, so that a shortage of time loses secret seeds and no tests.
 //! 2. [`trial`]: a test scores if all its runs pass. A run is inconclusive if the system killed it or gave it
 //!    no process. Such a run is tried again. If it stays inconclusive, the test is *not judged*. This is not
 //!    a zero but a separate state, and makes the result incomplete.
 //! 3. [`causes`] groups the failures, and [`evidence`] repeats one run of each cause for its report and its page.
+//! 4. [`story`] searches for a few moves that show the first cause on any machine.
 
 mod causes;
 pub(crate) mod costly_rules;
@@ -16,4 +17,5 @@ pub(crate) mod policy_check;
 pub(crate) mod results;
 mod rounds;
 pub(crate) mod session;
+mod story;
 pub(crate) mod trial;

@@ -210,6 +210,18 @@ pub(crate) struct ExampleRun {
     /// The reason if it has no log, for the student.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) why_no_page: Option<String>,
+    /// At most one cause of a grade has a story.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) story: Option<GradedStory>,
+}
+
+/// A few moves that show a bug of the submission.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct GradedStory {
+    /// A heading, the moves in words, and the bug. The code under test may have written parts of it.
+    pub(crate) text: String,
+    /// The argument of `cargo lab play --moves`. Any shell passes it on unchanged between double quotes.
+    pub(crate) moves: String,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -273,6 +285,11 @@ impl Results {
 
     pub(crate) fn is_published(&self, seed: u64) -> bool {
         self.published.is_some_and(|it| seed.checked_sub(it.first).is_some_and(|nth| nth < it.count.into()))
+    }
+
+    /// Whether the student may see at once all of the run that shows this violation.
+    pub(crate) fn is_public(&self, test: &GradedTest, violation: &ViolationSummary) -> bool {
+        test.visibility == Visibility::Visible && self.is_published(violation.example.seed)
     }
 
     pub(crate) fn is_final(&self) -> bool {

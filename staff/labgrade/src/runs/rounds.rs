@@ -30,7 +30,7 @@ struct Open<'a> {
 pub(super) fn judge(
     session: &Session,
     suites: &[(BuiltSuite, Vec<usize>)],
-    mut evidence: Evidence<'_>,
+    evidence: &mut Evidence<'_>,
     results: &mut Results,
     watch: &Watch<'_>,
 ) -> io::Result<()> {
@@ -84,7 +84,7 @@ impl Open<'_> {
             self.trial.has_passed_a_run().then(|| (PASSED_PREFLIGHT.0, PASSED_PREFLIGHT.1.to_owned()));
         let variables = Vec::from_iter(session.policy.variables().into_iter().chain(known));
         self.trial.advance(seeds_max, |seeds| {
-            session.run(self.suite, &test.name, seeds, &variables, None, reserve)
+            session.run(self.suite, &test.name, seeds, &variables, None, session.deadline(reserve))
         })?;
         self.trial.store_progress(test);
         Ok(())

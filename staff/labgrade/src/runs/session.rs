@@ -26,6 +26,7 @@ use super::evidence::Evidence;
 use super::policy_check::Checked;
 use super::results::{GradedTest, Results, State, Status};
 use super::rounds;
+use super::story;
 use super::trial::Attempt;
 use crate::intake::code_similarity::{self, KnownSolutions};
 use crate::intake::course::{self, Course};
@@ -68,7 +69,7 @@ const ONLY_THE_JAIL: &str = "LABGRADE_ONLY_THE_JAIL";
 const NOT_COMPILED: &str = "the code does not compile";
 
 /// Callbacks for the progress of grading: `doing` when a step begins, `done` when a test ends, and `write` to
-/// store the results at the beginning and at the end.
+/// store the results at the beginning, before the search for a story, and at the end.
 pub(crate) struct Watch<'a> {
     pub(crate) doing: &'a dyn Fn(&str),
     pub(crate) done: &'a dyn Fn(&GradedTest),
@@ -439,7 +440,8 @@ impl Session {
     fn run_all(&mut self, handed_in: &Tree, results: &mut Results, watch: &Watch<'_>) -> io::Result<()> {
         let Builds { suites, reasons } = self.build_all(handed_in, results, watch)?;
         results.build_cpu_s = suites.iter().map(|(suite, _)| suite.cpu.as_secs_f64()).sum();
-        rounds::judge(self, &suites, Evidence::new(self, handed_in, &suites), results, watch)?;
+        let mut evidence = Evidence::new(self, handed_in, &suites);
+        rounds::judge(self, &suites, &mut evidence, results, watch)?;
         self.score(results);
         let not_judged = results.tests.iter().any(|test| test.status == Status::NotJudged);
         if suites.is_empty() && !not_judged {
@@ -448,7 +450,7 @@ impl Session {
             results.state = if not_judged { State::Incomplete } else { State::Graded };
             results.notes.extend(reasons);
         }
-        Ok(())
+        story::add(self, &evidence, results, watch)
     }
 
     /// Builds the suites. Tests without one get their status here.
@@ -537,6 +539,11 @@ impl Session {
         self.until.is_some_and(|until| Instant::now() + reserve >= until)
     }
 
+    /// The moment at which only `reserve` is left of the submission's time, if that is limited.
+    pub(super) fn deadline(&self, reserve: Duration) -> Option<Instant> {
+        self.until.map(|until| until.checked_sub(reserve).unwrap_or_else(Instant::now))
+    }
+
     /// The headline of a test for which no time was left.
     pub(super) fn too_late(&self) -> String {
         format!(
@@ -545,8 +552,7 @@ impl Session {
         )
     }
 
-    /// Runs a test over some seeds, as long as more than `reserve` is left of the submission's time. With `sources`,
-    /// it runs in that tree.
+    /// Runs a test over some seeds, and ends it at `until`. With `sources`, it runs in that tree.
     pub(crate) fn run(
         &self,
         suite: &BuiltSuite,
@@ -554,7 +560,7 @@ impl Session {
         seeds: &[u64],
         variables: &[(&str, String)],
         sources: Option<&Path>,
-        reserve: Duration,
+        until: Option<Instant>,
     ) -> io::Result<Attempt> {
         if !suite.is_intact() {
             return Err(io::Error::other(format!("{} is not what was built", suite.binary.display())));
@@ -585,8 +591,7 @@ impl Session {
         thread::scope(|scope| {
             let hearing = scope.spawn(|| protocol::hear(&mut ours, nonce, seeds));
             let limit = Duration::from_secs(limits.test_s.saturating_mul(policy::SLOWEST)) + GRACE;
-            let left =
-                self.until.map_or(limit, |until| until.saturating_duration_since(Instant::now() + reserve));
+            let left = until.map_or(limit, |until| until.saturating_duration_since(Instant::now()));
             let ended = running.wait(limit.min(left));
             let mut answer = hearing.join().map_err(|_| io::Error::other("hearing a suite failed"))?;
             let ended = ended?;
@@ -598,7 +603,12 @@ impl Session {
                     format!("the test's process gave no valid answer: {broken}. {last}")
                 }
             });
-            Ok(Attempt { answer, cpu: ended.cpu, is_cut_short: ended.late && left < limit })
+            Ok(Attempt {
+                answer,
+                cpu: ended.cpu,
+                is_cut_short: ended.late && left < limit,
+                stdout: ended.stdout,
+            })
         })
     }
 

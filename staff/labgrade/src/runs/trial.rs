@@ -31,6 +31,8 @@ pub(crate) struct Attempt {
     pub(crate) cpu: Duration,
     /// Whether the time for the submission ended first. Runs without a result are then not tried again.
     pub(super) is_cut_short: bool,
+    /// The output of the process. No verdict may depend on it.
+    pub(super) stdout: String,
 }
 
 /// A test while it is being judged.
@@ -205,7 +207,12 @@ mod tests {
             };
             let runs: BTreeMap<_, _> = seeds.iter().filter_map(one).collect();
             let broken = (runs.len() < seeds.len()).then(|| "it ended".to_owned());
-            Ok(Attempt { answer: Answer { runs, broken }, cpu: Duration::from_secs(1), is_cut_short: false })
+            Ok(Attempt {
+                answer: Answer { runs, broken },
+                cpu: Duration::from_secs(1),
+                is_cut_short: false,
+                stdout: String::new(),
+            })
         };
         while !trial.is_over() {
             trial.advance(usize::MAX, &mut run).unwrap();
@@ -290,7 +297,12 @@ mod tests {
             let runs = ended
                 .map(|seed| (*seed, FinishedRun { became: run_result(*seed), ..FinishedRun::unknown("no") }));
             let answer = Answer { runs: runs.collect(), broken: None };
-            Ok(Attempt { is_cut_short: answer.runs.len() < seeds.len(), answer, cpu: Duration::ZERO })
+            Ok(Attempt {
+                is_cut_short: answer.runs.len() < seeds.len(),
+                answer,
+                cpu: Duration::ZERO,
+                stdout: String::new(),
+            })
         };
         while !trial.is_over() {
             trial.advance(2, run).unwrap();

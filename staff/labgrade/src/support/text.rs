@@ -48,6 +48,11 @@ pub(crate) fn printable(text: &str) -> String {
     text.replace(controls, "\u{fffd}")
 }
 
+/// Like [`printable`], but keeps the lines.
+pub(crate) fn printable_lines(text: &str) -> String {
+    Vec::from_iter(text.replace('\t', "    ").lines().map(printable)).join("\n")
+}
+
 /// A short reason why a submission was refused.
 pub(crate) fn first_line(why: &str) -> &str {
     why.lines().next().unwrap_or_default().trim_end_matches(':')

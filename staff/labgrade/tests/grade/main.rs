@@ -15,3 +15,4 @@ mod releases;
 mod rosters;
 mod scoring;
 mod similarity;
+mod stories;

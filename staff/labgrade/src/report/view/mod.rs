@@ -19,7 +19,7 @@ use lab::grading::scoring::Scoring;
 use crate::intake::policy::Visibility;
 use crate::record::sum::{Kind, Sum, Term};
 use crate::runs::results::{Results, State, Status};
-use crate::support::text::{printable, shortened};
+use crate::support::text::{printable, printable_lines, shortened};
 pub(crate) use row::{Row, Subject};
 pub(crate) use shown_tests::Page;
 use shown_tests::ShownTests;
@@ -45,6 +45,8 @@ pub(crate) struct StudentView {
     causes: Vec<(Visibility, String)>,
     /// What the student should know beside the points.
     remarks: Vec<String>,
+    /// The last paragraph of the summary. It is never cut, because it ends with a command.
+    story: Option<String>,
     pub(crate) pages: Vec<Page>,
     /// Real time, in seconds.
     pub(crate) seconds: f64,
@@ -95,6 +97,7 @@ impl StudentView {
             own_grades: own_grades.map(|line| printable(line)).collect(),
             causes,
             remarks,
+            story: shown.story(),
             pages: shown.pages(),
             seconds: results.seconds,
             not_judged: results.tests.iter().filter(|test| test.status == Status::NotJudged).count(),
@@ -115,10 +118,13 @@ impl StudentView {
 
     /// Whether the summary says more than the points of the tests.
     pub(crate) fn has_remarks(&self) -> bool {
-        !(self.sum.has_only_tests() && self.causes.is_empty() && self.remarks.is_empty())
+        !(self.sum.has_only_tests()
+            && self.causes.is_empty()
+            && self.remarks.is_empty()
+            && self.story.is_none())
     }
 
-    /// The points that count, their terms, the causes of the lost points, and the remarks.
+    /// The points that count, their terms, the causes of the lost points, the remarks, and the story.
     pub(crate) fn summary(&self) -> String {
         let has_points = !matches!(self.state, State::Unfinished | State::Unread(_));
         let has_terms = has_points && !self.sum.has_only_tests();
@@ -167,7 +173,8 @@ impl StudentView {
         }
         lines.extend(self.remarks.iter().cloned());
         lines.extend(self.release.iter().map(|name| format!("Tests: release {name} of the Raft labs")));
-        shortened(&lines.join("\n"), self.summary_max, row::CUT)
+        let summary = shortened(&lines.join("\n"), self.summary_max, row::CUT);
+        self.story.iter().fold(summary, |summary, story| format!("{summary}\n\n{story}"))
     }
 }
 
@@ -221,9 +228,4 @@ fn points_of_labs(results: &Results, sum: &Sum) -> Vec<(Lab, f64)> {
         points.iter_mut().for_each(|points| *points *= sum.points_max / results.points_max());
     }
     labs.into_iter().zip(apportioned(&points, sum.points)).collect()
-}
-
-/// The text without control characters. It may contain the names of a student's files.
-fn printable_lines(text: &str) -> String {
-    Vec::from_iter(text.replace('\t', "    ").lines().map(printable)).join("\n")
 }

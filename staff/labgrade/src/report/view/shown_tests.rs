@@ -8,6 +8,7 @@ use lab::grading::rounding::rounded;
 use lab::grading::scoring::{Deduction, Scoring, UNTESTED};
 use lab::outcome::violation_summary::{ViolationSummary, replay_command};
 use lab::outcome::warnings::{CountedWarning, WarningKind};
+use lab::system::files::fingerprint;
 use labrecord::rules;
 use labsim_protocol::Platform;
 
@@ -15,7 +16,9 @@ use super::costs::{Cost, costs};
 use super::failure::{Failure, SecretFailure};
 use super::row::Row;
 use crate::intake::policy::Visibility;
-use crate::runs::results::{ExampleRun, GradedTest, NOT_RUNNABLE, Results, State, Status, number, total};
+use crate::runs::results::{
+    ExampleRun, GradedStory, GradedTest, NOT_RUNNABLE, Results, State, Status, number, total,
+};
 
 /// The number of relaxed checks that a summary quotes.
 const RELAXED_MAX: usize = 8;
@@ -253,6 +256,22 @@ impl<'a> ShownTests<'a> {
             format!("A run with a secret seed has no report. To look for a seed of your own: {command}")
         }));
         remarks
+    }
+
+    /// The story, with the command that saves and plays it.
+    pub(super) fn story(&self) -> Option<String> {
+        let mut public =
+            self.causes.iter().filter(|(cause, test)| self.results.is_public(test, &cause.breach));
+        let (GradedStory { text, moves }, test) =
+            public.find_map(|(cause, test)| Some((cause.story.as_ref()?, *test)))?;
+        // The story of a later grade needs another file.
+        let name = format!("grade-{:04x}", fingerprint([moves.as_bytes()]) as u16);
+        Some(format!(
+            "A story for the failure of {} shows {text}\n\
+             It needs no particular compiler or processor. To save it as a test of your own, and play it:\n\
+             cargo lab play --save {name} --moves \"{moves}\"",
+            self.name(test)
+        ))
     }
 
     pub(super) fn pages(&self) -> Vec<Page> {

@@ -1,0 +1,105 @@
+//! Searches for the story of a submission's first cause. Unlike a seed, a story fails with any compiler and processor.
+//!
+//! The search comes after all verdicts, and changes none. It begins only from a run whose report the student may read,
+//! so its jail gets no secret. The code under test may have written any part of the story.
+
+use std::io;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use labrecord::story::{self, LABS, Story, USUAL_WALKS, WALKS};
+use labsim_protocol::variable::{ATTACH_LOG, SHOWS};
+
+use super::evidence::Evidence;
+use super::results::{GradedStory, Results};
+use super::session::{Session, Watch};
+use crate::support::text::{printable_lines, shortened};
+
+/// The limit of real time for the search. Most take a few seconds.
+const BUDGET: Duration = Duration::from_secs(30);
+/// The part of the submission's time that the search leaves for ending its jail and writing the results.
+const RESERVE: Duration = Duration::from_secs(5);
+/// The limit for the text of a story, and for its moves, in bytes. A line of cmd.exe may have 8,191 characters.
+const LENGTH_MAX: usize = 4000;
+
+/// Adds a story to complete `results`, if the search finds one in time. Returns an error only if the results cannot be
+/// written.
+pub(super) fn add(
+    session: &Session,
+    evidence: &Evidence<'_>,
+    results: &mut Results,
+    watch: &Watch<'_>,
+) -> io::Result<()> {
+    let Some((cause, test)) = first_cause(results) else { return Ok(()) };
+    let Some(suite) = evidence.suite_of(test) else { return Ok(()) };
+    let Some(until) = deadline(Instant::now(), session.deadline(RESERVE)) else { return Ok(()) };
+    // The grade counts even if its host ends the grader during the search.
+    (watch.write)(results)?;
+    (watch.doing)("searching for a story");
+    let mut variables = session.policy.variables_of_replay(&[]);
+    variables.extend([(SHOWS, "all".into()), (ATTACH_LOG, "1".into()), (WALKS, USUAL_WALKS.to_string())]);
+    let cause = &mut results.causes[cause];
+    let (test, seed) = (&cause.test, cause.breach.example.seed);
+    let search = |sources: &Path| session.run(suite, test, &[seed], &variables, Some(sources), Some(until));
+    match evidence.with_sources(suite, search) {
+        Ok(attempt) => {
+            cause.story = attempt.stdout.lines().find_map(story::decode).as_ref().and_then(checked)
+        }
+        Err(error) => results.staff_notes.push(format!("the search for a story failed: {error}")),
+    }
+    Ok(())
+}
+
+/// The positions of the first cause that can have a story, and of its test.
+fn first_cause(results: &Results) -> Option<(usize, usize)> {
+    results.causes.iter().enumerate().find_map(|(position, cause)| {
+        let (place, test) = results.tests.iter().enumerate().find(|(_, test)| test.name == cause.test)?;
+        // A saved story runs with all rules, so it would stop at one that this run had broken before.
+        let is_first_of_run = cause.breach.after.is_empty();
+        (is_first_of_run && LABS.contains(&test.lab.name()) && results.is_public(test, &cause.breach))
+            .then_some((position, place))
+    })
+}
+
+/// The end of a search that begins `now`. Returns `None` if the `latest` end has passed.
+fn deadline(now: Instant, latest: Option<Instant>) -> Option<Instant> {
+    latest.into_iter().chain([now + BUDGET]).min().filter(|until| *until > now)
+}
+
+/// Students and staff paste the moves into a shell, between double quotes. So this returns `None` for a story with any
+/// character that the search does not use.
+fn checked(Story { text, scenario, .. }: &Story) -> Option<GradedStory> {
+    let moves = Vec::from_iter(scenario.lines()).join("; ");
+    let is_plain = scenario.chars().all(|letter| letter.is_ascii_alphanumeric() || " \n_->".contains(letter));
+    let text = shortened(&printable_lines(text), LENGTH_MAX, " [...]");
+    (is_plain && moves.starts_with("servers ") && moves.len() <= LENGTH_MAX)
+        .then_some(GradedStory { text, moves })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_search_ends_with_its_budget_or_with_the_time_of_the_submission() {
+        let now = Instant::now();
+        assert_eq!(deadline(now, None), Some(now + BUDGET));
+        assert_eq!(deadline(now, Some(now + BUDGET * 2)), Some(now + BUDGET));
+        assert_eq!(deadline(now, Some(now + BUDGET / 2)), Some(now + BUDGET / 2));
+        assert_eq!(deadline(now + BUDGET, Some(now)), None);
+    }
+
+    #[test]
+    fn a_story_is_short_and_means_nothing_to_a_shell_or_a_terminal() {
+        let with_move = |statement: &str| {
+            let text = "\u{1b}[2J\u{202e}\n".repeat(LENGTH_MAX);
+            checked(&Story { is_same: true, text, scenario: format!("servers 3\n{statement}\n") })
+        };
+        let GradedStory { text, moves } = with_move("deliver pre-vote 0 -> 1").unwrap();
+        assert_eq!(moves, "servers 3; deliver pre-vote 0 -> 1");
+        assert!(text.len() < LENGTH_MAX + 10 && !text.contains(['\u{1b}', '\u{202e}']));
+        for statement in ["\"", "\u{201d}", "$A", "`a`", "%A%", "!", "\\", "a\rb", &"a".repeat(LENGTH_MAX)] {
+            assert!(with_move(statement).is_none(), "{statement}");
+        }
+    }
+}
