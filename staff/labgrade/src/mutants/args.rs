@@ -14,7 +14,8 @@ use super::combiner::DRAWN;
 /// sources change. If you ask for more seeds, or after an interruption, a correct variant continues where it
 /// stopped.
 ///
-/// Exit code: 0 if all safety mutants were killed and no correct variant was accused, 1 if not, 2 if the
+/// Exit code: 0 if all safety mutants were killed or got their expected warning, and no correct variant
+/// was accused, 1 if not, 2 if the
 /// command itself failed.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:

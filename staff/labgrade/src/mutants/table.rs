@@ -90,7 +90,7 @@ impl Line {
         line
     }
 
-    /// Whether the result is as it should be: a safety mutant was killed, a correct solution was not, and
+    /// Whether the result is as it should be: a safety mutant was noticed, a correct solution was not, and
     /// every run has a verdict.
     pub(super) fn is_good(&self) -> bool {
         let is_right = match self.kind {
@@ -119,6 +119,7 @@ impl Line {
             (SolutionKind::Equivalent, true) => "silent",
             (SolutionKind::Equivalent, false) => "OBJECTED",
             (_, true) => "SURVIVED",
+            (_, false) if self.objection == WARNING => "warned",
             (_, false) => "killed",
         };
         let result = match (self.seeds, self.cpu_s) {
@@ -144,7 +145,13 @@ impl Table {
         let correct = self.0.iter().filter(|line| line.kind == SolutionKind::Correct);
         let accused = correct.clone().filter(|line| !line.test.is_empty()).count();
         let (killed, all, correct) = (killed(&safety, u32::MAX), safety.len(), correct.count());
-        format!("killed {killed} of {all} safety {bugs}; accused {accused} of {correct} correct variants")
+        let warned = match warned(&safety) {
+            0 => String::new(),
+            count => format!(" by a failed test, and only warned of {count}"),
+        };
+        format!(
+            "killed {killed} of {all} safety {bugs}{warned}; accused {accused} of {correct} correct variants"
+        )
     }
 
     pub(super) fn read(csv: &[u8]) -> io::Result<Table> {
@@ -188,10 +195,10 @@ impl Table {
              **{}**\n\n\
              A bug counts once for each solution that it is planted in; [these \
              figures](staff/localization.md#known-bugs) count it only once. It \
-             is killed if a test fails, or prints the warning that the bug's record expects. A warning \
-             costs no points. All tests run, including those that [a policy must \
+             is killed if a test fails. For some bugs, the tests are only expected to warn. A warning is \
+             no kill, and costs no points. All tests run, including those that [a policy must \
              name](staff/policy.md#points).\n\n\
-             | lab | safety bugs | killed | only by a warning | by the first seed | within {SOON} seeds |\n\
+             | lab | safety bugs | fail a test | only get a warning | fail with the first seed | within {SOON} seeds |\n\
              |---|---|---|---|---|---|\n",
             self.summary("bugs")
         );
@@ -199,7 +206,7 @@ impl Table {
         safety.iter().for_each(|line| labs.entry(&line.lab).or_default().push(line));
         for (lab, lines) in &labs {
             let [all, first, soon] = [u32::MAX, 1, SOON].map(|within| killed(lines, within));
-            let warned = lines.iter().filter(|line| line.objection == WARNING).count();
+            let warned = warned(lines);
             page += &format!("| {lab} | {} | {all} | {warned} | {first} | {soon} |\n", lines.len());
         }
         let earlier = self.0.iter().filter(|line| line.earlier).count();
@@ -257,9 +264,15 @@ impl Table {
     }
 }
 
-/// The number of mutants killed within this many seeds.
+/// The number of mutants that fail a test within this many seeds.
 fn killed(lines: &[&Line], within: u32) -> usize {
-    lines.iter().filter(|line| line.seeds.is_some_and(|seeds| seeds <= within)).count()
+    let failed = lines.iter().filter(|line| line.objection != WARNING);
+    failed.filter(|line| line.seeds.is_some_and(|seeds| seeds <= within)).count()
+}
+
+/// The number of mutants that only get the warning that their record expects.
+fn warned(lines: &[&Line]) -> usize {
+    lines.iter().filter(|line| line.objection == WARNING).count()
 }
 
 /// The number of tests and seeds in each lab.
@@ -311,8 +324,8 @@ mod tests {
         table.0[4].test = "votes_2A".into();
         let page = page(&table);
         for part in [
-            "**killed 2 of 3 safety bugs; accused 1 of 1 correct variants**",
-            "| 2A | 3 | 2 | 1 | 1 | 1 |",
+            "**killed 1 of 3 safety bugs by a failed test, and only warned of 1; accused 1 of 1 correct variants**",
+            "| 2A | 3 | 1 | 1 | 1 | 1 |",
             "| 2-b | a \\| b | votes_2A | 5 |",
             "| 3-c | a \\| b |  | never |",
             "2 tests and rules each find a bug that no other finds. The column `missed_without` names them.",
@@ -322,6 +335,16 @@ mod tests {
             assert!(page.lines().any(|line| line == part), "{part}\n{page}");
         }
         assert!(!page.contains("earlier state"));
+    }
+
+    #[test]
+    fn the_published_page_has_the_totals_of_the_published_table() {
+        let read = |name| {
+            std::fs::read_to_string(format!("{}/../../docs/{name}", env!("CARGO_MANIFEST_DIR"))).unwrap()
+        };
+        let page = page(&Table::read(read("kill-matrix.csv").as_bytes()).unwrap());
+        let head = page.split_once("\nNot tried yet").unwrap().0.replace("t.csv", "kill-matrix.csv");
+        assert!(read("kill-matrix.md").starts_with(&head), "it must begin with:\n{head}");
     }
 
     #[test]
