@@ -198,7 +198,8 @@ impl Table {
              is killed if a test fails. For some bugs, the tests are only expected to warn. A warning is \
              no kill, and costs no points. All tests run, including those that [a policy must \
              name](staff/policy.md#points).\n\n\
-             | lab | safety bugs | fail a test | only get a warning | fail with the first seed | within {SOON} seeds |\n\
+             | lab | safety bugs | fail a test | only get a warning | fail with the first seed \
+             | within {SOON} seeds |\n\
              |---|---|---|---|---|---|\n",
             self.summary("bugs")
         );
