@@ -22,7 +22,7 @@ pub struct Args {
 pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let Some(directory) = program_directory(Workspace::find()?.root(), "labjob") else {
         return Err(io::Error::other(
-            "this tree has no `labjob`, which runs MapReduce: if your course has that lab, \
+            "this project has no `labjob`, which runs MapReduce: if your course has that lab, \
              `cargo lab update` brings it",
         ));
     };

@@ -27,7 +27,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let workspace = Workspace::find()?;
     if program_directory(workspace.root(), "labserve").is_none() {
         return Err(io::Error::other(
-            "this tree has no `labserve`, which runs the key/value service of course 2023: \
+            "this project has no `labserve`, which runs the key/value service of course 2023: \
              `cargo lab update --course 2023` brings both",
         ));
     }

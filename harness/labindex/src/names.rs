@@ -113,7 +113,7 @@ impl Resolver {
 /// The message for a word that means a `lab`, or a test of it, which the course has and the tree lacks.
 pub fn not_released(word: &str, lab: &str) -> String {
     format!(
-        "`{word}` is not released yet: this tree has no tests of lab {lab}. Once your course releases it, \
+        "`{word}` is not released yet: this project has no tests of lab {lab}. Once your course releases it, \
          run `cargo lab update`"
     )
 }

@@ -57,7 +57,9 @@ impl Tree {
             _ if !filters.is_empty() => Ok(filters),
             Some(lab) if self.crate_of(lab).is_some() => Err(format!("no test matches `{word}`")),
             Some(lab) => Err(not_released(word, lab)),
-            None => Err(format!("there is no lab `{word}` in this tree; `cargo lab status` lists its labs")),
+            None => {
+                Err(format!("there is no lab `{word}` in this project; `cargo lab status` lists its labs"))
+            }
         }
     }
 

@@ -136,7 +136,7 @@ describe("cargo lab play", { skip }, () => {
       await playing([], page => type(page, "timeout 0", "sleep 20ms", "start 0 x", `save ${name}`));
       const saved = readFileSync(`${ROOT}/${file}`, "utf8");
       for (const [more, code, said] of [
-        ["", 0, /holds/], ["expect not leads 0", 1, /txt failed after.*txt:7/s], ["deliver vote 0 -> 9", 2, /txt:7: expected a server from 0 to 4/], ["start 1 y", 3, /txt:7: no verdict/],
+        ["", 0, /passes/], ["expect not leads 0", 1, /txt failed after.*txt:7/s], ["deliver vote 0 -> 9", 2, /txt:7: expected a server from 0 to 4/], ["start 1 y", 3, /txt:7: no verdict/],
       ] as const) {
         writeFileSync(`${ROOT}/${file}`, "\ufeff" + saved + more, code === 0 ? "utf16le" : "utf8");
         const ran = run("play", file);

@@ -20,7 +20,7 @@ use crate::engine::workspace::tree_around;
 
 /// Prints a completion script for a shell
 ///
-/// The script completes commands and options and, inside a tree of the labs, the names of labs and tests.
+/// The script completes commands and options and, inside a project of the labs, the names of labs and tests.
 /// PowerShell and Elvish complete commands and options only. You can choose the name of the command, because
 /// cargo does not let `cargo lab` be completed.
 #[derive(Debug, clap::Args)]

@@ -29,5 +29,5 @@ pub(crate) fn fit(whole: Command, root: &Path) -> Command {
     let list = names.list(labs.iter().copied());
     whole
         .mut_subcommands(fit)
-        .after_help(format!("Begin with `cargo lab watch`. The labs of this tree: {list}."))
+        .after_help(format!("Begin with `cargo lab watch`. The labs of this project: {list}."))
 }

@@ -12,7 +12,7 @@ use crate::system::files::resolved;
 use crate::system::git;
 use crate::version;
 
-/// Makes a new tree to work in, as a git repository
+/// Makes a new project to work in, as a git repository
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   cargo lab new my-raft                  Raft and the services on it, as MIT taught them in 2023
@@ -20,7 +20,7 @@ use crate::version;
 pub struct Args {
     /// A directory that does not exist yet or is empty
     directory: PathBuf,
-    /// The course whose labs the tree has, by the year in which MIT taught it [default: your staff's, or
+    /// The course whose labs the project has, by the year in which MIT taught it [default: your staff's, or
     /// 2023]
     #[arg(long, value_enum)]
     course: Option<Syllabus>,
@@ -80,7 +80,7 @@ fn place(directory: &Path) -> io::Result<PathBuf> {
     let out = resolved(&out);
     match fs::read_dir(&out).map(|mut entries| entries.next().is_some()) {
         Ok(true) if crate::engine::workspace::has_lab(&out) => {
-            return Err(refused("is already a tree of the labs: run `cargo lab update` in it"));
+            return Err(refused("is already a project of the labs: run `cargo lab update` in it"));
         }
         Ok(true) => return Err(refused("is not empty: choose another name")),
         Err(error) if error.kind() != io::ErrorKind::NotFound => {
@@ -90,7 +90,7 @@ fn place(directory: &Path) -> io::Result<PathBuf> {
     }
     if let Some(tree) = tree_around(&out) {
         return Err(refused(&format!(
-            "is inside a tree of the labs, {}: choose a place outside of it",
+            "is inside a project of the labs, {}: choose a place outside of it",
             tree.display()
         )));
     }

@@ -41,7 +41,7 @@ pub fn hand_over(arguments: &[OsString]) -> Option<io::Result<ExitCode>> {
     match (course, is_staffs) {
         (Some(course), _) => Some(start(course.root(), &command, arguments)),
         (None, true) => Some(Err(io::Error::other(format!(
-            "`{command}` is a command for staff: it works in the course's own tree, which has `staff/labgrade` in it"
+            "`{command}` is a command for staff: it works in the staff's clone, which has `staff/labgrade` in it"
         )))),
         (None, false) => None,
     }

@@ -17,7 +17,7 @@ pub(crate) fn fetch(source: &str) -> io::Result<Files> {
     if directory.join(Release::FILE).is_file() {
         return read(directory);
     }
-    let no_release = || io::Error::other("it is not a package or tree that staff made with a course.toml");
+    let no_release = || io::Error::other("it is not a package or project that staff made with a course.toml");
     if !source.contains(':') && !directory.join("HEAD").is_file() {
         return Err(fs::metadata(directory).err().unwrap_or_else(no_release));
     }

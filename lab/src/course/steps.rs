@@ -119,7 +119,7 @@ impl LabSteps {
         let Some(path) = path.filter(|_| lab.package().is_in(root)) else { return Ok(None) };
         let wrong = |error: &dyn std::fmt::Display| io::Error::other(format!("{}: {error}", path.display()));
         let text = read_text(&path).map_err(|error| wrong(&error))?;
-        let newer = "If the tree is newer than this command, install the command again.";
+        let newer = "If the project is newer than this command, install the command again.";
         let mut lab: LabSteps = toml::from_str(&text).map_err(|error| wrong(&format!("{error}{newer}")))?;
         let has_step = |test: &String| lab.steps.iter().any(|step| step.tests.contains(test));
         let others: Vec<String> =

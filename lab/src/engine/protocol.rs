@@ -134,7 +134,7 @@ pub(crate) fn witnessed(left: &[u8], output: &[u8]) -> Result<(u64, FinishedRun)
         )),
         Ok(_) => Err("it reported no run".into()),
         Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => {
-            Err("it ended before the test did, or its tree is older than this command".into())
+            Err("it ended before the test did, or its project is older than this command".into())
         }
         Err(error) => Err(error.to_string()),
     }

@@ -171,11 +171,11 @@ impl Recorded {
         self.located.places.iter().any(|place| place.call.is_some())
     }
 
-    /// The paths of the files, one per line. Scripts find them by their labels, so the timeline stays `page`.
+    /// The paths of the files, one per line.
     pub fn places(&self) -> String {
-        let places = [("report", &self.report), ("log", &self.log), ("page", &self.page)];
+        let places = [("report", &self.report), ("log", &self.log), ("timeline", &self.page)];
         let there = places.iter().filter_map(|(what, path)| Some((what, path.as_ref()?)));
-        there.map(|(what, path)| format!("  {what:<8}{}\n", path.display())).collect()
+        there.map(|(what, path)| format!("  {what:<7} {}\n", path.display())).collect()
     }
 }
 

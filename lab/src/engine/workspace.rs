@@ -57,7 +57,7 @@ impl Workspace {
     pub fn find() -> io::Result<Workspace> {
         let root = tree_around(&env::current_dir()?).ok_or_else(|| {
             io::Error::other(
-                "this directory is not in a tree of the labs: change into yours, or make one: cargo lab new my-raft",
+                "this directory is not in a project of the labs: change into yours, or make one: cargo lab new my-raft",
             )
         })?;
         Ok(Workspace { root })
@@ -259,7 +259,7 @@ impl Test {
 /// The error message for a filter that matches none of `tests`.
 fn no_such_test(filter: &str, tests: &[String], names: &Names) -> String {
     if let Ok(labs) = names.labs(filter) {
-        return format!("this tree has no tests of lab {}", labs[0]);
+        return format!("this project has no tests of lab {}", labs[0]);
     }
     let has_tests = |lab: &Lab| tests.iter().any(|test| lab.has(test));
     if let Some(lab) = names.syllabus().labs().find(|lab| lab.has(&filter.to_uppercase()) && !has_tests(lab))
@@ -292,7 +292,7 @@ mod tests {
     fn a_filter_without_matches_gets_a_hint() {
         let names = TESTS.map(str::to_owned);
         for (filter, hint) in [
-            ("3a", "this tree has no tests of lab 3A"),
+            ("3a", "this project has no tests of lab 3A"),
             ("basic_agre_2B", "no test has \"basic_agre_2B\" in its name; did you mean basic_agree_2B?"),
             ("test_figure_8", "did you mean figure8_2C?"),
             ("test_basic_3a", "`test_basic_3a` is not released yet"),

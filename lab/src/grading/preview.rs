@@ -24,7 +24,7 @@ impl Preview {
     /// Checks the tree at `root`.
     pub(crate) fn of(root: &Path) -> Preview {
         Preview::read(root).unwrap_or_else(|error| Preview {
-            notes: vec![format!("(the tree could not be checked: {error})")],
+            notes: vec![format!("(the project could not be checked: {error})")],
             ..Preview::default()
         })
     }
@@ -59,9 +59,12 @@ impl Preview {
     pub(crate) fn text(&self) -> Option<String> {
         let indented = |text: &str| text.lines().map(|line| format!("\n  {line}")).collect::<String>();
         let refusal =
-            self.refusal.iter().map(|why| format!("The grader would refuse this tree:{}", indented(why)));
+            self.refusal.iter().map(|why| format!("The grader would refuse this project:{}", indented(why)));
         let notes = (!self.notes.is_empty()).then(|| {
-            format!("If you handed in this tree, the grader would say:{}", indented(&self.notes.join("\n")))
+            format!(
+                "If you handed in this project, the grader would say:{}",
+                indented(&self.notes.join("\n"))
+            )
         });
         Some(refusal.chain(notes).collect::<Vec<_>>().join("\n")).filter(|text| !text.is_empty())
     }

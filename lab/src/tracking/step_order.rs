@@ -44,7 +44,7 @@ impl StepOrder {
         if labs.is_empty() || from.is_some() && first.is_none() {
             let lab = from.map_or(String::new(), |lab| format!(" of lab {lab}"));
             let why = format!(
-                "this tree has no docs/steps or other steps{lab}, but `cargo lab run` works without them"
+                "this project has no docs/steps or other steps{lab}, but `cargo lab run` works without them"
             );
             return Err(io::Error::other(why));
         }

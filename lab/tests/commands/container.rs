@@ -235,7 +235,10 @@ fn the_grader_gets_the_places_that_the_command_names() {
     assert!(!said.contains("source=~,"), "{said}");
     assert_says(&laptop.lab(&[], "handout --out /no-such-directory", 2), &["the top of a disk"]);
     laptop.git(&["init", "--separate-git-dir=../elsewhere"]);
-    assert_says(&laptop.lab(&[], "handout --out ../tree", 2), &["cannot see this tree's git repository"]);
+    assert_says(
+        &laptop.lab(&[], "handout --out ../tree", 2),
+        &["cannot see this directory's git repository"],
+    );
 }
 
 #[test]

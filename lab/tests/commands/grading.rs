@@ -30,7 +30,7 @@ fn run_watch_and_doctor_say_what_the_grader_would_refuse_or_ignore() {
     put(root, "raft/tests/suite.rs", &(fs::read_to_string(root.join("raft/tests/suite.rs")).unwrap() + "\n"));
     put(root, "kvraft/src/lib.rs", &format!("{GOOD}pub const S: &str = env!(\"PATH\");\n"));
     for command in commands {
-        let refusal = "The grader would refuse this tree:\n  It contains code that is not allowed";
+        let refusal = "The grader would refuse this project:\n  It contains code that is not allowed";
         let parts = [
             refusal,
             "kvraft/src/lib.rs:2:21: `env`",
@@ -109,7 +109,7 @@ fn doctor_names_a_crate_that_was_added_to_a_real_tree() {
         std::os::unix::fs::symlink("raft.rs", root.join("raft/src/other.rs")).unwrap();
         assert_says(
             &lab(&root, &["doctor"]).0,
-            &["would refuse this tree:\n  raft/src/other.rs: this is a link"],
+            &["would refuse this project:\n  raft/src/other.rs: this is a link"],
         );
     }
 }

@@ -67,11 +67,11 @@ fn a_failure_is_recorded_and_can_be_replayed() {
     assert_says(&said, &["---- b_2B with seed 5 ----", "\nnext: cargo lab replay b_2B 5@ab12\n"]);
     let reports = place.path().join("target/lab-reports");
     let page = reports.join("lab.b_2B-seed-5.timeline.html");
-    assert_says(&said, &[&format!("page    {}", page.display())]);
+    assert_says(&said, &[&format!("timeline {}", page.display())]);
     assert!(page.is_file() && !reports.join("lab.b_2B-seed-6.ndjson").exists());
 
     let said = output(place.path(), "replay b_2B 7@ab12 --log debug", 1);
-    assert_says(&said, &["logged at Ok(\"debug\")", "index 7 is lost", "report  ", "log     ", "page    "]);
+    assert_says(&said, &["logged at Ok(\"debug\")", "index 7 is lost", "report  ", "log     ", "timeline "]);
     assert!(!said.contains("was found with build"), "{said}");
     let report = fs::read_to_string(reports.join("lab.b_2B-seed-7.txt")).unwrap();
     assert!(report.contains("index 7 is lost"), "{report}");
@@ -150,7 +150,7 @@ fn status_shows_results_and_whether_the_sources_have_changed() {
     assert!(!said.contains("2B.1"), "{said}");
     fs::remove_dir_all(place.path().join("docs/steps")).unwrap();
     let said = output(place.path(), "status", 2);
-    assert_says(&said, &["this tree has no docs/steps"]);
+    assert_says(&said, &["this project has no docs/steps"]);
 }
 
 #[test]
@@ -169,7 +169,7 @@ fn mistakes_on_the_command_line_are_explained() {
     let place = tree(GOOD);
     for (arguments, hint) in [
         (&["run", "b_2B", "nothing_like_it"][..], "no test has \"nothing_like_it\" in its name"),
-        (&["run", "4a"], "this tree has no tests of lab 4A"),
+        (&["run", "4a"], "this project has no tests of lab 4A"),
         (&["test", "2B"], "a similar subcommand exists: 'run'"),
         (
             &["replay", "a_2A"],

@@ -50,8 +50,8 @@ fn an_empty_directory_is_filled_and_others_are_left_alone() {
     for (name, why) in [
         ("full", "is not empty: choose another name"),
         ("full/thesis.txt", "cannot be the new directory"),
-        ("empty", "is already a tree of the labs: run `cargo lab update`"),
-        ("empty/docs/another", "is inside a tree of the labs"),
+        ("empty", "is already a project of the labs: run `cargo lab update`"),
+        ("empty/docs/another", "is inside a project of the labs"),
     ] {
         let (said, done) = lab(at, &["new", name], &[]);
         assert!(!done);
@@ -154,7 +154,7 @@ fn command_tree_and_update_name_the_release() {
 #[test]
 fn outside_a_tree_the_error_says_how_to_create_one() {
     let place = tempfile::tempdir().unwrap();
-    let error = "is not in a tree of the labs: change into yours, or make one: cargo lab new my-raft";
+    let error = "is not in a project of the labs: change into yours, or make one: cargo lab new my-raft";
     for command in ["update", "run 2A"] {
         assert_says(&output(place.path(), command, 2), &[error]);
     }

@@ -28,10 +28,10 @@ pub(crate) struct Args {
     /// A program and its arguments
     #[arg(trailing_var_arg = true)]
     command: Vec<OsString>,
-    /// Remove the builds of this tree. Its reports and progress stay
+    /// Remove the builds of this project. Its reports and progress stay
     #[arg(long)]
     clean: bool,
-    /// Remove the builds of all trees, also of renamed and deleted ones, and the downloaded crates
+    /// Remove the builds of all projects, also of renamed and deleted ones, and the downloaded crates
     #[arg(long)]
     clean_all: bool,
 }

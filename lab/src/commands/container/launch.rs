@@ -79,7 +79,7 @@ impl Container {
         let is_clone = root.join("staff").is_dir();
         if is_clone && !root.join(".git").is_dir() && git::repository_around(root).is_some() {
             return Err(io::Error::other(
-                "the container cannot see this tree's git repository: use a clone of its own, not a worktree or a \
+                "the container cannot see this directory's git repository: use a clone of its own, not a worktree or a \
                  part of another repository",
             ));
         }

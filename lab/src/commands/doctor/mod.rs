@@ -21,10 +21,10 @@ use crate::terminal::text::folded;
 
 /// Checks what this machine lacks for the labs, and why it matters
 ///
-/// In a tree of the labs, it also shows whatever the grader would refuse or ignore there.
+/// In a project of the labs, it also shows whatever the grader would refuse or ignore there.
 ///
 /// Exit code: 0 if the labs work, though perhaps slower or less exactly than on other machines; 1 if
-/// something necessary is missing, or the grader would refuse the tree or lacks a crate that you added;
+/// something necessary is missing, or the grader would refuse the project or lacks a crate that you added;
 /// 2 if the check itself failed.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:
@@ -60,7 +60,7 @@ const NO_VIRTUAL_TIME: &str = "tests run in real time: a lab takes minutes, a fa
 const NO_ENGINE: &str =
     "`cargo lab` runs no test until it can start a container, or you set LAB_CONTAINER=no";
 const NOT_ENTERED: &str =
-    "the container itself was not checked: repeat this command in your tree, without LAB_TIME";
+    "the container itself was not checked: repeat this command in your project, without LAB_TIME";
 const NO_GIT: &str = "only staff need it: `handout` and `mutants` ask git which files belong to the course";
 
 /// Runs `cargo lab doctor`, with the checks in `more` at the end.
@@ -119,7 +119,7 @@ pub fn run(more: &[&dyn Fn() -> Finding]) -> io::Result<ExitCode> {
         "\n{}",
         match (missing, loses_points, preview.notes.is_empty()) {
             (true, ..) => "Something that the labs need is missing.",
-            (false, true, _) => "This machine is ready, but change the tree before you hand it in.",
+            (false, true, _) => "This machine is ready, but change the project before you hand it in.",
             (false, false, false) =>
                 "This machine is ready. Make sure that your code works without what the grader ignores.",
             (false, false, true) => "All that the labs need is there.",
@@ -141,7 +141,7 @@ fn course(tree: &Workspace) -> Option<Finding> {
                 .collect();
             (folded(&format!("{syllabus}: {}", labs.join(", ")), 22), Good)
         }
-        Err(error) => (error.to_string(), Missing("`cargo lab` cannot run the tests of this tree")),
+        Err(error) => (error.to_string(), Missing("`cargo lab` cannot run the tests of this project")),
     };
     Some(Finding { what: "course", found, state })
 }

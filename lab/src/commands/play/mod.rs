@@ -56,7 +56,7 @@ const OTHER_SCENARIOS: [&str; 5] = ["what", "exercise", "story", "servers", "sna
 /// You deliver, drop and copy messages, fire timers and crash servers, in a browser or at a prompt. The moves
 /// are a scenario, which you can save as a test. See docs/play.md.
 ///
-/// Without a terminal, a FILE is only run. Exit code: 0 if it holds, 1 if your code fails, 2 if the file is
+/// Without a terminal, a FILE is only run. Exit code: 0 if it passes, 1 if your code fails, 2 if the file is
 /// wrong or nothing could run, 3 if a line does not apply to your code.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
@@ -200,7 +200,7 @@ fn only_run(replayer: &Replayer, order: Order) -> io::Result<ExitCode> {
     let replay = replayer.run(order, &replayer.suite.reports())?;
     print!("{}", replay.output);
     let (text, code) = match replay.end {
-        End::Reached(_) => (format!("{file} holds"), 0),
+        End::Reached(_) => (format!("{file} passes"), 0),
         End::Failed { report, .. } => (report, exit::FAILED),
         End::DoesNotApply(line, why) => (format!("{file}:{line}: no verdict: {why}"), exit::UNKNOWN),
         End::Unknown(why) => (format!("{file}: no verdict: {why}"), exit::UNKNOWN),

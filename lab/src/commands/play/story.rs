@@ -1,4 +1,4 @@
-//! Runs the last story that a report has shown, to see whether an edit has repaired its fault.
+//! Runs the last story that a report has shown, to see whether an edit has repaired its bug.
 
 use std::{fs, io};
 
@@ -12,7 +12,7 @@ use crate::engine::suite::Suite;
 /// The result of a story with the present code.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum StoryVerdict {
-    Holds,
+    Passes,
     Fails,
     /// One of its moves cannot be made, or the run was inconclusive, for this reason.
     None(String),
@@ -21,7 +21,7 @@ pub(crate) enum StoryVerdict {
 impl StoryVerdict {
     pub(crate) fn sentence(&self) -> String {
         match self {
-            StoryVerdict::Holds => "the last story holds now".to_owned(),
+            StoryVerdict::Passes => "the last story passes now".to_owned(),
             StoryVerdict::Fails => "the last story still fails".to_owned(),
             StoryVerdict::None(why) => {
                 format!("the last story no longer applies, so it proves nothing: {why}")
@@ -42,7 +42,7 @@ pub(crate) fn try_last_story(suite: &Suite) -> io::Result<Option<StoryVerdict>> 
     let directory = tempfile::Builder::new().prefix("play-").tempdir_in(suite.reports())?;
     let order = Order { file: LAST_STORY.to_owned(), text, notes: None, pauses: true };
     Ok(Some(match replayer.run(order, directory.path())?.end {
-        End::Reached(_) => StoryVerdict::Holds,
+        End::Reached(_) => StoryVerdict::Passes,
         End::Failed { .. } => StoryVerdict::Fails,
         End::DoesNotApply(_, why) | End::Refused(why) | End::Unknown(why) => StoryVerdict::None(why),
     }))

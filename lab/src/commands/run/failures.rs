@@ -222,7 +222,7 @@ mod tests {
             Vec::from_iter(all.lines().filter_map(|it| it.strip_prefix("  ")?.split(' ').next())).join(" ")
         };
         assert!(!added("step 4 of docs/lab-2a.md").contains("guide"));
-        assert_eq!([added(&recorded.shown), added("cut")], ["", "guide report log page"]);
+        assert_eq!([added(&recorded.shown), added("cut")], ["", "guide report log timeline"]);
     }
 
     #[test]

@@ -41,11 +41,11 @@ use failures::Reports;
 /// Shows a line for each test, and a table at the end. If tests fail, it prints one report: that of the
 /// earliest step in the guide, with the path of its timeline and one next command.
 /// The other reports go to a file. It also prints the warnings of runs that passed, and whatever the grader
-/// would refuse or ignore in this tree. If a speed test has passed and no run has failed, it shows your costs
+/// would refuse or ignore in this project. If a speed test has passed and no run has failed, it shows your costs
 /// beside those of the reference solution.
 ///
 /// Exit code: 0 if all runs passed, 1 if some failed or broke a rule or, with --policy, the grader would refuse the
-/// tree, 2 if nothing could be run (no such test, code that does not compile), 3 if some runs were inconclusive and
+/// project, 2 if nothing could be run (no such test, code that does not compile), 3 if some runs were inconclusive and
 /// no other failed, 130 after Ctrl-C.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
@@ -230,7 +230,7 @@ fn select_graded(workspace: &Workspace, filters: &[String], policy: &Policy) -> 
         let absent: Vec<String> = absent_labs.chain(absent_tests).collect();
         if !absent.is_empty() {
             eprintln!(
-                "warning: the points leave out what the policy has and this tree has not: {}. `lab update` \
+                "warning: the points leave out what the policy has and this project has not: {}. `lab update` \
                  may bring it",
                 absent.join(", ")
             );

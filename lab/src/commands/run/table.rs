@@ -67,7 +67,7 @@ pub(super) fn points(selection: &Selection, tallies: &[Tally], policy: &Policy, 
     let line =
         |won| format!("{} of {} points for what the policy publishes", points_text(won), points_text(most));
     if preview.refusal.is_some() {
-        return format!("{}, because the grader would refuse this tree\n", line(0.0));
+        return format!("{}, because the grader would refuse this project\n", line(0.0));
     }
     let (deducted, mut losses) = losses(selection, tallies, policy);
     let costs = Vec::from_iter(losses.values().map(|losses| total(losses.iter().map(|loss| loss.lost))));

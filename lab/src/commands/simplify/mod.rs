@@ -36,7 +36,7 @@ use similar_runs::Neighbours;
 
 /// Finds the simplest run that fails in the same way
 ///
-/// For a test of Raft, first searches for a story: a few moves of `cargo lab play` that show the same fault. You can
+/// For a test of Raft, first searches for a story: a few moves of `cargo lab play` that show the same bug. You can
 /// save it as a test, which stays valid when you edit your code.
 ///
 /// Without a story, tries the test without lost messages, crashes and preemptions, with this seed and with others.

@@ -49,6 +49,6 @@ pub(super) fn new_file(root: &Path, test: &Test, name: &str) -> io::Result<PathB
 
 pub(super) fn save(story: &FoundStory, path: &Path) -> io::Result<()> {
     write_whole(path, &story.file)?;
-    println!("Saved as {}. `cargo lab run own_scenarios` fails until this fault is repaired.", shown(path));
+    println!("Saved as {}. `cargo lab run own_scenarios` fails until this bug is repaired.", shown(path));
     Ok(())
 }

@@ -64,7 +64,7 @@ pub(super) fn explore(
         results.retain(Result::is_ok);
     } else if results.iter().all(|result| matches!(result, Ok(None))) {
         let walks = counted(next.into_inner() - first_walk, "walk");
-        println!("{walks} of random moves on a paused cluster found no story of a fault");
+        println!("{walks} of random moves on a paused cluster found no story of a bug");
     }
     show(results, &suite.reports(), &mut io::stdout())
 }

@@ -35,7 +35,7 @@ const SEEDS: u64 = 1000;
 /// counts warnings. Ctrl-C ends the command with a summary. If you start it again, it continues from there, as
 /// long as your code has not changed.
 ///
-/// While the tests of Raft pass, a fifth of the time goes to random moves on a paused cluster. A fault that
+/// While the tests of Raft pass, a fifth of the time goes to random moves on a paused cluster. A bug that
 /// only they find is a warning with its story.
 ///
 /// Exit code: 0 if no run has failed, 1 if some have, in this session or before, 2 if nothing could be run, 3

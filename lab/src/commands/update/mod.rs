@@ -32,9 +32,9 @@ const EARLIEST: &str = include_str!("../../../earlier/fcb3217.txt");
 /// The maximum number of names shown for each kind of change.
 const NAMES: usize = 12;
 
-/// Brings the current tree to the newest release of the labs
+/// Brings the current project to the newest release of the labs
 ///
-/// A tree from your course's staff gets the labs that they have released, from their address. Any other tree
+/// A project from your course's staff gets the labs that they have released, from their address. Any other project
 /// gets those of this command.
 ///
 /// Shows the changes and asks before making them. Your own files, in src of the labs' crates, stay as they
@@ -44,7 +44,7 @@ const NAMES: usize = 12;
   cargo lab update                  shows what it would change, and asks
   cargo lab update --course 2026    changes to MIT's present labs, and keeps your Raft
   cargo lab update --undo           back to what was before; once more, and the update is there again
-  lab update                        in a tree that is older than this command")]
+  lab update                        in a project that is older than this command")]
 pub struct Args {
     /// Do not ask
     #[arg(long)]
@@ -52,7 +52,7 @@ pub struct Args {
     /// Undo the last update
     #[arg(long)]
     undo: bool,
-    /// Change to the labs of another course [default: the tree's]
+    /// Change to the labs of another course [default: the project's]
     #[arg(long, value_enum, conflicts_with = "undo")]
     course: Option<Syllabus>,
     /// Take the staff's release from this directory or git address [default: the address that they gave]
@@ -86,10 +86,10 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     if plan.changes.is_empty() {
         match staff_file::release(tree)? {
             Some(release) => {
-                println!("This tree has all that is released already: {}.", listed(release.labs));
+                println!("This project has all that is released already: {}.", listed(release.labs));
                 println!("It comes from {present} of the Raft labs.");
             }
-            None => println!("This tree has {present} of the labs already."),
+            None => println!("This project has {present} of the labs already."),
         }
         return Ok(ExitCode::SUCCESS);
     }
@@ -205,8 +205,8 @@ fn show(tree: &Path, plan: &Plan, present: &str, undo: bool) {
         }
     }
     match changes.get(version::FILE) {
-        Some(next) => println!("The tree goes from {present} to {}.", version::phrase(next.as_ref())),
-        None => println!("The tree stays at {present}."),
+        Some(next) => println!("The project goes from {present} to {}.", version::phrase(next.as_ref())),
+        None => println!("The project stays at {present}."),
     }
     if changes.contains_key(TOOLCHAIN) {
         println!("The compiler in {TOOLCHAIN} changes, so your seeds may give other runs.");

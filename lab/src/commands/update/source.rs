@@ -14,7 +14,8 @@ use crate::starter::checksums::{LIST, checksum};
 use crate::starter::student_files::is_student_file;
 use crate::starter::{self, Files, Release, listed};
 
-const BY_HAND: &str = "Get the newest package or tree from your staff, and run `cargo lab update --from DIR`";
+const BY_HAND: &str =
+    "Get the newest package or project from your staff, and run `cargo lab update --from DIR`";
 
 /// The files that the `tree` should have. `from` and `course` are the options of the command.
 pub(super) fn wanted(tree: &Path, from: Option<&str>, course: Option<Syllabus>) -> io::Result<Files> {
@@ -40,7 +41,7 @@ pub(super) fn wanted(tree: &Path, from: Option<&str>, course: Option<Syllabus>) 
         return Ok(new);
     }
     Err(io::Error::other(format!(
-        "nothing was changed: this tree has {lost}, which that release lacks. It may be an older one, or \
+        "nothing was changed: this project has {lost}, which that release lacks. It may be an older one, or \
          of another course. To follow it all the same, add `--course {}`: your own files stay",
         release.course
     )))

@@ -232,7 +232,7 @@ impl App {
                         if story.is_some() {
                             (self.story, self.story_news) = (Some(StoryVerdict::Fails), None);
                         }
-                        let page = recorded.page.as_ref().map(|page| format!("page    {}", page.display()));
+                        let page = recorded.page.as_ref().map(|page| format!("timeline {}", page.display()));
                         page.map(|page| story.unwrap_or_default() + &page)
                     }
                 };
@@ -623,7 +623,7 @@ mod tests {
             assert_eq!(line.is_some(), screen(&app).contains(&verdict.sentence()));
             line.is_some()
         };
-        let results = [StoryVerdict::Fails, StoryVerdict::Fails, StoryVerdict::Holds, StoryVerdict::Holds];
+        let results = [StoryVerdict::Fails, StoryVerdict::Fails, StoryVerdict::Passes, StoryVerdict::Passes];
         assert_eq!(results.map(&mut is_shown), [true, true, true, false]);
         press(&mut app, 's');
         assert!(screen(&app).contains("no failure with a story"));

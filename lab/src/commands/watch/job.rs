@@ -223,7 +223,9 @@ impl Work {
     fn send_preview(&mut self) {
         match self.preview.take().map(JoinHandle::join) {
             Some(Ok(preview)) => (self.send)(News::Checked(preview)),
-            Some(Err(_)) => (self.send)(News::Trouble("the tree could not be checked for the grader".into())),
+            Some(Err(_)) => {
+                (self.send)(News::Trouble("the project could not be checked for the grader".into()))
+            }
             None => {}
         }
     }

@@ -139,7 +139,7 @@ fn detail(app: &App, at: At, width: usize) -> Vec<Line> {
         add(Style::Strong, remark);
     }
     if let Some(verdict) = &app.story_news {
-        add(if *verdict == StoryVerdict::Holds { Style::Good } else { Style::Strong }, &verdict.sentence());
+        add(if *verdict == StoryVerdict::Passes { Style::Good } else { Style::Strong }, &verdict.sentence());
     }
     if let Some(text) = app.scenario.as_ref().map(|result| &result.text) {
         add(Style::Bad, text);

@@ -17,7 +17,7 @@ pub(super) fn lay_over(files: &mut Files, folder: &str, own: Files) -> Result<()
     for (name, contents) in &own {
         let place = place(name).ok_or_else(|| {
             format!(
-                "`files`: {folder}/{name} has no place in a student's tree. The folder may have \
+                "`files`: {folder}/{name} has no place in a student's project. The folder may have \
                  README.md, docs, and the tests, steps and src of a lab, as in raft/tests/ours.rs"
             )
         })?;

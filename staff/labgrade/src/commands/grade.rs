@@ -43,7 +43,7 @@ use crate::support::text;
 /// All of this happens in a jail. Writes the results in any of several formats.
 ///
 /// Exit code: 0 if there is a result, even a zero; 2 if grading could not begin; 3 if the submission could
-/// not be read or some tests could not be judged, through no fault of the submission; 130 after Ctrl-C.
+/// not be read or some tests could not be judged, for a reason outside the submission; 130 after Ctrl-C.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   cargo lab grade --submission alice.zip --format markdown --out results

@@ -170,7 +170,7 @@ pub(crate) fn around(directory: &Path) -> io::Result<PathBuf> {
     };
     directory.ancestors().find(is_course).map(Path::to_owned).ok_or_else(|| {
         io::Error::other(format!(
-            "which course? {} is not in the staff's tree of the labs: change into it, or name it by --course DIR",
+            "which course? {} is not in the staff's clone of the labs: change into it, or name it by --course DIR",
             directory.display()
         ))
     })

@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
 
-use crate::course::{assert_says, course, labgrade, put, said};
+use crate::course::{assert_says, course, file, labgrade, put, said};
 
 /// A stand-in for rustup, with the default 1.88.0 and also 1.90.0. Neither has Cargo, so the grader names its choice.
 const RUSTC: &str = r#"#!/bin/sh
@@ -51,6 +51,6 @@ fn no_token_of_a_registry_reaches_the_jail_of_the_build() {
     put(place, "home/config.toml", settings);
     let mut prepare = labgrade(place, &["grade", "--prepare", "--labs", "2A", "--work", "work"]);
     said(prepare.env("CARGO_HOME", place.join("home")), 0);
-    let taken = file(place, "work/cargo-home/config.toml");
+    let taken = file(place, "work/cargo/config.toml");
     assert!(taken.contains("mirror.test") && !taken.contains("PLANTED"), "{taken}");
 }

@@ -101,7 +101,7 @@ fn a_tree_from_before_the_staffs_file_follows_a_handout_without_a_package() {
     put(&clone, "course.toml", "course = 2023\nreleased = 3");
     assert_says(&lab(&clone, 2, "handout --release 4"), &["needs a course.toml with an `address`"]);
     lab(&clone, 0, "handout --out ../next");
-    assert_says(&lab(&tree, 2, "update --yes --from ../clone"), &["not a package or tree"]);
+    assert_says(&lab(&tree, 2, "update --yes --from ../clone"), &["not a package or project"]);
     assert_says(&lab(&tree, 0, "update --yes --from ../next"), &["New labs: 3A, 3B."]);
     assert_eq!(file(&tree, ".course-files"), file(&next, ".course-files"));
     assert_says(&lab(&tree, 2, "update --yes"), &["no address", "--from DIR"]);

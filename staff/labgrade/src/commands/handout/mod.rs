@@ -26,16 +26,16 @@ use crate::intake::code_similarity::KnownSolutions;
 use crate::intake::course::{Course, student_part, without_git};
 use crate::support::tree::Tree;
 
-/// Writes the tree that students get, without the solution
+/// Writes the project that students get, without the solution
 ///
 /// Takes the files that git tracks and replaces the solution by the starter files. Leaves out mutants, the
 /// staff's documents and all files that are not known to be for students. All files get the time of the last
 /// commit, or SOURCE_DATE_EPOCH.
 ///
-/// With a course.toml at the top of the clone, tree, package and image have only the labs that it releases,
+/// With a course.toml at the top of the clone, project, package and image have only the labs that it releases,
 /// and your own files. See docs/staff/course-in-an-hour.md.
 ///
-/// Exit code: 0 if the tree was written, 2 if not; then no partial tree is left.
+/// Exit code: 0 if the project was written, 2 if not; then no partial project is left.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   cargo lab handout --out ../my-raft
@@ -50,15 +50,15 @@ pub(crate) struct Args {
     /// Add this lab, if any, to `released` in course.toml, and push the package to the `address` there
     #[arg(long, value_name = "LAB", exclusive = true)]
     release: Option<Option<String>>,
-    /// The course whose labs the tree has, by the year in which MIT taught it [default: as in course.toml, or
+    /// The course whose labs the project has, by the year in which MIT taught it [default: as in course.toml, or
     /// 2023]
     #[arg(long, value_enum)]
     course: Option<Syllabus>,
-    /// The number of the last lab in the tree. In the default course, 2 leaves out the key/value service and
+    /// The number of the last lab in the project. In the default course, 2 leaves out the key/value service and
     /// the sharded store, and 3 only the sharded store [default: all labs]
     #[arg(long, value_name = "NUMBER")]
     lab: Option<u32>,
-    /// Add the sources of `cargo lab`, so that students can install it from this tree. Without a course.toml,
+    /// Add the sources of `cargo lab`, so that students can install it from this project. Without a course.toml,
     /// it carries the labs of all courses
     #[arg(long, conflicts_with_all = ["lab", "course"])]
     with_command: bool,
@@ -96,7 +96,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     if release.is_some() {
         println!("course.toml releases {} of course {syllabus}.", listed(labs));
     }
-    println!("A tree to work in is in {out}; there, `cargo lab run {first}` is the first goal.");
+    println!("A project to work in is in {out}; there, `cargo lab run {first}` is the first goal.");
     if args.with_command {
         println!(
             "`cargo install --locked --path {out}/lab` installs `cargo lab`, or `cargo install --locked \

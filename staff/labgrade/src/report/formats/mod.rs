@@ -43,9 +43,9 @@ pub(crate) enum Format {
     Junit,
     /// grade.json: everything, for staff only
     Json,
-    /// grade.md, and a timeline page for each cause of failure
+    /// grade.md, and a timeline for each cause of failure
     Markdown,
-    /// grade.html, and the same pages
+    /// grade.html, and the same timelines
     Html,
 }
 
