@@ -194,7 +194,7 @@ impl Table {
              it and writes this page, with the whole table in [{table}]({table}).\n\n\
              **{}**\n\n\
              A bug counts once for each solution that it is planted in; [these \
-             figures](staff/localization.md#known-bugs) count it only once. It \
+             figures](staff/quality.md#known-bugs) count it only once. It \
              is killed if a test fails. For some bugs, the tests are only expected to warn. A warning is \
              no kill, and costs no points. All tests run, including those that [a policy must \
              name](staff/policy.md#points).\n\n\
@@ -250,7 +250,7 @@ impl Table {
              In the table, `cpu_s` is the user and system time of the suite until the first objection, and \
              `labs` says after how many seeds other labs object; for a correct variant, how many tests each \
              lab ran with how many seeds.\n\n\
-             [How good the reports are](staff/localization.md) says how often a report names the right \
+             [How good the tests are](staff/quality.md#places) says how often a report names the right \
              place.\n\n\
              ## Correct variants\n\n\
              | variant | differs in | labs |\n\
