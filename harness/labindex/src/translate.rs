@@ -11,7 +11,7 @@ use crate::{Sources, declared, is_lab, lab_of, members, respelled};
 /// in the tree at `root`. A second translation changes nothing. Returns an error for the user if the tree
 /// lacks what a filter names.
 pub fn translate(root: &Path, arguments: &[String]) -> Result<Vec<String>, String> {
-    let unreadable = |error| format!("the tree's Cargo.toml or .course cannot be read: {error}");
+    let unreadable = |error| format!("the project's Cargo.toml or .course cannot be read: {error}");
     let crates = members(root).map_err(unreadable)?.into_iter().filter(|member| is_lab(root, member));
     let crates = crates.map(|member| root.join(member)).collect();
     let tree = Tree { resolver: Resolver::read(root).map_err(unreadable)?, crates };

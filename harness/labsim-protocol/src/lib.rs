@@ -48,7 +48,7 @@ pub use relaxed_check::RelaxedCheck;
 /// The version of the messages and of the records in them.
 pub const VERSION: u64 = 2;
 /// The error of both ends if their versions differ.
-pub const MISMATCH: &str = "this command and the tree's tests come from different versions of the labs: install \
+pub const MISMATCH: &str = "this command and the project's tests come from different versions of the labs: install \
                             the command again, or run `lab update`";
 
 /// The environment variables by which a program instructs a test.

@@ -121,14 +121,14 @@ fn story(setting: &Setting, statements: &[String], repeats: Repeats, fault: Faul
         Repeats::Reliably => (SEED, ""),
         Repeats::WithSeed(seed) => (
             seed,
-            ".\nIt depends on the order of threads, so the story may hold after an edit that repairs nothing",
+            ".\nIt depends on the order of threads, so the story may pass after an edit that repairs nothing",
         ),
         Repeats::Never => {
             (SEED, ".\nIt depends on the order of threads, and the saved moves did not show it again")
         }
     };
     let (moves, servers) = (count(statements.len(), "move"), setting.servers);
-    let heading = format!("a fault that the tests have not met, in {moves} with {servers} servers{remark}:");
+    let heading = format!("a bug that the tests have not met, in {moves} with {servers} servers{remark}:");
     Story { is_same: false, text: text(&heading, fault), scenario: setting.scenario(seed, statements) }
 }
 
@@ -142,8 +142,8 @@ mod tests {
     fn a_fault_is_shown_whichever_seeds_repeat_it() {
         let cases: [(&[u64], _, _); 4] = [
             (&[1, 2, 3], "1", "with 3 servers:"),
-            (&[1, 2], "1", "may hold after an edit"),
-            (&[17, 40], "17", "may hold after an edit"),
+            (&[1, 2], "1", "may pass after an edit"),
+            (&[17, 40], "17", "may pass after an edit"),
             (&[], "1", "did not show it again"),
         ];
         for (failing, seed, remark) in cases {

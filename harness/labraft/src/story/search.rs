@@ -23,7 +23,7 @@ const MOVES_MAX: usize = 14;
 const LONG_RETRIES: u64 = 1;
 /// The first walks have [`USUAL_SERVERS`]. A walk with more servers often cannot be shrunk to those.
 const SMALL_WALKS: u32 = 16;
-/// A story must show the same fault with these seeds. Otherwise an edit could make it hold by chance.
+/// A story must show the same fault with these seeds. Otherwise an edit could make it pass by chance.
 pub(super) const OTHER_SEEDS: [u64; 2] = [2, 3];
 /// One of this many walks ends with the recovery of the cluster, unless the fault that is sought says more.
 const RECOVERS_ONE_IN: u32 = 5;
@@ -174,8 +174,8 @@ fn checked_story(target: &Target<'_>, walk: &Walk, runner: Runner<'_>) -> Option
     let is_same = target.is_shown_by(finding, &fault) || target.has_place_of(finding);
     let moves = format!("{} with {} servers", count(walk.statements().len(), "move"), walk.setting.servers);
     let heading = match is_same {
-        true => format!("the same fault in {moves}:"),
-        false => format!("another fault, which may be the cause, in {moves}:"),
+        true => format!("the same bug in {moves}:"),
+        false => format!("another bug, which may be the cause, in {moves}:"),
     };
     Some((walk.statements().len(), Story { is_same, text: text(&heading, fault), scenario }))
 }

@@ -163,7 +163,7 @@ fn write_output(
         if story.is_same {
             next = Some(PLAY_LAST.to_owned());
         } else {
-            story_line = format!("the other fault, move by move: {PLAY_LAST}\n");
+            story_line = format!("the other bug, move by move: {PLAY_LAST}\n");
         }
     }
     let mut failure_report = forms.full;

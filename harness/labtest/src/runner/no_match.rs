@@ -42,7 +42,7 @@ fn problem() -> Option<String> {
     (listed.status.success() && !matches).then(|| {
         format!(
             "no test of the crate {package} matches `{filters}`. Run `cargo test {filters}` at the top of the \
-             tree, without -p: it finds the tests of every lab"
+             project, without -p: it finds the tests of every lab"
         )
     })
 }
