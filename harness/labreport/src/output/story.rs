@@ -84,9 +84,10 @@ fn chronicle(run: &Run) -> Chronicle {
     run.lock_after_end(&run.shared.attached).map(|attached| attached.chronicle.clone()).unwrap_or_default()
 }
 
-/// The story that the search has found for the failure of this run.
+/// The story that the search has found for the failure of this run. Panics if it arrives damaged.
 pub(super) fn found() -> Option<Story> {
-    story::decode(&labsim::retelling()?)
+    labsim::retelling()
+        .map(|text| story::decode(&text).expect("the order in LABSIM_RETELLING is damaged: unset it"))
 }
 
 /// The part of a report with the story of its failure.

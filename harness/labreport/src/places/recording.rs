@@ -95,7 +95,9 @@ impl Recording {
             variables: if is_read { Variables::Read } else { Variables::Unread },
             ..Request::default()
         };
-        let request = labsim::repetition().and_then(|it| Request::parse(&it)).unwrap_or(first);
+        let request = labsim::repetition().map_or(first, |text| {
+            Request::parse(&text).expect("the order in LABSIM_REPETITION is damaged: unset it")
+        });
         let (lack, path, saves_before_write, threads, run, saves) = Default::default();
         Recording {
             request,

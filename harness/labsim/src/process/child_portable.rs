@@ -41,9 +41,15 @@ pub(crate) struct Assignment {
 }
 
 impl Assignment {
-    /// The task that this process was started for; `None` if it is not a child.
+    /// The task that this process was started for; `None` if it is not a child. Panics if the order is damaged.
     pub(crate) fn received() -> Option<Assignment> {
-        let text = env::var(VARIABLE).ok()?;
+        let order = env::var_os(VARIABLE).filter(|order| !order.is_empty())?;
+        let assignment = order.to_str().and_then(Assignment::parse);
+        assert!(assignment.is_some(), "the order in {VARIABLE} is damaged: unset it");
+        assignment
+    }
+
+    fn parse(text: &str) -> Option<Assignment> {
         let (seed, test) = text.split_once(' ')?;
         let task = Task { test: test.to_owned(), seed: seed.parse().ok()?, record: false, locks: Vec::new() };
         Some(Assignment { task })
@@ -125,6 +131,20 @@ fn nameless_file() -> io::Result<File> {
 mod tests {
     use super::*;
 
+    fn task(seed: u64) -> Task {
+        let test = "process::child_portable::tests::a_child_answers_and_its_output_is_its_own";
+        Task { test: test.into(), seed, record: false, locks: Vec::new() }
+    }
+
+    #[test]
+    fn a_child_with_a_damaged_order_runs_nothing() {
+        for order in ["5", "five a_test"] {
+            let ended = run(&task(5), Duration::MAX, &[(VARIABLE, order.to_owned())]);
+            assert!(!ended.finished.ok, "{ended:?}");
+            assert!(ended.output.contains("the order in LABSIM_CHILD is damaged"), "{ended:?}");
+        }
+    }
+
     #[test]
     fn a_child_answers_and_its_output_is_its_own() {
         if let Some(assignment) = Assignment::received() {
@@ -136,10 +156,7 @@ mod tests {
             }
             assignment.answer(&Finished { ok: true, text: "it passed".into(), ..Finished::default() });
         }
-        let run = |seed| {
-            let test = "process::child_portable::tests::a_child_answers_and_its_output_is_its_own";
-            run(&Task { test: test.into(), seed, record: false, locks: Vec::new() }, Duration::MAX, &[])
-        };
+        let run = |seed| run(&task(seed), Duration::MAX, &[]);
         let ended = run(5);
         assert_eq!((ended.finished.ok, ended.finished.text.as_str()), (true, "it passed"));
         assert_eq!(ended.output, "to standard output\nand to standard error\n");

@@ -12,6 +12,8 @@ use crate::voter::{TERM, Voter, cluster, voter};
 
 /// The environment variable that says how a test ends its process, if it should.
 const END: &str = "LABTEST_END";
+/// `bad_wait` prints this when it has reached its loop.
+const WAITS: &str = "the endless wait begins\n";
 
 /// A test that fails, but only if `INNER` is set. It is named after the function that contains the closure of type `F`.
 fn failing<F: FnOnce(&Run, &Cluster<Voter>) + Send + 'static>(body: F) {
@@ -113,6 +115,7 @@ fn bad_wait() {
         // The report names the thread that runs when the time is up. With the servers' threads, that is left to chance.
         (0..3).for_each(|server| voter(cluster, server).kill());
         run.phase("wait for ever");
+        labsim::eprint(WAITS);
         loop {
             // This takes real time but almost no virtual time, because the test may use only 120 s of virtual time.
             (0..100_000).for_each(|number| _ = std::hint::black_box(number));
@@ -336,27 +339,47 @@ fn a_run_that_is_ended_from_outside_is_reported_too() {
     if time_is_real() {
         return;
     }
-    let time = "the run did not end within 1s of real time; what ran last:";
+    // Only the run's own work reaches these two limits, so a busy machine cannot end it before its last phase.
     let memory = "memory limit: the run asked for more than 64 MiB";
-    for (name, limit, phase, why) in [
-        ("bad_wait", ("LAB_TIMEOUT", "1"), "wait for ever", time),
-        ("bad_appetite", ("LAB_MEMORY", "64"), "collect", memory),
-    ] {
-        let failed = Failed::new(name, &[limit]).in_full();
-        failed.says(&[
-            &format!("s, in phase \"{phase}\":\n\n{why}\n"),
-            // The place where the run was.
-            "thread 'test'",
-            "reports.rs:",
-            "\nserver  state ",
-            "\n0       candidate             7     0       0",
-            "  server 0 asks for votes in term 7",
-            "phases:\n    0.000 s  ask for a vote",
-            "the timeline, for a browser: ",
-            "to see it again:",
-        ]);
-        let (_, failure) = failed.log();
-        assert!(failure.contains(why), "{failure}");
+    check_ended_run(Failed::new("bad_appetite", &[("LAB_MEMORY", "64")]), "collect", memory);
+    let cpu = "CPU limit: the run used more than 1s of CPU time; what ran last:";
+    check_ended_run(Failed::new("bad_wait", &[(labsim::variable::CPU, "1")]), "wait for ever", cpu);
+
+    // Real time may be over at any point of the run.
+    let time = "the run did not end within 1s of real time; what ran last:";
+    let failed = Failed::new("bad_wait", &[("LAB_TIMEOUT", "1")]);
+    failed.says(&[time]);
+    if failed.output.contains(WAITS) {
+        check_ended_run(failed, "wait for ever", time);
+    }
+}
+
+#[track_caller]
+fn check_ended_run(failed: Failed, phase: &str, why: &str) {
+    let failed = failed.in_full();
+    failed.says(&[
+        &format!("s, in phase \"{phase}\":\n\n{why}\n"),
+        // The place where the run was.
+        "thread 'test'",
+        "reports.rs:",
+        "\nserver  state ",
+        "\n0       candidate             7     0       0",
+        "  server 0 asks for votes in term 7",
+        "phases:\n    0.000 s  ask for a vote",
+        "the timeline, for a browser: ",
+        "to see it again:",
+    ]);
+    let (_, failure) = failed.log();
+    assert!(failure.contains(why), "{failure}");
+}
+
+#[test]
+fn a_damaged_order_for_a_report_is_an_error() {
+    if time_is_real() {
+        return;
+    }
+    for variable in ["LABSIM_REPETITION", "LABSIM_RETELLING"] {
+        Failed::new("bad_start", &[(variable, "0x")]).says(&[&format!("the order in {variable} is damaged")]);
     }
 }
 
