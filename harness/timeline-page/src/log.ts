@@ -85,6 +85,7 @@ export interface LogLine extends Common {
 export interface FailureLine extends Common {
   kind: "failure"; text: string; place?: string; thread?: string; stuck?: string[]; rule?: string; says?: string; paper?: string; servers?: number[]; index?: Numeral;
   term?: Numeral; evidence?: number[]; core?: number[]; focus?: FocusFields; places?: Place[]; clear?: boolean;
+  labels?: { event: number; text: string }[];
 }
 /** A place in the student's code. */
 export interface Place { at: string; function: string; did: string; basis?: string; call?: { occasion?: string } }
@@ -165,7 +166,7 @@ const MUST: Record<Line["kind"], Record<string, Check>> = {
     match_index: ifPresent(listOf(numeral)), role: optional(text), time_left: optional(numeral),
   },
   diagnosis: { event: optional(number), details: optional(listOf(text)), fault: optional(text) },
-  failure: { text },
+  failure: { text, labels: optional(listOf(record({ event: number, text }))) },
   end: { ok: truth },
 };
 const place: Check = v => typeof v === "object" && v !== null && ["at", "function", "did"].every(name => text((v as Record<string, unknown>)[name]));

@@ -153,6 +153,8 @@ describe("in a browser", { skip }, () => {
     const head = await page.locator("#head").innerText();
     assert.ok(head.includes("server 3 voted twice in term 2") && head.includes("a server votes for at most one candidate"), head);
     assert.equal(await page.locator("#evidence button").count(), 2);
+    assert.match(await page.locator("#evidence").innerText(), /the first vote\s+2 event .* vote granted/);
+    assert.match(await page.locator("#server-3").innerText(), /voted for S4/);
     await page.locator("#evidence button").first().click();
     assert.ok((await seen(page)).cursor.step < cursor.step);
     assert.equal((await press(page, "f")).cursor.step, cursor.step);

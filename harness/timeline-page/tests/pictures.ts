@@ -18,15 +18,14 @@ declare const window: { timeline: Timeline };
 interface Picture {
   name: string;
   log: string;
-  dark?: boolean;
   /** The position, as it is written in the address. If absent, the picture shows the first view. */
   at?: (lines: Line[]) => string;
   /** A selector for the parts that the picture leaves out to stay small. */
   without?: string;
   /** Prepares the page before the picture is taken. */
   act?: (page: Page) => Promise<void>;
-  /** The last element or row of pixels in the picture, which begins at the top. If absent, it shows everything. */
-  downTo?: string | number;
+  /** The last element in the picture, which begins at the top. If absent, it shows everything. */
+  downTo?: string;
   /** The only element in the picture. */
   only?: string;
   height?: number;
@@ -41,6 +40,11 @@ async function hover(page: Page, which: (arrow: Timeline["drawn"]["arrows"][numb
   const canvas = await page.locator("#timeline").boundingBox();
   if (!arrow || !canvas) throw new Error("there is no such arrow");
   await page.mouse.move(canvas.x + arrow.x, canvas.y + arrow.y);
+}
+
+/** Waits until the page shows the last change. */
+async function nextFrame(page: Page): Promise<void> {
+  await page.evaluate(() => new Promise(done => requestAnimationFrame(() => requestAnimationFrame(done))));
 }
 
 /** The first line of a kind that meets a condition. */
@@ -73,7 +77,7 @@ function refusal(lines: Line[]): Line {
 
 function conflict(lines: Line[]): string {
   const refused = refusal(lines);
-  return view(refused, refused.t - 4000, refused.t + 4000);
+  return view(refused, refused.t - 2000, refused.t + 4000);
 }
 
 function repair(lines: Line[]): string {
@@ -93,22 +97,28 @@ function lostPuts(lines: Line[]): string {
   return view(failure, put.t - 2000, failure.t + 2000);
 }
 
+/** The last message before the failure, from its sending on. */
+function lastMessage(lines: Line[]): string {
+  const arrived = lines.findLast(line => line.kind === "deliver")!;
+  const sent = first(lines, "send", line => "id" in arrived && line.id === arrived.id);
+  return view(arrived, sent.t - 400, arrived.t + 400);
+}
+
+/** Only lanes and logs, as wide as a page of the manual, so that their text keeps its size there. */
+const LANES_AND_LOGS = {
+  without: "#head, #tools, #overview, #progress, #detail, #list", downTo: "#logs", width: 838, scale: 2,
+};
+
 const PICTURES: Picture[] = [
-  // The picture in the README has the width that GitHub shows, so that its text is readable there. It is sharp on any
-  // screen.
-  {
-    name: "timeline", log: "vote-never-saved", at: bothVotes, width: 838, scale: 2, height: 900,
-    without: "#tools", downTo: 500,
-  },
-  { name: "replicated", log: "rejoin_2B", at: firstCommit, without: "#list", height: 1140 },
-  { name: "conflict", log: "rejoin_2B", at: conflict, without: "#list", height: 990 },
-  { name: "repaired", log: "rejoin_2B", at: repair, height: 920, only: "#logs" },
+  { name: "replicated", log: "rejoin_2B", at: firstCommit, ...LANES_AND_LOGS },
+  { name: "conflict", log: "rejoin_2B", at: conflict, ...LANES_AND_LOGS },
+  { name: "repaired", log: "rejoin_2B", at: repair, ...LANES_AND_LOGS, only: "#logs" },
   { name: "voted-twice", log: "vote-never-saved", at: bothVotes, height: 900, downTo: "#overview" },
   { name: "figure-8", log: "commit-by-counting", height: 1000, downTo: "#overview" },
-  { name: "figure-8-logs", log: "commit-by-counting", height: 1230, only: "#logs" },
-  { name: "own-last-index", log: "commit-to-own-last-index", dark: true, height: 1000, downTo: "#overview" },
-  { name: "own-last-index-logs", log: "commit-to-own-last-index", dark: true, height: 1170, only: "#logs" },
-  { name: "service", log: "installed-twice", at: lostPuts, width: 1300, height: 900 },
+  { name: "figure-8-logs", log: "commit-by-counting", ...LANES_AND_LOGS, only: "#logs" },
+  { name: "own-last-index", log: "commit-to-own-last-index", at: lastMessage, height: 1000, downTo: "#overview" },
+  { name: "own-last-index-logs", log: "commit-to-own-last-index", ...LANES_AND_LOGS, only: "#logs" },
+  { name: "service", log: "installed-twice", at: lostPuts, width: 1300, height: 900, without: "#detail, #list", downTo: "#trail table" },
   { name: "members-2015", log: "passed-2015", at: refusedChange, height: 886 },
   {
     name: "hover", log: "passed", height: 720,
@@ -140,23 +150,21 @@ function noteSources(list: string, picture: string, sources: string[]): void {
 const folder = mkdtempSync(join(tmpdir(), "pictures-")), sourceList = join(target, "sources.txt");
 const browser = await chromium.launch({ executablePath: program, args: ["--no-sandbox", "--disable-lcd-text", "--font-render-hinting=none"] });
 try {
-  for (const { name, log, dark, at, without, act, downTo, only, height, width = WIDTH, scale = 1 } of PICTURES) {
+  for (const { name, log, at, without, act, downTo, only, height, width = WIDTH, scale = 1 } of PICTURES) {
     if (!isWanted(name)) continue;
     const file = join(folder, `${name}.html`);
     const plain = `docs/runs/${log}.ndjson`, source = existsSync(join(ROOT, plain)) ? plain : `${plain}.gz`;
     const stored = readFileSync(join(ROOT, source));
     const recorded = (source === plain ? stored : gunzipSync(stored)).toString();
     writeFileSync(file, pageOf(recorded));
-    const page = await browser.newPage({ viewport: { width, height: height ?? 780 }, deviceScaleFactor: scale, colorScheme: dark ? "dark" : "light" });
+    const page = await browser.newPage({ viewport: { width, height: height ?? 780 }, deviceScaleFactor: scale });
     await page.goto(`file://${file}${at?.(parse(recorded).lines) ?? ""}`);
     await page.waitForFunction(() => window.timeline !== undefined);
     if (without) await page.locator(without).evaluateAll(parts => parts.forEach(part => part.style.display = "none"));
     await act?.(page);
-    // The next frame shows the change.
-    await page.evaluate(() => new Promise(done => requestAnimationFrame(() => requestAnimationFrame(done))));
+    await nextFrame(page);
     const path = join(target, `${name}.png`);
-    const down = typeof downTo === "string" ? await page.locator(downTo).boundingBox()
-      : downTo && { y: 0, height: downTo };
+    const down = downTo && await page.locator(downTo).boundingBox();
     const picture = only !== undefined ? await page.locator(only).screenshot({ path })
       : await page.screenshot(down ? { path, clip: { x: 0, y: 0, width, height: down.y + down.height } } : { path });
     console.log(`${path}: ${Math.ceil(picture.length / 1000)} kB`);
@@ -169,7 +177,13 @@ try {
     await press(player.page, ["d", "append 0 -> 1"], ["d"], ["d"], ["d"]);
     for (const follower of [3, 2, 6]) await press(player.page, ["d", `append 0 -> ${follower}`], ["d"]);
     await player.page.screenshot({ path: join(target, "play.png") });
-    noteSources(sourceList, "play.png", [`${DIST}/play.html`]);
+    // The README has the top half, from a narrower window, because GitHub shrinks wide pictures.
+    await player.page.setViewportSize({ width: WIDTH, height: 768 });
+    await nextFrame(player.page);
+    const logs = (await player.page.locator("#servers").boundingBox())!;
+    const clip = { x: 0, y: 0, width: WIDTH, height: logs.y + logs.height };
+    await player.page.screenshot({ path: join(target, "play-logs.png"), clip });
+    for (const picture of ["play.png", "play-logs.png"]) noteSources(sourceList, picture, [`${DIST}/play.html`]);
     await player.close();
   }
 } finally {

@@ -199,6 +199,7 @@ export function votedTwice(): Script {
   s.also("failure", {
     text: `server 3 voted twice in term 2: for server 2 and for server 4\n${HOSTILE}`, rule: "one-vote-per-term",
     says: "a server votes for at most one candidate in a term", paper: "section 5.2; figure 2, votedFor", servers: [2, 3, 4], term: 2, index: 1, evidence: [one, s.n],
+    labels: [{ event: one, text: "the first vote" }],
   });
   return s.end(false);
 }

@@ -232,7 +232,7 @@ mod tests {
 
     /// The question is `? read`, `? last` or `? hang`: the failure is about the last read, the last operation, or one
     /// that has not returned. After `? passed` nothing has failed. The answer is the lead, with its owner and its step.
-    /// With the word `life`, it also has the lead's evidence.
+    /// With the word `life`, it also has the lead's evidence, and the labels and calls for the timeline.
     fn followed(script: &Script, question: &str) -> String {
         let (events, kind) = (&script.recorder, question.trim_end_matches(" life"));
         let mut failure = Failure::new("it is wrong", script.events.last().expect("an event").at);
@@ -249,9 +249,9 @@ mod tests {
         let findings =
             Findings::of(events, (kind != "passed").then_some(&failure), &Stuck::default(), false, None);
         let Some(lead) = findings.lead else { return String::new() };
-        if lead.life.is_none() {
+        let Some(life) = &lead.life else {
             return format!("no request is followed: {}; {}", lead.text, origin(&lead.origin));
-        }
+        };
         let machine = lead.server.map_or("the client".to_owned(), |server| format!("server {server}"));
         let owner = match &lead.origin {
             Origin::Stage(stage, _) => format!("{stage:?}"),
@@ -262,7 +262,9 @@ mod tests {
         let part = if lead.has_right_inputs { "caused by" } else { "showed in" };
         let summary =
             format!("{}: {part} {owner} on {machine}, step {}", lead.name, lead.rule.expect("a rule").id);
-        let evidence = lead.evidence.into_iter().filter(|_| kind != question);
+        let labels = life.labels.iter().map(|(event, text)| format!("label of event {event}: {text}"));
+        let calls = format!("calls: {:?}", Vec::from_iter(life.calls.iter().map(|call| call.0)));
+        let evidence = lead.evidence.into_iter().chain(labels).chain([calls]).filter(|_| kind != question);
         Vec::from_iter([lead.text, summary].into_iter().chain(evidence)).join("\n")
     }
 

@@ -56,6 +56,7 @@ export function paintTimeline(g: CanvasRenderingContext2D, app: App, look: Theme
   if (singly) picture.members();
   picture.failure();
   picture.cursor();
+  picture.evidence();
   const captions = new CaptionPen(g, look, frame).captions(arrows, singly && arrows.length < LETTERS_MAX);
   g.restore();
   new NamePen(g, look, frame).names();
@@ -186,8 +187,12 @@ class Picture extends Pen {
     g.fillRect(left, 19, room, 17);
     g.fillStyle = look.paper;
     g.fillText(text, left + 4, 28);
-    // The events that show the failure, with the same numbers as at the top of the page.
-    failure.evidence.forEach((step, i) => {
+  }
+
+  /** Marks the events that show the failure, with the same numbers as at the top of the page. */
+  evidence(): void {
+    const { look, scale, app } = this;
+    app.run.failure?.evidence.forEach((step, i) => {
       const at = scale.x(app.run.times[step]!);
       if (at < GUTTER - 8 || at > this.width + 8) return;
       const places = this.placesOf(step);
@@ -209,8 +214,9 @@ class Picture extends Pen {
       const line = app.run.log.lines[i]!;
       const lane = "server" in line && line.server !== undefined ? this.lanes.of.get(line.server) : undefined;
       if (lane) out.push([scale.x(app.run.times[step]!), lane.top + lane.height / 2]);
-      const client = line.kind === "op" ? this.lanes.of.get(line.client) : undefined;
-      // Put the mark before the operation, because its description is inside.
+      const operation = line.kind === "op" || line.kind === "op-end" ? app.run.operations.get(line.id) : undefined;
+      const client = operation && this.lanes.of.get(operation.line.client);
+      // Put the mark to the left, because the operation's description follows its beginning.
       if (client) out.push([scale.x(app.run.times[step]!) - 8, client.top + client.height / 2]);
     }
     return out;

@@ -23,6 +23,11 @@ function value(name: string, now: Numeral, before: Numeral | null | undefined): 
   return now === before ? h("span", {}, `${name} ${now}`) : h("mark", {}, `${name} ${before == null ? "" : `${before}\u2192`}${now}`);
 }
 
+/** A bare number would look like a count of votes. */
+function vote(now: number, before: number | null | undefined): HTMLElement {
+  return value("voted for", `S${now}`, before == null ? null : `S${before}`);
+}
+
 /** The message that figures 2 and 13 prescribe for a follower with this next_index. */
 function nextMessage(leader: RowView, next: number): string {
   const { first, last, own } = leader.server, prev = next - 1;
@@ -86,9 +91,10 @@ class Grid {
       h("div", {}, choice ? h("button", { id: `choose-${server.number}`, "aria-pressed": String(choice.server === server.number) }, name) : h("b", {}, name),
         h(state === condition(was) ? "span" : "mark", { class: "role" }, state), value("term", server.term, was.term), this.timer(server)),
       h("div", { class: "facts" }, this.reach(server),
+        value("commit", server.commit, was.commit),
+        server.applied !== null && value("applied", server.applied, was.applied),
         server.role === "candidate" && server.own?.votes != null ? value("votes", server.own.votes, was.own?.votes)
-          : server.voted_for != null && value("voted", server.voted_for, was.voted_for),
-        value("commit", server.commit, was.commit), server.applied !== null && value("applied", server.applied, was.applied)));
+          : server.voted_for != null && vote(server.voted_for, was.voted_for)));
   }
 
   private reach({ alive, group, number }: ServerNow): HTMLElement | false {
@@ -114,8 +120,10 @@ class Grid {
     const title = [entries(from, to), `term ${terms}`, command, kind === "removed" && kind, ...flags].filter(Boolean).join(", ");
     // The beginning of a random number would only distract from the term.
     const name = command?.replaceAll("`", "") ?? "";
+    const detail = from < to ? `\u00d7${to - from + 1}` : /^\d{6}/.test(name) ? "" : name;
     const element = h("div", { class: ["cell", kind, ...flags, from < to ? "fold" : ""].join(" "), title },
-      h("b", {}, terms), h("small", {}, from < to ? `\u00d7${to - from + 1}` : /^\d{6}/.test(name) ? "" : name), cell.replaced !== undefined && h("s", {}, `${cell.replaced}`));
+      h("b", {}, terms), h("small", { class: /^\d/.test(detail) ? "number" : "" }, detail),
+      cell.replaced !== undefined && h("s", {}, `${cell.replaced}`));
     if (kind === "entry" && isOne) element.style.backgroundColor = `var(--term${(Number(term) - 1) % 8})`;
     return element;
   }

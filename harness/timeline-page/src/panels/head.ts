@@ -1,6 +1,7 @@
 // The top of the page: the run and its result, the rule that was broken, and the events that show it.
 import type { App } from "../app.ts";
 import { h } from "../dom.ts";
+import type { Run } from "../model.ts";
 import { counted, seconds, stepSentence } from "../words.ts";
 
 export function head(element: HTMLElement, app: App): void {
@@ -32,13 +33,18 @@ export function head(element: HTMLElement, app: App): void {
       ...places.map(it => h("div", {}, h("code", {}, it.at), " ", h("b", {}, it.function), `${it.basis === "guessed" ? " (a guess)" : ""} ${it.did}`,
         h("span", { class: "soft" }, it.call?.occasion === undefined ? "" : ` (${it.call.occasion})`)))),
     failure && failure.evidence.length > 0 && h("div", { id: "evidence" }, "Seen in:", ...failure.evidence.map((step, i) =>
-      h("button", { class: "chip", click: () => app.moveTo(step) }, h("b", {}, `${i + 1} `), `event ${run.numbers[step]}, ${seconds(run.times[step]!)}  ${stepSentence(run, step)}`))),
+      h("button", { class: "chip", click: () => app.moveTo(step) }, h("b", {}, `${i + 1} `), `event ${run.numbers[step]}, ${seconds(run.times[step]!)}  ${meaning(run, step)}`))),
     lines.length > 1 && h("details", { open: rule === undefined }, h("summary", {}, "all that was said about it"), h("pre", {}, lines.slice(1).join("\n"))),
     stuck.length > 0 && h("details", { open: true }, h("summary", {}, "threads that hang"), h("pre", {}, stuck.join("\n"))),
     ...missing.map(note => h("p", { class: "soft" }, note)),
     head.replay !== "" && h("p", { class: "soft" }, "Again: ", h("code", {}, head.replay)),
     head.play !== "" && takeOver(app),
   ].filter(part => part instanceof HTMLElement));
+}
+
+/** The report's words for a piece of evidence, or else the event itself. */
+function meaning(run: Run, step: number): string {
+  return run.failure?.line.labels?.find(label => label.event === run.numbers[step])?.text ?? stepSentence(run, step);
 }
 
 /** The least time, in microseconds, between an event and the moment that it has not caused. Half the shortest latency. */

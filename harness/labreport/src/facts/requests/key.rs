@@ -256,4 +256,10 @@ impl Transfer<'_, '_> {
     pub(crate) fn sent(&self) -> Moment {
         self.message.moment
     }
+
+    /// Whether this event has sent it, or has committed one of its entries.
+    pub(crate) fn has_event(&self, event: Number) -> bool {
+        let commits = self.installs.iter().filter_map(|entry| entry.committed);
+        commits.chain([self.sent()]).any(|moment| moment.number == event)
+    }
 }

@@ -17,8 +17,10 @@ const ATTEMPTS: usize = 3;
 #[derive(Clone, Default)]
 pub(crate) struct Life {
     rows: Vec<(Moment, String)>,
-    /// The events that a page marks: the messages with the entries, and the rows that show the fault.
+    /// The events that the timeline marks: the messages with the entries, and the rows that show the bug.
     pub(crate) marks: Vec<Number>,
+    /// The meaning of some marks. A message of Raft does not tell a reader which command it carries or commits.
+    pub(crate) labels: Vec<(Number, String)>,
     /// The calls in the rows.
     pub(crate) calls: Vec<CallId>,
 }
@@ -77,7 +79,8 @@ impl Life {
                     arrived,
                     format!("{got}, and appends it at {} in term {}", entry.index, entry.term),
                 ));
-                self.marks.push(entry.appended.number);
+                let label = format!("{server} sends entry {}: {}", entry.index, attempt.request_text(None));
+                self.mark(entry.appended, label);
                 match (entry.committed, requests.logs.replacement(entry).and_then(|rival| rival.committed)) {
                     (Some(committed), _) => {
                         self.rows.push((committed, format!("entry {} is committed", entry.index)))
@@ -106,13 +109,18 @@ impl Life {
         self.rows.push((first.request.moment, text));
     }
 
-    /// Adds a row that shows the fault.
+    /// Adds a row that shows the bug.
     pub(crate) fn add(&mut self, moment: Moment, text: String) {
-        self.marks.push(moment.number);
+        self.mark(moment, text.clone());
         self.rows.push((moment, text));
     }
 
-    /// Adds the read that shows the fault.
+    fn mark(&mut self, moment: Moment, label: String) {
+        self.marks.push(moment.number);
+        self.labels.push((moment.number, label));
+    }
+
+    /// Adds the read that shows the bug.
     pub(crate) fn add_read(&mut self, read: &Followed<'_, '_>, requests: &Requests<'_>) {
         let operation = read.operation;
         let (Some(returned), Some(value)) = (operation.returned, operation.result()) else { return };

@@ -226,9 +226,13 @@ impl<'i, 'r, 'a> Lost<'i, 'r, 'a> {
             "group {group} committed an old copy of a shard again at {}, and then lacked {operation}",
             install.index
         );
+        let method = transfer.message.message.method;
         let row = (
             install.committed?,
-            format!("group {group} commits a shard that it had before, at {}", install.index),
+            format!(
+                "group {group} commits the `{method}` of a shard that it had before, at {}",
+                install.index
+            ),
         );
         self.finding(&WHOLE_SHARD, text, Owner::installer(install, transfer), Some(row))
     }
@@ -389,7 +393,11 @@ impl<'i, 'r, 'a> Lost<'i, 'r, 'a> {
         }
         let event =
             row.iter().map(|(moment, _)| moment.number).chain([self.entry.committed?.number]).max()?;
-        row.into_iter().for_each(|(moment, text)| life.add(moment, text));
+        if let Some((moment, text)) = row {
+            let transfers = self.key.transfers.iter().filter(|transfer| transfer.has_event(moment.number));
+            life.calls.extend(transfers.map(|transfer| transfer.exchange.call()));
+            life.add(moment, text);
+        }
         Some(demand.broken(event, text, owner, life))
     }
 }

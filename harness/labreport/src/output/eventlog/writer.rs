@@ -543,6 +543,11 @@ impl Writer<'_> {
         let marks = places.life().into_iter().flat_map(|life| &life.marks);
         let evidence = sort::distinct(marks.filter(|mark| events.get(**mark).is_some()).chain(evidence));
         let object = super::places::places(object, places).list("evidence", evidence, number);
+        let object = places.life().iter().fold(object, |object, life| {
+            object.list("labels", &life.labels, |out, (event, text)| {
+                Object::new(out).plain("event", event).text("text", text).close();
+            })
+        });
         if core.is_empty() { object.end() } else { object.list("core", core, number).end() }
     }
 }
