@@ -1,6 +1,6 @@
 //! [`App`]: the state of `cargo lab watch`. Events and keys change it. Drawing happens elsewhere.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -44,8 +44,10 @@ pub(crate) struct App {
     pub(crate) took: Option<Duration>,
     /// The errors of the compiler.
     pub(crate) errors: Vec<String>,
-    /// Failures by test. A report stays until the test has passed.
+    /// Failures by test. A report stays until the test has passed, or changed code has its first result.
     pub(crate) reports: BTreeMap<String, FailedTest>,
+    /// The tests whose reports are about earlier code.
+    pub(crate) outdated: BTreeSet<String>,
     /// The latest result of the last story.
     story: Option<StoryVerdict>,
     /// That result, if the user should see it: the story still fails, or its result has just changed.
@@ -105,6 +107,7 @@ impl App {
             took: None,
             errors: Vec::new(),
             reports: BTreeMap::new(),
+            outdated: BTreeSet::new(),
             story: None,
             story_news: None,
             scenario: None,
@@ -155,6 +158,9 @@ impl App {
                 }
             }
         }
+        let has_changed = |lab: Lab| now.of(lab.package()) != self.sources.of(lab.package());
+        self.outdated
+            .extend(self.reports.keys().filter(|test| Lab::of_test(test).is_none_or(has_changed)).cloned());
         self.sources = now;
         self.snapshot = Arc::new(Snapshot::read(&self.course.root));
         self.finished = None;
@@ -197,7 +203,9 @@ impl App {
             News::Noted(passed) => {
                 let (before, finished) = (self.present(), self.finished_lab());
                 self.progress = Progress::read(&self.course.root)?;
-                passed.iter().for_each(|test| drop(self.reports.remove(test)));
+                // A step stops at its first failure, so a repaired test may not be among those that passed.
+                let outdated = std::mem::take(&mut self.outdated);
+                self.reports.retain(|test, _| !passed.contains(test) && !outdated.contains(test));
                 // If the step fails again later, its hints start from the first one.
                 let App { course, progress, sources, hints, .. } = self;
                 hints.retain(|(at, _), _| course.done(*at, progress, sources) != Done::Done);
@@ -223,7 +231,7 @@ impl App {
                     None => {
                         self.has_result();
                         // This comes next in virtual time.
-                        self.doing = Some("recording the failure, for its story, timeline and log".into());
+                        self.doing = Some(self.recording(&report.test));
                         let (test, FirstFailure { failure, text, .. }) = (&report.test, &report.first);
                         Some(format!("FAILED  {test} with seed {}\n{}", failure.seed, text.trim()))
                     }
@@ -265,6 +273,16 @@ impl App {
                 }
             }
         })
+    }
+
+    /// The activity after a failure of this test. The screen may show another step, such as the end of a lab.
+    fn recording(&self, test: &str) -> String {
+        match self.course.find(short_name(test)) {
+            Some((at, _)) if at != self.shown() => {
+                format!("recording a run of step {}", self.course.name(at))
+            }
+            _ => "recording the failure and its story".into(),
+        }
     }
 
     /// Records that the user can now act on the result.
@@ -686,6 +704,36 @@ mod tests {
         let last = course.all().next_back().unwrap();
         let tests = course.step(last).tests.clone();
         (place, App { chosen: Some(last), ..App::new(course, Language::English).unwrap() }, tests)
+    }
+
+    /// A step stops at its first failure, so a repaired test may never be reported as passed.
+    #[test]
+    fn a_failure_of_earlier_code_gives_way_to_the_next_result() {
+        let (place, mut app, tests) = app_at_end_of_2b();
+        tried(&mut app, &tests[0], failure());
+        tried(&mut app, &tests[1], None);
+        assert!(app.report(app.shown()).is_some(), "the code is the same");
+        write_whole(&place.path().join("raft/src/raft.rs"), "two();\n").unwrap();
+        assert!(app.sources_changed());
+        let meanwhile = screen(&app);
+        tried(&mut app, &tests[1], violation_of("commit-rule"));
+        let after = screen(&app);
+        assert!(after.contains("it is wrong") && !after.contains("it harms"), "{after}");
+        let key = KeyEvent::new(KeyCode::Char('d'), KeyModifiers::NONE);
+        assert_eq!(app.key(key), Some(Action::Debug(tests[1].clone(), 7)));
+        assert_eq!([meanwhile, after].map(|text| text.contains("before your last change")), [true, false]);
+    }
+
+    #[test]
+    fn only_a_failure_on_the_screen_is_called_the_failure() {
+        let (_place, mut app) = app();
+        tried(&mut app, "a_2A", None);
+        tried(&mut app, "b_2B", failure());
+        let done = screen(&app);
+        assert!(done.contains("a run of step 2B.1") && !done.contains("failure"), "{done}");
+        press(&mut app, 'n');
+        tried(&mut app, "b_2B", failure());
+        assert!(screen(&app).contains("recording the failure"));
     }
 
     fn shows_task(app: &App, at: At) -> bool {

@@ -168,7 +168,13 @@ fn detail(app: &App, at: At, width: usize) -> Vec<Line> {
         return lines;
     }
     if let Some(report) = app.report(at) {
-        let known = if app.had_passed(report) { ", and had passed before: press h" } else { "" };
+        let known = if app.outdated.contains(&report.test) {
+            ", before your last change"
+        } else if app.had_passed(report) {
+            ", and had passed before: press h"
+        } else {
+            ""
+        };
         add(Style::Bad, &format!("{} failed with seed {}{known}", report.test, report.first.failure.seed));
         add(Style::Plain, report.first.text.trim());
         for place in report.recorded.iter().flat_map(|recorded| &recorded.located.places) {
