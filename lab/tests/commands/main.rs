@@ -6,6 +6,7 @@ mod costs;
 mod grading;
 mod names;
 mod one_screen;
+mod play;
 mod students;
 mod tree;
 mod warnings;

@@ -223,14 +223,15 @@ fn interact(
     thread::spawn(move || signal.recv().inspect_err(|_| ends_runs.kill_all()));
     let session = Arc::new(Mutex::new(Session::open(root, replayer, file, script, interrupts.clone())?));
     let [address, one_time_address] = server::start(args.port, session.clone())?;
-    println!("Play in a browser: {address}\nOr type moves here; `help` lists them.");
+    let mut printed = String::new();
+    print!("{}", prompt::opening(&lock(&session).view, &address, &mut printed));
     if !args.no_browser {
         // The address is on the screen in any case. Other users can read the arguments of the browser.
         let _ = browser::open_address(&one_time_address);
     }
     let ((quit, has_quit), its) = (bounded(1), session.clone());
     let _stays_open = quit.clone();
-    thread::spawn(move || prompt::run(&its).then(|| quit.send(())));
+    thread::spawn(move || prompt::run(&its, printed).then(|| quit.send(())));
     let code = select! {
         recv(has_quit) -> _ => ExitCode::SUCCESS,
         recv(interrupts) -> _ => ExitCode::from(exit::INTERRUPTED),

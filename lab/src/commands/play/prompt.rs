@@ -16,16 +16,28 @@ start 0 x            give the command x to server 0
 crash 0, restart 0, cut 0, join 0, partition 0 1 | 2 3 4
 undo, redo, goto 3   go back or forward; goto 3 goes to the moment after move 3
 build                build your code again, and repeat the moves
-save NAME, moves, quit
+save NAME, moves, quit (or q)
 docs/scenarios.md has all statements.
 ";
 
+/// The first view. The directions come last, so that a long report does not push them off the screen.
+pub(super) fn opening(view: &View, address: &str, printed: &mut String) -> String {
+    let mut text = describe(view, printed) + "\n";
+    if view.done > 0 {
+        let _ = writeln!(
+            text,
+            "You are after move {}. To step through: `goto 0`, then `redo` for each move.",
+            view.done
+        );
+    }
+    text + &format!("Play in a browser: {address}\nOr type moves here; `help` lists them, and `q` quits.\n")
+}
+
 /// Runs until the input ends. Returns whether the user wants to leave. An input that is empty and no terminal does not
 /// mean that: the command may have been started only for its page.
-pub(super) fn run(session: &Mutex<Session>) -> bool {
+pub(super) fn run(session: &Mutex<Session>, mut printed: String) -> bool {
     let mut leaves = io::stdin().is_terminal();
-    let mut printed = String::new();
-    let mut text = describe(&lock(session).view, &mut printed);
+    let mut text = String::new();
     let mut lines = io::stdin().lock().split(b'\n');
     loop {
         // A closed output ends the session.
@@ -37,8 +49,8 @@ pub(super) fn run(session: &Mutex<Session>) -> bool {
         let line = String::from_utf8_lossy(&line);
         let mut session = lock(session);
         text = match &*line.trim().to_lowercase() {
-            "quit" | "exit" => return true,
-            "help" | "?" => HELP.to_owned(),
+            "quit" | "q" | "exit" => return true,
+            "help" | "h" | "?" => HELP.to_owned(),
             "moves" => moves(&session.view),
             _ => {
                 session.execute(&line);
@@ -88,4 +100,16 @@ fn describe(view: &View, printed: &mut String) -> String {
     }
     // A file or the student's code may contain sequences that a terminal would execute.
     text.replace(|it: char| it.is_control() && !it.is_whitespace(), "\u{fffd}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_scenario_that_opens_after_its_moves_says_how_to_step_through_them() {
+        let says_how =
+            |done| opening(&View { done, ..View::default() }, "", &mut String::new()).contains("`goto 0`");
+        assert_eq!([0, 10].map(says_how), [false, true]);
+    }
 }
