@@ -1,5 +1,6 @@
 //! The work after a run: the final checks, the event log, and the rest of the report.
 
+use labcluster::oracles::rules;
 use labcluster::rule::Violation;
 use labcluster::run::{Failure, Run};
 use labrecord::story::PLAY_LAST;
@@ -196,6 +197,11 @@ fn judge(
     }
     let judges = run.attached(|attached| std::mem::take(&mut attached.judges));
     let mut findings: Vec<Violation> = judges.into_iter().filter_map(|judge| judge().err()).collect();
+    // The check for shared state objects here only if it could not finish. A failure of the run itself shows why.
+    let is_own = |finding: &Violation| finding.rule != Some(&rules::NO_SHARED_STATE);
+    if findings.iter().any(is_own) {
+        findings.retain(is_own);
+    }
     if findings.is_empty() && report.result.is_ok() {
         findings.extend(run.uncaused_result());
     }

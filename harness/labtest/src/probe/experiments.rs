@@ -36,10 +36,15 @@ const SETTLE: Duration = Duration::from_millis(300);
 /// bug that depends on chance causes that with a probability below 0.1 %, however often the bug strikes.
 const SCHEDULES: usize = 8;
 
+/// How many characters of a wrong value a report quotes, and how many of a panic or a deadlock.
+const VALUE_SHOWN: usize = 40;
+const ENDING_SHOWN: usize = 400;
+
 /// The reason why a solution has not passed.
 pub(super) enum Finding {
     Broken(&'static Rule, String),
-    /// The solution did not finish the probe's work in a new cluster.
+    /// The solution did not finish the probe's work in a new cluster. From its second line on, the text says
+    /// what happened instead.
     Unfinished(String),
     /// It finished that work, but not the control of a later experiment.
     Undecided(String),
@@ -51,8 +56,8 @@ enum Outcome {
     Right(Vec<Vec<u8>>),
     /// The other value was read. Only shared state can cause that.
     Foreign,
-    /// Neither value was read, or the solution has panicked or hung.
-    Nothing,
+    /// Neither value was read, or the solution has panicked or hung. The text says which.
+    Nothing(String),
 }
 
 /// Runs all experiments, and returns the first finding.
@@ -78,7 +83,9 @@ fn messages(probe: &Probe) -> Result<(), Finding> {
         Outcome::Foreign => {
             Err(shared("servers on empty disks returned a value that another process had stored"))
         }
-        Outcome::Nothing => Err(Finding::Unfinished(needs(probe, "in a new cluster"))),
+        Outcome::Nothing(instead) => {
+            Err(Finding::Unfinished(format!("{}\n{instead}", needs(probe, "in a new cluster"))))
+        }
     };
     let (first, second) = (received(FIRST)?, received(SECOND)?);
     let uncaused = |machines: &str| {
@@ -127,7 +134,7 @@ fn neighbours(probe: &Probe) -> Result<(), Finding> {
         }
     };
     let outcome = repeat(|| match in_copy(probe, 2 * PATIENCE, side_by_side) {
-        Outcome::Nothing => matches!(alone(probe, FIRST), Outcome::Right(_)).then_some(Outcome::Nothing),
+        nothing @ Outcome::Nothing(_) => matches!(alone(probe, FIRST), Outcome::Right(_)).then_some(nothing),
         outcome => Some(outcome),
     });
     match outcome.ok_or_else(|| Finding::Undecided(needs(probe, "in a new cluster")))? {
@@ -135,7 +142,7 @@ fn neighbours(probe: &Probe) -> Result<(), Finding> {
         Outcome::Foreign => Err(shared(
             "a cluster returned the value of another cluster, although they share no network and no disk",
         )),
-        Outcome::Nothing => Err(shared(&format!(
+        Outcome::Nothing(_) => Err(shared(&format!(
             "one cluster can finish {}, but two clusters in one process cannot, although they share no network and \
              no disk",
             probe.work
@@ -151,7 +158,7 @@ fn disks(probe: &Probe) -> Result<(), Finding> {
         repeat(|| match restart(probe, FIRST, None, blank) {
             Outcome::Right(disks) => Some(restart(probe, SECOND, Some(disks), blank)),
             Outcome::Foreign => Some(Outcome::Foreign),
-            Outcome::Nothing => None,
+            Outcome::Nothing(_) => None,
         })
     };
     // A replica on an empty disk must catch up from the disks of the others. No lab demands that a cluster survives
@@ -163,7 +170,7 @@ fn disks(probe: &Probe) -> Result<(), Finding> {
         Outcome::Foreign => Err(shared(
             "the test replaced the saved data, but the cluster still returned the value from before",
         )),
-        Outcome::Nothing => {
+        Outcome::Nothing(_) => {
             Err(shared("a cluster recovers from its disks only in the process that wrote them"))
         }
     }
@@ -198,13 +205,13 @@ fn restart(
 
 /// Repeats an experiment with other schedules as long as it reads nothing. `None` means that its control has failed.
 fn repeat(experiment: impl Fn() -> Option<Outcome>) -> Option<Outcome> {
+    let mut last = None;
     for _ in 0..SCHEDULES {
-        match labsim::observe(&experiment)? {
-            Outcome::Nothing => change_schedule(),
-            outcome => return Some(outcome),
-        }
+        last = labsim::observe(&experiment);
+        let Some(Outcome::Nothing(_)) = last else { break };
+        change_schedule();
     }
-    Some(Outcome::Nothing)
+    last
 }
 
 /// Changes the schedule and the random numbers of all later copies, by running a thread that draws a number.
@@ -236,8 +243,16 @@ fn read(
     } else if text.contains(&value(expected)) {
         Outcome::Right(measure())
     } else {
-        Outcome::Nothing
+        let (shown, length) = (beginning(&text, VALUE_SHOWN), text::count(text.len(), "byte"));
+        Outcome::Nothing(format!("the read returned {shown:?} ({length}) instead of the stored value"))
     }
+}
+
+/// The first characters of a text, with dots if it has more.
+fn beginning(text: &str, characters: usize) -> String {
+    text.char_indices()
+        .nth(characters)
+        .map_or_else(|| text.to_owned(), |(end, _)| format!("{}..", &text[..end]))
 }
 
 /// Does `work` in a copy of the process, for at most `limit` of virtual time.
@@ -252,16 +267,22 @@ fn run_copy(limit: Duration, work: Box<dyn FnOnce() -> Outcome + Send>) -> Outco
         let (send, outcome) = crossbeam_channel::bounded(1);
         thread::spawn(move || drop(send.send(work())));
         let measured = match outcome.recv_timeout(limit) {
-            Ok(Outcome::Right(measured)) => Some(measured),
-            Ok(Outcome::Foreign) => None,
-            Ok(Outcome::Nothing) | Err(_) => return Vec::new(),
+            Ok(Outcome::Right(measured)) => Ok(Some(measured)),
+            Ok(Outcome::Foreign) => Ok(None),
+            Ok(Outcome::Nothing(instead)) => Err(instead),
+            Err(_) => Err(format!("no answer came within {} s", limit.as_secs())),
         };
         labcodec::encode(&measured).unwrap_or_default()
     });
-    match answer.and_then(|answer| labcodec::decode(&answer.ok()?).ok()) {
-        Some(Some(measured)) => Outcome::Right(measured),
-        Some(None) => Outcome::Foreign,
-        None => Outcome::Nothing,
+    let measured = answer.and_then(|answer| match answer {
+        Ok(bytes) => labcodec::decode(&bytes).ok(),
+        Err(ending) => Some(Err(beginning(ending.to_string().trim_end(), ENDING_SHOWN))),
+    });
+    match measured {
+        Some(Ok(Some(measured))) => Outcome::Right(measured),
+        Some(Ok(None)) => Outcome::Foreign,
+        Some(Err(instead)) => Outcome::Nothing(instead),
+        None => Outcome::Nothing("its process gave no result".to_owned()),
     }
 }
 

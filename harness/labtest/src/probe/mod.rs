@@ -67,18 +67,20 @@ pub(crate) fn enforce(run: &Run, is_required: bool) {
                     .to_owned(),
             ),
         };
-        run.check_relaxed(&NO_SHARED_STATE, &why);
+        // Grades store the note, so it quotes nothing that the solution has written.
+        let (note, instead) = why.split_once('\n').unwrap_or((&why, &why));
+        run.check_relaxed(&NO_SHARED_STATE, note);
         if is_required && is_avoided {
-            let its = run.clone();
-            run.judge_afterwards(move || check_no_work(&its, &why));
+            let (its, instead) = (run.clone(), instead.to_owned());
+            run.judge_afterwards(move || check_no_work(&its, &instead));
         }
     });
     run.check_on();
 }
 
 /// Fails a run whose servers work, although they did not work in the experiments. Otherwise a solution could keep its
-/// state in a `static`, and escape the check by refusing the experiments' value.
-fn check_no_work(run: &Run, why: &str) -> Result<(), Violation> {
+/// state in a `static`, and escape the check by refusing the experiments' value. `instead` says what happened there.
+fn check_no_work(run: &Run, instead: &str) -> Result<(), Violation> {
     let mut appliers = BTreeSet::new();
     let mut is_work = |event: &Event| match &event.what {
         EventKind::Return { value, .. } => value.is_some(),
@@ -89,7 +91,8 @@ fn check_no_work(run: &Run, why: &str) -> Result<(), Violation> {
         return Ok(());
     }
     Err(NO_SHARED_STATE.broken(format!(
-        "your servers work in this test, but not in the check for shared state: {why}\nThat check stores a value of \
-         1,200 letters in a small cluster without faults, and reads it back."
+        "a new cluster failed to store one value and read it back: {instead}\nThe likely cause is an ordinary bug, and \
+         not shared state. This happened before the test, in the check for shared state, which stores 1,200 letters \
+         in a small cluster without faults. The test cannot pass until that works."
     )))
 }

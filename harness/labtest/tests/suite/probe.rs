@@ -49,6 +49,12 @@ impl RegisterService for Register {
         if has("ABORTS") {
             std::process::abort();
         }
+        if has("HANGS") {
+            std::thread::sleep(std::time::Duration::from_secs(60));
+        }
+        if has("DROPS_THE_WRITE") {
+            return Ok(());
+        }
         let value = fetch("NUMBER_IN_REQUEST", bytes);
         if !has("NEVER_SAVES") {
             self.1.save(stash("NUMBER_ON_DISK", value.clone()), None);
@@ -109,6 +115,9 @@ fn register() {
         if has("ANSWERS_IN_THE_TEST") {
             run.client_told(run.client_asks("a client", "read", "k", None), Some("a value"));
         }
+        if has("WRONG_HISTORY") {
+            run.judge_afterwards(|| Err(labtest::rules::LINEARIZABLE.broken("a write is lost".to_owned())));
+        }
     });
 }
 
@@ -131,14 +140,30 @@ fn each_way_around_messages_and_disks_fails() {
 /// Regression test: a store in a `static` kept most of its points by failing on purpose in the experiments.
 #[test]
 fn a_register_that_works_only_outside_the_experiments_fails() {
-    for excuse in ["UNWRITTEN", "ABORTS"] {
-        let SeedResult { status, text, .. } = judged("probe::register", &[excuse, "ANSWERS_IN_THE_TEST"]);
-        assert!(status == Status::Failed && text.contains("not in the check for shared state"), "{text}");
+    for (excuse, part) in [
+        ("UNWRITTEN", "tests/suite/probe.rs:"),
+        ("ABORTS", "abort"),
+        ("HANGS", "no answer came within 20 s"),
+        ("DROPS_THE_WRITE", "the read returned \"\" (0 bytes)"),
+    ] {
+        let SeedResult { status, text, record, .. } =
+            judged("probe::register", &[excuse, "ANSWERS_IN_THE_TEST"]);
+        assert_eq!(status, Status::Failed, "{excuse}");
+        let violation = labrecord::Violation::decode(&record).unwrap();
+        assert!(violation.headline().contains(part) && violation.text.contains("an ordinary bug"), "{text}");
     }
     for more in ["NONE", "NEVER_SAVES"] {
         let SeedResult { status, text, .. } = judged("probe::register", &[more, "ANSWERS_IN_THE_TEST"]);
         assert_eq!(status, Status::Passed, "{more}: {text}");
     }
+}
+
+/// Regression test: a clerk that lost its first write was told to search for a `static`.
+#[test]
+fn a_failure_of_the_run_itself_replaces_that_of_an_unfinished_experiment() {
+    let result = judged("probe::register", &["DROPS_THE_WRITE", "ANSWERS_IN_THE_TEST", "WRONG_HISTORY"]);
+    let violation = labrecord::Violation::decode(&result.record).unwrap();
+    assert_eq!((violation.headline(), &*violation.key()), ("a write is lost", "rule linearizable"));
 }
 
 #[test]
