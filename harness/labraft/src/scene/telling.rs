@@ -170,11 +170,12 @@ fn fate(beats: &[Beat], position: usize, action: Action, message: &Message) -> S
         if message.kind.is_request() { request(beats, position, message) } else { answer(beats, message) };
     match action {
         Action::Deliver if message.kind.is_request() => {
-            let verb = match (message.kind, beat.answer().map(|answer| answer.yes)) {
-                (Kind::Vote | Kind::PreVote, Some(true)) => "grants",
-                (Kind::Vote | Kind::PreVote, Some(false)) => "denies",
-                (Kind::Append, Some(true)) => "accepts",
-                (Kind::Append, Some(false)) => "refuses",
+            // If the handler panics or returns an error, its answer has no content, and so none of these kinds.
+            let verb = match beat.answer().map(|answer| (answer.kind, answer.yes)) {
+                Some((Kind::VoteReply | Kind::PreVoteReply, true)) => "grants",
+                Some((Kind::VoteReply | Kind::PreVoteReply, false)) => "denies",
+                Some((Kind::AppendReply, true)) => "accepts",
+                Some((Kind::AppendReply, false)) => "refuses",
                 _ => "gets",
             };
             format!("server {to} {verb} {name}")
@@ -391,6 +392,21 @@ mod tests {
             "3  server 1 gets 2's answer from move 2, and leads",
         ];
         assert_eq!(moves.told(), expected);
+    }
+
+    /// Regression test: a handler that had panicked was said to refuse.
+    #[test]
+    fn only_an_answer_with_content_refuses() {
+        for (request, answer, expected) in [
+            (Kind::Append, Kind::AppendReply, "1  server 1 refuses 0's heartbeat"),
+            (Kind::Append, Kind::OtherReply, "1  server 1 gets 0's heartbeat"),
+            (Kind::Vote, Kind::OtherReply, "1  server 1 gets 0's RequestVote for term 1"),
+        ] {
+            let mut moves = Moves::new();
+            let answer = Message { yes: false, ..message(1, answer, 1, 0, &[]) };
+            moves.deliver(&message(1, request, 0, 1, &[]), &[&answer], |_| {});
+            assert_eq!(moves.told(), [expected]);
+        }
     }
 
     #[test]

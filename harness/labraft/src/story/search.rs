@@ -14,7 +14,7 @@ const USUAL_SERVERS: usize = 3;
 const PATIENCE_ONE_IN: u64 = 4;
 /// The limit for shrinking one walk, in runs. An ordinary walk takes about 80.
 const SHRINKING_RUNS_MAX: u64 = 400;
-/// How many walks may be shrunk in vain, because their faults depend on the order of threads.
+/// How many walks may be shrunk in vain, because their faults depend on the order of threads or are other ones.
 const ATTEMPTS: u32 = 3;
 /// The part of a large budget that buys one more story, in runs. The shortest wins, because shrinking may get stuck.
 const RUNS_PER_STORY: u64 = 500;
@@ -51,6 +51,7 @@ pub(super) fn search(target: &Target<'_>, needs: Needs, walks: u32, runner: Runn
     let mut runs_max = budget;
     let (mut stories, mut attempts_left) = (Vec::new(), ATTEMPTS);
     let mut second_best: Option<(Fit, Walk)> = None;
+    let mut of_other_bug = None;
     for number in 0..walks {
         let is_long = stories.iter().all(|(moves, _)| *moves > MOVES_MAX);
         let has_enough =
@@ -66,11 +67,14 @@ pub(super) fn search(target: &Target<'_>, needs: Needs, walks: u32, runner: Runn
         if fit == Fit::Wanted {
             // Shrinking has a budget of its own.
             match finish(target, walk, runner) {
-                Some(story) => {
-                    stories.push(story);
+                Some((moves, story)) if story.is_same => {
+                    stories.push((moves, story));
                     runs_max = runs_max.min(trials.runs + budget / PATIENCE_ONE_IN);
                 }
-                None => attempts_left -= 1,
+                other => {
+                    of_other_bug = of_other_bug.or(other);
+                    attempts_left -= 1;
+                }
             }
         } else if second_best.as_ref().is_none_or(is_better) {
             if fit > Fit::Incomplete {
@@ -79,7 +83,7 @@ pub(super) fn search(target: &Target<'_>, needs: Needs, walks: u32, runner: Runn
             second_best = Some((fit, walk));
         }
     }
-    let best = stories.into_iter().min_by_key(|(moves, story)| (!story.is_same, *moves));
+    let best = stories.into_iter().min_by_key(|(moves, _)| *moves).or(of_other_bug);
     best.or_else(|| finish(target, second_best?.1, runner)).map(|(_, story)| story)
 }
 
@@ -138,6 +142,21 @@ impl Target<'_> {
         let places = self.finding.places.first().zip(finding.places.first());
         places.is_some_and(|((own, _), (other, _))| own == other)
     }
+
+    /// Whether both runs have panicked, and different code has led there. One helper can panic for many bugs. Either
+    /// list of callers may end early, so it is enough that one has the first place of the other.
+    fn has_other_caller_than(&self, finding: &RunFinding) -> bool {
+        let begins_outside = |one: &RunFinding, other: &RunFinding| {
+            is_bare_panic(one) && other.places.iter().all(|(_, place)| *place != one.places[0].1)
+        };
+        begins_outside(self.finding, finding) && begins_outside(finding, self.finding)
+    }
+}
+
+/// Whether a failure has no diagnosis, and its own line is one of its places in the student's code.
+fn is_bare_panic(finding: &RunFinding) -> bool {
+    let line = finding.symptom.strip_prefix("failure at ");
+    line.is_some_and(|line| finding.places.iter().any(|(_, place)| place.contains(line)))
 }
 
 /// The symptom of a failure without its diagnosis.
@@ -171,7 +190,8 @@ fn checked_story(target: &Target<'_>, walk: &Walk, runner: Runner<'_>) -> Option
     }
     let examined = runner(Job { finds_places: true, ..Job::new(&scenario, SEED) });
     let (finding, fault) = examined.fault()?;
-    let is_same = target.is_shown_by(finding, &fault) || target.has_place_of(finding);
+    let is_same = target.has_place_of(finding)
+        || target.is_shown_by(finding, &fault) && !target.has_other_caller_than(finding);
     let moves = format!("{} with {} servers", count(walk.statements().len(), "move"), walk.setting.servers);
     let heading = match is_same {
         true => format!("the same bug in {moves}:"),
@@ -298,6 +318,36 @@ mod tests {
     fn another_fault_is_not_called_the_same() {
         let story = story_of(Nature::Wrong, |made, _| made.contains(&"restart").then_some("another"));
         assert_eq!(story, Some((false, "restart".into())));
+    }
+
+    /// Regression test: a panic below `send` was told as the story of one below `run_applier`.
+    #[test]
+    fn panics_in_one_helper_are_the_same_bug_unless_their_callers_differ() {
+        const PANIC: &str = "failure at a.rs:9:1";
+        let places = |lines: &[u32]| {
+            Vec::from_iter(
+                lines.iter().map(|line| (lines[0].to_string(), format!("showed at a.rs:{line}:1"))),
+            )
+        };
+        let finding =
+            RunFinding { symptom: PANIC.into(), places: places(&[1, 5, 9]), ..RunFinding::default() };
+        let target = Target { finding: &finding, fault: &Fault::default() };
+        // Each story that is examined gets the next of these stacks, and the last one repeats.
+        let is_same = |stacks: &[&[u32]]| {
+            let next = Cell::new(0);
+            let runner = |job: Job<'_>| {
+                let mut outcome =
+                    run(job, Nature::Wrong, |made, _| made.contains(&"restart").then_some(PANIC));
+                if let Some(found) = outcome.finding.as_mut().filter(|_| job.finds_places) {
+                    found.places = places(stacks[next.replace(next.get() + 1).min(stacks.len() - 1)]);
+                }
+                outcome
+            };
+            search(&target, Needs { servers: 3, ..Needs::default() }, 20, &runner).unwrap().is_same
+        };
+        assert!(!is_same(&[&[2, 5, 9]]));
+        assert!(is_same(&[&[5, 9]]), "the caller is unknown");
+        assert!(is_same(&[&[2, 9], &[1, 5, 9]]), "the search goes on after another bug");
     }
 
     #[test]

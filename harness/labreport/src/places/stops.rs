@@ -14,6 +14,8 @@ use crate::facts::ending::ran_last;
 
 /// A longer function does more than to use its arguments.
 const HELPER_LINES_MAX: usize = 10;
+/// A longer function may compute the index that it gives to a helper, and not only pass it on.
+const LOOKUP_LINES_MAX: usize = 6;
 
 /// The line that panicked, and those at which threads hang.
 pub(super) fn stops(
@@ -81,20 +83,54 @@ pub(super) fn of_stack(thread: &ThreadDump, did: &str, sources: &mut Sources) ->
         .collect()
 }
 
-/// The call that has led to a panic in a short helper, such as the lookup of an entry. The helper's argument is then
-/// the likelier mistake. `ran` has the last lines of its thread.
-pub(super) fn call_before_panic(panic: Line, ran: &[Line], sources: &Sources) -> Option<Found> {
+/// The calls that have led to a panic in a short helper, such as the lookup of an entry, the innermost first. The
+/// helper's argument is then the likelier mistake, so they go outwards to the function that chose it. `ran` has the
+/// last lines of the thread, in the order in which they first ran.
+pub(super) fn calls_before_panic(panic: Line, ran: &[Line], sources: &Sources) -> Vec<Found> {
     let helper = sources.function_of(panic);
-    let takes_index = ["u64", "usize"].iter().any(|number| sources.takes(helper, number));
-    if !takes_index || helper.body().count() > HELPER_LINES_MAX {
-        return None;
+    if !takes_index(helper, sources) || helper.body().count() > HELPER_LINES_MAX {
+        return Vec::new();
     }
+    let (mut stack, mut calls) = (vec![helper], Vec::new());
+    while let Some(line) = call_into(&stack, ran, sources) {
+        let callees =
+            String::from_iter(stack.iter().rev().map(|callee| format!("called `{}`, which ", callee.name)));
+        calls.push(Found::inferred(line, callees + "panicked"));
+        let caller = sources.function_of(line);
+        if !takes_index(caller, sources) || !is_lookup(caller, sources) {
+            break;
+        }
+        stack.push(caller);
+    }
+    calls
+}
+
+/// The call of the last function in `stack`. If its caller has several, the first line of that caller.
+fn call_into(stack: &[&Function], ran: &[Line], sources: &Sources) -> Option<Line> {
+    let callee = stack.last()?;
     // Optimised code may leave no trace of the call's own line.
-    let caller = sources.function_of(*ran.iter().rfind(|line| !helper.has(**line))?);
-    let calls = || caller.body().filter(|line| call_at(&sources.line(*line).code, &helper.name).is_some());
-    let did = format!("called `{}`, which panicked", helper.name);
-    let only = calls().next().filter(|_| calls().count() == 1);
-    Some(Found::inferred(only.or(calls().next().and(Some(caller.first)))?, did))
+    let functions = ran.iter().rev().map(|line| sources.function_of(*line));
+    for caller in functions.filter(|function| !stack.contains(function)) {
+        let mut calls =
+            caller.body().filter(|line| call_at(&sources.line(*line).code, &callee.name).is_some());
+        match (calls.next(), calls.next()) {
+            (Some(only), None) => return Some(only),
+            (Some(_), Some(_)) => return Some(caller.first),
+            // It may have computed an argument, and has returned.
+            _ if is_lookup(caller, sources) => {}
+            _ => break,
+        }
+    }
+    None
+}
+
+fn takes_index(function: &Function, sources: &Sources) -> bool {
+    ["u64", "usize"].iter().any(|number| sources.takes(function, number))
+}
+
+/// Whether a function is short, and changes none of its arguments.
+fn is_lookup(function: &Function, sources: &Sources) -> bool {
+    function.body().count() <= LOOKUP_LINES_MAX && !sources.takes(function, "mut")
 }
 
 fn is_helper(function: &Function, sources: &Sources) -> bool {
@@ -135,9 +171,24 @@ mod tests {
         let file = sources.add("labreport/src/a.rs".into(), code);
         let caller = |ran: [u32; 2]| {
             let ran = ran.map(|number| Line { file, number });
-            call_before_panic(ran[1], &ran, &sources).map(|found| found.line.number)
+            calls_before_panic(ran[1], &ran, &sources).pop().map(|found| found.line.number)
         };
         assert_eq!([[1, 2], [1, 3], [4, 2]].map(caller), [Some(1), None, None]);
+    }
+
+    /// Regression test: the report named only `term` and `pos`.
+    #[test]
+    fn a_panic_leads_outwards_through_lookups_and_no_further() {
+        let mut sources = Sources::at("".into());
+        let code = "fn send() { matched(1) }\nfn matched(&mut self, peer: usize) { term(last()) }\nfn last() {}\n\
+                    fn term(index: u64) { pos(index) }\nfn pos(index: u64) {}";
+        let file = sources.add("labreport/src/a.rs".into(), code);
+        let ran = [1, 2, 3, 4, 5].map(|number| Line { file, number });
+        let expected = [
+            Found::inferred(ran[3], "called `pos`, which panicked"),
+            Found::inferred(ran[1], "called `term`, which called `pos`, which panicked"),
+        ];
+        assert_eq!(calls_before_panic(ran[4], &ran, &sources), expected);
     }
 
     #[test]
