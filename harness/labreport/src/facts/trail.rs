@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use labcluster::events::cluster_state::ClusterState;
 use labcluster::events::{Activity, Endpoint, Events, Number};
+use labcluster::oracles::rules;
 use labcluster::run::Failure;
 use labcluster::text::{self, list, seconds};
 
@@ -55,9 +56,13 @@ struct Fold<'a> {
 }
 
 impl Trail {
-    /// Returns `None` unless the run tests a service.
+    /// Returns `None` unless the run tests a service, and its calls may show the failure.
     pub(crate) fn of(failure: &Failure, events: &Events) -> Option<Trail> {
         let cast = events.before().cast.as_ref()?;
+        if failure.objection.rule == Some(&rules::NO_SHARED_STATE) {
+            // This rule is checked on other clusters, so no call of the run shows the failure.
+            return None;
+        }
         let History { operations, now, .. } = History::of(events.before(), events.kept());
         let topic = Topic::of(failure, &operations, cast);
         let folds = folds(&topic, events);
@@ -261,4 +266,22 @@ fn called(name: &str, state: &ClusterState) -> String {
 
 fn bracketed(remarks: &[String]) -> String {
     if remarks.is_empty() { String::new() } else { format!(" ({})", remarks.join("; ")) }
+}
+
+#[cfg(test)]
+mod tests {
+    use labcluster::events::script::Script;
+
+    use super::*;
+
+    /// Regression test: the last read of a correct run got a star for the failure of an experiment.
+    #[test]
+    fn no_call_is_blamed_for_the_check_for_shared_state() {
+        let script = Script::of("service\nservers 3\nclerk1: get k\nclerk1: returns \"\"");
+        let has_trail = [&rules::LINEARIZABLE, &rules::NO_SHARED_STATE].map(|rule| {
+            let failure = Failure::new(rule.broken("it failed".to_owned()), Duration::ZERO);
+            Trail::of(&failure, &script.recorder).is_some()
+        });
+        assert_eq!(has_trail, [true, false]);
+    }
 }

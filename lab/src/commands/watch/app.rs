@@ -538,8 +538,8 @@ fn broken_rule(root: &Path, rule: &str, language: Language) -> String {
     let text = read_text(&root.join(&page)).unwrap_or_default();
     let statement = text.split("**").nth(1).unwrap_or(rule).replace('\n', " ");
     match language {
-        Language::English => format!("This rule is broken: {statement} Its usual causes: {page}"),
-        Language::Chinese => format!("违反了这条规则：{statement}常见的原因：{page}"),
+        Language::English => format!("The report cites this rule: {statement} Its usual causes: {page}"),
+        Language::Chinese => format!("报告引用了这条规则：{statement}常见的原因：{page}"),
     }
 }
 
