@@ -427,8 +427,9 @@ fn eventually(condition: impl Fn() -> bool) -> bool {
 #[test]
 fn nothing_outlives_the_test() {
     let failed = fails_saying("bad_orphan", &[], &["pids ", "the process aborted"]);
-    let line = failed.text.lines().find(|line| line.starts_with("pids ")).unwrap();
-    for pid in line.split(' ').skip(1) {
+    // With one processor, the line begins with the name of the test.
+    let (_, pids) = failed.text.lines().find_map(|line| line.split_once("pids ")).unwrap();
+    for pid in pids.split(' ') {
         assert!(eventually(|| gone(pid)), "process {pid} is still there");
     }
 
@@ -455,4 +456,49 @@ fn nothing_outlives_the_test() {
 #[test]
 fn a_seed_that_leaves_something_out_is_for_a_harness_that_knows_of_it() {
     fails_saying("bad_told", &[("LAB_SEED", "3~p")], &["nothing can be left out of this test's runs"]);
+}
+
+/// Names its kernel thread in a file, and computes until the file is gone.
+#[test]
+fn is_held() {
+    let Ok(path) = std::env::var("LABSIM_TEST_PID_TO") else { return };
+    let options = Options { still_max: Duration::from_secs(1), ..Options::new(0) };
+    Test::new("is_held").options(options).runs(1).run(move |_| {
+        // SAFETY: takes no arguments.
+        std::fs::write(&path, unsafe { libc::syscall(libc::SYS_gettid) }.to_string()).unwrap();
+        while std::fs::exists(&path).unwrap() {}
+        String::new()
+    });
+}
+
+/// How often the threads of this thread's process have waited. The watchdog waits ten times a second.
+fn waits_beside(thread: i32) -> u64 {
+    let waits = |task: std::fs::DirEntry| {
+        let status = std::fs::read_to_string(task.path().join("status")).ok()?;
+        status.lines().find_map(|line| line.strip_prefix("voluntary_ctxt_switches:\t")?.parse::<u64>().ok())
+    };
+    std::fs::read_dir(format!("/proc/{thread}/task")).unwrap().flatten().filter_map(waits).sum()
+}
+
+/// gdb stops only one thread while it evaluates a breakpoint, which takes long on a slow machine.
+#[test]
+fn a_debugger_may_hold_the_running_thread_for_any_time() {
+    let file = std::env::temp_dir().join(format!("labsim-test-{}-held", std::process::id()));
+    let variables = [("LABSIM_TEST_PID_TO", file.to_str().unwrap()), ("LAB_RUNS", "1")];
+    thread::scope(|scope| {
+        let run = scope.spawn(|| again("is_held", &variables));
+        let named = || std::fs::read_to_string(&file).ok()?.parse::<i32>().ok();
+        assert!(eventually(|| named().is_some()), "the run did not start");
+        let held = named().unwrap();
+        // SAFETY: these requests pass no memory.
+        let ask = |request| assert_eq!(unsafe { libc::ptrace(request, held, 0_usize, 0_usize) }, 0);
+        ask(libc::PTRACE_SEIZE);
+        ask(libc::PTRACE_INTERRUPT);
+        let before = waits_beside(held);
+        let is_past_the_limit = eventually(|| waits_beside(held) > before + 20);
+        std::fs::remove_file(&file).unwrap();
+        ask(libc::PTRACE_DETACH);
+        let run = run.join().unwrap();
+        assert!(is_past_the_limit && run.passed, "{}", run.text);
+    });
 }

@@ -92,7 +92,7 @@ pub(crate) fn watch(runtime: &'static Runtime, options: &Options) -> Watch {
         // process.
         still = if cpu == last_cpu { still + 1 } else { 0 };
         last_cpu = cpu;
-        if PERIOD * still > still_max {
+        if PERIOD * still > still_max && !is_held_by_debugger(runner, cpu) {
             let (thread, stack) = interrupt(runtime);
             // A waiting thread handles a signal at once. If it does not, the machine keeps it from running.
             return match stack {
@@ -109,6 +109,13 @@ pub(crate) fn watch(runtime: &'static Runtime, options: &Options) -> Watch {
             return Watch::OutOfTime(wall_max, thread, stack);
         }
     }
+}
+
+/// Whether a debugger has stopped the kernel thread `runner`, or has let it go on since its clock showed `cpu`. While
+/// gdb evaluates a breakpoint, it stops only that thread, and may read symbols for long.
+fn is_held_by_debugger(runner: i32, cpu: Duration) -> bool {
+    let status = std::fs::read_to_string(format!("/proc/self/task/{runner}/status")).unwrap_or_default();
+    status.contains("\nState:\tt") || raw::cpu_of(runner) != cpu
 }
 
 /// Makes the running thread record its stack, and stops it for good.
