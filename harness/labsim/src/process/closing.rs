@@ -15,7 +15,8 @@ use super::finding::Finding;
 use super::terminal::{interrupts_line_of_test, show};
 use super::unchecked::{Remedy, Unchecked};
 
-/// Whether a process can print after the last line of the test harness. On Windows, it ends without calling back.
+/// Whether a process can always print after the last line of the test harness. On Windows, it can only if all tests
+/// have passed: after a failure, the harness ends it without calling back.
 pub(super) const IS_POSSIBLE: bool = cfg!(unix);
 
 /// How many further causes get a line of their own. The smaller ones share one line.
@@ -66,7 +67,7 @@ pub(super) fn add_note(note: String) {
     collected().notes.push(note);
 }
 
-/// Keeps the checks that a run in real time has left out. They are listed at the end, also if tests have failed.
+/// Keeps the checks that a run in real time has left out. They are listed at the end, where that is possible.
 pub(super) fn add_unchecked(test: &str, notes: &Notes, remedy: Option<&Remedy>) {
     collected().unchecked.get_or_insert_default().add(test, notes, remedy);
 }

@@ -375,7 +375,7 @@ fn in_children(test: &Test, vars: &EnvVars, real: bool, reports: Reports) -> Res
         seeds.run(numbers, &terminal);
     }
     let mut results = terminal.results.into_inner().unwrap_or_else(PoisonError::into_inner);
-    for (_, ended) in results.iter().filter(|_| real && reports.come_last()) {
+    for (_, ended) in results.iter().filter(|_| real && reports == Reports::ByCause) {
         closing::add_unchecked(&test.name, &ended.finished.notes, test.remedy.as_ref());
     }
     let chosen = results.iter_mut().min_by_key(|(seed, ended)| (ended.finished.ok, seed.wrapping_sub(first)));
