@@ -141,7 +141,7 @@ check_workflows:
 	actionlint
 
 # These scripts are older than the check.
-UNLINTED := harness/labsim/check_aarch64 staff/handout/check_handout \
+UNLINTED := staff/handout/check_handout \
     staff/steps/recording staff/steps/recording_serve staff/stores/fuzz/run
 
 lint_shell:
@@ -163,8 +163,11 @@ check_layout: ## checks that lab 0 runs and writes its pages to the right place 
 check_handout: ## checks the students' tree: fmt, clippy, doc and nextest are clean, it says what to write lab by lab, and passes with the solution
 	staff/handout/check_handout
 
-check_aarch64: ## labsim and lab 2A on aarch64, emulated: as root on Debian, 2 GB under /var/tmp; see the script
-	harness/labsim/check_aarch64
+check_aarch64: ## PARTS="labsim labs story gdb grade": on an emulated aarch64 machine; the script says what it needs
+	staff/systems/check_aarch64 $(PARTS)
+
+check_wine: ## PARTS="command raft": runs the Windows build under Wine; the script says what it needs
+	staff/systems/check_wine $(PARTS)
 
 check_store: ## CHECKS="differential programs faults pipelines slow_disk": `cargo lab serve` with real clients and beside a real Redis; needs redis-server 7.0, curl, python3 and npm
 	staff/stores/check $(CHECKS)

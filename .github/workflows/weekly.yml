@@ -42,7 +42,12 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - run: rustup update stable && rustup default stable
+      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - run: sudo apt-get update && sudo apt-get install -y gdb
+      - run: staff/systems/steps
+      # A real processor has time for all seeds, the examples in comments, and the other tests of stories and gdb.
       - run: cargo test -p labsim -p raft
+      - run: make check_stories check_debugger
   variants:
     if: github.event.repository.visibility == 'public' || vars.RUN_CHECKS == 'true'
     runs-on: ubuntu-latest
