@@ -158,6 +158,7 @@ fn a_copy_that_fails_says_how() {
         let died = ask(|| std::process::exit(3));
         let says = "the test's process ended before the test: a thread called `process::exit(3)`";
         assert!(matches!(&died, Err(NoAnswer::Failed(why)) if why.starts_with(says)), "{died:?}");
+        assert!(!format!("{died:?}").contains("what_if.rs"), "a copy takes no time for a stack: {died:?}");
         let nested = ask(|| ask(Vec::new).unwrap_err().to_string().into_bytes()).unwrap();
         assert_eq!(String::from_utf8(nested).unwrap(), "a copy cannot be copied");
         String::new()

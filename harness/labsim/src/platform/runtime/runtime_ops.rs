@@ -369,10 +369,15 @@ impl Inside {
         raw::park_forever()
     }
 
-    /// As `end`, and the report shows the stack of the calling thread.
+    /// As `end`, and the report shows the stack of the calling thread. A copy of the run only names the thread: each
+    /// copy would read the line tables again, which takes far longer than its work.
     #[cold]
     pub(crate) fn end_here(&self, ending: Ending) -> ! {
-        self.show_stack();
+        if self.runtime().end_of_copy.get().is_some() {
+            self.runtime().stacks_shown.borrow_mut().push((self.thread.id, Backtrace::disabled()));
+        } else {
+            self.show_stack();
+        }
         self.end(ending)
     }
 
