@@ -52,7 +52,7 @@ bench_first_failure: ## OTHER=program: time from the build to the first failure 
 bench_edit_and_test: ## ROUNDS=3: `cargo test 2B` in a fresh clone and after eight edits, five minutes a round; COMMIT=..: beside an earlier release
 	$(call compare,edit_and_test) $(COMMIT) $(addprefix --rounds ,$(ROUNDS))
 
-bench_test: ## `make test` in a fresh clone, compared with `make test_all`; COMMIT=..: with `make test` of an earlier release
+bench_test: ## `cargo test 2B` and `make test` in a fresh clone, beside `make test_all`; COMMIT=..: beside those of an earlier release
 	$(call compare,make_test) $(COMMIT)
 
 bench_grading: ## COMMIT=..: CPU time to grade one submission of labs 2 and 3, compared with an earlier release: a quarter of an hour

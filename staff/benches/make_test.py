@@ -1,5 +1,5 @@
-"""Measures `make test` in a fresh clone, and then `make test_all` in another. With a COMMIT, the second is `make test`
-of that release. Prints both times and their ratio.
+"""Measures the README's two commands in a fresh clone: `cargo test 2B`, and then `make test`. Another clone runs those
+of the COMMIT. Without a COMMIT, its second command is `make test_all`. Prints both times and their ratio, for each.
 """
 
 from dataclasses import replace
@@ -9,11 +9,15 @@ from comparison import Comparison, print_compact, timed
 
 def run(comparison: Comparison) -> None:
     earlier, head = replace(comparison, earlier=comparison.earlier or "HEAD").fresh_clones()
-    now = timed(head.tree, "make", "test")
-    other = timed(earlier.tree, "make", "test" if comparison.earlier else "test_all")
-    print_compact(
-        seconds=int(now.seconds),
-        other_seconds=int(other.seconds),
-        ratio=round(now.seconds / other.seconds, 2),
-        cpu_ratio=round(now.cpu_s / other.cpu_s, 2),
-    )
+    pairs = [("cargo test 2B", "cargo test 2B"), ("make test", "make test" if comparison.earlier else "make test_all")]
+    for command, other_command in pairs:
+        now = timed(head.tree, *command.split())
+        other = timed(earlier.tree, *other_command.split())
+        print_compact(
+            command=command,
+            seconds=int(now.seconds),
+            other_seconds=int(other.seconds),
+            ratio=round(now.seconds / other.seconds, 2),
+            cpu_s=int(now.cpu_s),
+            cpu_ratio=round(now.cpu_s / other.cpu_s, 2),
+        )

@@ -30,4 +30,7 @@ pub mod rule;
 pub mod run;
 pub mod text;
 
+// `Cargo.toml` says why this crate is needed. Without this line, Cargo warns that it is unused.
+use futures_macro as _;
+
 pub use compat::order;

@@ -79,9 +79,6 @@ mod probe;
 mod reports;
 mod runner;
 
-// `Cargo.toml` says why this crate is needed. Without this line, Cargo warns that it is unused.
-use futures_macro as _;
-
 pub use labcluster::events;
 use labcluster::{cluster, name, oracles, rule, run, text};
 

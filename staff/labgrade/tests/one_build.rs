@@ -47,7 +47,9 @@ fn every_command_builds_the_same_crates() {
 fn all_labs_build_the_same_harness() {
     let of = |package| crates(&["--package", package, "--edges", "normal,build,dev"]);
     let raft = of("raft");
-    for package in Package::all().map(Package::name).filter(|name| *name != "raft") {
+    // `make test` selects each of these alone, for its unit tests.
+    let harness = ["labcluster", "labkit", "labraft", "labreport", "labrpc", "labtest"];
+    for package in Package::all().map(Package::name).filter(|name| *name != "raft").chain(harness) {
         for (name, features) in of(package) {
             let others = raft.get(&name).unwrap_or(&features);
             assert_eq!(&features, others, "the features of {name} for {package}, and for raft");
