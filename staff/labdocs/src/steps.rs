@@ -98,7 +98,7 @@ const CHINESE: Frame = Frame {
 /// Formats a location in the paper, such as `section 5.1` or `figure 2`.
 fn where_it_stands(place: &str, language: Language) -> String {
     match (language, place.split_once(' ')) {
-        (Language::Chinese, Some(("section", number))) => format!("（{number} 节）"),
+        (Language::Chinese, Some(("section", number))) => format!("（第 {number} 节）"),
         (Language::Chinese, Some((_, number))) => format!("（图 {number}）"),
         _ => format!("({place})"),
     }
