@@ -155,7 +155,7 @@ describe("cargo lab play", { skip }, () => {
     const paths = run("replay", "churn_unreliable_2C", "3").stdout;
     const path = (kind: string) => new RegExp(`^  ${kind} +(.*)$`, "m").exec(paths)![1]!;
     const page = await browser.newPage();
-    await page.goto(`file://${path("page")}#n=3000`);
+    await page.goto(`file://${path("timeline")}#n=3000`);
     const words = (await page.textContent("#take-over"))!.split(" "), at = Number(words.at(-1));
     await page.close();
     assert.ok(at > 2900 && at < 3000, words.join(" "));
