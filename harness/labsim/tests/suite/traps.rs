@@ -282,24 +282,29 @@ fn a_thread_that_asks_for_its_stack_is_like_any_other() {
 /// that do not preempt, it did so for ever.
 #[test]
 fn a_thread_that_spins_until_another_one_has_run_is_preempted_in_time() {
-    Test::new("traps::a_thread_that_spins_until_another_one_has_run_is_preempted_in_time").runs(24).run(
-        |_: RunInfo| {
-            let others_ran = AtomicU64::new(0);
-            let ran = || others_ran.fetch_add(1, Ordering::SeqCst);
+    // The limit is a number of rounds instead of CPU time, because each wake is a system call, and an emulator
+    // makes those very slow.
+    const ROUNDS_MAX: u32 = 1_000_000;
+    let options = Options { busy_max: Duration::MAX, ..Options::new(0) };
+    let test = Test::new("traps::a_thread_that_spins_until_another_one_has_run_is_preempted_in_time");
+    test.options(options).runs(24).run(|_: RunInfo| {
+        let condition = std::sync::Condvar::new();
+        let allocate = || drop(std::hint::black_box(Box::new(1)));
+        let wake = || condition.notify_all();
+        for spin in [&allocate as &dyn Fn(), &wake] {
+            let other_ran = AtomicBool::new(false);
             thread::scope(|scope| {
-                scope.spawn(ran);
-                while others_ran.load(Ordering::SeqCst) == 0 {
-                    drop(std::hint::black_box(Box::new(1)));
-                }
-                scope.spawn(ran);
-                let condition = std::sync::Condvar::new();
-                while others_ran.load(Ordering::SeqCst) == 1 {
-                    condition.notify_all();
+                scope.spawn(|| other_ran.store(true, Ordering::SeqCst));
+                let mut rounds = 0;
+                while !other_ran.load(Ordering::SeqCst) {
+                    assert!(rounds < ROUNDS_MAX, "the other thread has not run");
+                    spin();
+                    rounds += 1;
                 }
             });
-            String::new()
-        },
-    );
+        }
+        String::new()
+    });
 }
 
 /// Any process may send the signal that asks a busy thread for its stack. Regression test: a thread that
