@@ -100,7 +100,8 @@ fn build_suite() -> Result<PathBuf, Box<dyn Error>> {
     let directory = tempfile::tempdir()?;
     let made = directory.path().join("tree");
     let mut handout = Command::new(cargo());
-    handout.args(["run", "--quiet", "--package", "labgrade", "--", "handout", "--out"]).arg(&made);
+    handout.args(["run", "--quiet", "--profile", "tools", "--package", "labgrade", "--"]);
+    handout.args(["handout", "--out"]).arg(&made);
     if !handout.current_dir(root()).stdout(Stdio::null()).status()?.success() {
         return Err("the students' tree cannot be made".into());
     }
