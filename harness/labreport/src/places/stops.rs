@@ -5,6 +5,7 @@ use labcluster::run::Failure;
 use labsim::ThreadDump;
 use labsim::coverage::Line;
 
+use super::PLACES;
 use super::locate::Found;
 use super::place::CodePlace;
 use super::sources::{Function, Sources};
@@ -102,7 +103,8 @@ pub(super) fn calls_before_panic(panic: Line, ran: &[Line], sources: &Sources) -
         }
         stack.push(caller);
     }
-    calls
+    // The panic needs one of the report's places. The text of an outer call names the inner ones anyway.
+    calls.split_off(calls.len().saturating_sub(PLACES - 1))
 }
 
 /// The call of the last function in `stack`. If its caller has several, the first line of that caller.
@@ -189,6 +191,18 @@ mod tests {
             Found::inferred(ran[1], "called `term`, which called `pos`, which panicked"),
         ];
         assert_eq!(calls_before_panic(ran[4], &ran, &sources), expected);
+    }
+
+    /// Regression test: the callers took all places of the report.
+    #[test]
+    fn a_long_chain_of_lookups_leaves_a_place_for_the_panic() {
+        let mut sources = Sources::at("".into());
+        let code = "fn send() { matches(1) }\nfn matches(i: u64) { term(i) }\nfn term(i: u64) { entry(i) }\n\
+                    fn entry(i: u64) { pos(i) }\nfn pos(i: u64) {}";
+        let file = sources.add("labreport/src/a.rs".into(), code);
+        let ran = [1, 2, 3, 4, 5].map(|number| Line { file, number });
+        let calls = calls_before_panic(ran[4], &ran, &sources);
+        assert_eq!(Vec::from_iter(calls.iter().map(|call| call.line.number)), [3, 2, 1]);
     }
 
     #[test]
