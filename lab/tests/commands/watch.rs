@@ -164,6 +164,12 @@ fn a_saved_scenario_that_fails_or_cannot_run_is_no_pass() {
         let (said, code) = lab_with(&[("LAB_TIME", "real")], root, arguments);
         assert!(code == Some(0) && said.contains("skipped raft/scenarios/lost.txt"), "{code:?}: {said}");
     }
+    // Regression test: in `watch`, a skipped file hid the later ones.
+    put(root, "raft/scenarios/misspelt.txt", "seed x\n");
+    for arguments in [&["run"][..], &["watch", "--once"]] {
+        let (said, code) = lab_with(&[("LAB_TIME", "real")], root, arguments);
+        assert!(code == Some(1) && said.contains("FAILED  raft/scenarios/misspelt.txt"), "{code:?}: {said}");
+    }
 }
 
 #[test]

@@ -259,13 +259,16 @@ impl Work {
         }
     }
 
-    /// Runs the saved scenarios, up to the first that does not pass.
+    /// Runs the saved scenarios, up to the first that neither passes nor is skipped.
     fn try_scenarios(&self, suite: &Suite) -> io::Result<()> {
         let files = saved::files(&self.course.root, suite.package());
         for file in files.iter().take_while(|_| !is_closed(&self.stopped)) {
             if let Some(result) = saved::run(suite, file, Time::choose(None))? {
+                let is_skipped = result.is_skipped;
                 (self.send)(News::Scenario(result));
-                break;
+                if !is_skipped {
+                    break;
+                }
             }
         }
         Ok(())
