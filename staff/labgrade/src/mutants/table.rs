@@ -196,7 +196,8 @@ impl Table {
              A bug counts once for each solution that it is planted in; [these \
              figures](staff/quality.md#known-bugs) count it only once. It \
              is killed if a test fails. For some bugs, the tests are only expected to warn. A warning does \
-             not count as a kill, and costs no points. All tests run, including those that [a policy must \
+             not count as a kill, and costs no points. It ends the search in that lab, so another test may \
+             still fail. All tests run, including those that [a policy must \
              name](staff/policy.md#points).\n\n\
              | lab | safety bugs | fail a test | only get a warning | fail with the first seed \
              | within {SOON} seeds |\n\
