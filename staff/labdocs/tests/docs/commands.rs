@@ -70,7 +70,7 @@ fn cargo(subcommand: &str, arguments: &[&str], tests: &[String]) -> Option<Strin
 
 /// A `cargo lab` command must be in the list of the students' commands or of the staff's.
 fn lab(arguments: &[&str]) -> Option<String> {
-    let first = arguments.first().copied().unwrap_or_default();
+    let first = arguments.iter().copied().find(|word| !is_assignment(word)).unwrap_or_default();
     let is_listed = |file: &str| {
         let text = std::fs::read_to_string(root().join(file)).expect("a command line");
         let (_, commands) = text.split_once("enum Command {").expect("its commands");
@@ -109,6 +109,7 @@ fn unknown_commands_and_options_are_found() {
         "LAB_RUNS=5 cargo test basic_agree -- --nocapture",
         "make test_2b",
         "cargo lab mutants",
+        "cargo lab LAB_RUNS=5 run",
     ] {
         assert_eq!(problem(right, &tests), None, "{right}");
     }
@@ -119,6 +120,7 @@ fn unknown_commands_and_options_are_found() {
         "make no_such",
         "cargo test 2B -- --exact no_such_2B",
         "cargo lab dance",
+        "cargo lab LAB_RUNS=5 dance",
     ] {
         assert!(problem(wrong, &tests).is_some(), "{wrong}");
     }
