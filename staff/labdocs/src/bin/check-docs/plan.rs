@@ -18,6 +18,7 @@ const LEFT_OUT: &[(&str, &str)] = &[
     ("make mutants", "takes hours"),
     ("cargo lab mutants", "builds and tests known bugs, as `make check_mutants` does"),
     ("make check*", "is a check of its own"),
+    ("make lint", "is a check of its own"),
     ("make test", "is a check of its own"),
     ("make test_all", "is a check of its own"),
     ("make bench*", "measures"),
