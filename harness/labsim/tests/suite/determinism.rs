@@ -309,6 +309,24 @@ fn stalls() {
     });
 }
 
+/// Threads start while another one holds a bucket of `parking_lot`'s table, as a preempted thread may.
+#[test]
+fn held_buckets() {
+    Test::new("determinism::held_buckets").run(|_: RunInfo| {
+        for lock in Box::new([0u8; 64]).iter() {
+            let start_thread = |_| {
+                thread::spawn(|| {});
+                thread::sleep(ms(1));
+                parking_lot_core::DEFAULT_UNPARK_TOKEN
+            };
+            // SAFETY: no lock has this address, and the closure neither panics nor calls `parking_lot`.
+            unsafe { parking_lot_core::unpark_one(std::ptr::from_ref(lock).addr(), start_thread) };
+            thread::sleep(ms(1));
+        }
+        String::new()
+    });
+}
+
 const PROGRAMS: [&str; 9] = [
     "determinism::world",
     "determinism::locks",
@@ -352,6 +370,13 @@ fn both_hand_overs_are_the_same_run() {
             assert_eq!(fast, futex, "{program} with seed {seed}");
         }
     }
+}
+
+/// Regression test: a new thread chose its bucket by the address of a static. That address differs between builds in
+/// two directories, so a student could get another run than the grader.
+#[test]
+fn our_own_statics_do_not_affect_a_run() {
+    assert_eq!(traces("determinism::held_buckets", 1, 10, &[("LABSIM_KEEP_RANDOMIZATION", "1")]), 1);
 }
 
 /// Shows that the tests above can fail. With address randomisation on, locks in statics have different

@@ -140,12 +140,13 @@ fn execute(thread: &'static Thread, start: Start, argument: *mut c_void) {
 /// `parking_lot` rebuilds it, and no thread can use it in the meantime. A thread preempted there, because its
 /// node [stalls](crate::node::Node::set_stalls), would stop all nodes.
 fn join_parking_lot() {
-    static NOBODY_WAITS_HERE: u8 = 0;
-    let key = (&raw const NOBODY_WAITS_HERE).addr();
+    /// The key chooses a bucket of the table, for which the thread may have to wait. So it is not the address of a
+    /// static, which depends on the directory of the build.
+    const KEY: usize = 1;
     let _shield = Scope::shield();
-    // SAFETY: this address is used by no other lock, and the closures neither panic nor park. The first one
+    // SAFETY: no lock has this address, and the closures neither panic nor park. The first one
     // returns false, so the thread does not wait.
-    unsafe { parking_lot_core::park(key, || false, || {}, |_, _| {}, DEFAULT_PARK_TOKEN, None) };
+    unsafe { parking_lot_core::park(KEY, || false, || {}, |_, _| {}, DEFAULT_PARK_TOKEN, None) };
 }
 
 /// # Safety
