@@ -313,7 +313,8 @@ fn stalls() {
 #[test]
 fn held_buckets() {
     Test::new("determinism::held_buckets").run(|_: RunInfo| {
-        for lock in Box::new([0u8; 64]).iter() {
+        let locks = [0u8; 64];
+        for lock in &locks {
             let start_thread = |_| {
                 thread::spawn(|| {});
                 thread::sleep(ms(1));
