@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use labtest::rules;
 
-use crate::config::{Config, Net, SNAPSHOT_INTERVAL, targeted_test};
+use crate::config::{Config, Net, SNAPSHOT_INTERVAL, raft_test, targeted_test};
 use crate::scene::stage::Stage;
 
 /// Time limit for such a write. A correct solution may never make one, because it need not rewrite its log.
@@ -123,6 +123,29 @@ fn torn_snapshot_2D() {
         if !has_crashed {
             cfg.not_exercised("no follower saved a snapshot, so none crashed just after that");
         }
+    });
+}
+
+/// A test of the harness. A server that has lost its power acknowledges nothing, however late the test crashes it.
+/// Otherwise the leader would count on entries that the server's disk then loses.
+#[test]
+fn a_trapped_server_stays_silent_until_its_crash() {
+    raft_test(3, Net::Reliable, |cfg| {
+        let stage = Stage::on(cfg);
+        cfg.one_retry(cfg.random_command(), 3);
+        let follower = cfg.after(cfg.check_one_leader(), 1);
+        stage.trap_at_write(follower, |last, now| now.state() != last.state());
+        cfg.one_retry(cfg.random_command(), 2);
+        let Some(disk) = stage.sprung(follower, PATIENCE) else {
+            return cfg.not_exercised("the follower saved nothing");
+        };
+
+        cfg.phase(format!("server {follower} has lost its power, and its crash is late"));
+        cfg.one_retry(cfg.random_command(), 2);
+        cfg.sleep(PATIENCE);
+        cfg.crash_back_to(follower, &disk);
+        cfg.bring_back(follower);
+        cfg.one_retry(cfg.random_command(), 3);
     });
 }
 
