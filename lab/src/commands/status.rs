@@ -10,7 +10,8 @@ pub use crate::tracking::step_order::Done;
 
 use crate::course::labs::Lab;
 use crate::course::steps::{LabSteps, Language};
-use crate::engine::workspace::Workspace;
+use crate::course::test_names;
+use crate::engine::workspace::{Workspace, short_name};
 use crate::outcome::verdict::FailedSeed;
 use crate::outcome::warnings::Warnings;
 use crate::terminal::markdown::lay_out;
@@ -217,13 +218,23 @@ fn advice(course: &StepOrder, at: At, failure: Option<&FailedSeed>, language: La
     let earlier = earlier.map_or_else(String::new, |earlier| {
         format!("For the broken rule, see {}\n{}\n\n", course.citation(earlier, language), task(earlier))
     });
+    let suite = test_names::tests(&course.root, lab.package());
+    let filters = Vec::from_iter(step.tests.iter().flat_map(|test| exact_filters(test, &suite)));
     format!(
         "Next is {name}, {}:\n{}\n\n{earlier}  cargo lab watch{named}    runs its tests whenever you save, and has \
          hints\n  cargo lab run {}\n",
         words.title,
         task(at),
-        step.tests.join(" ")
+        filters.join(" ")
     )
+}
+
+/// The filters that select only the tests with this short name. A filter also matches a part of a name, so
+/// `concurrent_3A` needs its module to leave out `persist_concurrent_3A`. `suite` has full names.
+fn exact_filters<'a>(name: &'a str, suite: &'a [String]) -> Vec<&'a str> {
+    let matching = suite.iter().map(String::as_str).filter(|test| test.contains(name));
+    let (meant, others): (Vec<_>, Vec<_>) = matching.partition(|test| short_name(test) == name);
+    if meant.is_empty() || others.is_empty() { vec![name] } else { meant }
 }
 
 #[cfg(test)]

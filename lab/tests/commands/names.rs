@@ -135,3 +135,27 @@ fn tests_that_share_a_short_name_are_told_apart() {
         assert_says(&output(root, command, code), &[part]);
     }
 }
+
+/// The command for a step runs no test of a later step, even if that test's name contains one of this step.
+#[cfg(target_os = "linux")]
+#[test]
+fn the_command_for_a_step_runs_only_its_tests() {
+    let place = tree(
+        r#"pub fn behave(test: &str, _: u64) -> (u64, &'static str) {
+        if test == "x::later_a_2A" { (1, "it is wrong") } else { (0, "") }
+    }"#,
+    );
+    let root = place.path();
+    let mut source = suite("raft", &["x::a_2A", "x::later_a_2A"]);
+    let functions = ["fn a_2A() {}", "fn later_a_2A() {}"];
+    for function in functions {
+        source = source.replace(function, "const _: () = ();");
+    }
+    put(root, "raft/tests/suite.rs", &source);
+    put(root, "raft/tests/x/mod.rs", &functions.join("\n"));
+
+    let status = output(root, "status", 0);
+    let (_, command) = status.trim_end().rsplit_once("cargo lab ").unwrap();
+    assert_says(&output(root, command, 0), &["a_2A"]);
+    assert_says(&output(root, "run a_2A", 1), &["later_a_2A"]);
+}
