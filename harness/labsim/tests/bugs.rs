@@ -3,12 +3,15 @@
 //! Each bug is a function that returns whether the bug occurred. `cargo test -p labsim --test bugs --
 //! --nocapture` prints the counts for each kind of schedule.
 
+mod common;
+
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::Duration;
 
+use common::own_process::alone;
 use labsim::{Options, RunFailure, Schedule};
 use parking_lot::{Condvar, Mutex};
 
@@ -117,30 +120,32 @@ fn found(bug: fn() -> bool, schedule: &Schedule, seeds: u64) -> usize {
 
 #[test]
 fn the_mix_finds_every_bug() {
-    let ways = [
-        ("mix", Schedule::PerSeed),
-        ("blocking only", Schedule::Uniform { alloc_one_in: 0, sync_one_in: 0 }),
-        ("uniform 1/8", Schedule::Uniform { alloc_one_in: 8, sync_one_in: 8 }),
-        ("pct d=2 k=64", Schedule::Pct { depth: 2, steps: 64 }),
-        ("pct d=3 k=64", Schedule::Pct { depth: 3, steps: 64 }),
-        ("apart 1/8", Schedule::Apart { one_in: 8, only: None }),
-    ];
-    for (name, bug) in BUGS {
-        let count = |(way, schedule): &(&'static str, Schedule)| {
-            let seeds = if *schedule == Schedule::PerSeed { SEEDS } else { FEWER };
-            (*way, found(bug, schedule, seeds))
-        };
-        let counts = ways.each_ref().map(count);
-        println!("{name}: of {SEEDS} seeds for the mix, {FEWER} for others: {counts:?}");
-        assert!(
-            counts[0].1 >= 3,
-            "{name}: the mix of schedules finds it in {} of {SEEDS} seeds",
-            counts[0].1
-        );
-        if name == "lost_update" {
-            assert_eq!(counts[1].1, 0, "without preemption the two lock holds never come apart");
+    alone(|| {
+        let ways = [
+            ("mix", Schedule::PerSeed),
+            ("blocking only", Schedule::Uniform { alloc_one_in: 0, sync_one_in: 0 }),
+            ("uniform 1/8", Schedule::Uniform { alloc_one_in: 8, sync_one_in: 8 }),
+            ("pct d=2 k=64", Schedule::Pct { depth: 2, steps: 64 }),
+            ("pct d=3 k=64", Schedule::Pct { depth: 3, steps: 64 }),
+            ("apart 1/8", Schedule::Apart { one_in: 8, only: None }),
+        ];
+        for (name, bug) in BUGS {
+            let count = |(way, schedule): &(&'static str, Schedule)| {
+                let seeds = if *schedule == Schedule::PerSeed { SEEDS } else { FEWER };
+                (*way, found(bug, schedule, seeds))
+            };
+            let counts = ways.each_ref().map(count);
+            println!("{name}: of {SEEDS} seeds for the mix, {FEWER} for others: {counts:?}");
+            assert!(
+                counts[0].1 >= 3,
+                "{name}: the mix of schedules finds it in {} of {SEEDS} seeds",
+                counts[0].1
+            );
+            if name == "lost_update" {
+                assert_eq!(counts[1].1, 0, "without preemption the two lock holds never come apart");
+            }
         }
-    }
+    });
 }
 
 /// Leaves out preemptions one by one, as long as the bug still occurs. With some seeds, one preemption only
@@ -150,38 +155,42 @@ fn the_mix_finds_every_bug() {
 /// process.
 #[test]
 fn a_lost_update_needs_only_one_preemption() {
-    let run = |seed, only| {
-        let options = Options { schedule: Schedule::Apart { one_in: 2, only }, ..Options::new(seed) };
-        let report = labsim::run(options, lost_update);
-        let names: BTreeSet<u32> = report.preempted.iter().map(|preemption| preemption.name).collect();
-        (report.result.unwrap(), names)
-    };
-    let strikes =
-        |seed| Some((seed, run(seed, None))).filter(|(_, (struck, names))| *struck && names.len() > 3);
-    let reduce = |(seed, (_, mut needed)): (u64, (bool, BTreeSet<u32>))| {
-        for name in needed.clone() {
-            let fewer: BTreeSet<u32> = needed.iter().copied().filter(|other| *other != name).collect();
-            let (struck, made) = run(seed, Some(fewer.clone()));
-            assert!(made.is_subset(&fewer), "{made:?} of {fewer:?}");
-            if struck {
-                needed = fewer;
+    alone(|| {
+        let run = |seed, only| {
+            let options = Options { schedule: Schedule::Apart { one_in: 2, only }, ..Options::new(seed) };
+            let report = labsim::run(options, lost_update);
+            let names: BTreeSet<u32> = report.preempted.iter().map(|preemption| preemption.name).collect();
+            (report.result.unwrap(), names)
+        };
+        let strikes =
+            |seed| Some((seed, run(seed, None))).filter(|(_, (struck, names))| *struck && names.len() > 3);
+        let reduce = |(seed, (_, mut needed)): (u64, (bool, BTreeSet<u32>))| {
+            for name in needed.clone() {
+                let fewer: BTreeSet<u32> = needed.iter().copied().filter(|other| *other != name).collect();
+                let (struck, made) = run(seed, Some(fewer.clone()));
+                assert!(made.is_subset(&fewer), "{made:?} of {fewer:?}");
+                if struck {
+                    needed = fewer;
+                }
             }
-        }
-        needed.len()
-    };
-    let needed: Vec<usize> = (1..=SEEDS).filter_map(strikes).take(10).map(reduce).collect();
-    assert_eq!(needed.iter().min(), Some(&1), "{needed:?}");
+            needed.len()
+        };
+        let needed: Vec<usize> = (1..=SEEDS).filter_map(strikes).take(10).map(reduce).collect();
+        assert_eq!(needed.iter().min(), Some(&1), "{needed:?}");
+    });
 }
 
 #[test]
 fn a_right_program_is_never_accused() {
-    let right = || {
-        let value = Arc::new(Mutex::new(0u64));
-        let add = |value: Arc<Mutex<u64>>| move || (0..5).for_each(|_| *value.lock() += 1);
-        let threads: Vec<_> = (0..3).map(|_| thread::spawn(add(Arc::clone(&value)))).collect();
-        threads.into_iter().for_each(|thread| thread.join().unwrap());
-        let value = *value.lock();
-        value != 15
-    };
-    assert_eq!(found(right, &Schedule::PerSeed, SEEDS), 0);
+    alone(|| {
+        let right = || {
+            let value = Arc::new(Mutex::new(0u64));
+            let add = |value: Arc<Mutex<u64>>| move || (0..5).for_each(|_| *value.lock() += 1);
+            let threads: Vec<_> = (0..3).map(|_| thread::spawn(add(Arc::clone(&value)))).collect();
+            threads.into_iter().for_each(|thread| thread.join().unwrap());
+            let value = *value.lock();
+            value != 15
+        };
+        assert_eq!(found(right, &Schedule::PerSeed, SEEDS), 0);
+    });
 }

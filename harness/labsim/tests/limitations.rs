@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::Duration;
 
+use common::own_process::alone;
 use labsim::node::Node;
 use labsim::{Limitation, Options, Test};
 
@@ -34,12 +35,14 @@ fn limitations_with_waiter(wait: fn()) -> Vec<Limitation> {
 
 #[test]
 fn a_waiter_of_unknown_layout_is_reported() {
-    let known = limitations_with_waiter(|| {
-        let mutex = parking_lot::Mutex::new(());
-        let _twice = (mutex.lock(), mutex.lock());
+    alone(|| {
+        let known = limitations_with_waiter(|| {
+            let mutex = parking_lot::Mutex::new(());
+            let _twice = (mutex.lock(), mutex.lock());
+        });
+        assert_eq!(known, []);
+        assert_eq!(limitations_with_waiter(lock_slow), [Limitation::UnknownLockLayout]);
     });
-    assert_eq!(known, []);
-    assert_eq!(limitations_with_waiter(lock_slow), [Limitation::UnknownLockLayout]);
 }
 
 /// Makes one system call fail in this thread and in those that it starts, as a sandbox would. `third`: only

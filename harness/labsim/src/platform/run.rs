@@ -349,21 +349,24 @@ mod tests {
     use parking_lot::Mutex;
 
     use crate::Options;
+    use crate::own_process::alone;
 
     /// Regression test: a lock was listed for each thread that waited for it, and the second run reads every
     /// listed lock at every switch. With 200 threads, this used most of its CPU time.
     #[test]
     fn a_lock_that_many_threads_wait_for_is_named_once() {
-        let report = crate::run(Options::new(1), || {
-            let lock = Arc::new(Mutex::new(0));
-            std::mem::forget(lock.lock());
-            for _ in 0..20 {
-                let theirs = Arc::clone(&lock);
-                thread::spawn(move || *theirs.lock() += 1);
-            }
-            thread::sleep(Duration::from_secs(2));
-            panic!("they still wait");
+        alone(|| {
+            let report = crate::run(Options::new(1), || {
+                let lock = Arc::new(Mutex::new(0));
+                std::mem::forget(lock.lock());
+                for _ in 0..20 {
+                    let theirs = Arc::clone(&lock);
+                    thread::spawn(move || *theirs.lock() += 1);
+                }
+                thread::sleep(Duration::from_secs(2));
+                panic!("they still wait");
+            });
+            assert_eq!((report.stuck.len(), report.locks.len()), (20, 1));
         });
-        assert_eq!((report.stuck.len(), report.locks.len()), (20, 1));
     }
 }

@@ -1,6 +1,9 @@
 //! Runs single tests of this binary again, as a user would, and reads their output.
 #![allow(dead_code, reason = "each test binary uses its part")]
 
+#[path = "../../src/own_process.rs"]
+pub(crate) mod own_process;
+
 use std::process::{Command, Stdio};
 
 /// The result of `cargo test -- --exact NAME --nocapture`.

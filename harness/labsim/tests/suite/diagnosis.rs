@@ -2,11 +2,12 @@
 //!
 //! Tests named `bad_...` fail when an outer test below runs them. Otherwise they do nothing.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Barrier};
 use std::thread;
 use std::time::Duration;
 
+use crate::common::own_process::alone;
 use crate::common::{fails_saying, is_inner};
 use labsim::{Handover, Options, RunFailure, RunInfo, Test};
 use parking_lot::Mutex;
@@ -225,15 +226,24 @@ fn a_busy_observer_is_shown_too() {
 /// Regression test: the CPU time of other threads in the process was attributed to the running thread.
 #[test]
 fn a_thread_that_waits_in_the_kernel_is_not_busy() {
-    let over = AtomicBool::new(false);
-    thread::scope(|scope| {
-        (0..2).for_each(|_| drop(scope.spawn(|| spin_until(&over))));
-        let options = Options { busy_max: Duration::from_millis(100), ..Options::new(1) };
-        let report = labsim::run(options, || {
-            std::process::Command::new("sleep").arg("1").status().unwrap();
+    alone(|| {
+        let over = AtomicBool::new(false);
+        let started = Barrier::new(3);
+        thread::scope(|scope| {
+            for _ in 0..2 {
+                scope.spawn(|| {
+                    started.wait();
+                    spin_until(&over);
+                });
+            }
+            started.wait();
+            let options = Options { busy_max: Duration::from_millis(100), ..Options::new(1) };
+            let report = labsim::run(options, || {
+                std::process::Command::new("sleep").arg("1").status().unwrap();
+            });
+            over.store(true, Ordering::Relaxed);
+            assert!(report.result.is_ok(), "{:?}", report.result);
         });
-        over.store(true, Ordering::Relaxed);
-        assert!(report.result.is_ok(), "{:?}", report.result);
     });
 }
 
@@ -471,17 +481,19 @@ fn a_long_wait_for_a_message_is_allowed() {
 
 #[test]
 fn any_panic_can_end_the_run() {
-    let options = Options { end_on_panic: true, ..Options::new(1) };
-    let report = labsim::run(options, || {
-        named("culprit", || panic!("this is it"));
-        thread::sleep(Duration::from_secs(1));
-    });
-    match report.result {
-        Err(labsim::RunFailure::Panicked(note)) => {
-            assert_eq!((note.thread.as_str(), note.message.as_str()), ("culprit", "this is it"));
+    alone(|| {
+        let options = Options { end_on_panic: true, ..Options::new(1) };
+        let report = labsim::run(options, || {
+            named("culprit", || panic!("this is it"));
+            thread::sleep(Duration::from_secs(1));
+        });
+        match report.result {
+            Err(labsim::RunFailure::Panicked(note)) => {
+                assert_eq!((note.thread.as_str(), note.message.as_str()), ("culprit", "this is it"));
+            }
+            other => panic!("{other:?}"),
         }
-        other => panic!("{other:?}"),
-    }
+    });
 }
 
 #[test]
@@ -506,30 +518,34 @@ fn polling_the_clock_ends() {
 
 #[test]
 fn a_run_that_ended_on_the_stack_of_an_ended_thread_is_cleared_up() {
-    let mut options = Options::new(1);
-    for handover in [Handover::Fast, Handover::Futex] {
-        options.handover = handover;
-        for _ in 0..3 {
-            let report = labsim::run(options.clone(), || {
-                // No thread joins this one. After it has ended, no thread can continue.
-                drop(named("last", || thread::sleep(Duration::from_millis(1))));
-                thread::park();
-            });
-            assert!(matches!(report.result, Err(RunFailure::Deadlock(_))));
+    alone(|| {
+        let mut options = Options::new(1);
+        for handover in [Handover::Fast, Handover::Futex] {
+            options.handover = handover;
+            for _ in 0..3 {
+                let report = labsim::run(options.clone(), || {
+                    // No thread joins this one. After it has ended, no thread can continue.
+                    drop(named("last", || thread::sleep(Duration::from_millis(1))));
+                    thread::park();
+                });
+                assert!(matches!(report.result, Err(RunFailure::Deadlock(_))));
+            }
+            // The next run removes what the last one left.
+            assert!(labsim::run(options.clone(), || ()).result.is_ok());
         }
-        // The next run removes what the last one left.
-        assert!(labsim::run(options.clone(), || ()).result.is_ok());
-    }
+    });
 }
 
 #[test]
 fn threads_left_behind_are_named() {
-    let report = labsim::run(Options::new(1), || {
-        named("idle", || thread::sleep(Duration::from_secs(3600)));
-        named("gone", || ()).join().unwrap();
-        thread::sleep(Duration::from_millis(1));
+    alone(|| {
+        let report = labsim::run(Options::new(1), || {
+            named("idle", || thread::sleep(Duration::from_secs(3600)));
+            named("gone", || ()).join().unwrap();
+            thread::sleep(Duration::from_millis(1));
+        });
+        assert!(report.result.is_ok());
+        assert_eq!(report.alive.iter().map(|thread| thread.name.as_str()).collect::<Vec<_>>(), ["idle"]);
+        assert!(report.alive[0].state.starts_with("sleeps"), "{:?}", report.alive);
     });
-    assert!(report.result.is_ok());
-    assert_eq!(report.alive.iter().map(|thread| thread.name.as_str()).collect::<Vec<_>>(), ["idle"]);
-    assert!(report.alive[0].state.starts_with("sleeps"), "{:?}", report.alive);
 }

@@ -6,6 +6,7 @@ use std::sync::{Arc, mpsc};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use crate::common::own_process::alone;
 use crate::common::{fails_saying, inner, is_inner, trace};
 use labsim::{Handover, Options, RunInfo, Schedule, Test};
 
@@ -351,31 +352,36 @@ fn backtraces_and_panics_under_preemption() {
 /// that thread. The lock of standard output is an example, if runs share a process with the test harness.
 #[test]
 fn outsiders_are_woken() {
-    let (held, released) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicBool::new(false)));
-    let (lock, theirs) = (Arc::new(std::sync::Mutex::new(())), Arc::clone(&held));
-    let outsider = thread::spawn({
-        let (lock, released) = (Arc::clone(&lock), Arc::clone(&released));
-        move || {
-            while !theirs.load(Ordering::SeqCst) {
-                thread::sleep(ms(1));
+    alone(|| {
+        let (held, released) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicBool::new(false)));
+        let (lock, theirs) = (Arc::new(std::sync::Mutex::new(())), Arc::clone(&held));
+        let (starts, started) = mpsc::channel();
+        let outsider = thread::spawn({
+            let (lock, released) = (Arc::clone(&lock), Arc::clone(&released));
+            move || {
+                starts.send(()).unwrap();
+                while !theirs.load(Ordering::SeqCst) {
+                    thread::sleep(ms(1));
+                }
+                drop(lock.lock().unwrap());
+                released.store(true, Ordering::SeqCst);
             }
-            drop(lock.lock().unwrap());
-            released.store(true, Ordering::SeqCst);
-        }
-    });
-    let report = labsim::run(Options::new(1), move || {
-        let guard = lock.lock().unwrap();
-        held.store(true, Ordering::SeqCst);
-        // Takes real time, so that the outside thread starts to wait. Virtual sleeps take none.
-        let spin = std::hint::black_box(300_000_000u64);
-        (0..spin).for_each(|i| {
-            std::hint::black_box(i);
         });
-        drop(guard);
+        started.recv().unwrap();
+        let report = labsim::run(Options::new(1), move || {
+            let guard = lock.lock().unwrap();
+            held.store(true, Ordering::SeqCst);
+            // Takes real time, so that the outside thread starts to wait. Virtual sleeps take none.
+            let spin = std::hint::black_box(300_000_000u64);
+            (0..spin).for_each(|i| {
+                std::hint::black_box(i);
+            });
+            drop(guard);
+        });
+        assert!(report.result.is_ok());
+        outsider.join().unwrap();
+        assert!(released.load(Ordering::SeqCst));
     });
-    assert!(report.result.is_ok());
-    outsider.join().unwrap();
-    assert!(released.load(Ordering::SeqCst));
 }
 
 /// The test's name comes from its code. The thread has another name with `--test-threads=1`.

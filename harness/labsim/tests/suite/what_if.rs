@@ -5,6 +5,7 @@ use std::sync::mpsc;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use crate::common::own_process::alone;
 use labsim::node::Node;
 use labsim::{NoAnswer, Options, RunInfo, Test};
 use parking_lot::Mutex;
@@ -167,8 +168,10 @@ fn a_copy_that_fails_says_how() {
 
 #[test]
 fn large_answers_come_whole() {
-    let report = labsim::run(Options::new(1), || ask(|| vec![5; 1 << 20]).map(|bytes| bytes.len()));
-    assert_eq!(report.result.unwrap(), Ok(1 << 20));
+    alone(|| {
+        let report = labsim::run(Options::new(1), || ask(|| vec![5; 1 << 20]).map(|bytes| bytes.len()));
+        assert_eq!(report.result.unwrap(), Ok(1 << 20));
+    });
 }
 
 #[test]

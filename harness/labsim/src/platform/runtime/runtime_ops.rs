@@ -480,16 +480,19 @@ fn at_read(site: usize, lock: Lock) -> bool {
 mod tests {
     use super::Inside;
     use crate::Options;
+    use crate::own_process::alone;
 
     #[test]
     fn a_nested_call_neither_enters_nor_leaves_the_runtime() {
-        let report = crate::run(Options::new(1), || {
-            let outer = Inside::enter();
-            let inner = [Inside::enter().is_some(), Inside::enter().is_some()];
-            let entered = outer.is_some();
-            drop(outer);
-            (entered, inner, Inside::enter().is_some())
+        alone(|| {
+            let report = crate::run(Options::new(1), || {
+                let outer = Inside::enter();
+                let inner = [Inside::enter().is_some(), Inside::enter().is_some()];
+                let entered = outer.is_some();
+                drop(outer);
+                (entered, inner, Inside::enter().is_some())
+            });
+            assert_eq!(report.result.unwrap(), (true, [false, false], true));
         });
-        assert_eq!(report.result.unwrap(), (true, [false, false], true));
     }
 }
