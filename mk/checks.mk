@@ -29,6 +29,9 @@ check_mutants: ## checks that the tests kill a sample of the mutants
 check_all_mutants: ## checks that the tests kill every safety mutant and pass every correct variant
 	$(RUN) labgrade -- mutants --above 0 --turns 0
 
+check_pairs: ## LABS="2C 4B" ONLY="29 @plain" DRAW=3: checks that no variant or habit hides a mutant by making its test lapse
+	$(RUN) labgrade -- mutants --pairs $(ONLY) $(addprefix --lab ,$(LABS)) $(addprefix --draw ,$(DRAW))
+
 # The releases whose solutions must keep passing, and the variants that are least like our solution.
 RELEASES := fcb3217 d803b68 927c4da 1f7e7de8 4cc846af 61848d97 9588eb5b ab5b24e4
 UNLIKE := event-loop files-of-one-attempt one-call one-thread plain pre-vote retries-at-once threads-per-peer tokio

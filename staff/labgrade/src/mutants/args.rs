@@ -18,6 +18,9 @@ use super::combiner::DRAWN;
 /// was accused, 1 if not, 2 if the
 /// command itself failed.
 #[derive(Debug, clap::Args)]
+#[command(group = clap::ArgGroup::new("with_habits").args(["margins", "pairs"]).conflicts_with_all([
+    "correct", "print", "check", "simplify", "sample", "without", "markdown", "changed_labs", "release",
+]))]
 #[command(after_help = "Examples:
   cargo lab mutants                      the whole matrix
   cargo lab mutants 19 vote --fresh      those with 19 or vote in their names, tried again
@@ -27,13 +30,15 @@ use super::combiner::DRAWN;
   cargo lab mutants --without commit-rule   who else would have noticed?
   cargo lab mutants --print 24 | git apply   put a bug into the solution
   cargo lab mutants --margins --draw 30  how close do 30 combinations of habits come to failing?
+  cargo lab mutants --pairs --lab 2C     does a habit hide a mutant of lab 2C?
   cargo lab mutants --known              what is new, and the page of all")]
 pub(crate) struct Args {
     /// Only mutants and variants whose names contain one of these texts. With --margins, whole names: of
-    /// variants, habits, or combinations such as plain+copies-log and draw-7
+    /// variants, habits, or combinations such as plain+copies-log and draw-7. With --pairs: MUTANT, @SOLUTION or
+    /// MUTANT@SOLUTION, where MUTANT is a number or a whole name
     pub(super) filter: Vec<String>,
     /// Number of seeds for each test, after which a mutant counts as a survivor, or a correct variant as
-    /// acquitted [default: 100, with --correct 1000, with --margins 3]
+    /// acquitted [default: 100, with --correct 1000, with --margins 3, with --pairs 10]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub(super) seeds: Option<u32>,
     /// Maximum number of seeds for mutants without a safety bug, and in other labs that must find the bug too
@@ -49,7 +54,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "N", default_value_t = 2)]
     pub(super) above: u32,
     /// Number of seeds for the correct variants in a run with mutants, in the labs that they change; 0 leaves
-    /// them out
+    /// them out. With --pairs: the number of seeds in the search for tests that lapse
     #[arg(long, value_name = "N", default_value_t = 3)]
     pub(super) control: u32,
     /// Number of seeds for the correct variants in labs 3 and 4, whose tests take many times as long [default:
@@ -74,25 +79,27 @@ pub(crate) struct Args {
     pub(super) release: Vec<String>,
     /// List how close correct solutions come to failing: each test's worst share of a limit, how often it reaches
     /// its situation, and every accusation. A solution runs in each of its labs that builds on a crate that it changes
-    #[arg(long, conflicts_with_all = [
-        "correct", "print", "check", "simplify", "sample", "without", "markdown", "jobs", "changed_labs", "release",
-    ])]
+    #[arg(long, conflicts_with = "jobs")]
     pub(super) margins: bool,
-    /// With --margins: try this number of drawn combinations of variants and habits
-    #[arg(long, value_name = "N", requires = "margins", value_parser = clap::value_parser!(u16).range(1..=1000))]
+    /// Plant each mutant in the variants and habits on which the test that kills it lapses: it misses its
+    /// precondition, or warns. Exits with 1 if a mutant survives there
+    #[arg(long, conflicts_with_all = ["test", "kv_seeds", "above", "turns", "others", "every_test", "known"])]
+    pub(super) pairs: bool,
+    /// With --margins or --pairs: try this number of drawn combinations of variants and habits
+    #[arg(long, value_name = "N", requires = "with_habits", value_parser = clap::value_parser!(u16).range(1..=1000))]
     draw: Option<u16>,
     /// The seed of the first drawn combination
     #[arg(long, value_name = "SEED", requires = "draw", default_value_t = 1)]
     first_draw: u32,
-    /// With --margins: run only this lab; may be repeated
-    #[arg(long, value_name = "LAB", requires = "margins")]
+    /// With --margins or --pairs: run only this lab; may be repeated
+    #[arg(long, value_name = "LAB", requires = "with_habits")]
     pub(super) lab: Vec<Lab>,
     /// With --margins: then run the ten tests with the least margin with this number of seeds, each on its worst
     /// solution
     #[arg(long, value_name = "N", requires = "margins", value_parser = clap::value_parser!(u32).range(1..))]
     pub(super) tightest: Option<u32>,
-    /// Print the patch of this mutant (by name or number) or of this correct variant, habit or combination, for
-    /// `git apply`, and run nothing
+    /// Print the patch of this mutant (by name or number), of this correct variant, habit or combination, or of
+    /// both, as in 29@plain+copies-log, for `git apply`, and run nothing
     #[arg(long, value_name = "MUTANT", conflicts_with_all = ["filter", "correct", "sample", "check"])]
     pub(super) print: Option<String>,
     /// Check that every patch applies and compiles, and run nothing
@@ -137,6 +144,11 @@ impl Args {
     /// Whether the filter admits this name.
     pub(super) fn asks_for(&self, name: &str) -> bool {
         self.filter.is_empty() || self.filter.iter().any(|part| name.contains(part))
+    }
+
+    /// Whether `--lab` admits this lab.
+    pub(super) fn asks_for_lab(&self, lab: Lab) -> bool {
+        self.lab.is_empty() || self.lab.contains(&lab)
     }
 
     /// The names of the drawn combinations.

@@ -47,7 +47,7 @@ pub(crate) struct Mutant {
     student_sees: String,
     pub(crate) kind: SolutionKind,
     /// The reason for the kind. Always present for an equivalent mutant.
-    argument: String,
+    pub(super) argument: String,
     /// The labs whose suites must kill the mutant. Never empty. The mutant's own lab comes first.
     pub(crate) labs: Vec<Lab>,
     expect: Option<String>,

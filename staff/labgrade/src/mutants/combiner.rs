@@ -80,6 +80,16 @@ impl Combiner {
         self.empty().with(&parts).map_err(io::Error::other)?.finish(name)
     }
 
+    /// Each variant but the reference solution, with the labs that it changes.
+    pub(super) fn single_variants(&self) -> io::Result<Vec<Variant>> {
+        let single = |variant: &Variant| {
+            let mut variant = self.named(&variant.name)?;
+            variant.keep_changed_labs(&self.variants[0].tree);
+            Ok(variant)
+        };
+        self.variants[1..].iter().map(single).collect()
+    }
+
     /// Each habit on each of its designs, with the labs that the habit changes. Sorted by design, which saves builds.
     pub(super) fn single_habits(&self) -> io::Result<Vec<Variant>> {
         let mut all = Vec::new();

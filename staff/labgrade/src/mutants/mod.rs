@@ -6,6 +6,8 @@ mod combiner;
 mod exercised;
 mod habit;
 mod margins;
+mod pairs;
+mod planting;
 mod records;
 mod scratch_build;
 mod shrink_survey;
@@ -25,6 +27,7 @@ use crate::support::tree::{Tree, fingerprint};
 pub(crate) use args::Args;
 use catalogue::{Catalogue, Mutant, SolutionKind, Variant};
 use combiner::Combiner;
+use planting::Forms;
 use scratch_build::{Bench, REFERENCE, Solution};
 use table::{Line, Table};
 
@@ -37,19 +40,15 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let mut catalogue = Catalogue::read(&root, &reference)?;
     let combiner = Combiner::read(&root, &reference, &catalogue.variants)?;
     if let Some(asked) = &args.print {
-        match catalogue.diff_of(asked) {
-            Some(diff) => print!("{diff}"),
-            None => {
-                let unknown = |error| io::Error::other(format!("there is no mutant {asked:?}, and {error}"));
-                let solution = combiner.named(asked).map_err(unknown)?;
-                print!("{}\n{}", solution.differs_in, reference.diff(&solution.tree));
-            }
-        }
+        print!("{}", patch(asked, &catalogue, &combiner, &reference)?);
         return Ok(ExitCode::SUCCESS);
     }
     let bench = Bench::set_up(args, root, reference)?;
     if args.margins {
         return margins::run(&bench, &combiner, args);
+    }
+    if args.pairs {
+        return pairs::run(&bench, &catalogue, &combiner, args);
     }
     let unfit = if args.check { Vec::new() } else { catalogue.spread() };
     let variants = catalogue.variants.clone();
@@ -86,6 +85,22 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let is_good = lines.iter().all(Line::is_good);
     write(Table(lines), &bench, &all, args)?;
     Ok(ExitCode::from(u8::from(!is_good)))
+}
+
+/// The patch that `--print` asks for. That of a record `NN-name@VARIANT` is for the variant's sources, and any other
+/// is for the reference solution.
+fn patch(asked: &str, catalogue: &Catalogue, combiner: &Combiner, reference: &Tree) -> io::Result<String> {
+    if let Some(diff) = catalogue.diff_of(asked) {
+        return Ok(diff.to_owned());
+    }
+    if let Some((mutant, solution)) = asked.split_once('@') {
+        let (forms, solution) = (Forms::named(catalogue, mutant)?, combiner.named(solution)?);
+        let tree = forms.plant(&solution).map_err(io::Error::other)?.tree;
+        return Ok(format!("{}@{}\n{}", forms.name(), solution.differs_in, reference.diff(&tree)));
+    }
+    let unknown = |error| io::Error::other(format!("there is no mutant {asked:?}, and {error}"));
+    let solution = combiner.named(asked).map_err(unknown)?;
+    Ok(format!("{}\n{}", solution.differs_in, reference.diff(&solution.tree)))
 }
 
 /// Keeps only the mutants and variants that the command line asks for.

@@ -21,6 +21,7 @@ use serde_json::{Value, json};
 
 use super::args::Args;
 use super::catalogue::{Mutant, SolutionKind, Variant};
+use super::planting::Planted;
 use super::sources::Sources;
 use super::table::{Line, extent};
 use super::trial::{self, Accusation, CorrectTrial, Done, Measurement, Runnable, SeedBudget, WITHOUT};
@@ -36,6 +37,9 @@ pub(super) const REFERENCE: &str = "reference";
 /// a field is added.
 const VERSION: u32 = 2;
 
+/// The default number of seeds within which a pair must be killed. A grade without a policy has as many.
+const PAIR_SEEDS: u32 = 10;
+
 /// A solution to try.
 pub(super) struct Solution {
     pub(super) name: String,
@@ -47,18 +51,34 @@ pub(super) struct Solution {
     pub(super) differs_in: String,
     /// The mutant, or `None` if the solution is correct.
     pub(super) mutant: Option<Mutant>,
+    /// For a pair, the short names of the tests that kill its mutant elsewhere. They run first.
+    killers: BTreeSet<String>,
 }
 
 impl Solution {
     pub(super) fn mutant(mutant: Mutant, reference: &Tree, variants: &[Variant]) -> Solution {
         let tree = mutant.tree(reference, variants);
         let (name, labs) = (mutant.id.clone(), mutant.labs.clone());
-        Solution { name, tree, labs, differs_in: String::new(), mutant: Some(mutant) }
+        Solution {
+            name,
+            tree,
+            labs,
+            differs_in: String::new(),
+            mutant: Some(mutant),
+            killers: BTreeSet::new(),
+        }
+    }
+
+    /// A mutant in a combination of variants and habits. It runs only in its own lab.
+    pub(super) fn pair(planted: Planted, killers: BTreeSet<String>) -> Solution {
+        let Planted { mutant, tree } = planted;
+        let (name, labs) = (mutant.id.clone(), vec![mutant.labs[0]]);
+        Solution { name, tree: Ok(tree), labs, differs_in: String::new(), mutant: Some(mutant), killers }
     }
 
     pub(super) fn correct(variant: Variant) -> Solution {
         let Variant { name, differs_in, labs, tree, .. } = variant;
-        Solution { name, tree: Ok(tree), labs, differs_in, mutant: None }
+        Solution { name, tree: Ok(tree), labs, differs_in, mutant: None, killers: BTreeSet::new() }
     }
 
     /// The correct variant that this is, or of which this is a mutant. `None` for the reference solution.
@@ -123,7 +143,11 @@ impl<'a> Bench<'a> {
         let compiler = Command::new("rustc").arg("--version").output();
         let compiler = compiler.map_err(|error| naming(Path::new("rustc"), error))?;
         let compiler = String::from_utf8_lossy(&compiler.stdout).trim().to_owned();
-        let name = args.without.as_ref().map_or("matrix".into(), |rule| format!("without-{rule}"));
+        let name = match &args.without {
+            Some(rule) => format!("without-{rule}"),
+            None if args.pairs => "pairs".to_owned(),
+            None => "matrix".to_owned(),
+        };
         let results = out.join(name);
         Ok(Bench { args, root, out, results, reference, compiler, options, _lock: lock })
     }
@@ -183,7 +207,7 @@ impl<'a> Bench<'a> {
                 (place, Instant::now(), self.build(&solutions[place], scratch)?)
             };
             let (solution, key) = (&solutions[place], keys[place]);
-            let measured = built.map_or_else(Measurement::Broken, |suites| {
+            let measured = built.map_or_else(Measurement::Unbuilt, |suites| {
                 let warning = solution.mutant.as_ref().and_then(|mutant| mutant.warning.clone());
                 let runnable =
                     Runnable { suites, options: self.options.clone(), only: self.args.test.clone(), warning };
@@ -239,7 +263,7 @@ impl<'a> Bench<'a> {
             json["result"] = match measured {
                 Measurement::Mutant(trial) => serde_json::to_value(trial)?,
                 Measurement::Correct(trial) => serde_json::to_value(trial)?,
-                Measurement::Broken(why) => json!({ "broken": why }),
+                Measurement::Unbuilt(why) | Measurement::Broken(why) => json!({ "broken": why }),
             };
             list.push(json);
         }
@@ -311,7 +335,11 @@ impl<'a> Bench<'a> {
         progress: &ProgressLine,
     ) -> io::Result<Measurement> {
         if let Some(mutant) = &solution.mutant {
-            let trial = trial::try_mutant(runnable, &solution.labs, self.budget_of(mutant))?;
+            let budget = self.budget_of(mutant);
+            let trial = match self.args.pairs {
+                true => trial::try_pair(runnable, solution.labs[0], &solution.killers, budget)?,
+                false => trial::try_mutant(runnable, &solution.labs, budget)?,
+            };
             return Ok(Measurement::Mutant(Done { done: trial::MutantTrial { build_s, ..trial } }));
         }
         // A thousand seeds take hours, so store and print intermediate results.
@@ -340,6 +368,10 @@ impl<'a> Bench<'a> {
     /// seeds, and survivors cost the most time.
     pub(super) fn budget(&self, kind: SolutionKind) -> SeedBudget {
         let Args { first_seed, above, every_test, turns, .. } = *self.args;
+        if self.args.pairs {
+            let seeds = self.args.seeds.unwrap_or(PAIR_SEEDS);
+            return SeedBudget { first_seed, seeds, listed: 0, above: 0, every_test: false, turns: 0 };
+        }
         let seeds = self.args.seeds.unwrap_or(100);
         let seeds = if kind == SolutionKind::Safety { seeds } else { seeds.min(self.args.others) };
         // Skip this if one rule is already switched off for all mutants.
@@ -405,7 +437,7 @@ impl<'a> Bench<'a> {
         let report = match &measured {
             Measurement::Mutant(Done { done: trial }) => &trial.report,
             Measurement::Correct(Done { done: trial }) => &trial.report,
-            Measurement::Broken(_) => return Ok(Kept { key, measured }),
+            Measurement::Unbuilt(_) | Measurement::Broken(_) => return Ok(Kept { key, measured }),
         };
         if let Some(report) = report {
             write_whole(&self.file_of(solution, "txt"), report)?;

@@ -39,7 +39,10 @@ pub(super) struct Line {
     pub(super) earlier: bool,
     /// The reasons why the solution or some of its runs have no verdict.
     #[serde(skip)]
-    troubles: Vec<String>,
+    pub(super) troubles: Vec<String>,
+    /// Whether the patch does not apply, or the code does not compile.
+    #[serde(skip)]
+    pub(super) is_unbuilt: bool,
     /// For a correct variant, how often each test reached its situation.
     #[serde(skip)]
     pub(super) runs: RunsByTest,
@@ -85,6 +88,7 @@ impl Line {
                 line.runs = exercised::of_trial(trial);
                 line.troubles.clone_from(&trial.troubles);
             }
+            Measurement::Unbuilt(why) => (line.is_unbuilt, line.troubles) = (true, vec![why.clone()]),
             Measurement::Broken(why) => line.troubles.push(why.clone()),
         }
         line
@@ -101,6 +105,11 @@ impl Line {
         is_right && self.troubles.is_empty()
     }
 
+    /// Whether the first test that failed is the only one that kills the mutant.
+    pub(super) fn has_one_killer(&self) -> bool {
+        self.missed_without.split_whitespace().any(|needed| needed == self.test)
+    }
+
     /// The message about a solution that was just tried.
     pub(super) fn message(&self, measured: &Measurement) -> String {
         let (tried, build_s) = match measured {
@@ -111,7 +120,9 @@ impl Line {
             Measurement::Correct(Done { done: trial }) => {
                 (format!("{}, {:.1} s CPU", self.labs, trial.cpu_s), trial.build_s)
             }
-            Measurement::Broken(why) => return format!("BROKEN    {}: {why}", self.name),
+            Measurement::Unbuilt(why) | Measurement::Broken(why) => {
+                return format!("BROKEN    {}: {why}", self.name);
+            }
         };
         let word = match (self.kind, self.test.is_empty()) {
             (SolutionKind::Correct, true) => "acquitted",

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use lab::course::labs::{Lab, Package};
 use lab::engine::suite::{RunOptions, Seeds, Suite, TestResult};
+use lab::engine::workspace::short_name;
 use lab::outcome::verdict::{FailedSeed, TestVerdict};
 use labrecord::is_watched;
 use serde::{Deserialize, Serialize};
@@ -34,7 +35,9 @@ pub(crate) struct SeedBudget {
 pub(crate) enum Measurement {
     Mutant(Done<MutantTrial>),
     Correct(Done<CorrectTrial>),
-    /// The patch does not apply, the code does not compile, or its tests cannot run, for this reason.
+    /// The patch does not apply or the code does not compile, for this reason.
+    Unbuilt(String),
+    /// The tests cannot run, for this reason.
     Broken(String),
 }
 
@@ -263,6 +266,23 @@ pub(crate) fn try_mutant(on: &impl RunTests, labs: &[Lab], budget: SeedBudget) -
             trial.turns.push(Turn { off, seeds, kill, troubles: again.troubles });
         }
     }
+    Ok(trial)
+}
+
+/// Runs the suite of `lab` until the first failure. The tests with the short names in `killers` come first.
+pub(crate) fn try_pair(
+    on: &impl RunTests,
+    lab: Lab,
+    killers: &BTreeSet<String>,
+    budget: SeedBudget,
+) -> io::Result<MutantTrial> {
+    let mut trial = MutantTrial::default();
+    let mut tests = on.tests_of(lab);
+    tests.sort_by_key(|test| !killers.contains(short_name(test)));
+    let search = Search { tests, seeds: 1..=budget.seeds, every: false, without: None };
+    let (seeds, cpu, kills) = search.run(on, budget, &mut trial)?;
+    let tests = search.tests.len();
+    trial.labs.push(LabTrial { lab, role: Role::Own, tests, seeds, cpu_s: cpu.as_secs_f64(), kills });
     Ok(trial)
 }
 

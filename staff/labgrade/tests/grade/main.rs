@@ -10,6 +10,7 @@ mod one;
 #[allow(dead_code)]
 #[path = "../packing/mod.rs"]
 mod packing;
+mod pairs;
 mod points;
 mod releases;
 mod rosters;

@@ -23,6 +23,9 @@ pub(super) type RunsBySeed = BTreeMap<u64, MeasuredRun>;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct MeasuredRun {
     pub(super) ending: Ending,
+    /// The text of each warning, of any kind.
+    #[serde(default)]
+    pub(super) warnings: Vec<String>,
     /// The worst share of each limit that the run met, in percent.
     pub(super) shares: BTreeMap<String, f64>,
     /// Whether the run was made with earlier sources.
@@ -52,7 +55,8 @@ impl MeasuredRun {
         let shares = run.measurements.iter().filter_map(|measurement| {
             Some((measurement.name.strip_prefix("limit ")?.to_owned(), measurement.value()))
         });
-        MeasuredRun { ending, shares: shares.collect(), is_earlier: false }
+        let warnings = run.warnings.iter().map(|warning| warning.text.clone()).collect();
+        MeasuredRun { ending, warnings, shares: shares.collect(), is_earlier: false }
     }
 
     pub(super) fn has_passed(&self) -> bool {

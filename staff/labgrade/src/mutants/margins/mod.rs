@@ -1,5 +1,6 @@
 //! `labgrade mutants --margins`: measures how close correct solutions come to failing.
 
+pub(super) mod lapses;
 mod ledger;
 mod report;
 mod survey;
@@ -32,7 +33,7 @@ pub(super) fn run(bench: &Bench<'_>, combiner: &Combiner, args: &Args) -> io::Re
         for package in solution.packages() {
             let of_services = args.kv_seeds.filter(|_| package.written_in().name() != "raft");
             let seeds = of_services.or(args.seeds).unwrap_or(SEEDS);
-            let scope = Scope { solution, package, test: None, seeds, is_fresh: args.fresh };
+            let scope = Scope { solution, package, admits: &|_| true, seeds, is_fresh: args.fresh };
             survey.measure(&scope, &mut report, &progress)?;
         }
         progress.done(&format!("measured  {}", solution.name));
@@ -47,9 +48,9 @@ pub(super) fn run(bench: &Bench<'_>, combiner: &Combiner, args: &Args) -> io::Re
         let progress = ProgressLine::new(tightest.len());
         for solution in &solutions {
             for pair in tightest.iter().filter(|pair| pair.solution == solution.name) {
-                let (package, test) = (pair.package, Some(pair.test.as_str()));
+                let (package, admits) = (pair.package, &|test: &str| test == pair.test);
                 survey.measure(
-                    &Scope { solution, package, test, seeds, is_fresh: false },
+                    &Scope { solution, package, admits, seeds, is_fresh: false },
                     &mut report,
                     &progress,
                 )?;
@@ -72,7 +73,7 @@ fn select(bench: &Bench<'_>, combiner: &Combiner, args: &Args) -> io::Result<Vec
     let mut solutions = names.iter().map(|name| combiner.named(name)).collect::<io::Result<Vec<_>>>()?;
     for solution in &mut solutions {
         solution.keep_affected_labs(&bench.reference);
-        solution.labs.retain(|lab| args.lab.is_empty() || args.lab.contains(lab));
+        solution.labs.retain(|lab| args.asks_for_lab(*lab));
     }
     solutions.retain(|solution| !solution.labs.is_empty());
     // A build is faster after that of a similar solution.

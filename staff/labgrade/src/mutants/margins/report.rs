@@ -106,6 +106,10 @@ impl Report {
         tests.filter_map(|(_, sum)| Some(sum.worst?.pair.clone())).take(count).collect()
     }
 
+    pub(super) fn runs(&self) -> &BTreeMap<Pair, RunsBySeed> {
+        &self.runs
+    }
+
     fn all(&self) -> impl Iterator<Item = (&Pair, u64, &MeasuredRun)> {
         self.runs.iter().flat_map(|(pair, runs)| runs.iter().map(move |(seed, run)| (pair, *seed, run)))
     }
@@ -191,7 +195,7 @@ impl Report {
         self.sums(|pair| pair).into_iter().filter(|(_, sum)| sum.is_missed()).filter_map(line).collect()
     }
 
-    fn failures(&self) -> Vec<String> {
+    pub(super) fn failures(&self) -> Vec<String> {
         let runs = self.all().filter_map(|(pair, seed, run)| match &run.ending {
             Ending::Accused(why) => Some(format!("ACCUSED   {pair}, seed {seed}: {why}")),
             Ending::Inconclusive(why) => Some(format!("UNKNOWN   {pair}, seed {seed}: {why}")),

@@ -24,6 +24,8 @@ use crate::mutants::sources::Sources;
 use crate::support::progress::ProgressLine;
 use crate::support::tree::fingerprint;
 
+/// It increases when a ledger records more about a run, so that older runs are made again.
+const LEDGER_VERSION: u32 = 2;
 /// The number of seeds for one process of a suite.
 const UNIT_SEEDS: usize = 20;
 /// How often the ledger is written. An interruption loses the runs since then.
@@ -39,8 +41,8 @@ pub(super) struct Survey<'a> {
 pub(super) struct Scope<'a, 'b> {
     pub(super) solution: &'a Variant,
     pub(super) package: Package,
-    /// The only test, or `None` for those of the command line.
-    pub(super) test: Option<&'b str>,
+    /// Chooses among the tests of the command line, by their full names.
+    pub(super) admits: &'b dyn Fn(&str) -> bool,
     pub(super) seeds: u32,
     /// Whether to ignore stored runs.
     pub(super) is_fresh: bool,
@@ -103,12 +105,14 @@ impl<'a> Survey<'a> {
     /// A fingerprint of everything that the runs depend on.
     fn key(&self, scope: &Scope<'a, '_>) -> u64 {
         let sources = self.sources.fingerprint(&scope.solution.tree, &[scope.package].into());
-        fingerprint([format!("{sources} {} {}", self.args.limit, self.bench.compiler).as_bytes()])
+        fingerprint([
+            format!("{LEDGER_VERSION} {sources} {} {}", self.args.limit, self.bench.compiler).as_bytes()
+        ])
     }
 
     fn is_asked(&self, scope: &Scope<'_, '_>, test: &str) -> bool {
         scope.solution.labs.iter().any(|lab| lab.has(test))
-            && scope.test.is_none_or(|only| only == test)
+            && (scope.admits)(test)
             && (self.args.test.is_empty() || self.args.test.iter().any(|part| test.contains(part)))
     }
 
