@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use labtest::rules;
 
-use crate::config::{Config, Net, SNAPSHOT_INTERVAL, raft_test, targeted_test};
+use crate::config::{Config, Net, SNAPSHOT_INTERVAL, raft_test, snapshot_test, targeted_test};
 use crate::scene::stage::Stage;
 
 /// Time limit for such a write. A correct solution may never make one, because it need not rewrite its log.
@@ -146,6 +146,23 @@ fn a_trapped_server_stays_silent_until_its_crash() {
         cfg.crash_back_to(follower, &disk);
         cfg.bring_back(follower);
         cfg.one_retry(cfg.random_command(), 3);
+    });
+}
+
+/// A test of the harness. No event shows what a server applies after its crash was recorded, so its disk must get no
+/// snapshot of that. Otherwise the oracles would object when it sends that snapshot in its next life.
+#[test]
+fn a_server_makes_no_snapshot_after_its_crash_was_recorded() {
+    snapshot_test(3, Net::Reliable, |cfg| {
+        cfg.one_retry(cfg.random_command(), 3);
+        let leader = cfg.check_one_leader();
+        let follower = cfg.after(leader, 1);
+        cfg.take_for_lost(follower);
+        commands_to_snapshot(cfg);
+        cfg.one_retry(cfg.random_command(), 3);
+        assert!(cfg.disk(leader).snapshot_size() > 0);
+        assert_eq!(cfg.disk(follower).snapshot_size(), 0);
+        cfg.bring_back(follower);
     });
 }
 

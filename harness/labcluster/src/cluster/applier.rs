@@ -70,24 +70,27 @@ fn take(
             let mut record = record.lock();
             incarnation.is_alive().then(|| {
                 // The oracles see the message first, since they can often name the rule that a wrong message breaks.
-                note(incarnation, &message);
-                record.apply(incarnation.server(), &message)
+                let is_recorded = note(incarnation, &message);
+                record.apply(incarnation.server(), &message).map(|()| is_recorded)
             })
         });
-        match result {
-            Some(Ok(())) => {}
+        let is_recorded = match result {
+            Some(Ok(is_recorded)) => is_recorded,
             Some(Err(violation)) => return incarnation.run().fail_server(incarnation, *violation),
             None => return,
-        }
+        };
         incarnation.run().notify();
-        if let ApplyMsg::Command { index, .. } = message {
+        // A crash is recorded before the server loses its disk, and no event shows what it applies in between. A
+        // snapshot of such an entry would survive the crash, and the oracles would take it for one that names a wrong
+        // index.
+        if let (ApplyMsg::Command { index, .. }, true) = (message, is_recorded) {
             applied(index);
         }
     }
 }
 
-/// Records a received message in the run's event stream.
-fn note(incarnation: &Incarnation, message: &ApplyMsg) {
+/// Records a received message in the run's event stream. Returns false if that already has the server's crash.
+fn note(incarnation: &Incarnation, message: &ApplyMsg) -> bool {
     let what = |life| match message {
         ApplyMsg::Command { index, command } => {
             EventKind::Apply { life, index: *index, command: Command::of(command) }
@@ -96,5 +99,12 @@ fn note(incarnation: &Incarnation, message: &ApplyMsg) {
             EventKind::ApplySnapshot { life, index: *index, term: *term }
         }
     };
-    incarnation.run().note(|events, at| events.of_living(at, incarnation.server(), what));
+    let mut is_recorded = false;
+    incarnation.run().note(|events, at| {
+        events.of_living(at, incarnation.server(), |life| {
+            is_recorded = true;
+            what(life)
+        })
+    });
+    is_recorded
 }

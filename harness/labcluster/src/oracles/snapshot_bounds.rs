@@ -8,8 +8,7 @@
 //! cannot judge a service that keeps no record of what it applies. (The commit rule checks that applied entries are
 //! committed, and that committed entries are in the log.)
 //!
-//! A crash is recorded before the server loses its disk. In between, the server may apply entries and save a snapshot,
-//! which no event shows. So a server is not judged from a crash until it applies an entry, which follows that snapshot.
+//! A restart changes nothing, because the service makes no snapshot of an entry that no event shows (`Applier`).
 
 use super::rules::SNAPSHOT_BOUNDS as RULE;
 use super::{CustomMessages, Judged};
@@ -18,15 +17,13 @@ use crate::events::{Content, EventKind, Seen};
 pub(crate) struct SnapshotBounds {
     /// The highest index that each server has applied or received in a snapshot.
     highest: Vec<u64>,
-    /// Whether each server has crashed since it last applied an entry. If so, its `highest` may be too low.
-    has_crashed: Vec<bool>,
     /// Whether the service records what it applies.
     recorded: bool,
 }
 
 impl SnapshotBounds {
     pub(crate) fn new(servers: usize) -> SnapshotBounds {
-        SnapshotBounds { highest: vec![0; servers], has_crashed: vec![false; servers], recorded: false }
+        SnapshotBounds { highest: vec![0; servers], recorded: false }
     }
 
     pub(crate) fn see(&mut self, seen: &Seen<'_>, custom: &CustomMessages) -> Judged {
@@ -37,16 +34,10 @@ impl SnapshotBounds {
             let highest = &mut self.highest[life.server];
             *highest = index.max(*highest);
         }
-        match *seen.what {
-            EventKind::Crash { life, .. } => self.has_crashed[life.server] = true,
-            EventKind::Apply { life, .. } => self.has_crashed[life.server] = false,
-            _ => {}
-        }
         let Some(arrival) = seen.arrival else { return Ok(()) };
         let Content::InstallSnapshot(install) = arrival.request else { return Ok(()) };
         let (from, index) = (arrival.from.server, install.last_included_index);
         if self.recorded
-            && !self.has_crashed[from]
             && index > self.highest[from]
             && !custom.excuse_entry(&RULE, from, (index, install.last_included_term))
         {
