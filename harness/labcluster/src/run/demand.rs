@@ -62,6 +62,12 @@ impl Demand {
         self.run.note_time(self.limit, self.run.elapsed().saturating_sub(self.counts_from()));
     }
 
+    /// Ends a demand that fails no test, because its premise is gone. In real time, the next failed check is then not
+    /// taken for an exceeded limit.
+    pub fn lapse(&self) {
+        IS_OVER_LIMIT.set(false);
+    }
+
     /// Waits until `is_ready` holds, and then records the share. Returns false if the limit is used up first.
     #[must_use]
     pub fn wait(&self, is_ready: &mut dyn FnMut() -> bool) -> bool {
@@ -157,7 +163,11 @@ impl Run {
         if !has_ended {
             self.fail(violation());
         }
-        answer.inspect(|_| demand.met())
+        match answer {
+            Some(_) => demand.met(),
+            None => demand.lapse(),
+        }
+        answer
     }
 
     /// Starts the clock of a demand.

@@ -20,9 +20,9 @@ impl Scene<'_> {
     pub(super) fn must(&self, limit: Limit, fact: &Fact, line: &Line) -> Result<(), String> {
         // Look for a rival now: if the leader has stepped down by mistake, one appears while we wait.
         let no_rival = self.check_no_rival(fact);
-        if !self.cfg.demand(limit).wait(&mut || self.holds(fact)) {
-            no_rival?;
-            self.check_leader_can_commit(fact)?;
+        let demand = self.cfg.demand(limit);
+        if !demand.wait(&mut || self.holds(fact)) {
+            no_rival.and_then(|()| self.check_leader_can_commit(fact)).inspect_err(|_| demand.lapse())?;
             self.cfg.fail(self.violation(line));
         }
         Ok(())
