@@ -16,8 +16,8 @@ impl Habit {
     pub(super) fn warning(self) -> &'static str {
         match self {
             Habit::OldTermInReply => {
-                "a reply had a lower term than its request. That is harmless if the server has adopted the \
-                 request's term, but figure 2 asks for the current term: fill in the reply's term last"
+                "a reply had a lower term than its request, but figure 2 asks for the current term. A caller that \
+                 compares the two terms ignores such a reply: fill in the reply's term last, on every path"
             }
             Habit::CandidatesTermInRefusal => {
                 "a server refused a vote with the candidate's term, although it had been in a higher one. With \
