@@ -31,6 +31,7 @@
 //! `harness/labraft/src/testbed`.
 
 pub(crate) mod adapter;
+pub(crate) mod backtracking;
 pub(crate) mod limits;
 
 use std::ops::Deref;
@@ -68,7 +69,8 @@ impl Config {
 // The functions that take a test's body are inlined. Otherwise the compiler puts all bodies into one unit, and compiles
 // them all again if one uses a generic function that the student has just begun to use.
 
-/// Runs a test with this number of servers, all connected.
+/// Runs a test with this number of servers, all connected. It also fails after a needless election, or if a server does
+/// not catch up at the end.
 #[inline(always)]
 pub(crate) fn raft_test<F: Fn(&Config) + Send + Sync + 'static>(servers: usize, net: Net, body: F) {
     run(TestName::of::<F>(), Setup { kind: Kind::Story, servers, net, snapshots: false }, Box::new(body));
@@ -78,6 +80,18 @@ pub(crate) fn raft_test<F: Fn(&Config) + Send + Sync + 'static>(servers: usize, 
 #[inline(always)]
 pub(crate) fn snapshot_test<F: Fn(&Config) + Send + Sync + 'static>(servers: usize, net: Net, body: F) {
     run(TestName::of::<F>(), Setup { kind: Kind::Story, servers, net, snapshots: true }, Box::new(body));
+}
+
+/// Like [`raft_test`], for one of MIT's tests. It adds no demands at the end.
+#[inline(always)]
+pub(crate) fn mit_test<F: Fn(&Config) + Send + Sync + 'static>(servers: usize, net: Net, body: F) {
+    run_mit(TestName::of::<F>(), Setup { kind: Kind::Story, servers, net, snapshots: false }, Box::new(body));
+}
+
+/// Like [`mit_test`], with a service that makes snapshots.
+#[inline(always)]
+pub(crate) fn mit_snapshot_test<F: Fn(&Config) + Send + Sync + 'static>(servers: usize, net: Net, body: F) {
+    run_mit(TestName::of::<F>(), Setup { kind: Kind::Story, servers, net, snapshots: true }, Box::new(body));
 }
 
 /// Runs a test that creates one particular schedule, for which the paper prescribes the result. `F`, a closure in the
@@ -120,4 +134,8 @@ type Body = Box<dyn FnOnce(&Config) + Send>;
 
 fn run(name: TestName, setup: Setup, body: Body) {
     labraft::run(&Adapter, name, setup, Box::new(move |testbed| body(&Config(testbed.clone()))));
+}
+
+fn run_mit(name: TestName, setup: Setup, body: Body) {
+    labraft::run_mit(&Adapter, name, setup, Box::new(move |testbed| body(&Config(testbed.clone()))));
 }

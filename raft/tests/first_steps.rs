@@ -144,6 +144,8 @@ fn start_appends_2B() {
                 Violation::new(text).server(other)
             });
         }
+        cfg.phase("more commands for the leader: each answer of `start` agrees with `state`");
+        (4..=30).for_each(|command| _ = cfg.start_steadily(leader, command));
     });
 }
 

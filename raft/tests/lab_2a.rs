@@ -1,16 +1,11 @@
 //! Lab 2A: leader election (section 5.2), on a reliable network.
 
-use labtest::rules;
+use crate::config::{Config, ELECTION, Net, mit_test, raft_test};
 
-use crate::config::{ELECTION, Net, limits, raft_test};
-
-/// A leader is elected, and stays the leader if nothing fails.
-///
-/// "If a follower receives no communication over a period of time called the election timeout, then it
-/// assumes there is no viable leader" (section 5.2). Heartbeats must prevent that.
+/// A leader is elected, and all servers agree on its term.
 #[test]
 fn initial_election_2A() {
-    raft_test(3, Net::Reliable, |cfg| {
+    mit_test(3, Net::Reliable, |cfg| {
         cfg.phase("elect a leader");
         cfg.check_one_leader();
 
@@ -23,12 +18,34 @@ fn initial_election_2A() {
             )
         });
 
-        cfg.phase("the leader stays");
+        cfg.phase("there is still a leader");
         cfg.sleep(2 * ELECTION);
-        // If the leader was deposed and the term is newer, `raft_test` reports it.
         cfg.check_terms();
         cfg.check_one_leader();
     });
+}
+
+/// A leader stays the leader if nothing fails. MIT's test above only warns otherwise.
+///
+/// "If a follower receives no communication over a period of time called the election timeout, then it
+/// assumes there is no viable leader" (section 5.2). Heartbeats must prevent that.
+#[test]
+fn steady_leader_2A() {
+    raft_test(3, Net::Reliable, |cfg| {
+        check_leader_stays(cfg);
+    });
+}
+
+/// Waits for the first leader, and fails if an election follows. Call it before any fault.
+pub(crate) fn check_leader_stays(cfg: &Config) {
+    cfg.phase("elect a leader");
+    cfg.check_one_leader();
+    cfg.check_terms();
+    cfg.phase("the leader stays");
+    cfg.sleep(2 * ELECTION);
+    cfg.check_terms();
+    cfg.check_one_leader();
+    cfg.check_no_needless_election();
 }
 
 /// If the leader is cut off, another one is elected. The old leader follows it when it comes back. A minority
@@ -38,7 +55,7 @@ fn initial_election_2A() {
 /// (section 5.2).
 #[test]
 fn re_election_2A() {
-    raft_test(3, Net::Reliable, |cfg| {
+    mit_test(3, Net::Reliable, |cfg| {
         cfg.phase("elect a leader");
         let first = cfg.check_one_leader();
 
@@ -48,8 +65,6 @@ fn re_election_2A() {
 
         cfg.phase("the old leader reconnects: there is still one leader");
         cfg.connect(first);
-        // Until the old leader hears of the new term, it may rightly believe that it leads.
-        cfg.check_terms();
         let second = cfg.check_one_leader();
 
         cfg.phase("cut two servers off: no server can lead");
@@ -65,27 +80,13 @@ fn re_election_2A() {
         cfg.phase("the last server reconnects: there is still one leader");
         cfg.connect(second);
         cfg.check_one_leader();
-
-        // MIT's test ends here. Its elections may all be won by servers that have never led.
-        cfg.phase("only the first leader still runs: it has an election timer again");
-        cfg.all().filter(|&server| server != first).for_each(|server| cfg.kill(server));
-        cfg.sleep(ELECTION);
-        let before = cfg.calls();
-        let (limit, calls) = (limits::HINDERED_ELECTION, || (cfg.calls() > before).then_some(()));
-        cfg.must(limit, calls, || {
-            let text = format!(
-                "server {first} has heard from no leader for {limit}, but starts no election: a leader that \
-                 steps down must run its election timer again (figure 2, rules for followers)"
-            );
-            rules::ELECTION_TIMEOUT.broken(text).server(first)
-        });
     });
 }
 
 /// Up to three of seven servers are cut off, nine times. The remaining four keep their leader or elect one.
 #[test]
 fn many_elections_2A() {
-    raft_test(7, Net::Reliable, |cfg| {
+    mit_test(7, Net::Reliable, |cfg| {
         cfg.phase("elect a leader");
         cfg.check_one_leader();
         for round in 1..=9 {

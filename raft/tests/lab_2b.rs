@@ -2,16 +2,18 @@
 //!
 //! Most tests of lab 2B are in other files, which `suite.rs` lists. The largest group is `scenarios/*_2B.txt`.
 
+use std::fmt::Display;
 use std::time::Duration;
 
+use labnode::Start;
 use labtest::rules;
 
-use crate::config::{Config, ELECTION, Net, limits, raft_test};
+use crate::config::{Config, ELECTION, Net, limits, mit_test};
 
 /// All servers agree on the commands, in the order of their indexes, and apply none before it is given.
 #[test]
 fn basic_agree_2B() {
-    raft_test(3, Net::Reliable, |cfg| {
+    mit_test(3, Net::Reliable, |cfg| {
         for index in 1..=3 {
             cfg.phase(format!("agree on index {index}"));
             cfg.check_applied_nowhere(cfg.index_of_command(index));
@@ -29,7 +31,7 @@ fn basic_agree_2B() {
 fn rpc_bytes_2B() {
     const COMMANDS: u64 = 10;
     const SIZE: usize = 5_000;
-    raft_test(3, Net::Reliable, |cfg| {
+    mit_test(3, Net::Reliable, |cfg| {
         cfg.one(99, 3);
         let before = cfg.bytes();
 
@@ -58,7 +60,7 @@ fn rpc_bytes_2B() {
 /// servers" (section 5.3).
 #[test]
 fn follower_failure_2B() {
-    raft_test(3, Net::Reliable, |cfg| {
+    mit_test(3, Net::Reliable, |cfg| {
         cfg.one(101, 3);
 
         cfg.phase("cut one follower off: the others agree");
@@ -90,7 +92,7 @@ fn follower_failure_2B() {
 /// Without the first leader, the others agree. Without the next leader too, nothing is committed.
 #[test]
 fn leader_failure_2B() {
-    raft_test(3, Net::Reliable, |cfg| {
+    mit_test(3, Net::Reliable, |cfg| {
         cfg.one(101, 3);
 
         cfg.phase("cut the leader off: the others agree");
@@ -118,7 +120,7 @@ fn leader_failure_2B() {
 /// entries" (section 5.3).
 #[test]
 fn fail_agree_2B() {
-    raft_test(3, Net::Reliable, |cfg| {
+    mit_test(3, Net::Reliable, |cfg| {
         cfg.one(101, 3);
 
         cfg.phase("cut a follower off: the others agree");
@@ -142,7 +144,7 @@ fn fail_agree_2B() {
 /// A leader with a minority commits nothing, and the cluster recovers when the majority is back.
 #[test]
 fn fail_no_agree_2B() {
-    raft_test(5, Net::Reliable, |cfg| {
+    mit_test(5, Net::Reliable, |cfg| {
         cfg.one(10, 5);
 
         cfg.phase("cut three of four followers off");
@@ -179,14 +181,14 @@ fn fail_no_agree_2B() {
 /// Commands given to the leader at the same time are all committed, each at its own index.
 #[test]
 fn concurrent_starts_2B() {
-    raft_test(3, Net::Reliable, |cfg| {
+    mit_test(3, Net::Reliable, |cfg| {
         cfg.in_one_term(|attempt| {
             cfg.phase(format!("five starts at once, attempt {attempt}"));
             let leader = cfg.check_one_leader();
-            let term = cfg.start_steadily(leader, 1)?.term;
+            let term = cfg.start_or_give_up(leader, 1)?.term;
             let clients: Vec<_> = (100..105)
                 .map(|command| {
-                    cfg.spawn(format!("client {command}"), move |cfg| cfg.start_steadily(leader, command))
+                    cfg.spawn(format!("client {command}"), move |cfg| cfg.start_or_give_up(leader, command))
                 })
                 .collect();
             let starts: Vec<_> = clients.into_iter().map(|client| client.join()).collect();
@@ -216,7 +218,7 @@ fn concurrent_starts_2B() {
 /// and only a candidate "at least as up-to-date" may win (section 5.4.1).
 #[test]
 fn rejoin_2B() {
-    raft_test(3, Net::Reliable, |cfg| {
+    mit_test(3, Net::Reliable, |cfg| {
         cfg.one_retry(101, 3);
 
         cfg.phase("cut the leader off, and give it commands");
@@ -243,12 +245,11 @@ fn rejoin_2B() {
 
 /// Logs that differ by many entries become equal quickly, and only the less up-to-date log changes.
 ///
-/// "If desired, the protocol can be optimized to reduce the number of rejected AppendEntries RPCs" (section
-/// 5.3). This test needs the optimisation.
+/// A leader that goes back by one entry passes, if it tries again at once. `backtracking_2C` demands more.
 #[test]
 fn backup_2B() {
     const MANY: usize = 50;
-    raft_test(5, Net::Reliable, |cfg| {
+    mit_test(5, Net::Reliable, |cfg| {
         let start_many = |leader: usize| {
             for _ in 0..MANY {
                 let _ = cfg.start(leader, cfg.random_command());
@@ -297,7 +298,7 @@ fn backup_2B() {
 fn count_2B() {
     const COMMANDS: u64 = 10;
     const PEERS: u64 = 3;
-    raft_test(3, Net::Reliable, |cfg| {
+    mit_test(3, Net::Reliable, |cfg| {
         cfg.phase("elect a leader");
         // Count as soon as there is a leader: its heartbeats are no cost of the election.
         let (limit, elected) =
@@ -314,12 +315,12 @@ fn count_2B() {
             cfg.phase(format!("a dozen commands, attempt {attempt}"));
             let leader = cfg.check_one_leader();
             let before = cfg.rpcs();
-            let first = cfg.start_steadily(leader, 1)?;
+            let first = cfg.start_or_give_up(leader, 1)?;
             let commands: Vec<String> = (0..=COMMANDS).map(|_| cfg.random_command()).collect();
             for (index, command) in (first.index + 1..).zip(&commands) {
-                let start = cfg.start_steadily(leader, command)?;
+                let start = cfg.start_or_give_up(leader, command)?;
                 if start.term != first.term {
-                    return Err(format!("server {leader} led term {}, then {}", first.term, start.term));
+                    return Err(format!("`start` returned term {}, then term {}", first.term, start.term));
                 }
                 cfg.check_under(&rules::START_AND_STATE, start.index == index, || {
                     format!(
@@ -347,8 +348,9 @@ fn count_2B() {
                     COMMANDS + 2
                 )
             });
-            // The servers are idle only when the last command is applied too.
-            cfg.wait_in_term(first.index + COMMANDS + 1, PEERS as usize, first.term)?;
+            // The servers are idle only when the last command is applied too. MIT's test does not demand that.
+            let last = commands[COMMANDS as usize].as_bytes();
+            cfg.wait_until(ELECTION, || (cfg.appliers_of(last).len() == PEERS as usize).then_some(()));
             Ok(cfg.rpcs())
         });
 
@@ -362,8 +364,13 @@ fn count_2B() {
 }
 
 impl Config {
-    /// Repeats an attempt that needs the leader to keep its term. The error of `attempt` says how the leader
-    /// lost it.
+    /// Gives a command to the leader. The error ends an attempt of [`in_one_term`](Config::in_one_term).
+    #[track_caller]
+    fn start_or_give_up(&self, leader: usize, command: impl Display) -> Result<Start, String> {
+        self.start(leader, command).map_err(|_| format!("`start` on server {leader} returned `NotLeader`"))
+    }
+
+    /// Repeats an attempt that needs the leader to keep its term. The error of `attempt` says what happened instead.
     #[track_caller]
     fn in_one_term<T>(&self, attempt: impl Fn(usize) -> Result<T, String>) -> T {
         const ATTEMPTS: usize = 5;
@@ -381,8 +388,8 @@ impl Config {
         self.fail_under(
             &rules::ELECTION_TIMEOUT,
             format!(
-                "the leader lost its term in each of {ATTEMPTS} attempts, although nothing failed. The last \
-             time, {last}"
+                "in {ATTEMPTS} attempts, no leader accepted the commands and kept the term that `start` returned, \
+                 although nothing failed. The last time, {last}"
             ),
         )
     }

@@ -6,12 +6,14 @@ use std::time::Duration;
 
 use labtest::rules;
 
-use crate::config::{Config, ELECTION, Net, raft_test};
+use crate::config::backtracking::check_backtracking;
+use crate::config::{Config, ELECTION, Net, mit_test, raft_test};
+use crate::real_cluster::test;
 
 /// A restarted server continues with the log that it had.
 #[test]
 fn persist1_2C() {
-    raft_test(3, Net::Reliable, |cfg| {
+    mit_test(3, Net::Reliable, |cfg| {
         cfg.one_retry(11, 3);
 
         cfg.phase("restart all servers");
@@ -83,7 +85,7 @@ fn promises_on_disk_2C() {
 /// restart.
 #[test]
 fn persist2_2C() {
-    raft_test(5, Net::Reliable, |cfg| {
+    mit_test(5, Net::Reliable, |cfg| {
         let mut commands = 11..;
         let mut next = || commands.next().unwrap_or_default();
         for round in 1..=5 {
@@ -118,7 +120,7 @@ fn persist2_2C() {
 /// commands.
 #[test]
 fn persist3_2C() {
-    raft_test(3, Net::Reliable, |cfg| {
+    mit_test(3, Net::Reliable, |cfg| {
         cfg.one_retry(101, 3);
 
         cfg.phase("cut a follower off: the others agree");
@@ -146,7 +148,7 @@ fn persist3_2C() {
 /// majority of servers" (section 5.4.2).
 #[test]
 fn figure8_2C() {
-    raft_test(5, Net::Reliable, |cfg| {
+    mit_test(5, Net::Reliable, |cfg| {
         cfg.one_retry(cfg.random_command(), 1);
         cfg.phase("1000 rounds of crashing the leader");
         for _ in cfg.rounds(1000) {
@@ -179,7 +181,7 @@ fn figure8_2C() {
 /// Five clients at once get their commands applied, although messages are lost or late.
 #[test]
 fn unreliable_agree_2C() {
-    raft_test(5, Net::Unreliable, |cfg| {
+    mit_test(5, Net::Unreliable, |cfg| {
         cfg.phase("five clients, 49 rounds");
         let mut clients = Vec::new();
         for round in 1..50 {
@@ -202,7 +204,7 @@ fn unreliable_agree_2C() {
 /// The scenario of figure 8 without crashes, on a network that loses, delays and reorders messages.
 #[test]
 fn figure8_unreliable_2C() {
-    raft_test(5, Net::Unreliable, |cfg| {
+    mit_test(5, Net::Unreliable, |cfg| {
         let command = || cfg.random_below(10_000);
         cfg.one_retry(command(), 1);
         cfg.phase("1000 rounds of cutting the leader off");
@@ -233,7 +235,20 @@ fn figure8_unreliable_2C() {
 
         cfg.phase("all are back, on the same network");
         cfg.all().filter(|&server| !cfg.is_connected(server)).for_each(|server| cfg.connect(server));
-        cfg.one_despite_faults(command(), 5);
+        // MIT's test fails without an agreement. Slow log backtracking is the usual cause, and must not hide behind
+        // leaders that fall.
+        cfg.one_despite_faults_or(command(), 5, || check_backtracking(cfg));
+    });
+}
+
+/// A leader repairs a long conflicting log with few rejections. The network is reliable, so the verdict depends neither
+/// on how long leaders last, nor on how soon they try again.
+///
+/// "The protocol can be optimized to reduce the number of rejected AppendEntries RPCs" (section 5.3).
+#[test]
+fn backtracking_2C() {
+    test(3, |cfg| {
+        check_backtracking(cfg);
     });
 }
 
@@ -241,13 +256,13 @@ fn figure8_unreliable_2C() {
 /// committed.
 #[test]
 fn churn_reliable_2C() {
-    raft_test(5, Net::Reliable, |cfg| churn(cfg, 3));
+    mit_test(5, Net::Reliable, |cfg| churn(cfg, 3));
 }
 
 /// Like `churn_reliable_2C`, on an unreliable network.
 #[test]
 fn churn_unreliable_2C() {
-    raft_test(5, Net::Unreliable, |cfg| churn(cfg, 3));
+    mit_test(5, Net::Unreliable, |cfg| churn(cfg, 3));
 }
 
 fn churn(cfg: &Config, clients: u64) {

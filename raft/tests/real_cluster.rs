@@ -10,7 +10,8 @@ use labtest::events::Endpoint;
 use labtest::{Limit, Violation, rules};
 
 use crate::config::limits::{self, BACKING_UP, ELECT, HEARTBEAT, SNAPSHOT_SILENCE};
-use crate::config::{Config, ELECTION, Net, SNAPSHOT_INTERVAL, targeted_test};
+use crate::config::{Config, ELECTION, Net, SNAPSHOT_INTERVAL, raft_test, targeted_test};
+use crate::lab_2a::check_leader_stays;
 use crate::scene::message::Kind;
 use crate::scene::pattern::{Command, Names, pattern};
 use crate::scene::stage::Stage;
@@ -85,16 +86,18 @@ fn must_call(
 }
 
 /// A leader stalls, like a machine that swaps or a process that is stopped. The others elect a new leader.
-/// The old leader learns of it when it runs again, and becomes a follower.
+/// The old leader learns of it when it runs again, and becomes a follower with an election timer.
 ///
 /// "If a follower receives no communication over a period of time called the election timeout, then it
 /// assumes there is no viable leader" (section 5.2). That may happen while the leader's machine is up.
 #[test]
 fn frozen_leader_2A() {
-    test(3, |cfg| {
+    raft_test(3, Net::Reliable, |cfg| {
         if !cfg.needs_virtual_time("one server's threads cannot be stopped") {
             return;
         }
+        // Otherwise the next leader might be elected even without the stall.
+        check_leader_stays(cfg);
         let first = cfg.check_one_leader();
         cfg.phase("the leader stalls: another is elected");
         cfg.freeze(first);
@@ -121,6 +124,20 @@ fn frozen_leader_2A() {
                 "the servers did not agree on one leader within {ELECT} after server {first}, the old leader, had \
                  continued"
             ))
+        });
+
+        // In other tests, servers that have never led may win all elections.
+        cfg.phase("only the old leader still runs: it has an election timer again");
+        others.into_iter().for_each(|server| cfg.kill(server));
+        cfg.sleep(ELECTION);
+        let before = cfg.calls();
+        let (limit, calls) = (limits::HINDERED_ELECTION, || (cfg.calls() > before).then_some(()));
+        cfg.must(limit, calls, || {
+            let text = format!(
+                "server {first} has heard from no leader for {limit}, but starts no election: a leader that \
+                 steps down must run its election timer again (figure 2, rules for followers)"
+            );
+            rules::ELECTION_TIMEOUT.broken(text).server(first)
         });
     });
 }
@@ -565,10 +582,7 @@ fn calls_return_at_once_2B() {
                         "{what} of server {leader} took {took:?} while it could reach no other server: it must \
                          return at once and leave replication to other threads (section 5.3)"
                     );
-                    if labtest::is_simulated() {
-                        cfg.fail_under(&rules::CALLS_RETURN, Violation::new(text).server(leader));
-                    }
-                    cfg.warn(text);
+                    cfg.fail_if_virtual(&rules::CALLS_RETURN, Violation::new(text).server(leader));
                 }
             }
             cfg.sleep(Duration::from_millis(100));
@@ -695,8 +709,8 @@ fn resident_bytes() -> Option<usize> {
     Some(kilobytes.trim().strip_suffix("kB")?.trim().parse::<usize>().ok()? << 10)
 }
 
-/// A follower that needs a snapshot gets it once or twice, and not with every message. Heartbeats follow a
-/// snapshot, even if no entries do, and even if it is lost.
+/// Servers trim their logs while a follower is away. That follower then gets a snapshot once or twice, and not with
+/// every message. Heartbeats follow a snapshot, even if no entries do, and even if it is lost.
 #[test]
 fn snapshot_budget_2D() {
     snapshot_test(3, |cfg| {
@@ -707,6 +721,11 @@ fn snapshot_budget_2D() {
         for _ in 0..=2 * SNAPSHOT_INTERVAL {
             cfg.one_retry(cfg.random_command(), 2);
         }
+        // These commands alone exceed the limit, if the servers keep their logs until the missing one has them too.
+        let leader = cfg.check_one_leader();
+        (0..200).for_each(|_| _ = cfg.start(leader, cfg.random_command()));
+        cfg.one_retry("missed", 2);
+        cfg.check_state_size();
         cfg.connect(away);
         cfg.one_retry("all", 3);
         cfg.sleep(Duration::from_secs(2));

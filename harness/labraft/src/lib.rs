@@ -26,7 +26,7 @@ mod solution;
 mod story;
 mod testbed;
 
-pub use runner::{Body, Kind, Setup, run, run_own_scenarios, run_scenario};
+pub use runner::{Body, Kind, Setup, run, run_mit, run_own_scenarios, run_scenario};
 pub use server::Server;
 pub use solution::{AppendFields, Contract, MaybeInspect, Membership, NoInspect, Peer, Solution, VoteFields};
 pub use testbed::{ELECTION, Net, SNAPSHOT_INTERVAL, Testbed};

@@ -41,6 +41,26 @@ pub struct Setup {
 
 /// Runs `body` once for each seed. Panics with the report if a run fails.
 pub fn run(solution: &'static dyn Solution, name: TestName, setup: Setup, body: Body) {
+    run_with_end(solution, name, setup, body, |cfg| {
+        cfg.check_no_needless_election();
+        cfg.end_in_silence();
+    });
+}
+
+/// Like [`run`], for one of MIT's tests. These demand no more than their originals, apart from the oracles. So the run
+/// ends with `body`, and a needless election gets only a warning.
+pub fn run_mit(solution: &'static dyn Solution, name: TestName, setup: Setup, body: Body) {
+    run_with_end(solution, name, setup, body, Testbed::warn_of_needless_election);
+}
+
+/// Only a test of [`Kind::Story`] calls `end` after its body.
+fn run_with_end(
+    solution: &'static dyn Solution,
+    name: TestName,
+    setup: Setup,
+    body: Body,
+    end: fn(&Testbed),
+) {
     solution::install(solution);
     labtest::retell_with(story::retell);
     let Setup { kind, servers, net, snapshots } = setup;
@@ -55,8 +75,7 @@ pub fn run(solution: &'static dyn Solution, name: TestName, setup: Setup, body: 
             cfg.check_one_promise();
         }
         body(&cfg);
-        cfg.check_no_needless_election();
-        cfg.end_in_silence();
+        end(&cfg);
     };
     let seeds = match kind {
         Kind::Story => DEFAULT_SEEDS,
@@ -97,8 +116,8 @@ pub fn run_scenario(solution: &'static dyn Solution, name: TestName, file: &'sta
         if Scene::new(cfg, &scenario).complete(&|_| ()).is_err() {
             cfg.not_exercised(
                 "the schedule did not happen in any attempt, so this run tested only that the servers \
-                 recover. If other tests fail, fix those first. Otherwise this is no mistake: other seeds \
-                 try it again, and some designs never allow it",
+                 recover. A bug can cause this, and so can a correct design that never allows the schedule. \
+                 If other tests fail or warn, fix those first",
             );
         }
     };

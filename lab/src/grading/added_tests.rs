@@ -7,6 +7,9 @@ use crate::engine::workspace::short_name;
 
 /// With their modules, because a course may have a hidden test of the same name.
 const ADDED: &[&str] = &[
+    "lab_2a::steady_leader_2A",
+    "lab_2c::backtracking_2C",
+    "scenarios::rejection_keeps_log_2B",
     "mixed_faults::mixed_faults_2A",
     "mixed_faults::mixed_faults_2B",
     "mixed_faults::mixed_faults_2C",

@@ -24,11 +24,21 @@ pub(crate) const AT_ONCE: Limit = Limit::time(
     ["`start` or `state` on an isolated leader", "在被隔离的领导者上调用 `start` 或 `state`"],
 );
 
-/// `backup_2B` allows 200 ms for each entry.
+/// `long_conflict_2B` allows 200 ms for each entry.
 pub(crate) const BACKING_UP: Limit = Limit::time(
     "backing up",
     Duration::from_secs(70),
     ["backing up over 300 conflicting entries", "回退 300 个冲突的条目"],
+);
+
+/// A leader that skips a term at a time needs two. This also allows a binary search, or steps of six entries.
+pub(crate) const REJECTIONS: Limit = Limit::count(
+    "rejections",
+    50,
+    [
+        "rejected values of `prev_log_index`, for 150 conflicting entries of one term and 150 missing ones",
+        "跟随者有同一任期的 150 个冲突条目、另缺 150 个条目时，被拒绝的 `prev_log_index` 的个数",
+    ],
 );
 
 /// This limit and the next two are MIT's.
@@ -165,16 +175,16 @@ pub(crate) const TABLES: &[LimitTable] = &[
     ),
     LimitTable::new(
         "2C",
-        &[LOSSY_IDLE_CALLS, Limit::KILL],
+        &[REJECTIONS, LOSSY_IDLE_CALLS, Limit::KILL],
         [
             "The limits and timeouts of labs [2A](lab-2a.md#limits) and [2B](lab-2b.md#limits) hold too. \
              `figure8_unreliable_2C` demands agreement while most replies are up to 2.2 s late, so keep sending while \
              you wait for one. If no leader keeps its term meanwhile, or all followers accept entries but too slowly, \
-             you get a warning and a reliable network.",
+             you get a warning and a reliable network. The test then counts rejections, as `backtracking_2C` does.",
             "实验 [2A](lab-2a.md#限额) 和 [2B](lab-2b.md#限额) 的限额和超时取值同样适用。\
              `figure8_unreliable_2C` 要求在多数回复最多迟到 2.2 s 的情况下达成一致，所以等待回复时也要继续发送。\
              如果其间没有领导者能保住任期，或者所有跟随者都在接受条目、只是太慢，\
-             测试会给出警告，并改用可靠的网络。",
+             测试会给出警告，并改用可靠的网络，然后像 `backtracking_2C` 那样统计拒绝的次数。",
         ],
     ),
     LimitTable::new(

@@ -22,7 +22,7 @@ pub(super) struct Elections {
 }
 
 impl Elections {
-    /// Records that `server` led `term`, because it said so or accepted a command as leader. Returns an
+    /// Records that `server` led `term`, because it said so or accepted a command as leader. Returns a
     /// violation if another server has led that term.
     pub(super) fn leads(&mut self, server: usize, term: u64) -> Result<(), Violation> {
         let first = *self.leaders.entry(term).or_insert(server);
@@ -44,6 +44,11 @@ impl Elections {
     /// Records that the test has caused a fault, so that elections are allowed from now on.
     pub(super) fn disturb(&mut self) {
         self.disturbed = true;
+    }
+
+    /// Whether the test has caused a fault.
+    pub(super) fn is_disturbed(&self) -> bool {
+        self.disturbed
     }
 
     /// Whether more checks of the servers are needed to find the term that they must keep.

@@ -33,12 +33,8 @@ impl Testbed {
             // The test itself has left no majority, so the servers cannot commit anything.
             return;
         }
-        let not_checked =
-            |why| self.check_relaxed(&rules::NO_AGREEMENT, format!("at the end of the test, {why}"));
         for _ in 0..ATTEMPTS {
-            let Some((leader, term)) = self.wait_for_leader(ELECT.duration(), |_| true) else {
-                return not_checked("no leader was elected in time");
-            };
+            let Some((leader, term)) = self.wait_for_leader(ELECT.duration(), |_| true) else { break };
             let followers: Vec<usize> =
                 self.all().filter(|&server| server != leader && self.is_connected(server)).collect();
             let last = if self.snapshots && self.reconnects() && 2 * followers.len() > self.servers() {
@@ -51,7 +47,12 @@ impl Testbed {
                 return;
             }
         }
-        not_checked("three leaders in a row lost their term before the last command was applied");
+        // The solution may have caused these elections itself, so it must at least agree on a command that is repeated.
+        self.one_retry("at last", self.all().filter(is_up).count());
+        self.check_relaxed(
+            &rules::NO_AGREEMENT,
+            "at the end of the test, no leader lasted until its last command was applied",
+        );
     }
 
     /// Fails unless every connected server applies what the leader has applied, without a further command.
@@ -149,6 +150,7 @@ impl Testbed {
             return true;
         }
         if !self.leads_term(leader, term) {
+            demand.lapse();
             return false;
         }
         let violation = silent(&behind(), index, leader, term);
