@@ -39,7 +39,7 @@
 //! *Assumed:* success acknowledges all entries of the request, as in figure 2, not a part of them.
 
 use super::rules::{ACKNOWLEDGED as KEPT, CONSISTENCY_CHECK, ELECTION_RESTRICTION as RESTRICTION};
-use super::{Allowances, CustomMessages, Habit, Judged};
+use super::{CustomMessages, Habit, Judged, Warnings};
 use crate::events::{AppendEntries, Arrival, Content, EventKind, Life, Number, RequestVote, Seen};
 use crate::text::end_of_log;
 
@@ -130,7 +130,7 @@ impl AcknowledgedEntries {
             }
             (Content::RequestVote(asked), Content::RequestVoteReply(reply)) if reply.granted => {
                 server.voted = Some((asked.term, answer.to.server, answer.number));
-                return server.grants(answer.from, answer.to, asked, answer.begun, &custom.allowances);
+                return server.grants(answer.from, answer.to, asked, answer.begun, &custom.warnings);
             }
             _ => return Ok(()),
         };
@@ -234,7 +234,7 @@ impl Server {
                 && self.newest_leader <= tip.under
                 && self.covered <= tip.index
                 && self.unanswered.iter().all(|&(_, commit)| commit <= tip.index)
-                && !custom.excuse_entry(&KEPT, follower.server, (tip.index, tip.term))
+                && !custom.relaxes_for_entry(&KEPT, follower.server, (tip.index, tip.term))
         });
         let why = |tip: &Tip| match self.stood_in > asked.term {
             true => format!(
@@ -294,13 +294,13 @@ impl Server {
         candidate: Life,
         asked: &RequestVote,
         begun: Number,
-        allowances: &Allowances,
+        warnings: &Warnings,
     ) -> Judged {
         let RequestVote { term, last_log_index, last_log_term, .. } = *asked;
         match self.tips(begun).find(|tip| tip.is_beyond(last_log_index, last_log_term)) {
             None => Ok(()),
             Some(tip) if tip.under == term => {
-                allowances.warn(Habit::VoteAfterElection);
+                warnings.habit(Habit::VoteAfterElection);
                 Ok(())
             }
             Some(tip) => RESTRICTION

@@ -153,7 +153,7 @@ impl CommitRule {
         }
         let may_be =
             reign.is_some_and(|reign| holds(&reign.reached)) || custom.may_hide_entries_after(self.committed);
-        custom.allowances.allow(may_be && self.servers[leader].has_custom, &ONE_CHANGE, "acknowledgements")
+        custom.warnings.relax(may_be && self.servers[leader].has_custom, &ONE_CHANGE, "acknowledgements")
     }
 
     pub(crate) fn see(
@@ -234,7 +234,7 @@ impl CommitRule {
         let leader = arrival.from.server;
         self.reign(leader, term);
         if self.may_know(leader, index, configurations)
-            || self.is_excused(leader, index, configurations, custom)
+            || self.is_relaxed(leader, index, configurations, custom)
         {
             return Ok(());
         }
@@ -251,7 +251,7 @@ impl CommitRule {
     }
 
     /// Whether `index` may be committed, and a custom message or an added field can have told the server so.
-    fn is_excused(
+    fn is_relaxed(
         &self,
         server: usize,
         index: u64,
@@ -269,8 +269,8 @@ impl CommitRule {
         };
         let is_committed = (0..self.servers.len()).any(|any| self.may_know(any, index, configurations))
             || self.reigns.iter().any(has_majority);
-        custom.allowances.allow(is_committed, &COMMIT, "acknowledgements or a commit index")
-            || custom.allowances.allow(custom.may_hide_entries_after(self.committed), &COMMIT, "entries")
+        custom.warnings.relax(is_committed, &COMMIT, "acknowledgements or a commit index")
+            || custom.warnings.relax(custom.may_hide_entries_after(self.committed), &COMMIT, "entries")
     }
 
     /// Raises the bound of the server that receives a leader's message.
@@ -379,7 +379,7 @@ impl CommitRule {
         custom: &CustomMessages,
     ) -> Judged {
         if self.may_know(life.server, index, configurations)
-            || self.is_excused(life.server, index, configurations, custom)
+            || self.is_relaxed(life.server, index, configurations, custom)
         {
             return Ok(());
         }

@@ -58,7 +58,7 @@ impl ConsistencyCheck {
             || server.led.contains(&term)
             || log.was_made_by(follower, index, term)
             || log.has_reached(follower, index, term);
-        if reply.success && !may_have && !custom.excuse_entry(&RULE, follower, (index, term)) {
+        if reply.success && !may_have && !custom.relaxes_for_entry(&RULE, follower, (index, term)) {
             let instead = match log.terms_at(follower, index)[..] {
                 // Only leaders make entries, and no server leads term 0.
                 _ if term == 0 => "no entry has term 0".into(),

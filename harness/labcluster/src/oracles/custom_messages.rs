@@ -8,7 +8,7 @@
 
 use rustc_hash::FxHashMap;
 
-use super::{Allowances, Rule};
+use super::{Rule, Warnings};
 use crate::events::{EventKind, Number, Seen};
 
 pub(crate) struct CustomMessages {
@@ -17,7 +17,7 @@ pub(crate) struct CustomMessages {
     data: Option<Number>,
     /// The first event after the call of `start`, by index and term. Recorded only after the first message with data.
     started: FxHashMap<(u64, u64), Number>,
-    pub(super) allowances: Allowances,
+    pub(super) warnings: Warnings,
 }
 
 #[derive(Clone, Default)]
@@ -29,9 +29,9 @@ struct Server {
 }
 
 impl CustomMessages {
-    pub(super) fn new(servers: usize, allowances: Allowances) -> CustomMessages {
+    pub(super) fn new(servers: usize, warnings: Warnings) -> CustomMessages {
         let servers = vec![Server::default(); servers];
-        CustomMessages { servers, data: None, started: FxHashMap::default(), allowances }
+        CustomMessages { servers, data: None, started: FxHashMap::default(), warnings }
     }
 
     pub(super) fn see(&mut self, seen: &Seen<'_>) {
@@ -67,15 +67,15 @@ impl CustomMessages {
     }
 
     /// Whether custom messages can have elected a server. If so, reports that `rule` is relaxed.
-    pub(super) fn excuse_leader(&self, rule: &Rule, server: usize, term: u64) -> bool {
+    pub(super) fn relaxes_for_leader(&self, rule: &Rule, server: usize, term: u64) -> bool {
         let applies = self.servers[server].votes.is_some_and(|(_, highest)| term <= highest);
-        self.allowances.allow(applies, rule, "votes")
+        self.warnings.relax(applies, rule, "votes")
     }
 
     /// Whether a custom message can have brought a server the entry with this index and term, or a snapshot that
     /// covers it. If so, reports that `rule` is relaxed.
-    pub(super) fn excuse_entry(&self, rule: &Rule, server: usize, entry: (u64, u64)) -> bool {
-        self.allowances.allow(self.existed(entry, self.servers[server].data), rule, "entries or a snapshot")
+    pub(super) fn relaxes_for_entry(&self, rule: &Rule, server: usize, entry: (u64, u64)) -> bool {
+        self.warnings.relax(self.existed(entry, self.servers[server].data), rule, "entries or a snapshot")
     }
 
     /// Whether any custom message can have carried entries that follow the one with this index and term.

@@ -100,7 +100,7 @@ impl ElectionMajority {
             .term(term)
         });
         let Some(election) = self.elections.get_mut(&(server, term)) else {
-            if configurations.last_alone(server).is_some() || custom.excuse_leader(&RULE, server, term) {
+            if configurations.last_alone(server).is_some() || custom.relaxes_for_leader(&RULE, server, term) {
                 return Ok(());
             }
             if let Some(torn) = torn {

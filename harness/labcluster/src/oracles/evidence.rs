@@ -18,7 +18,7 @@ use labrpc::{CallId, MessageId, Step};
 use labsim::ToleratedViolation;
 use serde::{Deserialize, Serialize};
 
-use super::{Allowances, DisabledRules, Leniency, Oracles, PerGroup, is_scored_by_rule, rules};
+use super::{DisabledRules, Oracles, PerGroup, Tolerance, Warnings, is_scored_by_rule, rules};
 use crate::events::{
     Answered, Command, Content, Death, Event, EventKind, Extra, Groups, Life, MessageStep, Number, Party,
     Request, ServerSet,
@@ -112,9 +112,9 @@ pub fn review(evidence: &[u8], of_suite: Option<Review>) -> Result<(), String> {
         let tolerable = violation.rule.filter(|rule| is_scored_by_rule() && rules::is_tolerable(rule));
         tolerable.is_some_and(|rule| record.slips.iter().any(|reported| reported == rule.id))
     };
-    let leniency = Leniency::new(DisabledRules::default(), is_reported);
+    let tolerance = Tolerance::new(DisabledRules::default(), is_reported);
     let mut oracles =
-        PerGroup::new(&groups, |members| Oracles::new(members, leniency.clone(), Allowances::default()));
+        PerGroup::new(&groups, |members| Oracles::new(members, tolerance.clone(), Warnings::default()));
     events
         .iter()
         .try_for_each(|event| oracles.show(event, Oracles::see))

@@ -14,7 +14,7 @@
 //!   (figure 2, "updated on stable storage before responding to RPCs"). It need not yet have saved the state
 //!   that its own requests show.
 //! - *Custom messages, which the paper does not define, are opaque.* An oracle allows for what such a message can have
-//!   carried (`custom_messages`, `commit_rule`), and says so whenever that decides its verdict (`allowances`).
+//!   carried (`custom_messages`, `commit_rule`), and says so whenever that decides its verdict (`warnings`).
 //! - *The given messages mean what the paper says*, whatever fields a student adds. The exception is a pre-vote.
 //!   `events/extra.rs` recognises it, and lists what added fields can carry.
 //! - *A message between two servers is not delivered if its sender crashed*, except a reply that was already on its
@@ -29,7 +29,6 @@
 //! It sees an AppendEntries when it arrives, in `seen.arrival`, and not when it is sent.
 
 mod acknowledged_entries;
-mod allowances;
 mod append_only;
 mod by_index;
 mod commit_rule;
@@ -40,7 +39,6 @@ mod election_majority;
 pub mod evidence;
 mod habit;
 mod leader_completeness;
-mod leniency;
 mod log_matching;
 mod one_change;
 mod one_leader;
@@ -52,17 +50,19 @@ mod stale_term;
 mod state_machine;
 mod terms;
 pub(crate) mod timing;
+mod tolerance;
+mod warnings;
 
 use std::ops::Range;
 
 use acknowledged_entries::AcknowledgedEntries;
-pub(crate) use allowances::{Allowances, Allowed};
 use custom_messages::CustomMessages;
 pub use disabled_rules::{DisabledRules, VARIABLE};
 use habit::Habit;
-pub(crate) use leniency::{Leniency, is_scored_by_rule};
 use per_group::PerGroup;
 pub use rules::RULES;
+pub(crate) use tolerance::{Tolerance, is_scored_by_rule};
+pub(crate) use warnings::{Warned, Warnings};
 
 pub use crate::compat::oracles::*;
 use crate::events::{Configurations, Content, Event, Groups, Life, Seen, Watcher};
@@ -72,21 +72,21 @@ pub(crate) use crate::rule::{Judged, Rule};
 pub(crate) fn watcher(
     groups: &Groups,
     uneven: timing::Uneven,
-    allowances: Allowances,
-    leniency: Leniency,
+    warnings: Warnings,
+    tolerance: Tolerance,
 ) -> Option<Watcher> {
-    if leniency.is_total() {
+    if tolerance.is_total() {
         return None;
     }
     let mut oracles =
-        PerGroup::new(groups, |members| Oracles::new(members, leniency.clone(), allowances.clone()));
+        PerGroup::new(groups, |members| Oracles::new(members, tolerance.clone(), warnings.clone()));
     // Timing is judged only in virtual time, because real time depends on the machine.
     let mut timing = labsim::is_simulated().then(|| {
-        PerGroup::new(groups, |members| timing::Timing::new(members, uneven.clone(), allowances.clone()))
+        PerGroup::new(groups, |members| timing::Timing::new(members, uneven.clone(), warnings.clone()))
     });
     Some(Box::new(move |event| {
         oracles.show(event, Oracles::see)?;
-        timing.as_mut().map_or(Ok(()), |timing| leniency.pass(timing.show(event, timing::Timing::see)))
+        timing.as_mut().map_or(Ok(()), |timing| tolerance.pass(timing.show(event, timing::Timing::see)))
     }))
 }
 
@@ -104,24 +104,24 @@ macro_rules! oracles {
             custom: CustomMessages,
             /// For each server, the last term in which its events showed it as leader.
             leading: Vec<Option<u64>>,
-            leniency: Leniency,
+            tolerance: Tolerance,
         }
 
         impl Oracles {
             /// Creates the oracles for the group with these servers.
-            pub(crate) fn new($members: Range<usize>, leniency: Leniency, allowances: Allowances) -> Oracles {
+            pub(crate) fn new($members: Range<usize>, tolerance: Tolerance, warnings: Warnings) -> Oracles {
                 // The length of a table that is indexed by server.
                 let $servers = $members.end;
                 assert!($servers <= 64, "the oracles watch clusters of at most 64 servers");
                 let configurations = Configurations::new($members);
-                let custom = CustomMessages::new($servers, allowances);
-                Oracles { $($($name: $new,)?)* configurations, custom, leading: vec![None; $servers], leniency }
+                let custom = CustomMessages::new($servers, warnings);
+                Oracles { $($($name: $new,)?)* configurations, custom, leading: vec![None; $servers], tolerance }
             }
 
             /// Shows the event to each oracle, in the order of the table.
             fn ask(&mut self, $seen: &Seen<'_>) -> Judged {
                 let $all = self;
-                $($all.leniency.pass($see)?;)*
+                $($all.tolerance.pass($see)?;)*
                 Ok(())
             }
         }
@@ -131,8 +131,8 @@ macro_rules! oracles {
 // Causes come before consequences: a second vote before a second leader.
 oracles! { members, servers, all, seen:
     => stale_term::see(seen, &all.terms);
-    one_vote: one_vote::OneVote = Default::default() => all.one_vote.see(seen, &all.custom.allowances);
-    terms: terms::Terms = terms::Terms::new(servers) => all.terms.see(seen, &all.custom.allowances);
+    one_vote: one_vote::OneVote = Default::default() => all.one_vote.see(seen, &all.custom.warnings);
+    terms: terms::Terms = terms::Terms::new(servers) => all.terms.see(seen, &all.custom.warnings);
     election_majority: election_majority::ElectionMajority = Default::default()
         => all.election_majority.see(seen, &all.configurations, &all.custom);
     one_leader: one_leader::OneLeader = Default::default() => all.one_leader.see(seen);
@@ -147,7 +147,7 @@ oracles! { members, servers, all, seen:
     => one_change::see(seen, &all.configurations, &all.commit_rule, &all.custom);
     leader_completeness: leader_completeness::LeaderCompleteness = Default::default()
         => all.leader_completeness.see(seen, &all.log_matching, &all.append_only);
-    => state_machine::see(seen, &all.log_matching, &all.leader_completeness, &all.custom.allowances);
+    => state_machine::see(seen, &all.log_matching, &all.leader_completeness, &all.custom.warnings);
     snapshot_bounds: snapshot_bounds::SnapshotBounds = snapshot_bounds::SnapshotBounds::new(servers)
         => all.snapshot_bounds.see(seen, &all.custom);
 }
@@ -163,7 +163,7 @@ impl Oracles {
         if let (Some((_, _, Content::AppendEntries(_))), None) = (seen.sent, &seen.answer) {
             // An AppendEntries that has not arrived yet matters only to the commit rule. This shortcut pays, because
             // there are many of them.
-            return self.leniency.pass(self.commit_rule.see(&seen, &self.configurations, &self.custom));
+            return self.tolerance.pass(self.commit_rule.see(&seen, &self.configurations, &self.custom));
         }
         self.custom.see(&seen);
         // Show the oracles only the first of many events by which a server leads the same term.
@@ -200,15 +200,15 @@ mod tests {
             Groups::of_sizes(&sizes)
         };
         let (relaxes, relaxed) = std::sync::mpsc::channel();
-        let allowances = Allowances::new(move |allowed| {
-            let line = match allowed {
-                Allowed::Relaxed(rule, why) => format!("relaxed {}: {why}\n", rule.id),
-                Allowed::Habit(warning) => format!("warning: {}\n", warning.split(". ").next().unwrap()),
+        let warnings = Warnings::new(move |warned| {
+            let line = match warned {
+                Warned::Relaxed(rule, why) => format!("relaxed {}: {why}\n", rule.id),
+                Warned::Habit(warning) => format!("warning: {}\n", warning.split(". ").next().unwrap()),
             };
             relaxes.send(line).unwrap();
         });
         let mut oracles =
-            PerGroup::new(&groups, |members| Oracles::new(members, Leniency::default(), allowances.clone()));
+            PerGroup::new(&groups, |members| Oracles::new(members, Tolerance::default(), warnings.clone()));
         let violation = script.events.iter().find_map(|event| oracles.show(event, Oracles::see).err());
         let said = violation.as_ref().map(|violation| rule::in_words(violation));
         is_seen_again(script, &groups, said);

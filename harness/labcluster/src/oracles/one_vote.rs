@@ -20,7 +20,7 @@
 use litemap::LiteMap;
 
 use super::rules::ONE_VOTE as RULE;
-use super::{Allowances, Habit, Judged};
+use super::{Habit, Judged, Warnings};
 use crate::events::{Content, EventKind, Life, Number, Seen};
 
 #[derive(Default)]
@@ -50,7 +50,7 @@ struct Vote {
 }
 
 impl OneVote {
-    pub(crate) fn see(&mut self, seen: &Seen<'_>, allowances: &Allowances) -> Judged {
+    pub(crate) fn see(&mut self, seen: &Seen<'_>, warnings: &Warnings) -> Judged {
         match *seen.what {
             EventKind::Crash { life, .. } => self.votes.retain(|_, vote| vote.only_in != Some(life)),
             EventKind::Start { life, .. } => drop(self.started.insert(life.server, seen.number)),
@@ -68,7 +68,7 @@ impl OneVote {
                 let candidate = arrival.from.server;
                 self.asked.insert((arrival.to.server, candidate), seen.number);
                 let vote = Vote { candidate, event: seen.number, only_in: Some(arrival.from) };
-                self.vote(candidate, asked.term, vote, asked.term, allowances)?;
+                self.vote(candidate, asked.term, vote, asked.term, warnings)?;
             }
         }
         if let Some((life, term)) = seen.leads.filter(|_| !self.asks_itself) {
@@ -83,7 +83,7 @@ impl OneVote {
         match (answer.request, answer.reply) {
             (Content::RequestVote(asked), Content::RequestVoteReply(reply)) if reply.granted => {
                 let vote = Vote { candidate: answer.to.server, event: seen.number, only_in: None };
-                self.vote(answer.from.server, asked.term, vote, reply.term, allowances)
+                self.vote(answer.from.server, asked.term, vote, reply.term, warnings)
             }
             (Content::AppendEntries(asked), Content::AppendEntriesReply(reply))
                 if !reply.success && asked.term < reply.term =>
@@ -96,12 +96,12 @@ impl OneVote {
     }
 
     /// Records a vote. `within` is the term that the voter says it is in.
-    fn vote(&mut self, voter: usize, term: u64, vote: Vote, within: u64, allowances: &Allowances) -> Judged {
+    fn vote(&mut self, voter: usize, term: u64, vote: Vote, within: u64, warnings: &Warnings) -> Judged {
         let first = self.votes.entry((voter, term)).or_insert(vote);
         if first.candidate != vote.candidate {
             let leader = self.leaders.get(&(voter, term));
             if leader.is_some_and(|&(leader, heard)| first.candidate != leader || first.event > heard) {
-                allowances.warn(Habit::VoteAfterElection);
+                warnings.habit(Habit::VoteAfterElection);
                 return Ok(());
             }
             let [one, other] = [first.candidate, vote.candidate].map(|candidate| {

@@ -39,7 +39,7 @@ impl SnapshotBounds {
         let (from, index) = (arrival.from.server, install.last_included_index);
         if self.recorded
             && index > self.highest[from]
-            && !custom.excuse_entry(&RULE, from, (index, install.last_included_term))
+            && !custom.relaxes_for_entry(&RULE, from, (index, install.last_included_term))
         {
             return RULE
                 .broken(format!(

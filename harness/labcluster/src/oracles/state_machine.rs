@@ -16,14 +16,14 @@
 use super::leader_completeness::LeaderCompleteness;
 use super::log_matching::LogMatching;
 use super::rules::STATE_MACHINE as RULE;
-use super::{Allowances, Habit, Judged};
+use super::{Habit, Judged, Warnings};
 use crate::events::{EventKind, Seen};
 
 pub(crate) fn see(
     seen: &Seen<'_>,
     log: &LogMatching,
     completeness: &LeaderCompleteness,
-    allowances: &Allowances,
+    warnings: &Warnings,
 ) -> Judged {
     match *seen.what {
         EventKind::Apply { life, index, command } => {
@@ -50,7 +50,7 @@ pub(crate) fn see(
         }
         EventKind::ApplySnapshot { life, index, term } => match completeness.committed(index) {
             Some((committed, _)) if committed != term && log.command(index, term).is_none() => {
-                allowances.warn(Habit::WrongTermForService);
+                warnings.habit(Habit::WrongTermForService);
                 Ok(())
             }
             Some((committed, event)) if committed != term => RULE

@@ -28,7 +28,7 @@
 //! - `state` lags behind the server's messages. Any answer of `state` may be out of date when its caller reads it.
 
 use super::rules::TERMS as RULE;
-use super::{Allowances, Habit, Judged};
+use super::{Habit, Judged, Warnings};
 use crate::events::{
     Answer, AppendEntriesReply, Arrival, Content, EventKind, Life, Number, RequestVoteReply, Seen,
 };
@@ -69,7 +69,7 @@ impl Terms {
         floors[..floors.partition_point(|floor| floor.event < event)].last().copied()
     }
 
-    pub(crate) fn see(&mut self, seen: &Seen<'_>, allowances: &Allowances) -> Judged {
+    pub(crate) fn see(&mut self, seen: &Seen<'_>, warnings: &Warnings) -> Judged {
         match *seen.what {
             EventKind::Start { life, .. } => {
                 let known = &mut self.servers[life.server];
@@ -78,7 +78,7 @@ impl Terms {
                 return Ok(());
             }
             EventKind::State { life, asked, term, .. } => {
-                self.stated(life, asked, Floor { event: seen.number, term }, allowances)?;
+                self.stated(life, asked, Floor { event: seen.number, term }, warnings)?;
             }
             EventKind::Accept { life, asked, term, .. } => {
                 self.said(life, asked, seen.number, term)?;
@@ -89,10 +89,10 @@ impl Terms {
             self.asked(arrival)?;
         }
         let Some(answer) = seen.answer.filter(|answer| answer.sender_lives) else { return Ok(()) };
-        self.answered(answer, allowances)
+        self.answered(answer, warnings)
     }
 
-    fn answered(&mut self, answer: Answer<'_>, allowances: &Allowances) -> Judged {
+    fn answered(&mut self, answer: Answer<'_>, warnings: &Warnings) -> Judged {
         let (term, promised) = match (answer.request, answer.reply) {
             (Content::RequestVote(asked), Content::RequestVoteReply(RequestVoteReply { term, granted })) => {
                 (*term, granted.then_some(asked.term))
@@ -110,7 +110,7 @@ impl Terms {
         let refuses_vote = matches!(answer.reply, Content::RequestVoteReply(reply) if !reply.granted);
         match self.before(server, answer.begun).filter(|floor| (1..floor.term).contains(&term)) {
             Some(_) if refuses_vote && term == asked_in => {
-                allowances.warn(Habit::CandidatesTermInRefusal);
+                warnings.habit(Habit::CandidatesTermInRefusal);
             }
             Some(floor) => {
                 let text = format!(
@@ -120,7 +120,7 @@ impl Terms {
                 return RULE.broken(text).server(server).term(floor.term).shown_by([floor.event]).err();
             }
             // A server may ignore a candidate, and keep its term (thesis, section 4.2.3).
-            None if term < asked_in && !refuses_vote => allowances.warn(Habit::OldTermInReply),
+            None if term < asked_in && !refuses_vote => warnings.habit(Habit::OldTermInReply),
             None => {}
         }
         let known = &mut self.servers[server];
@@ -132,12 +132,12 @@ impl Terms {
     }
 
     /// Checks an answer of `state`, which was called at the event `since`.
-    fn stated(&mut self, life: Life, since: Number, answer: Floor, allowances: &Allowances) -> Judged {
+    fn stated(&mut self, life: Life, since: Number, answer: Floor, warnings: &Warnings) -> Judged {
         let is_higher = |floor: &Floor| floor.event < since && floor.term > answer.term;
         let known = &self.servers[life.server];
         let goes_back = known.stated.iter().chain(&known.remembered).any(is_higher);
         if !goes_back && self.before(life.server, since).iter().any(is_higher) {
-            allowances.warn(Habit::OldTermInState);
+            warnings.habit(Habit::OldTermInState);
         } else {
             self.said(life, since, answer.event, answer.term)?;
         }

@@ -35,7 +35,7 @@ use std::time::Duration;
 use labrpc::{CallId, Step};
 
 use super::rules::{ELECTION_TIMEOUT, HEARTBEATS};
-use super::{Allowances, Habit, Judged};
+use super::{Habit, Judged, Warnings};
 use crate::events::{
     AppendEntriesReply, Configurations, Content, CustomHeartbeats, Event, EventKind, Life, MessageStep,
     Number, Party, Request, RequestVoteReply,
@@ -85,7 +85,7 @@ pub(crate) struct Timing {
     custom_heartbeats: CustomHeartbeats,
     configurations: Configurations,
     uneven: Uneven,
-    allowances: Allowances,
+    warnings: Warnings,
 }
 
 /// How long idle leaders pause between the end of one AppendEntries call and the next call to the same follower: the
@@ -171,7 +171,7 @@ struct Calls {
 }
 
 impl Timing {
-    pub(crate) fn new(group: Range<usize>, uneven: Uneven, allowances: Allowances) -> Timing {
+    pub(crate) fn new(group: Range<usize>, uneven: Uneven, warnings: Warnings) -> Timing {
         let servers = group.end;
         let server = |_| Server {
             life: None,
@@ -195,14 +195,14 @@ impl Timing {
             custom_heartbeats: CustomHeartbeats::default(),
             configurations: Configurations::new(group),
             uneven,
-            allowances,
+            warnings,
         }
     }
 
     pub(crate) fn see(&mut self, event: &Event) -> Judged {
         self.configurations.see(event);
         if self.custom_heartbeats.see(event) {
-            self.allowances.warn(Habit::CustomHeartbeats);
+            self.warnings.habit(Habit::CustomHeartbeats);
         }
         match &event.what {
             EventKind::Message(message) => return self.message(message, event),
@@ -352,7 +352,7 @@ impl Timing {
         let is_prompted =
             server.opaque_at.max(server.ordered_at).is_some_and(|since| at < since + SILENCE_MAX);
         let reason = "a reason for an early election";
-        if !is_early || may_know_more || self.allowances.allow(is_prompted, &ELECTION_TIMEOUT, reason) {
+        if !is_early || may_know_more || self.warnings.relax(is_prompted, &ELECTION_TIMEOUT, reason) {
             return Ok(());
         }
         ELECTION_TIMEOUT
@@ -425,7 +425,7 @@ mod tests {
 
     fn judge_with(uneven: Uneven, history: &str) -> Judged {
         let script = Script::of(&format!("servers 3\nlinks 0,1,2\n{history}"));
-        let mut timing = Timing::new(0..3, uneven, Allowances::default());
+        let mut timing = Timing::new(0..3, uneven, Warnings::default());
         script.events.iter().try_for_each(|event| timing.see(event))
     }
 

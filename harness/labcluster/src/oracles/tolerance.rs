@@ -1,4 +1,4 @@
-//! [`Leniency`]: decides which violations found by the oracles do not end a run.
+//! [`Tolerance`]: decides which violations found by the oracles do not end a run.
 
 use std::env;
 use std::sync::Arc;
@@ -11,17 +11,17 @@ type Tolerates = dyn Fn(&Violation) -> bool + Send + Sync;
 
 /// Drops the violations under rules that are switched off, and those that the run tolerates.
 #[derive(Clone, Default)]
-pub(crate) struct Leniency {
+pub(crate) struct Tolerance {
     off: DisabledRules,
     tolerates: Option<Arc<Tolerates>>,
 }
 
-impl Leniency {
+impl Tolerance {
     pub(crate) fn new(
         off: DisabledRules,
         tolerates: impl Fn(&Violation) -> bool + Send + Sync + 'static,
     ) -> Self {
-        Leniency { off, tolerates: Some(Arc::new(tolerates)) }
+        Tolerance { off, tolerates: Some(Arc::new(tolerates)) }
     }
 
     /// Whether all rules are switched off.
