@@ -51,6 +51,10 @@ pub const VERSION: u64 = 2;
 pub const MISMATCH: &str = "this command and the project's tests come from different versions of the labs: install \
                             the command again, or run `lab update`";
 
+/// The name of the test that runs the simulator's known races. It passes with a [limitation](RelaxedCheck::limitation)
+/// if it misses one. Test programs of earlier releases lack it.
+pub const SELF_TEST: &str = "simulator_self_test";
+
 /// The environment variables by which a program instructs a test.
 pub mod variable {
     /// Standard input is the program's socket. The value is the program's [`VERSION`](crate::VERSION).

@@ -11,10 +11,24 @@ use crate::system::files::read_text;
 pub(crate) const TESTED: &str = "1.95.0";
 const DEV_CONTAINER: &str = ".devcontainer/devcontainer.json";
 
+/// The numbers of a version such as `1.85.0`. Empty for any other text.
+fn numbers(version: &str) -> Vec<u32> {
+    let number = |part: &str| part.parse::<u32>().ok().filter(|number| number.to_string() == part);
+    version.split('.').map(number).collect::<Option<_>>().unwrap_or_default()
+}
+
+/// A note if the compiler is newer than any that this release was tested with. `compiler` is the output of
+/// `rustc --version`.
+pub fn note_if_newer(compiler: &str) -> Option<String> {
+    let version = compiler.split_whitespace().nth(1)?;
+    // A beta or a nightly compiler has a suffix.
+    (numbers(version.split('-').next()?) > numbers(TESTED)).then(|| {
+        format!("Rust {version} is newer than {TESTED}, the newest with which these labs were tested")
+    })
+}
+
 /// Returns an error unless this names exactly one stable compiler that can build the labs.
 pub(crate) fn check(version: &str) -> Result<(), String> {
-    let number = |part: &str| part.parse::<u32>().ok().filter(|number| number.to_string() == part);
-    let numbers = |text: &str| text.split('.').map(number).collect::<Option<Vec<_>>>().unwrap_or_default();
     let oldest = env!("CARGO_PKG_RUST_VERSION");
     if numbers(version).len() != 3 {
         return Err(format!(
@@ -45,4 +59,17 @@ pub(crate) fn of_tree(root: &Path) -> Option<String> {
     let settings: toml::Table = toml::from_str(&read_text(&root.join(TOOLCHAIN)).ok()?).ok()?;
     let version = settings.get("toolchain")?.get("channel")?.as_str()?;
     check(version).ok().map(|()| version.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_newer_compiler_gets_a_note() {
+        let is_noted =
+            |version: &str| note_if_newer(&format!("rustc {version} (0a1b2c3d4 2026-11-01)")).is_some();
+        assert_eq!(["1.85.0", "1.9.0", TESTED].map(is_noted), [false; 3]);
+        assert_eq!(["1.1000.0", "1.999.0-nightly", "1.999.0-beta.2", "2.0.0"].map(is_noted), [true; 4]);
+    }
 }

@@ -1,6 +1,6 @@
 //! The parts of the course: labs, their order, steps and tests, and the files of a new tree.
 
-pub(crate) mod compiler;
+pub mod compiler;
 pub(crate) mod embedded;
 pub(crate) mod examples;
 pub mod labs;

@@ -13,6 +13,7 @@ pub mod protocol;
 pub(crate) mod queue;
 pub mod recorded_run;
 pub mod seed;
+pub mod self_test;
 pub mod suite;
 pub mod time;
 pub mod workspace;

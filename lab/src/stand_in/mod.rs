@@ -66,6 +66,13 @@ pub fn put_workspace(root: &Path, crates: &[(&str, &str, &[&str])]) {
     put(root, "Cargo.lock", &lock);
 }
 
+/// Lets the self-test of a package's suite report a limitation, with the text "it missed a race".
+pub fn miss_a_race(root: &Path, package: &str) {
+    let name = format!("{package}/tests/suite.rs");
+    let suite = fs::read_to_string(root.join(&name)).unwrap();
+    put(root, &name, &suite.replace("found all races", "warns 0 [relaxed simulator] it missed a race"));
+}
+
 /// Adds the optional lab 2E to a workspace that has `raft`. Its one test is `e_2E`.
 pub fn put_optional_lab(root: &Path) {
     let manifest = "[package]\nname = \"membership\"\nversion = \"0.1.0\"\nedition = \"2024\"\n\

@@ -11,6 +11,7 @@ fn main() {
     let arguments: Vec<String> = std::env::args().collect();
     if arguments.iter().any(|it| it == "--list") {
         TESTS.iter().for_each(|test: &&str| println!("{test}: test"));
+        println!("{SELF_TEST}: test");
         return;
     }
     let test = &arguments[2];
@@ -59,6 +60,9 @@ fn main() {
     say(&mut channel, nonce, [4, count, 0], ["", ""]);
 }
 
+const SELF_TEST: &str = "simulator_self_test";
+/// The text of the self-test's run. A test may replace it.
+const OF_SELF_TEST: &str = "found all races";
 /// The result of `behave` for a run that first waits for a processor and then passes.
 const WAITS: u64 = 6;
 /// This is added to the kind of a result that notes follow.
@@ -66,6 +70,9 @@ const WITH_NOTES: u64 = 16;
 
 /// Asks the fake solution how this seed ends. Returns the kind of result (0 passed, 1 failed, ...) and its text.
 fn behave(test: &str, seed: u64) -> (u64, String) {
+    if test == SELF_TEST {
+        return (0, OF_SELF_TEST.to_owned());
+    }
     let (became, text) = PACKAGE::behave(test, seed);
     (became, String::from(text))
 }

@@ -1,7 +1,7 @@
 //! Reads the user's settings of Cargo, for a build that must not see the user's tokens.
 
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{env, io};
 
 use toml::Table;
 
@@ -9,6 +9,12 @@ use super::files::{naming, read_text};
 
 /// The keys with which a user logs in to a registry.
 const SECRETS: [&str; 2] = ["token", "secret-key"];
+
+/// Cargo's home directory, unless the user has none.
+pub(crate) fn home() -> Option<PathBuf> {
+    let user = env::var_os(if cfg!(windows) { "USERPROFILE" } else { "HOME" });
+    env::var_os("CARGO_HOME").map(PathBuf::from).or(user.map(|user| Path::new(&user).join(".cargo")))
+}
 
 /// The file with the settings in Cargo's `home`, if there is one.
 pub fn file_in(home: &Path) -> Option<PathBuf> {

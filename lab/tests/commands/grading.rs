@@ -98,19 +98,21 @@ fn doctor_names_a_crate_that_was_added_to_a_real_tree() {
     let place = tempfile::tempdir().unwrap();
     assert_eq!(lab(place.path(), &["new", "my-raft"]).1, Some(0));
     let root = place.path().join("my-raft");
-    assert_says(&lab(&root, &["doctor"]).0, &["the grader would refuse and ignore nothing"]);
+    // Without Cargo, the last check is not made. Its build would take minutes.
+    let doctor = || crate::lab_with(&[("CARGO", "no-such-program")], &root, &["doctor"]);
+    assert_says(
+        &doctor().0,
+        &["the grader would refuse and ignore nothing", "not checked: cargo cannot be run"],
+    );
     let manifest = fs::read_to_string(root.join("raft/Cargo.toml")).unwrap();
     put(&root, "raft/Cargo.toml", &manifest.replace("[dependencies]\n", "[dependencies]\nitoa = \"1\"\n"));
-    let (said, code) = lab(&root, &["doctor"]);
+    let (said, code) = doctor();
     assert_eq!(code, Some(1), "{said}");
     assert_says(&said, &["raft/Cargo.toml adds the crate itoa", "cargo remove -p raft itoa"]);
     #[cfg(unix)]
     {
         std::os::unix::fs::symlink("raft.rs", root.join("raft/src/other.rs")).unwrap();
-        assert_says(
-            &lab(&root, &["doctor"]).0,
-            &["would refuse this project:\n  raft/src/other.rs: this is a link"],
-        );
+        assert_says(&doctor().0, &["would refuse this project:\n  raft/src/other.rs: this is a link"]);
     }
 }
 

@@ -7,6 +7,8 @@ mod grading;
 mod names;
 mod one_screen;
 mod play;
+#[cfg(target_os = "linux")]
+mod self_test;
 mod students;
 mod tree;
 mod warnings;

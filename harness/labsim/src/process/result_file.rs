@@ -7,7 +7,7 @@ use std::io::{self, Write as _};
 use std::time::Duration;
 
 use labsim_protocol::variable::WITNESS;
-use labsim_protocol::{Message, SeedResult, Status};
+use labsim_protocol::{Message, Notes, RelaxedCheck, SeedResult, Status};
 
 use super::child_messages::Finished;
 
@@ -53,6 +53,32 @@ pub(crate) fn result(seed: u64, finished: &Finished) -> SeedResult {
         text: finished.text.clone(),
         record: finished.record(),
         output: String::new(),
-        notes: finished.notes.requested(|name| std::env::var_os(name).is_some()),
+        notes: notes_with_limitations(finished).requested(|name| std::env::var_os(name).is_some()),
+    }
+}
+
+/// The notes for a program. The limitations come first, because a message has room for only some warnings.
+fn notes_with_limitations(finished: &Finished) -> Notes {
+    let limitations =
+        finished.limitations.lines().map(|text| RelaxedCheck::limitation(text.to_owned()).encode());
+    Notes { warnings: limitations.chain(finished.notes.warnings.clone()).collect(), ..finished.notes.clone() }
+}
+
+#[cfg(test)]
+mod tests {
+    use labsim_protocol::WarningKind;
+
+    use super::*;
+
+    #[test]
+    fn a_limitation_reaches_a_program_even_after_many_warnings() {
+        let mut finished = Finished { limitations: "no breakpoints\n".into(), ..Finished::default() };
+        (0..100).for_each(|number| finished.notes.warn(WarningKind::Suspicious, &number.to_string()));
+        let notes = Some(notes_with_limitations(&finished));
+        let sent = Message::Result(SeedResult { notes, ..result(1, &finished) }).encode([0; 16]);
+        let Ok(Message::Result(read)) = Message::read(&mut &sent[..], [0; 16]) else { panic!("refused") };
+        let check = RelaxedCheck::decode(&read.notes.unwrap().warnings[0].text).unwrap();
+        assert!(check.is_limitation());
+        assert_eq!(check.to_string(), "no breakpoints");
     }
 }

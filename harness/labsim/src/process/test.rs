@@ -47,6 +47,7 @@ pub struct Test {
     finding: Option<Box<dyn FnOnce() -> Option<Finding>>>,
     variables: Vec<(&'static str, String)>,
     trims: bool,
+    notes_variables: bool,
     remedy: Option<Remedy>,
     preflight: Option<(String, Body)>,
     #[cfg(target_os = "linux")]
@@ -78,6 +79,7 @@ impl Test {
             finding: None,
             variables: Vec::new(),
             trims: false,
+            notes_variables: true,
             remedy: None,
             preflight: None,
             #[cfg(target_os = "linux")]
@@ -152,6 +154,12 @@ impl Test {
     pub fn trims(mut self) -> Test {
         self.trims = true;
         self
+    }
+
+    /// For a test of this crate in the program of a harness. It accepts that harness's variables and trims, and leaves
+    /// the notes about the environment to the other tests.
+    pub(crate) fn beside_a_harness(self) -> Test {
+        Test { trims: true, notes_variables: false, ..self }
     }
 
     /// Sets a function that checks the [`RunReport::evidence`] of a run that passed, if the grader that
@@ -240,7 +248,9 @@ impl Test {
         }
         // Only the original process prints these, and only once.
         static ONCE: Once = Once::new();
-        ONCE.call_once(|| notes.iter().for_each(|note| show(note)));
+        if self.notes_variables {
+            ONCE.call_once(|| notes.iter().for_each(|note| show(note)));
+        }
         if !vars.in_process && !platform::debugged() {
             self.make_preflight(real);
             if reports == Reports::ByCause {

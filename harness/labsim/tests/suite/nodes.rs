@@ -8,7 +8,8 @@ use std::time::{Duration, Instant, SystemTime};
 
 use crate::common::{fails_saying, is_inner};
 use labsim::node::{self, Node};
-use labsim::{Options, RunInfo, Schedule, Test};
+use labsim::self_test::missed;
+use labsim::{Options, RunInfo, Schedule, Test, known_races};
 use parking_lot::{Condvar, Mutex};
 
 fn ms(n: u64) -> Duration {
@@ -280,68 +281,13 @@ fn a_thread_that_stalls_loses_time_between_any_two_steps() {
     );
 }
 
-/// One number behind each kind of lock.
-#[derive(Default)]
-struct Counters(
-    Mutex<u32>,
-    std::sync::Mutex<u32>,
-    [parking_lot::RwLock<u32>; 2],
-    [std::sync::RwLock<u32>; 2],
-);
-
-impl Counters {
-    /// Reads each number under one hold of its lock, and writes it under the next.
-    fn increment(&self) {
-        let read = *self.0.lock();
-        *self.0.lock() = read + 1;
-        let read = *self.1.lock().unwrap();
-        *self.1.lock().unwrap() = read + 1;
-        let read = *self.2[0].read();
-        *self.2[0].write() = read + 1;
-        let read = *self.2[1].write();
-        *self.2[1].write() = read + 1;
-        let read = *self.3[0].read().unwrap();
-        *self.3[0].write().unwrap() = read + 1;
-        let read = *self.3[1].write().unwrap();
-        *self.3[1].write().unwrap() = read + 1;
-    }
-
-    fn values(&self) -> Vec<u32> {
-        let mutexes = [*self.0.lock(), *self.1.lock().unwrap()].into_iter();
-        let of_std = self.3.iter().map(|lock| *lock.read().unwrap());
-        mutexes.chain(self.2.iter().map(|lock| *lock.read())).chain(of_std).collect()
-    }
-}
-
-/// Two threads increment the counters. One of them stalls as `one_in` says. Returns which counters are wrong.
-fn lost_updates(one_in: u32) -> Vec<bool> {
-    let node = Node::new("n");
-    node.set_stalls(one_in, ms(5));
-    let counters = Arc::new(Counters::default());
-    let theirs = Arc::clone(&counters);
-    let increments = move || {
-        for _ in 0..1000 {
-            thread::sleep(ms(1));
-            theirs.increment();
-        }
-    };
-    let worker = node.spawn("worker".into(), increments).unwrap();
-    for _ in 0..3000 {
-        thread::sleep(ms(1));
-        // Shielded, so that this thread disarms no site.
-        labsim::no_preempt(|| counters.increment());
-    }
-    worker.join().unwrap();
-    counters.values().into_iter().map(|value| value != 4000).collect()
-}
-
 /// The thread makes no call between the two holds that the simulation sees. Other threads could not run
 /// there, and this bug was never found.
 #[test]
 fn a_thread_may_stall_between_two_holds_of_a_free_lock() {
     Test::new("nodes::a_thread_may_stall_between_two_holds_of_a_free_lock").runs(8).run(|_: RunInfo| {
-        assert_eq!(lost_updates(0), [false; 6]);
-        assert_eq!(lost_updates(1), [true; 6]);
+        assert_eq!(missed(known_races!(), 0).len(), 6, "without stalls, no update is lost");
+        assert_eq!(missed(known_races!(), 1), [""; 0]);
         String::new()
     });
 }
@@ -352,8 +298,8 @@ fn traced_stalls() {
     if !is_inner() {
         return;
     }
-    let report = labsim::run(Options::new(1), || lost_updates(1));
-    assert_eq!((report.result, report.limitations), (Ok(vec![true; 6]), vec![]));
+    let report = labsim::run(Options::new(1), || missed(known_races!(), 1));
+    assert_eq!((report.result, report.limitations), (Ok(vec![]), vec![]));
     println!("\ntrace={}", report.trace);
 }
 

@@ -78,8 +78,7 @@ fn local_proxy(address: &str, engine: Engine) -> Option<String> {
 /// Writes Cargo's settings for the container to a file in `directory`, if the user has any that it needs. Call this
 /// after all other paths are shared.
 pub(super) fn of_cargo(engine: Engine, mounts: &mut Mounts, directory: &Path) -> io::Result<Option<PathBuf>> {
-    let user = env::var_os(if cfg!(windows) { "USERPROFILE" } else { "HOME" }).unwrap_or_default();
-    let home = env::var_os("CARGO_HOME").map_or_else(|| Path::new(&user).join(".cargo"), PathBuf::from);
+    let Some(home) = cargo_settings::home() else { return Ok(None) };
     let Some(file) = cargo_settings::file_in(&home) else { return Ok(None) };
     let mut settings = cargo_settings::without_secrets(&file, &TABLES)?;
     adapt(&mut settings, home.parent().unwrap_or(&home), engine, mounts)?;

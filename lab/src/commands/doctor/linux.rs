@@ -1,13 +1,13 @@
 //! The checks for Linux.
 
+use std::fs;
 use std::path::Path;
 use std::process::Command;
-use std::{env, fs};
 
 use rustix::process::{Resource, getrlimit};
 
 use super::State::{Costs, Good};
-use super::{Finding, said_by, said_in_full};
+use super::{Finding, said_by};
 use crate::commands::container::is_inside;
 use crate::commands::debug::gdb;
 
@@ -23,8 +23,6 @@ const SLOW_TURNS: &str =
     "runs take several times as long, because threads switch by futexes; their results are the same";
 const RANDOM_ADDRESSES: &str =
     "a seed may not replay if threads contend for a lock in a static, whose address then changes";
-const FEW_STALLS: &str = "threads do not stall after an unlock, so a race may pass here and fail in the \
-    grader: build without this setting";
 const FEW_PROCESSES: &str = "runs with many threads may fail: raise the limit with `ulimit -u`";
 const FEW_FILES: &str = "many parallel runs may fail: raise the limit with `ulimit -n`";
 
@@ -61,29 +59,6 @@ pub(super) fn turns() -> Finding {
     Finding { what: "turns", found: found.into(), state: if fast { Good } else { Costs(SLOW_TURNS) } }
 }
 
-/// Checks the variables that change how unlocks are compiled. Other causes show only in a run, which prints a note.
-pub(super) fn stalls() -> Finding {
-    let flags = env::var("RUSTFLAGS").unwrap_or_default();
-    let target = said_in_full(Command::new("rustc").args(flags.split_whitespace()).args(["--print", "cfg"]));
-    let level = env::var("CARGO_PROFILE_DEV_OPT_LEVEL").unwrap_or_default();
-    let (found, state) = match hides_unlocks(&target.unwrap_or_default(), &flags, &level) {
-        Some(setting) => (format!("not after unlocks: {setting}"), Costs(FEW_STALLS)),
-        None => ("also after unlocks, unless a run prints a note".into(), Good),
-    };
-    Finding { what: "stalls", found, state }
-}
-
-/// The setting that keeps `labsim` from seeing unlocks. `target` is the output of `rustc --print cfg`.
-fn hides_unlocks(target: &str, flags: &str, level: &str) -> Option<&'static str> {
-    if target.contains(r#"target_arch="aarch64""#) {
-        return target
-            .contains(r#"target_feature="lse""#)
-            .then_some("the compiler uses atomic instructions (lse)");
-    }
-    let of_flags = flags.rsplit_once("opt-level=").map(|(_, rest)| rest);
-    of_flags.unwrap_or(level).starts_with('0').then_some("opt-level is 0")
-}
-
 /// Checks in a child process whether address space randomisation can be switched off, because the setting
 /// cannot be taken back.
 pub(super) fn addresses() -> Finding {
@@ -114,20 +89,4 @@ pub(super) fn limits() -> Finding {
     let number = |n: u64| if n == u64::MAX { "any number of".to_owned() } else { n.to_string() };
     let found = format!("{} processes and threads, {} open files", number(processes), number(files));
     Finding { what: "limits", found, state }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::hides_unlocks;
-
-    #[test]
-    fn each_processor_has_a_setting_that_hides_unlocks() {
-        let (x86, arm) = ("target_arch=\"x86_64\"\n", "target_arch=\"aarch64\"\n");
-        assert_eq!(hides_unlocks(x86, "", ""), None);
-        assert_eq!(hides_unlocks(x86, "", "0"), Some("opt-level is 0"));
-        assert_eq!(hides_unlocks(x86, "-C opt-level=0", "1"), Some("opt-level is 0"));
-        assert_eq!(hides_unlocks(x86, "-Copt-level=2", "0"), None);
-        assert_eq!(hides_unlocks(arm, "", "0"), None);
-        assert!(hides_unlocks(&format!("{arm}target_feature=\"lse\"\n"), "", "").is_some());
-    }
 }

@@ -2,6 +2,7 @@
 
 #[cfg(target_os = "linux")]
 mod linux;
+mod stalls;
 #[cfg(target_os = "linux")]
 mod trial_run;
 
@@ -14,14 +15,17 @@ use std::thread;
 
 use crate::commands::container;
 use crate::commands::container::engine::{Engine, NoEngine};
+use crate::course::compiler;
 use crate::engine::workspace::Workspace;
 use crate::grading::preview::Preview;
 use crate::system::exit;
 use crate::terminal::text::folded;
+pub use stalls::stalls;
 
 /// Checks what this machine lacks for the labs, and why it matters
 ///
-/// In a project of the labs, it also shows whatever the grader would refuse or ignore there.
+/// In a project of the labs, it also shows whatever the grader would refuse or ignore there. It then builds the tests
+/// of one lab, which takes minutes the first time, and checks that the simulator finds some known races.
 ///
 /// Exit code: 0 if the labs work, though perhaps slower or less exactly than on other machines; 1 if
 /// something necessary is missing, or the grader would refuse the project or lacks a crate that you added;
@@ -65,6 +69,11 @@ const NO_GIT: &str = "only staff need it: `handout` and `mutants` ask git which 
 
 /// Runs `cargo lab doctor`, with the checks in `more` at the end.
 pub fn run(more: &[&dyn Fn() -> Finding]) -> io::Result<ExitCode> {
+    run_with(more, &stalls)
+}
+
+/// Like [`run`], with another check in place of [`stalls()`].
+pub fn run_with(more: &[&dyn Fn() -> Finding], stalls: &dyn Fn() -> Finding) -> io::Result<ExitCode> {
     // The command also works outside a tree.
     let tree = Workspace::find();
     let root = match &tree {
@@ -94,8 +103,6 @@ pub fn run(more: &[&dyn Fn() -> Finding]) -> io::Result<ExitCode> {
         #[cfg(target_os = "linux")]
         &linux::turns,
         #[cfg(target_os = "linux")]
-        &linux::stalls,
-        #[cfg(target_os = "linux")]
         &linux::addresses,
         #[cfg(target_os = "linux")]
         &linux::limits,
@@ -114,12 +121,17 @@ pub fn run(more: &[&dyn Fn() -> Finding]) -> io::Result<ExitCode> {
     if tree.is_ok() {
         show(&submission(&preview, loses_points));
     }
+    // This check is the last, because it may take minutes. It could not work on a machine that lacks something.
+    let stalls = (!missing).then(stalls);
+    missing |= stalls.as_ref().is_some_and(show);
+    let races_pass = stalls.is_some_and(|finding| finding.state == Costs(stalls::RACES_PASS));
     preview.text().iter().for_each(|text| println!("\n{}", folded(text, 0)));
     println!(
         "\n{}",
         match (missing, loses_points, preview.notes.is_empty()) {
             (true, ..) => "Something that the labs need is missing.",
             (false, true, _) => "This machine is ready, but change the project before you hand it in.",
+            _ if races_pass => "The labs work, but their tests may miss races here.",
             (false, false, false) =>
                 "This machine is ready. Make sure that your code works without what the grader ignores.",
             (false, false, true) => "All that the labs need is there.",
@@ -192,7 +204,10 @@ fn rust(root: &Path) -> Finding {
     };
     let needs =
         needed.map_or(String::new(), |(major, minor)| format!("; {major}.{minor} or later is needed"));
-    Finding { what: "Rust", found: found.unwrap_or_else(|| "rustc cannot be run".into()) + &needs, state }
+    let newer = found.as_deref().and_then(compiler::note_if_newer);
+    let newer = newer.map_or(String::new(), |note| format!("\n{:22}{note}", ""));
+    let found = found.unwrap_or_else(|| "rustc cannot be run".into());
+    Finding { what: "Rust", found: found + &needs + &newer, state }
 }
 
 /// The first two numbers of a version, anywhere in the text.

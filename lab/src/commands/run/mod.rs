@@ -21,6 +21,7 @@ use crate::commands::simplify;
 use crate::course::labs::Lab;
 use crate::engine::batches::Batches;
 use crate::engine::queue::{Queue, Stop};
+use crate::engine::self_test;
 use crate::engine::time::Time;
 use crate::engine::workspace::{Selection, Test, Workspace};
 use crate::engine::{Engine, Over, fresh_seed, usual_seeds};
@@ -134,13 +135,14 @@ fn run_tests(
     let progress = Progress::read(workspace.root()).unwrap_or_default();
     let mut queue = Queue::new(&selection, seeds, time, stop, Some(Board::new()))
         .failed_first(|test| progress.failed_seed(test).is_some());
+    let limitations = self_test::limitations(&selection.suites, time);
     let over = engine.carry_out(None, &mut queue)?;
     let slow_failures = queue.slow_failures();
     let tallies = queue.into_tallies();
     if let Err(error) = save_results(workspace, &sources, &selection, &tallies) {
         eprintln!("warning: the results were not stored for `cargo lab status`: {error}");
     }
-    print!("{}", warnings::report(&selection, &tallies));
+    print!("{}", warnings::report(&selection, &tallies, limitations));
     let has_failures = tallies.iter().any(|tally| tally.first.is_some());
     if has_failures && over != Over::Interrupted {
         // This command also works in a tree without steps.

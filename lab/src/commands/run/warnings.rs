@@ -2,16 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::engine::self_test;
 use crate::engine::workspace::{Selection, Test};
 use crate::outcome::tally::Tally;
-use crate::outcome::warnings::CountedWarning;
+use crate::outcome::warnings::{CountedWarning, RelaxedCheck};
 use crate::terminal::text::folded;
 
 /// The number of tests that are named for a warning. One mistake may cause it in every test.
 const TESTS_MAX: usize = 6;
 
-/// The warnings of the runs that passed, those about the code first, and the relaxed checks. Empty if there are none.
-pub(super) fn report(selection: &Selection, tallies: &[Tally]) -> String {
+/// The warnings of the runs that passed, those about the code first, the relaxed checks, and the limitations of the
+/// simulator, with those that are `known` from the self-tests. Empty if there are none.
+pub(super) fn report(selection: &Selection, tallies: &[Tally], known: BTreeSet<RelaxedCheck>) -> String {
     let mut by_text: BTreeMap<_, Vec<(&Test, &CountedWarning, u32)>> = BTreeMap::new();
     for (test, tally) in selection.tests.iter().zip(tallies) {
         for warning in tally.warnings.ordinary() {
@@ -32,8 +34,10 @@ pub(super) fn report(selection: &Selection, tallies: &[Tally]) -> String {
             selection.name_of(test)
         );
     }
-    for check in BTreeSet::from_iter(tallies.iter().flat_map(|tally| tally.warnings.relaxed())) {
-        report += &format!("\nnote: {}\n", folded(&check.to_string(), 6));
+    let relaxed = tallies.iter().flat_map(|tally| tally.warnings.relaxed()).chain(known);
+    let (limitations, of_rules): (BTreeSet<_>, BTreeSet<_>) = relaxed.partition(RelaxedCheck::is_limitation);
+    for check in of_rules.iter().map(RelaxedCheck::to_string).chain(self_test::notes(&limitations)) {
+        report += &format!("\nnote: {}\n", folded(&check, 6));
     }
     report
 }

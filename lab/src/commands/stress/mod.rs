@@ -15,12 +15,14 @@ use std::time::{Duration, Instant};
 
 use crate::commands::env_vars;
 use crate::commands::simplify;
+use crate::engine::self_test;
 use crate::engine::time::{Time, duration};
 use crate::engine::workspace::Workspace;
 use crate::engine::{Engine, Over};
 use crate::system::exit;
 use crate::system::signals::interrupts;
 use crate::terminal::progress_display::Board;
+use crate::terminal::text::folded;
 use exploration::SHARE_ONE_IN;
 use plan::{Pace, StressPlan};
 use state::State;
@@ -81,6 +83,9 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     if known > 0 {
         eprintln!("{known} runs of this build are known already; --fresh tries them again");
     }
+    // The search may take hours, so this comes first.
+    let limitations = self_test::limitations(&selection.suites, time);
+    self_test::notes(&limitations).iter().for_each(|note| println!("note: {}", folded(note, 6)));
     let without_end = args.time_max.is_some() || args.until_fail;
     let pace = Pace {
         seeds: args.seeds.or((!without_end).then_some(SEEDS)),

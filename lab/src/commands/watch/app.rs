@@ -9,10 +9,12 @@ use std::time::{Duration, Instant};
 use crate::commands::play::{StoryVerdict, saved};
 use crate::course::labs::{Lab, Package};
 use crate::course::steps::Language;
+use crate::engine::self_test;
 use crate::engine::workspace::short_name;
 use crate::grading::preview::Preview;
 use crate::outcome::tally::FirstFailure;
 use crate::outcome::verdict::FailedSeed;
+use crate::outcome::warnings::RelaxedCheck;
 use crate::system::files::read_text;
 use crate::tracking::saved_results::{Progress, Sources, State};
 use crate::tracking::step_order::{At, Done, StepOrder};
@@ -54,6 +56,8 @@ pub(crate) struct App {
     pub(crate) story_news: Option<StoryVerdict>,
     /// The result of the first saved scenario that does not pass.
     pub(crate) scenario: Option<saved::NotPassed>,
+    /// The mechanisms of the simulator that have not worked in the latest job.
+    pub(crate) limitations: BTreeSet<RelaxedCheck>,
     /// The changes that the grader would refuse or ignore.
     pub(crate) preview: Preview,
     /// The manifests of the labs' crates, which are no part of `sources`.
@@ -89,6 +93,14 @@ pub(crate) enum Action {
     Play(PathBuf),
 }
 
+/// A line for each limitation of the simulator, or `None` if there are none.
+pub(super) fn limitation_notes<'a>(
+    limitations: impl IntoIterator<Item = &'a RelaxedCheck>,
+) -> Option<String> {
+    let notes = self_test::notes(limitations);
+    (!notes.is_empty()).then(|| format!("note: {}", notes.join("\nnote: ")))
+}
+
 impl App {
     pub(crate) fn new(course: Arc<StepOrder>, language: Language) -> io::Result<App> {
         Ok(App {
@@ -96,6 +108,7 @@ impl App {
             snapshot: Arc::new(Snapshot::read(&course.root)),
             passed_with: BTreeMap::new(),
             progress: Progress::read(&course.root)?,
+            limitations: BTreeSet::new(),
             preview: Preview::default(),
             manifests: manifests(&course.root),
             course,
@@ -133,6 +146,7 @@ impl App {
         self.turns = None;
         self.story_news = None;
         self.scenario = None;
+        self.limitations.clear();
         let (number, news) = (self.number, news.clone());
         // Sending fails when the program ends, because then the receiver is gone.
         self.job = Some(Job::start(self.course.clone(), all, move |said| drop(news.send((number, said))))?);
@@ -253,6 +267,11 @@ impl App {
                 self.story_news.as_ref().map(|verdict| format!("story   {}", verdict.sentence()))
             }
             News::Scenario(result) => Some(self.scenario.insert(result).text.clone()),
+            News::Limitations(limitations) => {
+                let text = limitation_notes(limitations.difference(&self.limitations));
+                self.limitations.extend(limitations);
+                text
+            }
             News::Checked(preview) => {
                 self.preview = preview;
                 self.preview.text()

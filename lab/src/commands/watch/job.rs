@@ -18,6 +18,7 @@ use crate::engine::batches::Batches;
 use crate::engine::compile::{NotBuilt, build};
 use crate::engine::queue::{Queue, Stop};
 use crate::engine::recorded_run::{Recorded, Recording, with_story};
+use crate::engine::self_test;
 use crate::engine::suite::Suite;
 use crate::engine::time::Time;
 use crate::engine::workspace::{Selection, Test, short_name};
@@ -26,6 +27,7 @@ use crate::grading::preview::Preview;
 use crate::outcome::run::{FinishedRun, RunResult};
 use crate::outcome::tally::{FirstFailure, Tally};
 use crate::outcome::verdict::TestVerdict;
+use crate::outcome::warnings::RelaxedCheck;
 use crate::system::signals::is_closed;
 use crate::tracking::saved_results::{Progress, Sources, State};
 use crate::tracking::step_order::{At, StepOrder};
@@ -64,6 +66,8 @@ pub(crate) enum News {
     Story(StoryVerdict),
     /// A saved scenario did not pass.
     Scenario(saved::NotPassed),
+    /// Mechanisms of the simulator that do not work, if any.
+    Limitations(BTreeSet<RelaxedCheck>),
     /// The grader's notes on the tree.
     Checked(Preview),
     /// A problem with the machine or the tree.
@@ -243,6 +247,8 @@ impl Work {
             Ok(binary) => {
                 let suite = Suite::open(binary, package, &self.course.root)?;
                 self.suites.insert(package, suite.clone());
+                let limitations = self_test::limitations(std::slice::from_ref(&suite), Time::choose(None));
+                (self.send)(News::Limitations(limitations));
                 if Time::choose(None) == Time::Sim {
                     try_last_story(&suite)?.into_iter().for_each(|verdict| (self.send)(News::Story(verdict)));
                 }
@@ -314,6 +320,8 @@ impl Work {
             return Ok(false);
         }
         let tallies = reporting.queue.into_tallies();
+        let relaxed = tallies.iter().flat_map(|tally| tally.warnings.relaxed());
+        (self.send)(News::Limitations(relaxed.filter(RelaxedCheck::is_limitation).collect()));
         self.note(package, names, &tallies, depth)?;
         let failed = tallies.iter().enumerate().find_map(|(at, tally)| Some((at, tally.first.as_ref()?)));
         let Some((place, first)) = failed else {

@@ -106,8 +106,8 @@ fn warnings(app: &App, at: At) -> impl Iterator<Item = String> + '_ {
     app.course.step(at).tests.iter().flat_map(|test| app.warnings(test))
 }
 
-/// Adds the grader's remarks and the warnings of the whole lab, because the screen leaves a step once it has
-/// passed. They come first, unless there is a failure or an answer to a key.
+/// Adds the grader's remarks, the simulator's limitations and the warnings of the whole lab, because the screen leaves
+/// a step once it has passed. They come first, unless there is a failure or an answer to a key.
 fn with_cautions(app: &App, at: At, width: usize, detail: Vec<Line>) -> Vec<Line> {
     const WARNINGS_MAX: usize = 2;
     if !app.errors.is_empty() {
@@ -119,7 +119,8 @@ fn with_cautions(app: &App, at: At, width: usize, detail: Vec<Line>) -> Vec<Line
         let more = texts.split_off(WARNINGS_MAX).len();
         texts.push(format!("and {more} more: cargo lab status {}", app.course.lab(at)));
     }
-    let texts = app.preview.text().into_iter().chain(texts).collect::<Vec<_>>().join("\n");
+    let limitations = super::app::limitation_notes(&app.limitations);
+    let texts = app.preview.text().into_iter().chain(limitations).chain(texts).collect::<Vec<_>>().join("\n");
     let cautions =
         texts.lines().flat_map(|line| wrap(line, width)).map(|text| Line { style: Style::Strong, text });
     if app.report(at).is_some() || app.remark.is_some() || !app.hints(at).is_empty() {

@@ -240,10 +240,18 @@ fn release(code: &[u8], at: usize) -> Option<(usize, Released)> {
     }
 }
 
-/// Whether `code` begins with a compare-and-swap of a byte as it is compiled without optimisation: lock
-/// cmpxchg; mov <register>, al; sete. All locks then share it, and no jump follows.
+/// Whether `code` begins with a compare-and-swap as it is compiled without optimisation: lock cmpxchg; mov <register>,
+/// <accumulator>; sete. All locks then share it, and no jump follows.
 fn is_unoptimised(code: &[u8]) -> bool {
-    matches!(code, [0xf0, 0x0f, 0xb0, _, 0x88, 0xc0..=0xc7, 0x0f, 0x94, ..])
+    matches!(
+        code,
+        // One byte, as in a mutex of `parking_lot`.
+        [0xf0, 0x0f, 0xb0, _, 0x88, 0xc0..=0xc7, 0x0f, 0x94, ..]
+        // Four bytes, as in the locks of `std`.
+        | [0xf0, 0x0f, 0xb1, _, 0x89, 0xc0..=0xc7, 0x0f, 0x94, ..]
+        // Eight bytes, as in an `RwLock` of `parking_lot`.
+        | [0xf0, 0x48, 0x0f, 0xb1, _, 0x48, 0x89, 0xc0..=0xc7, 0x0f, 0x94, ..]
+    )
 }
 
 /// The positions of a byte in `code`. Each run with stalls searches megabytes, which `memchr` does fastest.
@@ -464,8 +472,14 @@ mod tests {
 
     #[test]
     fn unoptimised_code_is_named() {
-        let code = [0xf0, 0x0f, 0xb0, 0x11, 0x88, 0xc1, 0x0f, 0x94, 0xc0].repeat(15);
-        assert!(search(&code, 0).problem.is_some_and(|problem| problem.contains("opt-level 0")));
+        for swap in [
+            &[0xf0, 0x0f, 0xb0, 0x11, 0x88, 0xc1][..],
+            &[0xf0, 0x0f, 0xb1, 0x11, 0x89, 0xc1],
+            &[0xf0, 0x48, 0x0f, 0xb1, 0x11, 0x48, 0x89, 0xc1],
+        ] {
+            let code = [swap, &[0x0f, 0x94, 0xc0]].concat().repeat(15);
+            assert!(search(&code, 0).problem.is_some_and(|problem| problem.contains("opt-level 0")));
+        }
     }
 
     #[test]
