@@ -2,6 +2,7 @@
 //! commands share this code, so that they agree.
 
 pub mod added_tests;
+pub mod cap;
 mod forbidden_code;
 mod named_tests;
 mod our_names;

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use labindex::Sources;
+use labrecord::rules::{self, Rule};
 
 use super::policy::Policy;
 use crate::course::labs::{Lab, Package};
@@ -39,6 +40,14 @@ impl Policy {
         named.retain(|name| may_define(&hidden, name) && !may_define(&public, name));
         named
     }
+}
+
+/// The rule with this name. Returns an error with a suggestion if there is none.
+pub(super) fn known_rule(name: &str) -> Result<&'static Rule, String> {
+    rules::named(name).ok_or_else(|| {
+        let known = rules::RULES.into_iter().chain(rules::CHECKED).map(|rule| rule.id);
+        format!("there is no such rule: {}", with_suggestion(name, known))
+    })
 }
 
 /// The labs' crates in the tree at `root`, in its staff's folder, and in `hidden`.

@@ -9,14 +9,15 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use hmac_sha256::HMAC;
-use labrecord::rules;
 use labsim_protocol::variable;
 use serde::{Deserialize, Serialize};
 use toml::value::Datetime;
 
 use super::added_tests::{is_added, is_advice};
-use super::named_tests::with_suggestion;
+use super::cap::CapPolicy;
+use super::named_tests::{known_rule, with_suggestion};
 use super::our_names;
+use super::rounding::total;
 use super::scoring::{Deduction, DeductionPolicy, ScoredTest, Scoring};
 use crate::course::labs::{Lab, own_rules};
 use crate::course::names::Names;
@@ -69,10 +70,15 @@ pub struct Policy {
     /// Each test's share of `lab_points`, by its full name. See [`Policy::share_points`].
     #[serde(skip)]
     shares: BTreeMap<String, f64>,
+    /// Full marks in each lab. See [`Policy::share_points`].
+    #[serde(skip)]
+    pub(super) lab_maxima: BTreeMap<Lab, f64>,
     #[serde(skip_serializing_if = "Scoring::is_default")]
     pub scoring: Scoring,
     #[serde(skip_serializing_if = "Option::is_none")]
     deduction: Option<DeductionPolicy>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) cap: Option<CapPolicy>,
     pub seeds: SeedPolicy,
     pub limits: LimitPolicy,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -80,6 +86,10 @@ pub struct Policy {
     /// The name of the course's time zone. Only the grader looks it up, so that students build no table of zones.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub time_zone: Option<String>,
+    /// The time after the deadline, and after each late day, in which work costs nothing more. It is no field of
+    /// [`DeadlinePolicy`], because other programs may construct that.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub grace_minutes: Option<u32>,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     test: BTreeMap<String, TestPolicy>,
     /// The files and directories that contain the secret and the hidden tests.
@@ -166,12 +176,15 @@ impl Default for Policy {
             points: 1.0,
             lab_points: BTreeMap::new(),
             shares: BTreeMap::new(),
+            lab_maxima: BTreeMap::new(),
             scoring: Scoring::default(),
             deduction: None,
+            cap: None,
             seeds: SeedPolicy::default(),
             limits: LimitPolicy::default(),
             deadline: None,
             time_zone: None,
+            grace_minutes: None,
             test: BTreeMap::new(),
             secret_paths: Vec::new(),
         }
@@ -316,6 +329,10 @@ impl Policy {
         let names = of_staff.filter(|names| course.is_none_or(|course| course == names.syllabus()));
         let names = names.or(course.map(Names::of));
         let written: toml::Table = typed_toml::parse(text)?;
+        let is_misplaced = |key: &&str| written.get("deadline").is_some_and(|table| table.get(key).is_some());
+        if let Some(key) = ["grace_minutes", "time_zone"].into_iter().find(is_misplaced) {
+            return Err(format!("`{key}` is in the table `deadline`: write it above the first table"));
+        }
         let mut table = written.clone();
         our_names::translate(&mut table, names.as_ref())?;
         // Only errors from the text have the number of their line.
@@ -353,6 +370,9 @@ impl Policy {
                     "`deadline.due` is {due}: it needs date, time and offset from UTC, as in 2026-12-01T23:59:00+01:00"
                 ));
             }
+        }
+        if self.grace_minutes.is_some() && self.deadline.is_none() {
+            return Err("`grace_minutes` needs a `deadline`".into());
         }
         self.check_points()?;
         self.check_scoring()?;
@@ -416,19 +436,17 @@ impl Policy {
         if self.scoring == Scoring::ByTest && (self.deduction.is_some() || !named.is_empty()) {
             return Err("`deduction` and a test's `rules` need `scoring = \"by-rule\"`".into());
         }
+        if self.scoring == Scoring::ByTest && self.cap.is_some() {
+            return Err("`cap` needs `scoring = \"by-rule\"`".into());
+        }
+        self.cap.iter().try_for_each(CapPolicy::check)?;
         let DeductionPolicy { percent_per_rule, percent_max } = self.deduction.unwrap_or_default();
         for (name, percent) in [("percent_per_rule", percent_per_rule), ("percent_max", percent_max)] {
             if !(0.0..=100.0).contains(&percent) {
                 return Err(format!("`deduction.{name}` is {percent}: it must be from 0 to 100"));
             }
         }
-        match named.into_iter().flatten().find(|name| rules::named(name).is_none()) {
-            Some(name) => {
-                let known = rules::RULES.into_iter().chain(rules::CHECKED).map(|rule| rule.id);
-                Err(format!("there is no such rule: {}", with_suggestion(name, known)))
-            }
-            None => Ok(()),
-        }
+        named.into_iter().flatten().try_for_each(|name| known_rule(name).map(drop))
     }
 
     /// Checks the test names in the policy. `tests` are the full names of all tests.
@@ -451,11 +469,11 @@ impl Policy {
                 return Err(format!("nobody can earn the `lab_points` of {lab}: none of its tests counts"));
             }
         }
-        Ok(())
+        self.check_cap(tests.into_iter())
     }
 
-    /// Divides the points of each lab among its graded tests, by their weights. `tests` are all tests of the
-    /// labs, even if only some of them will run.
+    /// Divides the points of each lab among its graded tests, by their weights, and notes each lab's maximum. `tests`
+    /// are all tests of the labs, even if only some of them will run.
     pub fn share_points<'a>(&mut self, tests: impl Iterator<Item = &'a str>) {
         let tests = Vec::from_iter(tests.filter(|test| self.grades(test) && self.weight_of(test) > 0.0));
         for (lab, points) in &self.lab_points {
@@ -469,13 +487,17 @@ impl Policy {
                 before = after;
             }
         }
+        let maximum =
+            |lab: &Lab| total(tests.iter().filter(|test| lab.has(test)).map(|test| self.points_of(test)));
+        self.lab_maxima = self.labs.iter().map(|lab| (*lab, maximum(lab))).collect();
     }
 
     /// The part of the policy that affects the runs of these labs, and therefore which tests pass. Leaves out
-    /// points, deductions, visibility, the location of hidden tests and the deadline.
+    /// points, deductions, the cap, visibility, the location of hidden tests and the deadline.
     pub fn of_runs(&self, labs: &[Lab]) -> Policy {
         let Policy { points, visibility, .. } = Policy::default();
         let policy = Policy { lab_points: BTreeMap::new(), deduction: None, time_zone: None, ..self.clone() };
+        let policy = Policy { cap: None, grace_minutes: None, ..policy };
         let only_rules = |(name, test): (&String, &TestPolicy)| {
             Some((name.clone(), TestPolicy { rules: Some(test.rules.clone()?), ..TestPolicy::default() }))
         };
@@ -496,6 +518,9 @@ impl Policy {
         }
         if let Some(deduction) = &self.deduction {
             points += &serde_json::to_string(deduction)?;
+        }
+        if let Some(cap) = &self.cap {
+            points += &serde_json::to_string(cap)?;
         }
         Ok(digest([points.as_bytes()]))
     }
@@ -536,10 +561,14 @@ impl Policy {
     pub fn batches_of(&self, test: &str) -> Batches {
         let cpu_max = Duration::from_secs(self.limits.test_s);
         let mut batches = Batches::graded(&self.seeds_of(test), self.seeds.published.count as usize, cpu_max);
-        let named = self.test.get(short_name(test)).and_then(|test| test.rules.as_ref());
-        let own = named.cloned().unwrap_or_else(|| own_rules(short_name(test)));
-        batches.own_rules = (self.scoring == Scoring::ByRule).then_some(own);
+        batches.own_rules = (self.scoring == Scoring::ByRule).then(|| self.own_rules_of(test));
         batches
+    }
+
+    /// The rules that a test exists for, by the policy or else by its lab.
+    pub(super) fn own_rules_of(&self, test: &str) -> Vec<String> {
+        let named = self.test.get(short_name(test)).and_then(|test| test.rules.as_ref());
+        named.cloned().unwrap_or_else(|| own_rules(short_name(test)))
     }
 
     /// The cost of a broken rule. `None` unless the policy scores by rule.
@@ -589,6 +618,7 @@ impl Policy {
                 omits_tests && !self.lab_points.is_empty(),
                 "Those tests take a share of their lab's points, so a published test may be worth less than here.",
             ),
+            (omits_tests && self.cap.is_some(), "One of those tests may also cap its lab."),
             (self.deadline.is_some(), "The points at home include no deduction for late work."),
         ];
         reasons.into_iter().filter_map(|(holds, reason)| holds.then_some(reason)).collect()
@@ -671,6 +701,14 @@ mod tests {
             ("deduction.percent_max = 20", "need `scoring = \"by-rule\"`"),
             ("scoring = 'by-rule'\ndeduction.percent_per_rule = 101", "from 0 to 100"),
             ("scoring = 'by-rule'\ntest.a_2A.rules = ['comit-rule']", "comit-rule (perhaps commit-rule)"),
+            ("cap.percent = 50", "`cap` needs `scoring"),
+            ("scoring = 'by-rule'\ncap.percent = 101", "`cap.percent` is 101"),
+            ("scoring = 'by-rule'\ncap = { percent = 50, rules = [] }", "`cap.rules` is empty"),
+            ("scoring = 'by-rule'\ncap = { percent = 50, rules = ['comit-rule'] }", "perhaps commit-rule"),
+            ("scoring = 'by-rule'\ncap = { percent = 50, rules = ['heartbeats'] }", "not of safety"),
+            ("grace_minutes = 1", "needs a `deadline`"),
+            (&format!("grace_minutes = -1\n{DEADLINE}"), "grace_minutes"),
+            (&format!("{DEADLINE}grace_minutes = 1"), "write it above the first table"),
             ("points = nan", "points are 0 or more"),
             ("lab_points.2A = -1", "`points` of 2A is -1"),
             ("lab_points = { 2 = 1, 2A = 1 }", "2A is given twice"),
@@ -738,7 +776,8 @@ mod tests {
         let same =
             runs("points = 3.0\nvisibility = \"hidden\"\nhidden = \"unseen\"\n[test.a_2B]\npoints = 0.0");
         assert_eq!(runs(""), same);
-        assert_eq!(runs(""), runs(DEADLINE));
+        assert_eq!(runs(""), runs(&format!("grace_minutes = 1\n{DEADLINE}")));
+        assert_eq!(runs("scoring = 'by-rule'"), runs("scoring = 'by-rule'\ncap.percent = 50"));
         assert_eq!(runs(""), runs("labs = ['2B']\nlab_points.2B = 40"));
         for other in
             ["assignment = \"x\"", "only = [\"a_2B\"]", "[seeds]\nderived = 1", "[limits]\nrun_s = 59"]

@@ -1,5 +1,5 @@
-//! The four properties that define scoring by rule, on random runs. These go through the batches and the tally as real
-//! ones do.
+//! The properties that define scoring by rule, with and without a cap, on random runs. These go through the batches and
+//! the tally as real ones do.
 
 use labsim_protocol::{ToleratedViolation, Warning, WarningKind};
 
@@ -10,7 +10,8 @@ use crate::outcome::run::{FinishedRun, RunResult};
 
 const RULES: [&str; 5] =
     ["commit-rule", "heartbeats", "log-matching", "step-down", "acknowledged-entries-stay"];
-/// The policy gives the first test an own rule, and its lab gives one to the last.
+/// The policy gives the first test an own rule, and its lab gives one to the last. With a cap, the policy also makes
+/// the second a safety test.
 const TESTS: [&str; 5] = ["a_2A", "b_2A", "c_2B", "d_2B", "late_append_2B"];
 /// Enough for three batches.
 const SEEDS: usize = 5;
@@ -63,6 +64,18 @@ fn cases() -> impl Iterator<Item = Case> {
     })
 }
 
+/// The same submissions, each under a policy with a cap.
+fn capped_cases() -> impl Iterator<Item = Case> {
+    cases().zip([0, 35, 60, 85, 100].into_iter().cycle()).enumerate().map(|(nth, (mut case, percent))| {
+        let rules = if nth % 2 == 0 { "" } else { "rules = ['commit-rule', 'acknowledged-entries-stay']" };
+        let policy = toml::to_string(&case.policy).unwrap();
+        let more = format!("[test.b_2A]\nrules = ['commit-rule']\n[cap]\npercent = {percent}\n{rules}");
+        case.policy = toml::from_str(&format!("{policy}\n{more}")).unwrap();
+        case.policy.share_points(TESTS.into_iter());
+        case
+    })
+}
+
 impl Case {
     /// The result that the harness would report.
     fn run(&self, test: &str, seed: u64, seeds: &[u64]) -> FinishedRun {
@@ -101,6 +114,10 @@ impl Case {
         });
         let mut terms = Vec::from(tests.map(|it| (it.lab, it.points)));
         terms.extend(self.policy.deductions(&tests).iter().map(|it| (it.lab, -it.points)));
+        let failed =
+            results.iter().filter(|(.., tally)| tally.outcome().is_failure()).map(|(test, ..)| *test);
+        let caps = self.policy.caps(&Vec::from_iter(TESTS.into_iter().zip(tests)), &Vec::from_iter(failed));
+        terms.extend(caps.iter().map(|cap| (cap.lab, -cap.lost)));
         ["2A", "2B"].map(|lab| terms.iter().filter(|it| it.0.name() == lab).map(|it| it.1).sum())
     }
 
@@ -116,7 +133,7 @@ fn is_at_least(points: [f64; 2], other: [f64; 2]) -> bool {
 
 #[test]
 fn a_repair_never_lowers_the_points() {
-    for mut case in cases() {
+    for mut case in cases().chain(capped_cases()) {
         // Repairs follow each other until nothing is left, so this also covers the removal of several events.
         let mut before = case.points();
         while !case.events.is_empty() {
@@ -126,6 +143,50 @@ fn a_repair_never_lowers_the_points() {
             before = after;
         }
     }
+}
+
+/// Random runs seldom have a failure as the only reason why a broken rule does not show.
+#[test]
+fn the_repair_of_a_failure_that_hid_a_broken_rule_never_lowers_the_points() {
+    for Case { policy, .. } in capped_cases().take(10) {
+        for (test, rule) in TESTS.into_iter().flat_map(|test| RULES.map(|rule| (test, rule))) {
+            for hidden in [Event::Tolerated(rule), Event::Failure(Some(rule))] {
+                let events = vec![(test, 0, Event::Failure(None)), (test, 0, hidden)];
+                let case = Case { policy: policy.clone(), events };
+                let repaired = case.without(|(.., event)| *event == Event::Failure(None));
+                assert!(is_at_least(repaired.points(), case.points()), "{case:?}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_lab_is_capped_exactly_while_a_safety_test_fails_or_breaks_a_rule_of_the_cap() {
+    let mut lowered = 0;
+    for case in capped_cases() {
+        let settings = toml::Table::try_from(&case.policy).unwrap()["cap"].clone();
+        let has_all_rules = settings.get("rules").is_none();
+        let full = case.without(|_| true).points();
+        let mut uncapped = case.clone();
+        uncapped.policy.cap = None;
+        let mut expected = uncapped.points();
+        for (lab, safety_test) in [TESTS[1], TESTS[4]].into_iter().enumerate() {
+            let caps = |&(test, _, event): &(&str, usize, Event)| match event {
+                _ if test != safety_test => false,
+                Event::Failure(_) => true,
+                Event::Tolerated(rule) if has_all_rules => rule != "heartbeats",
+                Event::Tolerated(rule) => [RULES[0], RULES[4]].contains(&rule),
+                Event::Warning(_) => false,
+            };
+            let limit = full[lab] * settings["percent"].as_float().unwrap() / 100.0;
+            if case.events.iter().any(caps) && expected[lab] > limit {
+                (expected[lab], lowered) = (limit, lowered + 1);
+            }
+        }
+        let points = case.points();
+        assert!(is_at_least(points, expected) && is_at_least(expected, points), "{case:?}");
+    }
+    assert!(lowered > 0, "no cap had an effect");
 }
 
 #[test]
@@ -147,7 +208,7 @@ fn nobody_gets_less_than_by_test_but_a_broken_rule_costs() {
 
 #[test]
 fn a_labs_points_depend_only_on_its_own_runs() {
-    for case in cases() {
+    for case in cases().chain(capped_cases()) {
         let alone = |lab| case.without(|it| !it.0.ends_with(lab)).points();
         assert_eq!(case.points(), [alone("2A")[0], alone("2B")[1]], "{case:?}");
     }
@@ -155,7 +216,7 @@ fn a_labs_points_depend_only_on_its_own_runs() {
 
 #[test]
 fn a_warning_costs_nothing() {
-    for case in cases() {
+    for case in cases().chain(capped_cases()) {
         assert_eq!(case.points(), case.without(|it| matches!(it.2, Event::Warning(_))).points(), "{case:?}");
     }
 }

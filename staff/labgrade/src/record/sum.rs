@@ -41,6 +41,7 @@ pub(crate) struct Term {
 pub(crate) enum Kind {
     Tests,
     Rules,
+    Cap,
     Lateness,
     Adjustment,
     /// Lifts a negative grade to 0.
@@ -54,6 +55,7 @@ impl Kind {
         match self {
             Kind::Tests => "tests",
             Kind::Rules => "rules",
+            Kind::Cap => "cap",
             Kind::Lateness => "lateness",
             Kind::Adjustment => "adjustments",
             Kind::Floor => "floor",
@@ -74,7 +76,12 @@ impl Sum {
         let mut terms = Terms::default();
         let tests = results.tests.iter().filter(|_| results.state != State::Unfinished);
         terms.add(Kind::Tests, total(tests.map(|test| test.points)), "Tests that passed".to_owned());
-        terms.reach(Kind::Rules, earned, "Broken rules in tests that passed");
+        let caps = if results.state == State::Unfinished { &[][..] } else { &results.caps };
+        let before_cap = |nth: usize| total(caps[nth..].iter().map(|cap| cap.lost).chain([earned]));
+        terms.reach(Kind::Rules, before_cap(0), "Broken rules in tests that passed");
+        for (nth, cap) in caps.iter().enumerate() {
+            terms.reach(Kind::Cap, before_cap(nth + 1), &results.explain(cap));
+        }
 
         let mut after_lateness = earned;
         if let Some(late) = &gradebook.late {

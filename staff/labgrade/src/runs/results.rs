@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lab::course::labs::Lab;
 use lab::engine::workspace::short_name;
+use lab::grading::cap::Cap;
 pub(crate) use lab::grading::policy::points_text as number;
 pub(crate) use lab::grading::rounding::total;
 use lab::grading::scoring::{Deduction, DeductionPolicy, ScoredTest, Scoring};
@@ -12,7 +13,7 @@ use lab::outcome::warnings::{RelaxedCheck, Warnings};
 use labrecord::rules;
 use serde::{Deserialize, Serialize};
 
-use crate::intake::policy::{Published, Visibility};
+use crate::intake::policy::{Policy, Published, Visibility};
 use crate::sandbox::jail::Strength;
 
 /// The beginning of the headline of a test whose runs had no verdict. The rest is for the staff: it may name a seed.
@@ -80,6 +81,9 @@ pub(crate) struct Results {
     /// They are subtracted from the points of the tests.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) deductions: Vec<Deduction>,
+    /// They apply after the deductions.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) caps: Vec<Cap>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) causes: Vec<ExampleRun>,
     /// The staff's corrections. [`Results::points`] does not include them.
@@ -259,7 +263,30 @@ impl Results {
 
     pub(crate) fn points_of(&self, lab: Lab) -> f64 {
         let earned = self.tests.iter().filter(|test| test.lab == lab).map(|test| test.points);
-        total(earned.chain(self.deductions.iter().filter(|it| it.lab == lab).map(|it| -it.points)))
+        let capped = self.caps.iter().filter(|cap| cap.lab == lab).map(|cap| -cap.lost);
+        total(
+            earned
+                .chain(self.deductions.iter().filter(|it| it.lab == lab).map(|it| -it.points))
+                .chain(capped),
+        )
+    }
+
+    /// Computes the caps of the labs. A test that was not judged caps nothing, because that is no fault of the student.
+    pub(crate) fn cap(&mut self, policy: &Policy) {
+        let tests = Vec::from_iter(self.tests.iter().map(|test| (test.name.as_str(), test.scored())));
+        let failed =
+            self.tests.iter().filter(|test| !matches!(test.status, Status::Passed | Status::NotJudged));
+        self.caps = policy.caps(&tests, &Vec::from_iter(failed.map(|test| test.name.as_str())));
+    }
+
+    /// Whether the student may see the test with this full name at once.
+    pub(crate) fn is_visible(&self, name: &str) -> bool {
+        self.tests.iter().any(|test| test.name == name && test.visibility == Visibility::Visible)
+    }
+
+    /// The reason for a cap, for the student.
+    pub(crate) fn explain(&self, cap: &Cap) -> String {
+        cap.explanation(cap.lab.name(), |test| self.is_visible(test))
     }
 
     /// Computes the deductions for broken rules. `policy` is `None` if the tests are not scored by rule.

@@ -218,6 +218,7 @@ impl Session {
 
     fn score(&self, results: &mut Results) {
         results.deduct(self.policy.deduction_policy());
+        results.cap(&self.policy);
         results.costly_rules = costly_rules::notes(results);
     }
 

@@ -64,6 +64,27 @@ fn a_rule_fails_its_own_tests_and_costs_a_part_of_the_others() {
 }
 
 #[test]
+fn a_cap_needs_no_new_runs_and_names_only_visible_tests() {
+    let place = &*shared_course();
+    let safety_test = |name: &str| format!("[test.{name}]\nrules = ['step-down']\n");
+    let cap = "[cap]\npercent = 50\n";
+    let visible = safety_test("a_2A");
+    assert_says(&grade(place, SLIPS, "by-rule", &visible), &[" 3.4 of 5 points"]);
+    let said = grade(place, SLIPS, "by-rule", &format!("{visible}{cap}"));
+    assert_says(&said, &[" 3.4 -> 3 of 5 points (the policy's points changed)"]);
+    let why = "Lab 2A is capped at 50 % (0.5 of 1 points), because a_2A broke terms-never-go-back";
+    assert_says(&file(place, "to/amy/grade.md"), &[&format!("-0.40  {why}")]);
+    assert_says(&file(place, "out/amy/results.json"), &[why]);
+    assert_says(&file(place, "out/class.md"), &["3 of 5 (4 tests - 0.6 rules - 0.4 cap) | 0.5 | 2.5 | 0 |"]);
+    assert_says(
+        &grade(place, SLIPS, "by-rule", &format!("{}{cap}", safety_test("h_2B"))),
+        &[" 2.4 of 5 points"],
+    );
+    let report = file(place, "to/amy/grade.md");
+    assert!(report.contains("a safety test that is not shown") && !report.contains("h_2B"), "{report}");
+}
+
+#[test]
 fn the_staff_learns_of_a_rule_that_costs_most_of_a_lab() {
     let code = r#"pub fn behave(test: &str, _: u64) -> (u64, &'static str) {
         match test.ends_with("c_3A") {

@@ -12,9 +12,9 @@ use super::adjustments::Adjustments;
 use super::{Class, Member};
 use crate::class::deadlines::late::tests::deadline;
 use crate::class::roster::tests::roster_with;
-use crate::intake::policy::{Published, Visibility};
+use crate::intake::policy::{Policy, Published, Visibility};
 use crate::report::formats::{self, Format};
-use crate::runs::results::{GradedTest, Results, State, Status, number};
+use crate::runs::results::{GradedTest, Results, State, Status, number, total};
 
 const RULES: [&str; 4] = ["commit-rule", "heartbeats", "log-matching", "step-down"];
 
@@ -66,6 +66,18 @@ fn random_results(random: &mut Random) -> Results {
     }
     results.scoring = random.pick(&[Scoring::ByTest, Scoring::ByRule, Scoring::ByRule]);
     results.deduct((results.scoring == Scoring::ByRule).then(DeductionPolicy::default));
+    if results.scoring == Scoring::ByRule && random.below(2) == 0 {
+        let safety_tests = "test = { t0_2A.rules = ['step-down'], t0_2B.rules = ['step-down'] }";
+        let points = results.tests.iter().map(|test| (test.lab, test.points_max));
+        let [of_2a, of_2b] = ["2A", "2B"].map(|name| {
+            total(points.clone().filter(|(lab, _)| lab.name() == name).map(|(_, points)| points))
+        });
+        let settings = format!("cap.percent = 33.3\nlab_points = {{ 2A = {of_2a}, 2B = {of_2b} }}");
+        let mut policy: Policy =
+            toml::from_str(&format!("scoring = 'by-rule'\n{settings}\n{safety_tests}")).unwrap();
+        policy.share_points(results.tests.iter().map(|test| test.name.as_str()));
+        results.cap(&policy);
+    }
     results.renew_causes();
     results
 }
@@ -147,7 +159,8 @@ fn check_reports(files: &Files, grade: f64) -> Result<(), String> {
         let (_, cost) = line.split_once(": costs ").or(line.split_once(": cost "))?;
         cost.split(' ').next()?.parse().ok()
     });
-    let [earned, max] = [results.points(), results.points_max()].map(|points| first_number(&number(points)));
+    let before_caps = total(results.caps.iter().map(|cap| cap.lost).chain([results.points()]));
+    let [earned, max] = [before_caps, results.points_max()].map(|points| first_number(&number(points)));
     adds_up("the causes of grade.md", causes, max - earned)
 }
 
@@ -204,7 +217,7 @@ fn the_printed_terms_add_up_to_the_grade_in_the_gradebook() {
         assert_eq!(check(&files), Ok(()), "seed {seed}: {}", files["grade.md"]);
         records += &files["grade.json"];
     }
-    for kind in ["rules", "lateness", "adjustment", "floor", "rounding", "scale"] {
+    for kind in ["rules", "cap", "lateness", "adjustment", "floor", "rounding", "scale"] {
         assert!(records.contains(&format!("\"kind\": \"{kind}\"")), "no grade had a term for {kind}");
     }
 }

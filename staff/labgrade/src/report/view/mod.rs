@@ -43,6 +43,8 @@ pub(crate) struct StudentView {
     own_grades: Vec<String>,
     /// A line for each row of a cause, with the visibility of that row.
     causes: Vec<(Visibility, String)>,
+    /// The reason for each cap that a visible test keeps in place.
+    caps: Vec<String>,
     /// What the student should know beside the points.
     remarks: Vec<String>,
     /// The last paragraph of the summary. It is never cut, because it ends with a command.
@@ -80,6 +82,7 @@ impl StudentView {
         }
 
         let own_grades = results.gradebook.iter().flat_map(|gradebook| &gradebook.own_grades);
+        let caps = results.caps.iter().filter(|cap| cap.tests().any(|test| results.is_visible(test)));
         let mut state = results.state.clone();
         if let State::Refused(why) | State::Unread(why) = &mut state {
             *why = printable_lines(why);
@@ -96,6 +99,7 @@ impl StudentView {
             rows,
             own_grades: own_grades.map(|line| printable(line)).collect(),
             causes,
+            caps: caps.map(|cap| results.explain(cap)).collect(),
             remarks,
             story: shown.story(),
             pages: shown.pages(),
@@ -142,7 +146,10 @@ impl StudentView {
             _ => None,
         });
         let causes = self.causes.iter().filter(|(visibility, _)| *visibility == Visibility::Visible);
-        self.summary_of(text, terms.chain(causes.map(|(_, line)| line.clone())))
+        self.summary_of(
+            text,
+            terms.chain(self.caps.iter().cloned()).chain(causes.map(|(_, line)| line.clone())),
+        )
     }
 
     /// `account` has the lines that explain the points.
@@ -204,7 +211,7 @@ fn add_terms(rows: &mut Vec<Row>, sum: &Sum, tests_max: f64) {
         rows.push(match alike[0].kind {
             Kind::Tests | Kind::Rules | Kind::Rounding => continue,
             Kind::Adjustment => Row::of_terms(alike, Visibility::Visible),
-            Kind::Lateness | Kind::Floor => Row::of_terms(alike, last),
+            Kind::Cap | Kind::Lateness | Kind::Floor => Row::of_terms(alike, last),
             Kind::Scale => {
                 Row { points_max: rounded(sum.points_max - rounded(tests_max)), ..Row::of_terms(alike, last) }
             }

@@ -69,7 +69,7 @@ impl Row {
     /// One row for terms of the same kind.
     pub(super) fn of_terms(terms: &[Term], visibility: Visibility) -> Row {
         let (kind, points) = (terms[0].kind, rounded(terms.iter().map(|term| term.points).sum()));
-        let is_deduction = matches!(kind, Kind::Lateness | Kind::Adjustment) && points < 0.0;
+        let is_deduction = matches!(kind, Kind::Cap | Kind::Lateness | Kind::Adjustment) && points < 0.0;
         let status = if is_deduction { Status::Failed } else { Status::Passed };
         let reason = |term: &Term| match terms.len() {
             1 => term.reason.clone(),
