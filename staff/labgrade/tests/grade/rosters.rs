@@ -84,6 +84,26 @@ fn a_team_shares_its_grade_its_time_and_its_extension() {
 }
 
 #[test]
+fn a_partner_gets_the_grade_or_the_roster_is_refused() {
+    let roster = "Name,Login,Partner\nAmy Lee,amy,al\nAl Fox,al,amy\nBob Ray,bob,\n";
+    assert_eq!(grades(&merge(roster, &["--teams", "Partner"], 0)), ["4", "4", "2"]);
+    assert_says(&merged(roster, &[], 0).1, &["the column \"Partner\" was not read", "--teams"]);
+    let said = merge(&roster.replace("amy,al", "amy,ali"), &["--teams", "Partner"], 2);
+    assert_says(&said, &["row 2, column \"Partner\": \"ali\" is no student of the roster"]);
+}
+
+#[test]
+fn a_column_of_late_days_is_read_or_causes_a_warning() {
+    let roster = "Login,Handed in,Late days used,Extra\namy,2026-12-28 12:00,2,\nbob,2026-12-28 12:00,,\n";
+    let warning = "the column \"Late days used\" was not read";
+    let with = |column| merged(roster, &[&TIMES[..], &["--extensions", column]].concat(), 0);
+    assert_says(&merged(roster, &TIMES, 0).1, &[warning]);
+    assert_says(&with("Extra").1, &[warning]);
+    let (gradebook, said) = with("Late days used");
+    assert!(grades(&gradebook) == ["4", "0"] && !said.contains("was not read"), "{said}");
+}
+
+#[test]
 fn moodles_worksheet_keeps_its_extensions_and_is_scaled_on_request() {
     let roster = "Identifier,Full name,Email address,Status,Maximum grade,Last modified (submission),Grade\n\
         Participant 1,Amy Lee,amy@example.org,\

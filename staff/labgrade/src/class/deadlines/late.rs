@@ -6,19 +6,20 @@ use chrono::{DateTime, FixedOffset, NaiveDateTime, SecondsFormat, TimeDelta};
 use serde::{Deserialize, Serialize};
 
 use crate::class::roster::dates::zone::{Zone, ZonedDue};
+use crate::class::roster::lengths::Length;
 use crate::intake::policy::{DeadlinePolicy, Policy};
-use crate::runs::results::number;
+use crate::runs::results::{LateWork, number};
 
-const SECONDS_A_DAY: i64 = 24 * 3600;
-
-/// The policy's deadline. Course systems show local times, so all times are compared as the course's clocks show them.
+/// The policy's deadline, or that of a student with an extension. Late days end by the course's clocks.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Deadline {
-    /// An extension moves its local time, and keeps the policy's offset.
+    /// With the offset that the course's clocks then have.
     due: Due,
     /// Without it, the clocks always have the offset of `due`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     zone: Option<Zone>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    grace_minutes: Option<u32>,
     points_per_day: f64,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     percent_per_day: Option<f64>,
@@ -75,7 +76,7 @@ impl TryFrom<&DeadlinePolicy> for Deadline {
     fn try_from(policy: &DeadlinePolicy) -> io::Result<Deadline> {
         let DeadlinePolicy { due, points_per_day, percent_per_day, days_max } = *policy;
         let due = Due::try_from(due.to_string()).map_err(io::Error::other)?;
-        Ok(Deadline { due, zone: None, points_per_day, percent_per_day, days_max })
+        Ok(Deadline { due, zone: None, grace_minutes: None, points_per_day, percent_per_day, days_max })
     }
 }
 
@@ -84,7 +85,8 @@ impl Deadline {
     pub(crate) fn of(policy: &Policy) -> io::Result<Option<Deadline>> {
         let zone = policy.time_zone.clone().map(Zone::try_from).transpose().map_err(io::Error::other)?;
         let Some(rules) = &policy.deadline else { return Ok(None) };
-        let deadline = Deadline { zone, ..Deadline::try_from(rules)? };
+        let grace_minutes = policy.grace_minutes.filter(|minutes| *minutes > 0);
+        let deadline = Deadline { zone, grace_minutes, ..Deadline::try_from(rules)? };
         let offset = zone.map(|zone| zone.offset_at(deadline.due()));
         if let Some(offset) = offset.filter(|offset| offset != deadline.due().offset()) {
             let (due, zone) = (rules.due, deadline.zone_name());
@@ -99,10 +101,27 @@ impl Deadline {
         self.due.0
     }
 
-    /// The deadline of a student with an extension until this local time. An extension never shortens it.
-    pub(crate) fn extended(&self, until: Option<NaiveDateTime>) -> Deadline {
-        let more = until.map(|until| until - self.due().naive_local()).unwrap_or_default();
-        Deadline { due: Due(self.due().max(self.due() + more)), ..*self }
+    /// The end of an extension of this length.
+    pub(crate) fn after(&self, length: Length) -> DateTime<FixedOffset> {
+        match length {
+            Length::Elapsed(time) => self.local(self.due() + time),
+            Length::ByClock(time) if time.is_zero() => self.due(),
+            Length::ByClock(time) => self.end_at(self.due().naive_local() + time),
+        }
+    }
+
+    /// The deadline of a student with an extension until this moment. An extension never shortens it.
+    pub(crate) fn extended(&self, until: Option<DateTime<FixedOffset>>) -> Deadline {
+        let until = until.filter(|until| *until > self.due());
+        Deadline { due: until.map_or(self.due, |until| Due(self.local(until))), ..*self }
+    }
+
+    /// Whether both are the same. Earlier releases stored the local time of an extension with the policy's offset,
+    /// even after a change of the clocks.
+    pub(crate) fn is_stored_as(&self, stored: &Deadline) -> bool {
+        let is_local = stored.local(stored.due()).offset() == stored.due().offset();
+        let due = if is_local { stored.due } else { Due(stored.end_at(stored.due().naive_local())) };
+        *self == Deadline { due, ..*stored }
     }
 
     /// The name of the time zone, or else the offset from UTC.
@@ -115,46 +134,85 @@ impl Deadline {
     }
 
     /// Whether the policy names no time zone, and one that fits its deadline would change the deduction. The work was
-    /// handed in at the local `time`, by a student whose deadline is `own`.
-    pub(crate) fn needs_zone(&self, own: &Deadline, time: NaiveDateTime) -> bool {
-        let days = own.days_until(time);
-        let costs_differ = |other: NaiveDateTime| {
-            let other_days = own.days_until(other);
-            own.costs_less(days.min(other_days), days.max(other_days))
-        };
-        // Reading all zones takes time, and clocks change by an hour.
-        let shifted = [-1, 1].map(|hours| time.checked_add_signed(TimeDelta::hours(hours)));
-        if self.zone.is_some() || !shifted.into_iter().flatten().any(costs_differ) {
-            return false;
-        }
-        let offset = *self.due().offset();
-        let Some(moment) = time.and_local_timezone(offset).single() else { return false };
-        Zone::all()
-            .filter(|zone| zone.offset_at(self.due()) == offset)
-            .any(|zone| costs_differ(Deadline { zone: Some(zone), ..*self }.local(moment)))
+    /// handed in at `time`, by a student whose deadline `own` is a time on the course's clocks.
+    pub(crate) fn needs_zone(&self, own: &Deadline, time: DateTime<FixedOffset>) -> bool {
+        self.differs_in_a_zone(own, time, |zoned| {
+            zoned.extended(Some(zoned.end_at(own.due().naive_local()))).days_late(time)
+        })
     }
 
-    /// The time that the course's clocks show.
-    pub(crate) fn local(&self, time: DateTime<FixedOffset>) -> NaiveDateTime {
+    /// Like [`needs_zone`](Deadline::needs_zone), if `own` lies a number of hours after the policy's deadline, and
+    /// `time` may have been read from the course's clocks.
+    pub(crate) fn hours_need_zone(&self, own: &Deadline, time: DateTime<FixedOffset>) -> bool {
+        self.differs_in_a_zone(own, time, |zoned| {
+            zoned.extended(Some(own.due())).days_late(zoned.handed_in_at(time.naive_local()))
+        })
+    }
+
+    /// `days_in` gives the late days, from the policy's deadline with a zone.
+    fn differs_in_a_zone(
+        &self,
+        own: &Deadline,
+        time: DateTime<FixedOffset>,
+        days_in: impl Fn(Deadline) -> u32,
+    ) -> bool {
+        let days = own.days_late(time);
+        let costs_differ = |other: u32| own.costs_less(days.min(other), days.max(other));
+        // Reading all zones takes time, and clocks change by an hour.
+        let shifted = [-1, 1].map(|hours| time.checked_add_signed(TimeDelta::hours(hours)));
+        if self.zone.is_some() || !shifted.into_iter().flatten().any(|time| costs_differ(own.days_late(time)))
+        {
+            return false;
+        }
+        Zone::all()
+            .filter(|zone| zone.offset_at(self.due()) == *self.due().offset())
+            .any(|zone| costs_differ(days_in(Deadline { zone: Some(zone), ..*self })))
+    }
+
+    /// This moment with the offset that the course's clocks then have.
+    pub(crate) fn local(&self, time: DateTime<FixedOffset>) -> DateTime<FixedOffset> {
         self.zoned_due().local(time)
     }
 
-    /// The number of days begun between the deadline and this local time.
-    fn days_until(&self, time: NaiveDateTime) -> u32 {
-        let seconds = (time - self.due().naive_local()).num_seconds().max(0);
-        u32::try_from((seconds + SECONDS_A_DAY - 1) / SECONDS_A_DAY).unwrap_or(u32::MAX)
+    /// The moment of work that was handed in at this local time. If the clocks show it twice, the first counts.
+    pub(crate) fn handed_in_at(&self, time: NaiveDateTime) -> DateTime<FixedOffset> {
+        self.zoned_due().moments(time)[0]
     }
 
-    /// The number of days by which a commit is late.
-    pub(crate) fn days_late(&self, committed: DateTime<FixedOffset>) -> u32 {
-        self.days_until(self.local(committed))
+    /// The moment of a deadline at this local time. If the clocks show it twice, the last counts.
+    pub(super) fn end_at(&self, time: NaiveDateTime) -> DateTime<FixedOffset> {
+        self.zoned_due().moments(time)[1]
     }
 
-    pub(crate) fn lateness(&self, handed_in: NaiveDateTime) -> Lateness {
-        match self.days_until(handed_in) {
+    /// The number of days begun between the deadline and this moment. The grace period follows the deadline, and the
+    /// end of each late day.
+    pub(crate) fn days_late(&self, handed_in: DateTime<FixedOffset>) -> u32 {
+        let grace = TimeDelta::minutes(self.grace_minutes.unwrap_or(0).into());
+        let is_within = |days: &u32| {
+            let end = self.after(Length::ByClock(TimeDelta::days((*days).into())));
+            (handed_in - end - grace).num_seconds() <= 0
+        };
+        // A change of the clocks moves the end of a day by less than a day.
+        let at_least = u32::try_from((handed_in - self.due() - grace).num_days() - 1).unwrap_or(0);
+        (at_least..u32::MAX).find(is_within).unwrap_or(u32::MAX)
+    }
+
+    pub(crate) fn lateness(&self, handed_in: DateTime<FixedOffset>) -> Lateness {
+        match self.days_late(handed_in) {
             0 => Lateness::OnTime,
             days => Lateness::Days(days),
         }
+    }
+
+    /// The deduction from an assignment of `points_max`, with its reason. `None` if the work is on time.
+    pub(crate) fn late_work(&self, handed_in: DateTime<FixedOffset>, points_max: f64) -> Option<LateWork> {
+        let late @ Lateness::Days(days) = self.lateness(handed_in) else { return None };
+        let [due, time] = [self.due(), self.local(handed_in)].map(|time| time.naive_local());
+        let grace =
+            self.grace_minutes.map_or(String::new(), |minutes| format!(" plus {minutes} min of grace"));
+        let reason =
+            format!("{late} late (due {due}{grace}, handed in {time}); {}", self.rule(points_max, days));
+        Some(LateWork { cost: self.cost(points_max, days), reason })
     }
 
     /// Whether work that is late by `days` is on time, or loses fewer points than after `later` days.
@@ -202,9 +260,17 @@ pub(crate) mod tests {
         Deadline {
             due: "2026-12-01T23:59:00+01:00".to_owned().try_into().unwrap(),
             zone: None,
+            grace_minutes: None,
             points_per_day,
             percent_per_day: None,
             days_max,
+        }
+    }
+
+    impl Deadline {
+        /// The deadline with an extension until this local time, unless that is empty.
+        pub(crate) fn until(&self, time: &str) -> Deadline {
+            self.extended(time.parse().ok().map(|time| self.end_at(time)))
         }
     }
 
@@ -235,8 +301,8 @@ pub(crate) mod tests {
             let committed = committed.parse().unwrap();
             let [fixed, zoned] = ["", BERLIN].map(|zone| {
                 let deadline = deadline_in(zone, due);
-                let own = deadline.extended(extension.parse().ok());
-                (own.days_late(committed), deadline.needs_zone(&own, own.local(committed)))
+                let own = deadline.until(extension);
+                (own.days_late(committed), deadline.needs_zone(&own, committed))
             });
             assert_eq!([fixed, zoned], [(days[0], days[0] != days[1]), (days[1], false)], "{committed}");
         }
@@ -271,12 +337,54 @@ pub(crate) mod tests {
             ("2026-12-03T00:00:00", 2, 1.0),
             ("2026-12-04T10:00:00", 3, 0.0),
         ] {
-            let late = rule.days_until(time.parse().unwrap());
+            let late = rule.days_late(rule.handed_in_at(time.parse().unwrap()));
             assert_eq!((late, rule.reduced(4.0, 8.0, late)), (days, points), "{time}");
         }
         // Points do not go below 0, and without `days_max` there is no last day.
         assert_eq!(deadline(1.5, None).reduced(4.0, 8.0, 3), 0.0);
         assert_eq!(deadline(0.0, None).reduced(4.0, 8.0, 300), 4.0);
+    }
+
+    #[test]
+    fn the_grace_period_follows_the_deadline_each_late_day_and_an_extension() {
+        let deadline = deadline_in("grace_minutes = 1", "2026-12-01T23:59:00Z");
+        let times = ["01T23:59:30", "02T00:00:00", "02T00:00:01", "02T23:59:30", "03T00:00:01"];
+        let times = times.map(|time| format!("2026-12-{time}Z").parse().unwrap());
+        assert_eq!(times.map(|time| deadline.days_late(time)), [0, 0, 1, 1, 2]);
+        assert_eq!(times.map(|time| deadline.until("2026-12-02T23:59:00").days_late(time)), [0, 0, 0, 0, 1]);
+        assert_eq!(
+            times.map(|time| deadline_in("", "2026-12-01T23:59:00Z").days_late(time)),
+            [1, 1, 1, 2, 2]
+        );
+        let reason = deadline.late_work(times[2], 8.0).unwrap().reason;
+        assert!(
+            reason.starts_with("1 day late (due 2026-12-01 23:59:00 plus 1 min of grace, handed"),
+            "{reason}"
+        );
+    }
+
+    /// The deadlines lie before both changes of the clocks, so some lengths end in the hour that repeats or is skipped.
+    #[test]
+    fn hours_and_the_grace_period_are_elapsed_time() {
+        for due in ["2026-10-24T23:59:00+02:00", "2027-03-27T23:59:00+01:00"] {
+            for minutes in (30..3000).step_by(30) {
+                let (plain, time) = (deadline_in(BERLIN, due), TimeDelta::minutes(minutes));
+                let extended = plain.extended(Some(plain.after(Length::Elapsed(time))));
+                for own in [extended, deadline_in(&format!("{BERLIN}\ngrace_minutes = {minutes}"), due)] {
+                    let days = [-1200, 0, 1, 1200]
+                        .map(|seconds| own.days_late(plain.due() + time + TimeDelta::seconds(seconds)));
+                    assert_eq!(days, [0, 0, 1, 1], "{due} and {minutes} minutes");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn an_extension_that_an_earlier_release_stored_is_recognised() {
+        let own = deadline_in(BERLIN, AUTUMN).until("2026-10-27T23:59:00");
+        let stored = |due: &str| Deadline { due: due.to_owned().try_into().unwrap(), ..own };
+        let dues = ["2026-10-27T23:59:00+02:00", "2026-10-27T23:59:00+01:00", "2026-10-27T22:59:00+01:00"];
+        assert_eq!(dues.map(|due| own.is_stored_as(&stored(due))), [true, true, false]);
     }
 
     #[test]
@@ -295,7 +403,7 @@ pub(crate) mod tests {
 
     #[test]
     fn an_extension_never_shortens_the_time() {
-        let due = |until: &str| deadline(1.0, None).extended(until.parse().ok()).due().to_rfc3339();
+        let due = |until: &str| deadline(1.0, None).until(until).due().to_rfc3339();
         assert_eq!(due("2026-12-03T12:00:00"), "2026-12-03T12:00:00+01:00");
         assert_eq!(due("2026-11-03T12:00:00"), "2026-12-01T23:59:00+01:00");
     }

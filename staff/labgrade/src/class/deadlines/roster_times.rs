@@ -3,18 +3,21 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-use chrono::{Datelike as _, NaiveDateTime, NaiveTime, Timelike as _};
+use chrono::{DateTime, Datelike as _, FixedOffset, NaiveTime, Timelike as _};
 
 use super::late::Deadline;
 use crate::class::roster::columns::{EXTENSION_WORDS, mentions};
 use crate::class::roster::dates::{self, Time};
-use crate::class::roster::lengths::{Unit, length};
+use crate::class::roster::ignored_columns::is_entry;
+use crate::class::roster::lengths::{Length, Unit, length};
 use crate::class::roster::lists::listed;
 use crate::class::roster::{Roster, plain};
 
-/// Local times by student, as an index into the roster.
-pub(crate) type Times = BTreeMap<usize, NaiveDateTime>;
+/// Times by student, as an index into the roster. They have the offset of the course's clocks, or 0 without a deadline.
+pub(crate) type Times = BTreeMap<usize, DateTime<FixedOffset>>;
 
+/// The first second after midnight. Midnight itself still belongs to a deadline at 23:59 with a minute of grace.
+const START_OF_DAY: NaiveTime = NaiveTime::from_hms_opt(0, 0, 1).unwrap();
 /// The last minute of a day.
 const END_OF_DAY: NaiveTime = NaiveTime::from_hms_opt(23, 59, 0).unwrap();
 
@@ -30,32 +33,43 @@ impl Reader<'_> {
     /// The ends of extensions by column: from Moodle's status, and from the column for them.
     pub(crate) fn extensions(&self) -> io::Result<BTreeMap<usize, Times>> {
         let mut columns = BTreeMap::new();
-        let Some(due) = self.deadline.map(|deadline| deadline.due().naive_local()) else {
-            return Ok(columns);
-        };
+        let Some(deadline) = self.deadline else { return Ok(columns) };
         for column in self.statuses() {
             let cells = self.cells(column).filter_map(|(student, cell)| Some((student, in_status(cell)?)));
-            columns.insert(column, self.ends(column, &cells.collect::<Vec<_>>(), due)?);
+            columns.insert(column, self.ends(column, &cells.collect::<Vec<_>>(), deadline)?);
         }
         if let Some(column) = self.roster.extensions.filter(|column| !columns.contains_key(column)) {
-            columns.insert(column, self.lengths_or_ends(column, due)?);
+            columns.insert(column, self.lengths_or_ends(column, deadline)?);
         }
-        columns.values_mut().for_each(|ends| ends.retain(|_, end| *end != due));
+        columns.values_mut().for_each(|ends| ends.retain(|_, end| *end != deadline.due()));
         Ok(columns)
     }
 
-    /// Reads new deadlines. A date alone has the time of day of `due`.
-    fn ends(&self, column: usize, cells: &[(usize, &str)], due: NaiveDateTime) -> io::Result<Times> {
-        let times = self.read(column, cells)?.into_iter();
-        Ok(times.map(|(student, it)| (student, it.date.and_time(it.clock.unwrap_or(due.time())))).collect())
+    /// Reads new deadlines. A date alone has the time of day of the policy's.
+    fn ends(&self, column: usize, cells: &[(usize, &str)], deadline: &Deadline) -> io::Result<Times> {
+        let end = |Time { date, clock, moment, .. }| {
+            moment.unwrap_or_else(|| deadline.end_at(date.and_time(clock.unwrap_or(deadline.due().time()))))
+        };
+        Ok(self.read(column, cells)?.into_iter().map(|(student, time)| (student, end(time))).collect())
     }
 
-    fn lengths_or_ends(&self, column: usize, due: NaiveDateTime) -> io::Result<Times> {
-        let unit = self.roster.options.extension_unit.or(Unit::of_title(&self.roster.header()[column]));
+    /// The unit of the bare numbers in a column of extensions.
+    fn unit(&self, column: usize) -> Option<Unit> {
+        self.roster.options.extension_unit.or(Unit::of_title(&self.roster.header()[column]))
+    }
+
+    /// Whether a student has an extension in hours or minutes.
+    pub(crate) fn has_hours(&self, student: usize) -> bool {
+        let length = |column| length(self.roster.cell(student, column), self.unit(column));
+        matches!(self.roster.extensions.and_then(length), Some(Length::Elapsed(_)))
+    }
+
+    fn lengths_or_ends(&self, column: usize, deadline: &Deadline) -> io::Result<Times> {
+        let unit = self.unit(column);
         // In spring, 1.5 may be the first of May.
         let may_be_date = |cell: &str| {
             let day = cell.strip_suffix(".5").and_then(|day| day.parse().ok());
-            unit == Some(Unit::Days) && matches!((day, due.month()), (Some(1..=31), 3..=5))
+            unit == Some(Unit::Days) && matches!((day, deadline.due().month()), (Some(1..=31), 3..=5))
         };
         let length = |cell, unit| length(cell, unit).filter(|_| !may_be_date(cell));
         let others: Vec<_> = self.cells(column).filter(|(_, cell)| length(cell, unit).is_none()).collect();
@@ -71,19 +85,17 @@ impl Reader<'_> {
             };
             return Err(self.roster.error_in(*student, column, why));
         }
-        let mut ends = self.ends(column, &others, due)?;
-        ends.extend(self.cells(column).filter_map(|(student, it)| Some((student, due + length(it, unit)?))));
+        let mut ends = self.ends(column, &others, deadline)?;
+        let lengths = self.cells(column).filter_map(|(student, cell)| Some((student, length(cell, unit)?)));
+        ends.extend(lengths.map(|(student, length)| (student, deadline.after(length))));
         Ok(ends)
     }
 
     /// Returns an error if one of the students who are `late` without an extension has an entry in a column such
     /// as `Extension granted`, which is not read.
     pub(crate) fn check_unread(&self, late: &BTreeSet<usize>) -> io::Result<()> {
-        let matters = |(student, cell): &(usize, &str)| {
-            late.contains(student)
-                && !["", "no", "none", "na", "false"].contains(&plain(cell).trim_matches('0'))
-        };
-        for column in self.roster.unread_extensions(EXTENSION_WORDS) {
+        let matters = |(student, cell): &(usize, &str)| late.contains(student) && is_entry(cell);
+        for column in self.roster.unread_extensions() {
             if let Some((student, _)) = self.cells(column).find(matters) {
                 let why =
                     "may be an extension for late work: name the column with --extensions, or rename it";
@@ -98,7 +110,7 @@ impl Reader<'_> {
         let Some((student, time)) = times.iter().max_by_key(|(_, time)| **time) else {
             return format!("{what} (none)");
         };
-        let cell = self.roster.cell(*student, column);
+        let (cell, time) = (self.roster.cell(*student, column), time.naive_local());
         let zone = self.deadline.map_or(String::new(), |deadline| format!(" {}", deadline.zone_name()));
         format!("{what} ({}); {:?} means {time}{zone}", times.len(), in_status(cell).unwrap_or(cell))
     }
@@ -107,13 +119,19 @@ impl Reader<'_> {
     pub(crate) fn handed_in(&self, deadline_of: impl Fn(usize) -> Option<Deadline>) -> io::Result<Times> {
         let Some(column) = self.roster.times else { return Ok(Times::new()) };
         let time = |(student, time): (usize, Time)| {
+            let at = |clock| {
+                let time = time.date.and_time(clock);
+                self.deadline.map_or(time.and_utc().fixed_offset(), |deadline| deadline.handed_in_at(time))
+            };
             // A date alone is enough if the whole day has the same deduction.
-            let due = deadline_of(student).map(|deadline| deadline.due().naive_local());
-            let is_enough =
-                |due: NaiveDateTime| time.date < due.date() || (due.hour(), due.minute()) == (23, 59);
+            let is_enough = |own: Deadline| {
+                let due = own.due().naive_local();
+                let is_in_grace = own.days_late(at(START_OF_DAY)) != own.days_late(at(END_OF_DAY));
+                time.date < due.date() || (due.hour(), due.minute()) == (23, 59) && !is_in_grace
+            };
             match time.clock {
-                Some(clock) => Ok((student, time.date.and_time(clock))),
-                None if due.is_none_or(is_enough) => Ok((student, time.date.and_time(END_OF_DAY))),
+                Some(clock) => Ok((student, time.moment.unwrap_or_else(|| at(clock)))),
+                None if deadline_of(student).is_none_or(is_enough) => Ok((student, at(END_OF_DAY))),
                 None => Err(self.roster.error_in(
                     student,
                     column,
@@ -169,7 +187,7 @@ pub(crate) fn without_effect(roster: &Roster, deadline: Option<Deadline>, ends: 
         let warning = "--extensions has no effect, because the policy has no deadline";
         return roster.options.extensions.is_some().then(|| warning.to_owned());
     };
-    let early = ends.iter().filter(|(_, end)| **end < deadline.due().naive_local());
+    let early = ends.iter().filter(|(_, end)| **end < deadline.due());
     let names: Vec<&str> = early.map(|(student, _)| roster.students[*student].called.as_str()).collect();
     (!names.is_empty()).then(|| {
         let names = listed(names.into_iter());
@@ -202,13 +220,17 @@ fn in_status(status: &str) -> Option<&str> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::late::tests::deadline;
+    use super::super::late::tests::{AUTUMN, BERLIN, deadline, deadline_in};
     use super::*;
     use crate::class::roster::tests::{roster, roster_with};
 
     fn shown(times: io::Result<Times>) -> Result<String, String> {
         let times = times.map_err(|error| error.to_string())?;
-        Ok(times.iter().map(|(student, time)| format!("{student}: {time}")).collect::<Vec<_>>().join(", "))
+        Ok(times
+            .iter()
+            .map(|(student, time)| format!("{student}: {}", time.naive_local()))
+            .collect::<Vec<_>>()
+            .join(", "))
     }
 
     fn extensions(roster: &Roster) -> Result<String, String> {
@@ -229,7 +251,7 @@ mod tests {
         for cell in ["1,5 days", "1.5", "1,50"] {
             assert_eq!(of(cell).unwrap(), "0: 2026-12-03 11:59:00", "{cell}");
         }
-        let april = deadline(1.0, None).extended("2027-04-28T23:59:00".parse().ok());
+        let april = deadline(1.0, None).until("2027-04-28T23:59:00");
         let roster = &roster(&["Name|Extension", "Amy|1.5"]);
         assert!(Reader { roster, deadline: Some(&april), graded: [0].into() }.extensions().is_err());
         assert_eq!(of("0").unwrap(), "");
@@ -240,6 +262,43 @@ mod tests {
             let error = of(cell).unwrap_err();
             assert!(error.contains(&format!("row 2, column \"Extension\": {cell:?} ")), "{error}");
         }
+    }
+
+    #[test]
+    fn hours_are_elapsed_time_and_days_follow_the_clock() {
+        let spring = "2027-03-26T23:59:00+01:00";
+        for (title, cell, ends) in [
+            ("Extension", "48 h", ["2026-10-25 22:59", "2027-03-29 00:59"]),
+            ("Extension", "2880 min", ["2026-10-25 22:59", "2027-03-29 00:59"]),
+            ("Extension (hours)", "48", ["2026-10-25 22:59", "2027-03-29 00:59"]),
+            ("Extension (hours)", "2 days", ["2026-10-25 23:59", "2027-03-28 23:59"]),
+            ("Extension", "2", ["2026-10-25 23:59", "2027-03-28 23:59"]),
+            ("Extension", "1 week", ["2026-10-30 23:59", "2027-04-02 23:59"]),
+        ] {
+            let rows = [format!("Name|{title}"), format!("Amy|{cell}")];
+            let roster =
+                &roster_with(&[&rows[0], &rows[1]], |options| options.extensions = Some(title.into()))
+                    .unwrap();
+            for (due, end) in [AUTUMN, spring].into_iter().zip(ends) {
+                let reader = Reader { roster, deadline: Some(&deadline_in(BERLIN, due)), graded: [0].into() };
+                assert_eq!(
+                    shown(reader.extensions().map(latest_of)).unwrap(),
+                    format!("0: {end}:00"),
+                    "{cell}"
+                );
+            }
+        }
+    }
+
+    #[test]
+    fn a_date_alone_is_refused_if_a_grace_period_ends_on_it() {
+        let handed_in = |cell: &str, minutes: u32| {
+            let roster = &roster(&["Name|Last modified (submission)", &format!("Amy|{cell}")]);
+            let deadline = deadline_in(&format!("grace_minutes = {minutes}"), "2026-12-01T23:59:00Z");
+            Reader { roster, deadline: Some(&deadline), graded: [0].into() }.handed_in(|_| Some(deadline))
+        };
+        assert!(handed_in("2026-12-01", 60).is_ok() && handed_in("2026-12-02", 1).is_ok());
+        assert!(shown(handed_in("2026-12-02", 60)).unwrap_err().contains("needs the time of day"));
     }
 
     #[test]
@@ -281,7 +340,7 @@ mod tests {
     fn a_date_alone_is_a_time_only_if_the_hour_makes_no_difference() {
         let handed_in = |cell: &str, due: &str| {
             let roster = &roster(&["Name|Last modified (submission)", &format!("Amy|{cell}")]);
-            let deadline = deadline(1.0, None).extended(due.parse().ok());
+            let deadline = deadline(1.0, None).until(due);
             shown(
                 Reader { roster, deadline: Some(&deadline), graded: [0].into() }
                     .handed_in(|_| Some(deadline)),

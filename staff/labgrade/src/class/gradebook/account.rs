@@ -72,6 +72,14 @@ impl Class {
         lines
     }
 
+    /// Warnings about the ignored columns that look as if they changed grades.
+    pub(super) fn doubtful_columns(&self) -> Vec<String> {
+        let Some(roster) = &self.roster else { return Vec::new() };
+        let meanings = self.meanings(roster);
+        let ignored = (0..roster.width()).filter(|column| !meanings.contains_key(column));
+        ignored.filter_map(|column| roster.warning_about(column, self.deadline.is_some())).collect()
+    }
+
     /// The columns with a special meaning.
     fn meanings(&self, roster: &Roster) -> BTreeMap<usize, String> {
         let grades = self.assignment().and_then(|title| roster.column_for_grades(title).ok()?);

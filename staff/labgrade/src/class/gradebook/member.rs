@@ -1,6 +1,6 @@
 //! [`Member`]: one submission of a class, with its results, its students and its time.
 
-use chrono::{DateTime, NaiveDateTime};
+use chrono::{DateTime, FixedOffset, NaiveDateTime};
 
 use super::adjustments::Row;
 use crate::class::deadlines::late::{Deadline, Lateness};
@@ -22,9 +22,11 @@ pub(crate) struct Member {
     /// Whether the staff have excluded this submission.
     pub(super) is_excluded: bool,
     /// The time of the submission according to the roster.
-    pub(super) listed: Option<NaiveDateTime>,
+    pub(super) listed: Option<DateTime<FixedOffset>>,
     /// The deadline for this submission, with the longest extension of its students.
     pub(super) deadline: Option<Deadline>,
+    /// Whether one of its students has an extension in hours or minutes.
+    pub(super) has_hours: bool,
     /// Whether the deduction for one of its commits depends on a time zone that the policy does not name.
     pub(super) commit_needs_zone: bool,
     pub(super) adjustments: Vec<Row>,
@@ -45,6 +47,7 @@ impl Member {
             is_excluded: false,
             listed: None,
             deadline: None,
+            has_hours: false,
             commit_needs_zone: false,
             adjustments: Vec::new(),
             scale: None,
@@ -97,18 +100,24 @@ impl Member {
     /// The deadline against which the commits of a clone count. `None` if the course system or the roster gives
     /// the time of the submission, because students set the times of their commits themselves.
     pub(crate) fn deadline_for_commits(&self) -> Option<Deadline> {
-        self.deadline.filter(|_| self.entry.handed_in.or(self.listed).is_none())
+        self.deadline.filter(|_| self.entry.handed_in.is_none() && self.listed.is_none())
     }
 
-    /// The time in the name of the entry, or else that in the roster, or else that of the graded commit.
-    pub(super) fn handed_in(&self) -> Option<NaiveDateTime> {
+    /// The time in the name of the entry, or else that in the roster, or else that of the graded commit. Its offset is
+    /// that of the course's clocks, or 0 without a deadline.
+    pub(super) fn handed_in(&self) -> Option<DateTime<FixedOffset>> {
         self.time_of(self.results.as_ref())
     }
 
-    fn time_of(&self, results: Option<&Results>) -> Option<NaiveDateTime> {
-        self.entry.handed_in.or(self.listed).or_else(|| {
+    fn time_of(&self, results: Option<&Results>) -> Option<DateTime<FixedOffset>> {
+        let without_zone = |time: NaiveDateTime| time.and_utc().fixed_offset();
+        let in_name = |time| self.deadline.map_or(without_zone(time), |deadline| deadline.handed_in_at(time));
+        self.entry.handed_in.map(in_name).or(self.listed).or_else(|| {
             let committed = DateTime::parse_from_rfc3339(results?.committed.as_ref()?).ok()?;
-            Some(self.deadline.map_or(committed.naive_local(), |deadline| deadline.local(committed)))
+            Some(
+                self.deadline
+                    .map_or(without_zone(committed.naive_local()), |deadline| deadline.local(committed)),
+            )
         })
     }
 
@@ -122,11 +131,7 @@ impl Member {
 
     /// The deduction for late work, if `results` are those that count.
     fn late_work(&self, results: &Results) -> Option<LateWork> {
-        let (deadline, time) = self.deadline.zip(self.time_of(Some(results)))?;
-        let late @ Lateness::Days(days) = deadline.lateness(time) else { return None };
-        let (due, rule) = (deadline.due().naive_local(), deadline.rule(results.points_max(), days));
-        let reason = format!("{late} late (due {due}, handed in {time}); {rule}");
-        Some(LateWork { cost: deadline.cost(results.points_max(), days), reason })
+        self.deadline?.late_work(self.time_of(Some(results))?, results.points_max())
     }
 
     pub(super) fn gradebook_terms(&self, results: &Results) -> GradebookTerms {

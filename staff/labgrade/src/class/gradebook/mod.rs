@@ -78,10 +78,11 @@ impl Class {
         let described = extensions.iter().map(|(at, ends)| (*at, reader.describe(*at, "extensions", ends)));
         columns.extend(described);
         let extensions = roster_times::latest_of(extensions);
-        doubts.extend(deadline.iter().flat_map(|_| roster.ignored_titles()));
+        doubts.extend(deadline.iter().flat_map(|_| roster.zones_in_titles()));
         doubts.extend(roster_times::without_effect(&roster, deadline, &extensions));
         for (member, students) in members.iter_mut().zip(students) {
             member.deadline = deadline.map(|deadline| deadline.extended(latest(&extensions, &students)));
+            member.has_hours = students.iter().any(|student| reader.has_hours(*student));
             member.students = students;
         }
         let deadline_of = |student| members.iter().find(|it| it.students.contains(&student))?.deadline;

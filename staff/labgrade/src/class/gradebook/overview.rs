@@ -224,7 +224,7 @@ impl Class {
 
 impl Member {
     fn time(&self) -> String {
-        self.handed_in().map_or(String::new(), |time| time.to_string())
+        self.handed_in().map_or(String::new(), |time| time.naive_local().to_string())
     }
 
     fn of_lab(&self, lab: Lab) -> String {

@@ -37,10 +37,12 @@ impl Class {
     fn missing_zone(&self) -> Option<String> {
         let deadline = self.deadline?;
         let needs_zone = |member: &&Member| {
-            // The time in a file's name is local already.
-            let time = member.handed_in().filter(|_| member.entry.handed_in.is_none());
-            member.commit_needs_zone
-                || member.deadline.zip(time).is_some_and(|(own, time)| deadline.needs_zone(&own, time))
+            let differs = |(own, time)| {
+                // The time in a file's name is local already.
+                member.entry.handed_in.is_none() && deadline.needs_zone(&own, time)
+                    || member.has_hours && deadline.hours_need_zone(&own, time)
+            };
+            member.commit_needs_zone || member.deadline.zip(member.handed_in()).is_some_and(differs)
         };
         let names = Vec::from_iter(self.members.iter().filter(needs_zone).map(|member| member.name.as_str()));
         (!names.is_empty()).then(|| {
@@ -93,6 +95,7 @@ impl Class {
             }));
         }
         warnings.extend(self.doubts.iter().cloned());
+        warnings.extend(self.doubtful_columns());
         warnings
     }
 
@@ -171,6 +174,18 @@ mod tests {
         );
         assert!(warnings("Extension (days)", "2").contains("name it with --extensions"));
         assert!(warnings("Extension", "2025-12-03").contains("the extension of Amy ends before"));
+    }
+
+    #[test]
+    fn hours_across_a_change_of_the_clocks_need_a_zone() {
+        let graded = |zone: &str| {
+            let rows = ["Name|Extension|Last modified (submission)", "Amy|48 h|2027-03-29 00:30"];
+            let members = vec![member("amy", |results| results.state = State::Graded)];
+            let deadline = deadline_in(zone, "2027-03-26T23:59:00+01:00");
+            let class = Class::new(members, Some(roster::tests::roster(&rows)), Some(deadline)).unwrap();
+            (class.members[0].lateness(), class.doubtful_grades().len())
+        };
+        assert_eq!([graded(BERLIN), graded("")], [(Lateness::OnTime, 0), (Lateness::Days(1), 1)]);
     }
 
     #[test]

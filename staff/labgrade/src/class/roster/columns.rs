@@ -133,44 +133,38 @@ impl Roster {
 
     /// Whether a column identifies students, is read by the grader, or is one of Canvas's sums.
     fn is_not_for_grades(&self, column: usize) -> bool {
-        let is_sum = |row: &Vec<String>| row.get(column).is_some_and(|cell| cell == "(read only)");
         is_one_of(OF_CANVAS, &self.header()[column])
             || self.keys.iter().any(|key| key.columns().contains(&column))
             || [self.teams, self.times, self.extensions].contains(&Some(column))
-            || self.table.rows.iter().any(is_sum)
+            || self.is_sum(column)
     }
 
-    /// The columns that are not read, although their titles have one of these words for extensions. Empty if
+    /// Whether a column is one of Canvas's sums.
+    pub(super) fn is_sum(&self, column: usize) -> bool {
+        self.table.rows.iter().any(|row| row.get(column).is_some_and(|cell| cell == "(read only)"))
+    }
+
+    /// The columns that are not read, although their titles have a word for extensions. Empty if
     /// the staff has named the column.
-    pub(crate) fn unread_extensions(&self, words: &str) -> Vec<usize> {
+    pub(crate) fn unread_extensions(&self) -> Vec<usize> {
         let header = self.header();
         let is_unread =
             |column: &usize| self.options.extensions.is_none() && self.extensions != Some(*column);
-        let fits = |cell: &str| mentions(cell, words) && title(cell) == cell.trim();
+        let fits = |cell: &str| mentions(cell, EXTENSION_WORDS) && title(cell) == cell.trim();
         (0..header.len()).filter(is_unread).filter(|column| fits(&header[*column])).collect()
     }
 
-    /// Warnings about titles that say more than the grader has understood.
-    pub(crate) fn ignored_titles(&self) -> Vec<String> {
+    /// Warnings about columns of times whose titles name a time zone.
+    pub(crate) fn zones_in_titles(&self) -> Vec<String> {
         let header = self.header();
-        let words = format!("{EXTENSION_WORDS} slip grace deadline");
-        let extensions = self.unread_extensions(&words).into_iter().map(|column| {
-            format!(
-                "the column {:?} was not read. If it has extensions, name it with --extensions",
-                header[column]
-            )
-        });
-        let zones = [self.times, self.extensions]
-            .into_iter()
-            .flatten()
-            .filter(|it| mentions(&header[*it], "utc gmt"));
-        let zones = zones.map(|column| {
+        let columns = [self.times, self.extensions].into_iter().flatten();
+        let warnings = columns.filter(|column| mentions(&header[*column], "utc gmt")).map(|column| {
             format!(
                 "times in the column {:?} count at the deadline's offset from UTC, unless each ends in its own",
                 header[column]
             )
         });
-        extensions.chain(zones).collect()
+        warnings.collect()
     }
 
     /// Whether the rows begin like `Participant 12346`, in any language.

@@ -15,6 +15,15 @@ pub(crate) enum Unit {
     Weeks,
 }
 
+/// A length of time. The two kinds differ across a change of the clocks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Length {
+    /// Minutes or hours.
+    Elapsed(TimeDelta),
+    /// Days or weeks. Whole ones end at the time of day at which they began.
+    ByClock(TimeDelta),
+}
+
 /// The words for each unit. Days come first, because they are the unit of a title that names none.
 const UNITS: [(Unit, &str); 4] = [
     (Unit::Days, "d day days tage tagen jours dias giorni dagen dagar dni дни днеи 天"),
@@ -51,7 +60,7 @@ impl Unit {
 }
 
 /// Reads `2`, `+2 days`, `1.5 days`, `36 h` or `1 week`. A bare number other than 0 needs the column's unit.
-pub(crate) fn length(cell: &str, of_column: Option<Unit>) -> Option<TimeDelta> {
+pub(crate) fn length(cell: &str, of_column: Option<Unit>) -> Option<Length> {
     static LENGTH: LazyLock<Regex> =
         LazyLock::new(|| Regex::new(r"^\+?\s*(\d{1,4}(?:[.,]\d+)?)(\D*)$").expect("a constant pattern"));
     let parts = LENGTH.captures(cell.trim())?;
@@ -67,7 +76,11 @@ pub(crate) fn length(cell: &str, of_column: Option<Unit>) -> Option<TimeDelta> {
     };
     // Minutes are whole, so that `1,440` is not read as 1.44. Elsewhere, four digits are a year or an ID.
     let is_plausible = if unit == Unit::Minutes { !parts[1].contains(['.', ',']) } else { number < 1000.0 };
-    is_plausible.then(|| TimeDelta::minutes((number * unit.minutes()).round() as i64))
+    let time = is_plausible.then(|| TimeDelta::minutes((number * unit.minutes()).round() as i64))?;
+    Some(match unit {
+        Unit::Minutes | Unit::Hours => Length::Elapsed(time),
+        Unit::Days | Unit::Weeks => Length::ByClock(time),
+    })
 }
 
 #[cfg(test)]
@@ -93,7 +106,8 @@ mod tests {
 
     #[test]
     fn a_cell_may_have_its_own_unit() {
-        let hours = |cell| length(cell, None).map(|length| length.num_hours());
+        let hours =
+            |cell| length(cell, None).map(|(Length::Elapsed(time) | Length::ByClock(time))| time.num_hours());
         assert_eq!(["0", "24\u{a0}h", "1440 min", "1 Week"].map(hours), [0, 24, 24, 168].map(Some));
         assert_eq!(["24", "2 working days", "1,440 min", "3,000 min", "3 Dec"].map(hours), [None; 5]);
     }

@@ -6,11 +6,13 @@ pub(crate) mod columns;
 pub(crate) mod dates;
 pub(crate) mod entry;
 pub(crate) mod identity;
+pub(crate) mod ignored_columns;
 pub(crate) mod lengths;
 pub(crate) mod lists;
 pub(crate) mod matches;
 pub(crate) mod matching;
 mod owners;
+mod partners;
 mod resemblance;
 pub(crate) mod scale;
 pub(crate) mod submissions;
@@ -51,7 +53,7 @@ pub(crate) struct RosterArgs {
     /// or a new one]
     #[arg(long, value_name = "NAME", requires = "roster")]
     pub(super) column: Option<String>,
-    /// The roster's column for the team of each student [default: Team or Group, in several languages]
+    /// The roster's column for the team or the partners of each student [default: Team or Group, in several languages]
     #[arg(long, value_name = "NAME", requires = "roster")]
     pub(super) teams: Option<String>,
     /// The roster's column with the time of each submission [default: Moodle's "Last modified (submission)"]
@@ -111,6 +113,8 @@ pub(crate) struct Roster {
     pub(super) times: Option<usize>,
     pub(super) extensions: Option<usize>,
     pub(super) options: RosterArgs,
+    /// Warnings about the column of partners.
+    partner_warnings: Vec<String>,
 }
 
 /// A row of the roster.
@@ -169,7 +173,7 @@ fn is_header(row: &[String], others: &[Vec<String>]) -> bool {
 }
 
 impl Roster {
-    /// Returns an error unless each option names exactly one column.
+    /// Returns an error unless each option names exactly one column, and each partner one student.
     pub(super) fn of(table: Table, options: RosterArgs) -> io::Result<Roster> {
         let rows = &table.rows;
         // There may be a title above the table.
@@ -207,7 +211,22 @@ impl Roster {
             (below..rows.len()).partition(|row| are_students[row - below]);
         let students = students.into_iter().map(|row| Student::of(row, &rows[row], &keys, teams)).collect();
         let matches = options.matches.as_deref().map(Matches::read).transpose()?.unwrap_or_default();
-        Ok(Roster { header, students, other_rows, keys, matches, table, teams, times, extensions, options })
+        let partner_warnings = Vec::new();
+        let mut roster = Roster {
+            header,
+            students,
+            other_rows,
+            keys,
+            matches,
+            table,
+            teams,
+            times,
+            extensions,
+            options,
+            partner_warnings,
+        };
+        roster.partner_warnings = roster.join_partners()?;
+        Ok(roster)
     }
 
     /// The number of columns.

@@ -12,12 +12,17 @@ use super::lists::listed;
 const NO_TEAM: &str = "0 tbd no none na nan null noteam nogroup solo alone individual 无 defaultgroup \
      notamemberofanygroupsounabletomakesubmissions memberofmorethanonegroupsounabletomakesubmissions";
 
+/// Whether a cell, in the form of `plain`, names a team or a partner.
+pub(super) fn is_team(cell: &str) -> bool {
+    !cell.is_empty() && !NO_TEAM.split(' ').any(|none| none == cell)
+}
+
 /// Extends the owners of each submission, as indices into the roster, to their team. Returns warnings about
 /// the teams for which that is doubtful.
 pub(crate) fn share(roster: &Roster, owners: &mut [Vec<usize>]) -> Vec<String> {
     let mut teams: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
     for (place, student) in roster.students.iter().enumerate() {
-        let real = student.teams.iter().filter(|team| !NO_TEAM.split(' ').any(|it| it == *team));
+        let real = student.teams.iter().filter(|team| is_team(team));
         real.for_each(|team| teams.entry(team).or_default().push(place));
     }
     let senders: BTreeSet<usize> = owners.iter().filter(|it| it.len() == 1).map(|it| it[0]).collect();
@@ -40,7 +45,7 @@ pub(crate) fn share(roster: &Roster, owners: &mut [Vec<usize>]) -> Vec<String> {
     let left_out: BTreeSet<usize> =
         with_sender.flatten().copied().filter(|it| !graded.contains(it)).collect();
     let names = |students: Vec<usize>| listed(students.iter().map(|it| roster.students[*it].called.as_str()));
-    let mut warnings = Vec::new();
+    let mut warnings = roster.partner_warnings.clone();
     if is_named && !several.is_empty() {
         warnings.push(format!(
             "several members of one team handed in, and one submission counts for all of them: {}",
@@ -58,7 +63,19 @@ pub(crate) fn share(roster: &Roster, owners: &mut [Vec<usize>]) -> Vec<String> {
         warnings.push(format!(
             "no grade for {}, although somebody in their group handed in. If the groups are teams, give each \
              student one team, and name the column with --teams",
-            names(left_out.into_iter().collect())
+            names(left_out.iter().copied().collect())
+        ));
+    }
+    // A misspelt team has one member, and so has a partner's name that was taken for a team's.
+    let is_stranded = |student: &usize| !graded.contains(student) && !left_out.contains(student);
+    let single = teams.values().filter(|team| team.len() == 1).map(|team| team[0]);
+    let stranded: BTreeSet<usize> = single.filter(is_stranded).collect();
+    if !stranded.is_empty() {
+        warnings.push(format!(
+            "no grade for {}, who handed in nothing and whose team has no other member. Check the spelling in {}. \
+             If it names partners, write their logins, and name the column with --teams",
+            names(stranded.into_iter().collect()),
+            roster.titles(roster.teams)
         ));
     }
     warnings

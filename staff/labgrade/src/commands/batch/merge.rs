@@ -82,7 +82,8 @@ fn merge(args: &Args) -> io::Result<ExitCode> {
         }
     }
     let has_other_deadline = |member: &&Member| {
-        plan.late_clones.get(&member.name).is_some_and(|it| Some(*it) != member.deadline_for_commits())
+        let is_same = |stored| member.deadline_for_commits().is_some_and(|own| own.is_stored_as(stored));
+        plan.late_clones.get(&member.name).is_some_and(|stored| !is_same(stored))
     };
     if let Some(member) = class.members.iter().find(has_other_deadline) {
         return Err(io::Error::other(format!(

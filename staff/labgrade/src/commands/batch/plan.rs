@@ -80,7 +80,7 @@ impl Plan {
         for (name, own) in &self.late_clones {
             // Grading reports a history that cannot be read.
             let history = clones.get(name).and_then(|clone| clone.history().ok()).unwrap_or_default();
-            if history.iter().any(|commit| deadline.needs_zone(own, own.local(commit.time))) {
+            if history.iter().any(|commit| deadline.needs_zone(own, commit.time)) {
                 self.clones_needing_zone.push(name.clone());
             }
         }

@@ -44,7 +44,7 @@ pub(super) fn read(cell: &str, order: Order, due: Option<ZonedDue>) -> Option<Ti
         CLOCKS.iter().find_map(|pattern| with_clock(&text, &pattern.captures(&text)?, order, due));
     with_clock.or_else(|| {
         let (date, has_year) = Date { text: &text, order, due, has_clock: false }.read()?;
-        Some(Time { date, clock: None, has_year })
+        Some(Time { date, clock: None, moment: None, has_year })
     })
 }
 
@@ -76,7 +76,7 @@ fn day_number(text: &str) -> Option<Time> {
     let number = NUMBER.captures(text)?;
     let date = NaiveDate::from_ymd_opt(1899, 12, 30)? + TimeDelta::days(number[1].parse().ok()?);
     let Some(digits) = number.get(2).map(|it| it.as_str()) else {
-        return Some(Time { date, clock: None, has_year: false });
+        return Some(Time { date, clock: None, moment: None, has_year: false });
     };
     let seconds = format!("0.{digits}").parse::<f64>().ok()? * 86_400.0;
     // 10:00 is saved as .4167, which is 10:00:03. Rounding must not make work late.
@@ -112,11 +112,9 @@ fn with_clock(text: &str, clock: &Captures<'_>, order: Order, due: Option<ZonedD
     }
     let (date, has_year) = Date { text: &rest, order, due, has_clock: true }.read()?;
     let time: NaiveDateTime = date.and_hms_opt(hour, number(3)?, number(4)?)?;
-    let time = match zone.zip(due) {
-        Some((zone, due)) => due.local(time.and_local_timezone(zone).single()?),
-        None => time,
-    };
-    Some(Time::at(time, has_year))
+    let Some((zone, due)) = zone.zip(due) else { return Some(Time::at(time, has_year)) };
+    let moment = due.local(time.and_local_timezone(zone).single()?);
+    Some(Time { moment: Some(moment), ..Time::at(moment.naive_local(), has_year) })
 }
 
 /// Takes an offset from UTC, such as `Z`, `+01:00` or `GMT-5`, out of the text after the time of day.

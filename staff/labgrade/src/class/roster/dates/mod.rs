@@ -7,7 +7,7 @@ mod cell;
 mod languages;
 pub(crate) mod zone;
 
-use chrono::{NaiveDate, NaiveDateTime, NaiveTime};
+use chrono::{DateTime, FixedOffset, NaiveDate, NaiveDateTime, NaiveTime};
 
 use zone::ZonedDue;
 
@@ -33,6 +33,8 @@ pub(crate) struct Time {
     pub(crate) date: NaiveDate,
     /// The time of day, if the cell has one.
     pub(crate) clock: Option<NaiveTime>,
+    /// The same with its offset from UTC, if the cell has one.
+    pub(crate) moment: Option<DateTime<FixedOffset>>,
     /// Whether the cell has a year of four digits.
     has_year: bool,
 }
@@ -58,7 +60,7 @@ pub(crate) enum DateError {
 
 impl Time {
     fn at(time: NaiveDateTime, has_year: bool) -> Time {
-        Time { date: time.date(), clock: Some(time.time()), has_year }
+        Time { date: time.date(), clock: Some(time.time()), moment: None, has_year }
     }
 }
 
