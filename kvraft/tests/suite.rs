@@ -13,6 +13,8 @@
 #[global_allocator]
 static ALLOC: labtest::Alloc = labtest::Alloc;
 
+labtest::self_test!();
+
 mod appends;
 mod config;
 mod contract;

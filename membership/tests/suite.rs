@@ -10,6 +10,8 @@
 #[global_allocator]
 static ALLOC: labtest::Alloc = labtest::Alloc;
 
+labtest::self_test!();
+
 mod advice;
 mod changes;
 mod config;

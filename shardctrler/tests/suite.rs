@@ -12,6 +12,8 @@
 #[global_allocator]
 static ALLOC: labtest::Alloc = labtest::Alloc;
 
+labtest::self_test!();
+
 mod admin;
 mod config;
 mod configurations;

@@ -108,6 +108,8 @@ pub use labsim::no_preempt;
 pub use labsim::now;
 /// Runs a closure that only observes the run, such as a recorder. It does not affect the run.
 pub use labsim::observe;
+/// Defines the test that shows whether threads stall after unlocks in this build. Each suite calls it at its root.
+pub use labsim::self_test;
 /// The reason why virtual time is not available on this system; `None` if it is available.
 pub use labsim::unsupported;
 /// Runs a closure in a copy of the run, which is then discarded; `None` in real time.

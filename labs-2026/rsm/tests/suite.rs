@@ -11,6 +11,8 @@
 #[global_allocator]
 static ALLOC: labtest::Alloc = labtest::Alloc;
 
+labtest::self_test!();
+
 mod advice;
 mod config;
 mod contract;
