@@ -6,8 +6,8 @@ use std::time::Duration;
 use labkit::{Round, Stop, scenarios};
 use rand::RngExt;
 
+use crate::appends;
 use crate::config::Config;
-use crate::{appends, targeted};
 
 const ITERATIONS: usize = 3;
 const ITERATION: Duration = Duration::from_secs(5);
@@ -43,14 +43,10 @@ impl Load {
         Load { restarts: true, ..self }
     }
 
-    /// Runs the clients for three iterations, and checks the values that they read. After partitions or
-    /// crashes, a last clerk repeats a request that was executed long before.
+    /// Runs the clients for three iterations, and checks the values that they read.
     pub(crate) fn run(self, cfg: &Config) {
         for iteration in 1..=ITERATIONS {
             self.iterate(cfg, iteration);
-        }
-        if self.partitions || self.restarts {
-            targeted::repeat_after_a_while(cfg);
         }
     }
 

@@ -6,6 +6,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
+use labkit::scenarios::remembers_leader;
 use labrpc::{Fate, Kind};
 
 use crate::config::{Config, End, NO_SNAPSHOTS, Net, Op, Servers, Setting, Store, objection, students};
@@ -312,7 +313,7 @@ fn forgetful(mut servers: Servers) -> Store {
 #[test]
 fn a_clerk_that_makes_needless_calls_is_told_to_remember_the_leader() {
     let failed = FailedRun::of(with_clerks(forgetful), |cfg| {
-        load::speed(cfg);
+        remembers_leader(cfg, &mut cfg.clerk());
     });
     failed.says(&["the clerk changed servers", "remember the leader"]);
 }

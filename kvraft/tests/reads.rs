@@ -43,6 +43,17 @@ fn spawn_get(cfg: &Config, control: &MessageControl, mut clerk: TestClerk, serve
     get
 }
 
+/// Holds all replies to `leader`, and waits for the first ones. A fixed wait could miss a leader's slow heartbeats.
+#[track_caller]
+fn hold_replies(cfg: &Config, control: &MessageControl, leader: usize) {
+    let (old, any) = (End::Server(leader), End::AnyServer);
+    control.all(Kind::Reply, any, old, Fate::Hold);
+    control.next(Kind::Reply, any, old, Fate::Hold);
+    control.wait(&format!("a reply to a heartbeat of server {leader}"));
+    // The other followers' replies are on their way.
+    cfg.sleep(ELECTION / 100);
+}
+
 /// Waits up to 2 s until `server` has saved the put of `value`, without which it cannot win an election. Its leader may
 /// first wait for a lost call, or go back by only one entry with each heartbeat.
 fn let_catch_up(cfg: &Config, server: usize, value: &str) {
@@ -92,9 +103,8 @@ fn deposed_leader_3A() {
         reader.check("k", "old");
 
         cfg.phase(format!("answers to server {leader} are delayed, then it is cut off"));
-        let (old, any) = (End::Server(leader), End::AnyServer);
-        control.all(Kind::Reply, any, old, Fate::Hold);
-        cfg.sleep(ELECTION / 5);
+        hold_replies(cfg, &control, leader);
+        cfg.sleep(ELECTION / 10);
         cut_off(&control, leader, Notice::ByTimeout);
         let mut writer = cfg.clerk_at(&others(cfg, leader));
         writer.put("k", "new");
@@ -195,6 +205,8 @@ fn late_refusal_3A() {
         reader.get("k");
         cfg.phase(format!("server {leader} answers reads while its messages to server {friend} are delayed"));
         control.all(Kind::Request, End::Server(leader), End::Server(friend), Fate::Hold);
+        // If reads are slow, that server starts an election before they end. It must not depose the leader yet.
+        control.all(Kind::Request, End::Server(friend), End::AnyServer, Fate::Drop(Notice::AtOnce));
         let reads = cfg.spawn("reads", move |_| (0..READS).for_each(|_| drop(reader.get("k"))));
         let has_read = || reads.is_done_within(Duration::ZERO).then_some(());
         if cfg.prepare(READ.duration(), "the leader was deposed early", has_read).is_none() {
@@ -203,6 +215,7 @@ fn late_refusal_3A() {
             return;
         }
         cfg.phase(format!("server {leader} is deposed, and then leads again"));
+        control.all(Kind::Request, End::Server(friend), End::AnyServer, Fate::Deliver);
         cut_off(&control, leader, Notice::ByTimeout);
         let mut writer = cfg.clerk_at(&[friend, other]);
         writer.put("k", "between");

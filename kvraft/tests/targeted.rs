@@ -8,7 +8,9 @@
 use std::time::{Duration, Instant};
 
 use labkit::limits::{RAFT_STATE, THREADS_END};
+use labkit::scenarios::remembers_leader;
 use labrpc::{Fate, Kind, Notice};
+use labswarm::ask_each_replica;
 use labtest::{Task, rules};
 
 use crate::appends;
@@ -106,7 +108,7 @@ pub(crate) fn repeat_after_a_while(cfg: &Config) {
     let end = clerk.end();
     let append = append_without_answer(cfg, &control, clerk, leader, 0);
     control.all(Kind::Request, end, End::AnyServer, Fate::Drop(Notice::ByTimeout));
-    let time = Duration::from_secs([7, 15, 25][cfg.random_below(3) as usize]);
+    let time = Duration::from_secs(25);
     cfg.phase(format!("a clerk waits for an answer, cut off from all servers for {time:?}"));
     cfg.sleep(time);
     let mut other = cfg.clerk();
@@ -579,14 +581,25 @@ fn stalled_snapshots_3B() {
 ///
 /// Harm: a server that counts only the growth since its start, and always restarts before that reaches the limit, never
 /// makes a snapshot. Its log grows until the disk is full (section 7).
+///
+/// The writes are as small as those of MIT's tests. With large ones, a server that looks at the size only after every
+/// few commands would exceed the limit too, although its log is bounded.
 #[test]
 fn short_lives_3B() {
+    /// The growth of the log in one life. Fifteen lives exceed the test's limit, and none reaches `max_raft_state`.
+    const GROWTH_BYTES: usize = 600;
+    /// An entry has a key, a value and a request's id, so it takes more than 15 bytes.
+    const WRITES_MAX: usize = 40;
     const LONG_LOG_BYTES: usize = MAX_RAFT_STATE.unwrap() * RAFT_STATE.amount() as usize / 2;
     targeted_test(3, MAX_RAFT_STATE, |cfg| {
         let mut clerk = cfg.clerk();
         for life in 0..15 {
             cfg.phase(format!("life {life}: the log grows by less than the limit, and all servers restart"));
-            clerk.put("k", &"x".repeat(600));
+            let size = || cfg.all().map(|server| cfg.cluster().disk(server).state_size()).max().unwrap_or(0);
+            let before = size();
+            for number in (0..WRITES_MAX).take_while(|_| size().abs_diff(before) < GROWTH_BYTES) {
+                clerk.put("k", &appends::text(life, number));
+            }
             // A life may be too short for a follower to hear of the commit, or for a thread that polls the size. So
             // the servers get time for a snapshot well before their logs are too long.
             let is_short = |server| cfg.cluster().disk(server).state_size() < LONG_LOG_BYTES;
@@ -600,7 +613,7 @@ fn short_lives_3B() {
 }
 
 /// A request is executed and not answered. When its clerk repeats it, all servers know it only from their
-/// snapshots.
+/// snapshots. Another request is repeated after a long time, in which a snapshot must not drop it as outdated.
 #[test]
 fn retry_after_restart_3B() {
     targeted_test(3, MAX_RAFT_STATE, |cfg| {
@@ -626,6 +639,7 @@ fn retry_after_restart_3B() {
         cfg.phase("the clerk repeats its request");
         control.calm();
         append.join().check_appends("k", 0, 1);
+        repeat_after_a_while(cfg);
     });
 }
 
@@ -662,6 +676,9 @@ fn leader_from_a_snapshot_3B() {
             control.all(Kind::Request, end, End::Server(server), Fate::Drop(Notice::AtOnce));
         }
         append.join().check_appends("k", 0, 1);
+
+        cfg.connect_all();
+        ask_each_replica(cfg, cfg.cluster(), 0, || reader.check("filling", "again"));
     });
 }
 
@@ -737,7 +754,8 @@ fn put_of_the_same_3A() {
     });
 }
 
-/// A clerk makes the same operation several times. Each time is a request of its own.
+/// A clerk makes the same operation several times. Each time is a request of its own, and goes to the
+/// server that answered the last one.
 #[test]
 fn the_same_again_3A() {
     targeted_test(3, NO_SNAPSHOTS, |cfg| {
@@ -747,6 +765,7 @@ fn the_same_again_3A() {
         clerk.append("k", "x");
         let rule = "Each operation must be executed, even if two are equal (section 8)";
         clerk.check_by(rule, "k", "xxx");
+        remembers_leader(cfg, &mut clerk);
     });
 }
 

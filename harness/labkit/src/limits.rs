@@ -23,8 +23,8 @@ pub const AFTER_PARTITION: Limit = Limit::time(
     "after partition",
     Duration::from_secs(4),
     [
-        "a waiting operation after the partition of `one_partition`",
-        "`one_partition` 的分区结束后，完成等待中的操作",
+        "the waiting put after the partition of `one_partition`",
+        "`one_partition` 的分区结束后，完成等待中的 put",
     ],
 );
 
@@ -38,10 +38,10 @@ pub const LATENCY: Limit = Limit::time(
 /// Without faults, a clerk has no reason to ask any server but the leader. In real time it may repeat some requests.
 pub const SERVER_SWITCHES: Limit = Limit::count(
     "server switches",
-    500,
+    50,
     [
-        "a clerk's changes of server in 1,000 writes without faults",
-        "无故障的 1,000 次写操作中，clerk 更换服务器的次数",
+        "a clerk's changes of server in 100 writes without faults",
+        "无故障的 100 次写操作中，clerk 更换服务器的次数",
     ],
 );
 

@@ -2,6 +2,8 @@
 //!
 //! Each write here names the version of its key, and each read the version that it expects. A store without
 //! versions ignores them.
+//!
+//! All but [`remembers_leader`] are our versions of MIT's tests, so they must check no more than those.
 
 use std::ops::Deref;
 use std::time::Duration;
@@ -80,17 +82,25 @@ pub fn speed<S: ReplicatedStore>(cfg: &S, mut write: impl FnMut(&mut S::Clerk, u
     clerk.read("x");
 
     cfg.phase("operations as fast as possible");
-    let turns = cfg.server_switches();
     cfg.check_latency(SPEED_WRITES, LATENCY, |number| write(&mut clerk, number));
-    let turns = cfg.server_switches() - turns;
+    clerk
+}
+
+/// Without faults, a clerk that has found the leader must keep asking it. The key `"steady"` must not exist yet.
+pub fn remembers_leader<S: ReplicatedStore>(cfg: &S, clerk: &mut S::Clerk) {
+    const WRITES: u64 = 100;
+    cfg.phase("the clerk keeps writing, and nothing fails");
+    clerk.read("steady");
+    let before = cfg.server_switches();
+    (0..WRITES).for_each(|version| clerk.write("steady", "value", version));
+    let switches = cfg.server_switches() - before;
     // A clerk may send the leader as many messages as it likes, for example to confirm an answer.
-    cfg.check(cfg.is_within(SERVER_SWITCHES, turns), || {
+    cfg.check(cfg.is_within(SERVER_SWITCHES, switches), || {
         format!(
-            "the clerk changed servers {turns} times in {SPEED_WRITES} operations, although nothing failed: it \
+            "the clerk changed servers {switches} times in {WRITES} operations, although nothing failed: it \
              should remember the leader and ask it first"
         )
     });
-    clerk
 }
 
 /// During a partition, the majority must make progress. The minority must not, although it has the old leader.
@@ -109,9 +119,8 @@ pub fn one_partition<S: ReplicatedStore>(cfg: &S) {
     // The key will have this version when the partition ends.
     let put = cfg.spawn("put in the minority", move || putter.write("1", "15", 3));
     let get = cfg.spawn("get in the minority", move || getter.read("1"));
-    let tasks = [("put", put), ("get", get)];
     cfg.sleep(Duration::from_secs(1));
-    for (what, task) in &tasks {
+    for (what, task) in [("put", &put), ("get", &get)] {
         cfg.check_under(&rules::LINEARIZABLE, !task.is_done_within(Duration::ZERO), || {
             format!(
                 "a {what} has returned to a clerk that can reach only {}, a minority of {}: a server must answer \
@@ -127,15 +136,15 @@ pub fn one_partition<S: ReplicatedStore>(cfg: &S) {
 
     cfg.phase("all servers are connected again, and the requests to the minority complete");
     cfg.connect_all();
-    for (what, task) in &tasks {
-        cfg.check_under(&rules::CLERKS_ANSWERED, cfg.finishes(task, AFTER_PARTITION), || {
-            format!(
-                "the {what} in the minority has not returned within {AFTER_PARTITION} after all servers were \
-                 connected again{}",
-                cfg.why_unanswered()
-            )
-        });
-    }
+    cfg.check_under(&rules::CLERKS_ANSWERED, cfg.finishes(&put, AFTER_PARTITION), || {
+        format!(
+            "the put in the minority has not returned within {AFTER_PARTITION} after all servers were \
+             connected again{}",
+            cfg.why_unanswered()
+        )
+    });
+    // MIT's test sets no limit for the get.
+    get.join();
     clerk = clerk_of(cfg);
     let advice = "The put in the minority has returned, so it must have taken effect";
     clerk.expect("1", "15", 4, Some(advice));
@@ -171,11 +180,9 @@ pub fn snapshot_rpc<S: ReplicatedStore>(cfg: &S) {
     cfg.connect_all();
     let mut clerk = clerk_of(cfg);
     clerk.write("e", "E", 0);
-    labswarm::ask_each_replica(cfg, cfg.cluster(), 0, || {
-        for (key, value) in [("c", "C"), ("e", "E"), ("1", "1")] {
-            clerk.expect(key, value, 1, None);
-        }
-    });
+    for (key, value) in [("c", "C"), ("e", "E"), ("1", "1")] {
+        clerk.expect(key, value, 1, None);
+    }
 }
 
 /// A snapshot holds the current state, not the history: 400 writes to one key need at most 500 bytes. `state`
@@ -186,7 +193,7 @@ pub fn snapshot_size<S: ReplicatedStore>(cfg: &S, state: &str) {
         let value = (version % 2).to_string();
         clerk.write("x", &value, version);
         clerk.expect("x", &value, version + 1, None);
-        cfg.check_snapshots(SNAPSHOT, state);
     }
+    cfg.check_snapshots(SNAPSHOT, state);
     cfg.check_logs_trimmed(cfg.all(), cfg.max_raft_state());
 }
