@@ -49,15 +49,30 @@ pub(crate) fn ctrler_test<F>(faults: Faults, body: F)
 where
     F: Fn(&Config) + Send + Sync + 'static,
 {
-    run(TestName::of::<F>(), faults, Box::new(body));
+    let body = move |cfg: &Config| {
+        body(cfg);
+        cfg.check_all_servers();
+    };
+    run(TestName::of::<F>(), faults, Configurations::new, Box::new(body));
+}
+
+/// Runs one of MIT's tests. Unlike [`ctrler_test`], it adds no checks but one: answers for the same number are equal.
+pub(crate) fn mit_test<F>(body: F)
+where
+    F: Fn(&Config) + Send + Sync + 'static,
+{
+    run(TestName::of::<F>(), Faults::reliable(), Configurations::comparing_only, Box::new(body));
 }
 
 /// The body is boxed so that this function is compiled once, and not for each test.
-fn run(name: TestName, faults: Faults, body: Box<dyn FnOnce(&Config) + Send>) {
+fn run(
+    name: TestName,
+    faults: Faults,
+    record: fn(&Run) -> Configurations,
+    body: Box<dyn FnOnce(&Config) + Send>,
+) {
     labtest::run_probed(name, SEEDS, None, vec![probe::probe()], move |run| {
-        let cfg = Config::new(run, faults.clone());
-        body(&cfg);
-        cfg.check_all_servers();
+        body(&Config::new(run, faults.clone(), record));
     });
 }
 
@@ -67,11 +82,11 @@ pub(crate) fn groups(ids: &[u64]) -> BTreeMap<u64, Vec<String>> {
 }
 
 impl Config {
-    fn new(run: &Run, faults: Faults) -> Config {
+    fn new(run: &Run, faults: Faults, record: fn(&Run) -> Configurations) -> Config {
         let setup = Setup { faults, decoder: adapter::decode, ..Setup::new(SERVERS, Net::Near) };
         let testbed = Testbed::new(run, setup, adapter::server);
         testbed.start_all();
-        Config { testbed, configurations: Arc::new(Configurations::new(run)), watchdog: Watchdog::start(run) }
+        Config { testbed, configurations: Arc::new(record(run)), watchdog: Watchdog::start(run) }
     }
 
     /// Runs `f` at the same time as the rest of the test.
@@ -106,13 +121,29 @@ impl Config {
     /// too.
     #[track_caller]
     pub(crate) fn check_groups(&self, admin: &mut Admin, ids: &[u64]) -> Configuration {
-        let config = admin.query_all();
+        self.check_shared_by(admin.query_all(), ids)
+    }
+
+    /// Like [`check_groups`](Config::check_groups), without the earlier configurations.
+    #[track_caller]
+    pub(crate) fn check_latest(&self, admin: &mut Admin, ids: &[u64]) -> Configuration {
+        self.check_shared_by(admin.latest(), ids)
+    }
+
+    #[track_caller]
+    fn check_shared_by(&self, config: Configuration, ids: &[u64]) -> Configuration {
         self.check(config.groups.keys().eq(ids), || {
             format!("the latest configuration is {}, expected the groups {ids:?}", shown(&config))
         });
         let load = |id: &u64| config.shards.iter().filter(|&owner| owner == id).count();
         let (most, least) = (ids.iter().map(load).max(), ids.iter().map(load).min());
-        if most > least.map(|least| least + 1) || !ids.is_empty() && config.shards.contains(&0) {
+        let stranger = config.shards.iter().find(|owner| !ids.is_empty() && !ids.contains(owner));
+        if let Some(owner) = stranger {
+            let text =
+                format!("in {}, a shard belongs to group {owner}, which does not exist", shown(&config));
+            self.fail_under(&rules::SHARDS_BALANCED, text);
+        }
+        if most > least.map(|least| least + 1) {
             let text = format!("{} does not share {SHARDS} shards evenly", shown(&config));
             self.fail_under(&rules::SHARDS_BALANCED, text);
         }

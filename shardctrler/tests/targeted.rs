@@ -10,7 +10,7 @@ use labkit::limits::MESSAGE;
 use labrpc::{Fate, Faults, Kind, Notice};
 use labtest::rules;
 use parking_lot::Mutex;
-use shardctrler::Refused;
+use shardctrler::{Refused, SHARDS};
 
 use crate::admin::Admin;
 use crate::config::{Config, ELECTION, SERVERS, ctrler_test, groups};
@@ -223,7 +223,8 @@ fn repeat_a_refused_join(cfg: &Config, admin: &mut Admin) {
     }
 }
 
-/// There are more groups than shards, so some groups have none. Then all groups leave, and another joins.
+/// There are more groups than shards, so some groups have none. Then all groups leave, and others join.
+/// Each change must move as few shards as possible.
 #[test]
 fn more_groups_than_shards_4A() {
     ctrler_test(Faults::reliable(), |cfg| {
@@ -236,13 +237,31 @@ fn more_groups_than_shards_4A() {
         admin.leave(&many[..11]);
         cfg.check_groups(&mut admin, &[12]);
         admin.leave(&[12]);
-        let nobody = cfg.check_groups(&mut admin, &[]);
-        cfg.check(nobody.shards.iter().all(|&id| id == 0), || {
-            format!("there are no groups, but shards belong to {:?}, expected 0", nobody.shards)
-        });
+        cfg.check_groups(&mut admin, &[]);
         admin.join(groups(&[13]));
         cfg.check_groups(&mut admin, &[13]);
+
+        cfg.phase("moves leave one group with all shards; when another leaves, they are shared evenly again");
+        admin.join(groups(&[14, 15]));
+        (0..SHARDS).for_each(|shard| admin.move_shard(shard, 13));
+        admin.leave(&[15]);
+        cfg.check_groups(&mut admin, &[13, 14]);
+
+        admin.join(groups(&Vec::from_iter(100..108)));
+        five_more_come_and_go(cfg, &mut admin, 1);
+        five_more_come_and_go(cfg, &mut admin, 5);
     });
+}
+
+/// Five groups join ten others, and leave again, `at_once` at a time. The record of configurations checks each change.
+fn five_more_come_and_go(cfg: &Config, admin: &mut Admin, at_once: usize) {
+    cfg.phase("five more groups join and leave: no shard moves between the others");
+    // Some ids are lower than those of the other groups, and some are higher: the order of ids must not
+    // decide which group keeps a shard.
+    let ids = [1, 2, 3, 2004, 2005];
+    ids.chunks(at_once).for_each(|ids| admin.join(groups(ids)));
+    ids.chunks(at_once).for_each(|ids| admin.leave(ids));
+    admin.query_all();
 }
 
 /// All servers crash at once, and know everything when they are back.

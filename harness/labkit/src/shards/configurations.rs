@@ -33,6 +33,8 @@ impl fmt::Display for Configuration {
 pub struct Configurations {
     pub(super) run: Run,
     seen: Mutex<BTreeMap<u64, Configuration>>,
+    /// Whether each configuration must follow from the one before it.
+    checks_changes: bool,
 }
 
 /// A rule that was broken, and a description.
@@ -41,7 +43,13 @@ type Broken = (&'static Rule, String);
 impl Configurations {
     /// Makes an empty record.
     pub fn new(run: &Run) -> Configurations {
-        Configurations { run: run.clone(), seen: Mutex::default() }
+        Configurations { run: run.clone(), seen: Mutex::default(), checks_changes: true }
+    }
+
+    /// Makes an empty record that only compares the answers for the same number. It is for MIT's tests, which accept
+    /// needless moves, and any owners in a configuration without groups.
+    pub fn comparing_only(run: &Run) -> Configurations {
+        Configurations { checks_changes: false, ..Configurations::new(run) }
     }
 
     /// Records an answer to a clerk. Fails the run if `config` cannot be right.
@@ -49,7 +57,8 @@ impl Configurations {
     pub(super) fn check_and_add(&self, config: Configuration) {
         let broken = no_preempt(|| {
             let mut seen = self.seen.lock();
-            let violation = violation(&seen, &config);
+            let is_judged = self.checks_changes || seen.contains_key(&config.number);
+            let violation = violation(&seen, &config).filter(|_| is_judged);
             if violation.is_some() && config.number > 0 {
                 self.run.suspect(&Suspect::Executor(change_behind(&seen, &config)));
             }
@@ -133,7 +142,10 @@ fn violation(seen: &BTreeMap<u64, Configuration>, config: &Configuration) -> Opt
         .iter()
         .find(|&id| !(*id == 0 && config.groups.is_empty() || config.groups.contains_key(id)))
     {
-        let text = format!("in {config}, a shard belongs to group {owner}, which does not exist");
+        let mut text = format!("in {config}, a shard belongs to group {owner}, which does not exist");
+        if config.groups.is_empty() {
+            text += ": if no group remains, every shard belongs to group 0";
+        }
         return Some((&rules::SHARDS_BALANCED, text));
     }
     let neighbour = |number: u64| seen.get(&number);
@@ -256,6 +268,8 @@ mod tests {
             // A shard without a group, and one of a group that does not exist.
             (vec![config(1, [7, 7, 7, 7, 7, 0, 7, 7, 7, 7], &[7])], balance),
             (vec![config(1, [9; SHARDS], &[7])], balance),
+            // The last group has left, and keeps its shards.
+            (vec![config(2, [7; SHARDS], &[])], balance),
             // Shards that are shared unevenly.
             (vec![one.clone(), config(2, [7, 7, 7, 7, 7, 7, 8, 8, 8, 8], &[7, 8])], balance),
             // Even shares, but all shards have moved without need; and two shards that moved where a `move`
