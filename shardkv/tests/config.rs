@@ -96,13 +96,27 @@ pub(crate) fn shard_test<F>(net: Net, limit: Option<usize>, body: F)
 where
     F: Fn(&Config) + Send + Sync + 'static,
 {
-    run(TestName::of::<F>(), net, limit, Box::new(body));
+    run(TestName::of::<F>(), net, limit, Configurations::new, Box::new(body));
+}
+
+/// Like [`shard_test`], for one of MIT's tests. Those do not check how the controller assigns the shards.
+pub(crate) fn mit_test<F>(net: Net, limit: Option<usize>, body: F)
+where
+    F: Fn(&Config) + Send + Sync + 'static,
+{
+    run(TestName::of::<F>(), net, limit, Configurations::comparing_only, Box::new(body));
 }
 
 /// The body is boxed so that this function is compiled once, and not for each test.
-fn run(name: TestName, net: Net, limit: Option<usize>, body: Box<dyn FnOnce(&Config) + Send>) {
+fn run(
+    name: TestName,
+    net: Net,
+    limit: Option<usize>,
+    record: fn(&Run) -> Configurations,
+    body: Box<dyn FnOnce(&Config) + Send>,
+) {
     labtest::run_probed(name, SEEDS, Some(kv::review), vec![probe::probe(limit.is_some())], move |run| {
-        let cfg = Config::new(run, name, net, limit);
+        let cfg = Config::new(run, name, net, limit, record);
         body(&cfg);
         cfg.phase("answers by group");
         cfg.network().set_faults(Faults::reliable());
@@ -112,12 +126,18 @@ fn run(name: TestName, net: Net, limit: Option<usize>, body: Box<dyn FnOnce(&Con
 }
 
 impl Config {
-    fn new(run: &Run, name: TestName, net: Net, limit: Option<usize>) -> Config {
+    fn new(
+        run: &Run,
+        name: TestName,
+        net: Net,
+        limit: Option<usize>,
+        record: fn(&Run) -> Configurations,
+    ) -> Config {
         let setup = Setup { decoder: adapter::decode, ..Setup::in_groups(SERVERS, net) };
         let testbed = Testbed::new(run, setup, move |context| adapter::server(context, limit));
         run.set_cast(cast);
         testbed.start_all();
-        let configurations = Arc::new(Configurations::new(run));
+        let configurations = Arc::new(record(run));
         let watchdog = Watchdog::start(run);
         let owners = Owners::watch(testbed.network());
         let waiting = WaitingReport::watch(run, testbed.network(), &configurations);

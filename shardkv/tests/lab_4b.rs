@@ -1,21 +1,24 @@
 //! Lab 4B: groups of servers share the keys, and hand shards to each other when groups join and leave.
+//!
+//! These are MIT's tests, and check no more than those. Further checks belong in `targeted`.
 
 use std::time::Duration;
 
-use labtest::rules;
+use labkit::limits::OPERATION;
+use labtest::{Limit, rules};
 use rand::RngExt;
 use shardctrler::Config as Configuration;
 
 use crate::appends;
 use crate::config::limits::{HEALTHY, SERVED, SPARE_BYTES};
-use crate::config::{Config, GROUPS, NO_SNAPSHOTS, Net, ask_each_shard, members, shard_of, shard_test};
+use crate::config::{Config, GROUPS, NO_SNAPSHOTS, Net, ask_each_shard, members, mit_test, shard_of};
 use crate::load::{Appenders, CLERKS, Keys};
 
 /// The shards do not move. While one of two groups is down, half of the keys are not served, and the others
 /// are.
 #[test]
 fn static_shards_4B() {
-    shard_test(Net::Reliable, NO_SNAPSHOTS, |cfg| {
+    mit_test(Net::Reliable, NO_SNAPSHOTS, |cfg| {
         cfg.join(&[100]);
         let config = cfg.join(&[101]);
         let keys = Keys::put(cfg, &mut cfg.clerk(), CLERKS, 20);
@@ -23,17 +26,20 @@ fn static_shards_4B() {
 
         cfg.phase("one of two groups is down: ten clerks ask for a key of each shard, and five are answered");
         cfg.shut_down(101);
+        cfg.check_log_sizes();
         let gets: Vec<_> = (0..CLERKS)
             .map(|key| cfg.spawn(format!("get of {key}"), move |cfg| drop(cfg.clerk().get(&key.to_string()))))
             .collect();
-        let end = cfg.elapsed() + HEALTHY.duration();
         let count_answered = || gets.iter().filter(|get| get.is_done_within(Duration::ZERO)).count();
-        let served = keys_of(&config, 100).len();
-        let is_served = cfg.demand(HEALTHY).wait(&mut || count_answered() >= served);
-        cfg.check_under(&rules::SHARDS_SERVED, is_served, || {
-            format!("group 100 has not served each of its shards within {HEALTHY}, while group 101 is down")
-        });
-        cfg.sleep(end.saturating_sub(cfg.elapsed()));
+        for served in 1..=keys_of(&config, 100).len() {
+            let is_served = cfg.demand(HEALTHY).wait(&mut || count_answered() >= served);
+            cfg.check_under(&rules::SHARDS_SERVED, is_served, || {
+                format!(
+                    "group 100 has answered none of its waiting gets for {HEALTHY}, while group 101 is down"
+                )
+            });
+        }
+        cfg.sleep(HEALTHY.duration());
         let answered = count_answered();
         cfg.check_under(&rules::ONE_OWNER, answered == CLERKS / 2, || {
             format!("{answered} of {CLERKS} gets were answered while one of two groups was down, expected half of \
@@ -50,7 +56,7 @@ fn static_shards_4B() {
 /// A group joins and leaves, and shards move accordingly.
 #[test]
 fn join_leave_4B() {
-    shard_test(Net::Reliable, NO_SNAPSHOTS, |cfg| {
+    mit_test(Net::Reliable, NO_SNAPSHOTS, |cfg| {
         let mut clerk = cfg.clerk();
         cfg.join(&[100]);
         let mut keys = Keys::put(cfg, &mut clerk, 10, 5);
@@ -69,7 +75,7 @@ fn join_leave_4B() {
 /// Groups come and go, and restart from snapshots.
 #[test]
 fn snapshots_4B() {
-    shard_test(Net::Reliable, Some(1000), |cfg| {
+    mit_test(Net::Reliable, Some(1000), |cfg| {
         let mut clerk = cfg.clerk();
         cfg.join(&[100]);
         let mut keys = Keys::put(cfg, &mut clerk, 30, 20);
@@ -94,7 +100,7 @@ fn snapshots_4B() {
 /// One server of each group misses changes of the configuration, and later another one does.
 #[test]
 fn missed_changes_4B() {
-    shard_test(Net::Reliable, Some(1000), |cfg| {
+    mit_test(Net::Reliable, Some(1000), |cfg| {
         let mut clerk = cfg.clerk();
         cfg.join(&[100]);
         let mut keys = Keys::put(cfg, &mut clerk, 10, 20);
@@ -127,7 +133,7 @@ fn missed_changes_4B() {
 /// Clerks continue while groups join, leave, crash and restart.
 #[test]
 fn concurrent_changes_4B() {
-    shard_test(Net::Reliable, Some(100), |cfg| {
+    mit_test(Net::Reliable, Some(100), |cfg| {
         cfg.join(&[100]);
         let appenders = Appenders::start(cfg, 10);
         cfg.sleep_ms(150);
@@ -158,7 +164,7 @@ fn concurrent_changes_4B() {
 /// changes.
 #[test]
 fn concurrent_slow_changes_4B() {
-    shard_test(Net::Reliable, NO_SNAPSHOTS, |cfg| {
+    mit_test(Net::Reliable, NO_SNAPSHOTS, |cfg| {
         cfg.join(&[101]);
         cfg.join(&[100]);
         cfg.join(&[102]);
@@ -188,7 +194,7 @@ fn concurrent_slow_changes_4B() {
 /// All groups crash again and again while shards move.
 #[test]
 fn concurrent_restarts_4B() {
-    shard_test(Net::Reliable, Some(300), |cfg| {
+    mit_test(Net::Reliable, Some(300), |cfg| {
         let mut random = cfg.rng("pauses");
         cfg.join(&[100]);
         let appenders = Appenders::start(cfg, 30);
@@ -210,7 +216,7 @@ fn concurrent_restarts_4B() {
 /// Messages between clerks, groups and the controller are lost.
 #[test]
 fn unreliable_4B() {
-    shard_test(Net::Unreliable, Some(100), |cfg| {
+    mit_test(Net::Unreliable, Some(100), |cfg| {
         let mut clerk = cfg.clerk();
         cfg.join(&[100]);
         let mut keys = Keys::put(cfg, &mut clerk, 10, 20);
@@ -231,7 +237,7 @@ fn unreliable_4B() {
 /// Like `unreliable_4B`, with many clerks at once.
 #[test]
 fn unreliable_concurrent_4B() {
-    shard_test(Net::Unreliable, Some(100), |cfg| {
+    mit_test(Net::Unreliable, Some(100), |cfg| {
         cfg.join(&[100]);
         let appenders = Appenders::start(cfg, 0);
         change_again_and_again(cfg);
@@ -243,7 +249,7 @@ fn unreliable_concurrent_4B() {
 /// Clerks share keys, and read, put and append at random. The history tells whether the answers were right.
 #[test]
 fn unreliable_linearizable_4B() {
-    shard_test(Net::Unreliable, Some(100), |cfg| {
+    mit_test(Net::Unreliable, Some(100), |cfg| {
         cfg.join(&[100]);
         let clerks: Vec<_> = (0..CLERKS)
             .map(|client| {
@@ -285,27 +291,35 @@ fn change_again_and_again(cfg: &Config) {
 /// Challenge 1: a group deletes the shards that it has given away. All values together have 30,000 bytes.
 #[test]
 fn deletion_4B() {
-    shard_test(Net::Reliable, Some(1), |cfg| {
+    mit_test(Net::Reliable, Some(1), |cfg| {
         const KEYS: usize = 30;
         const LENGTH: usize = 1000;
         const NEEDED: usize = 3 * KEYS * LENGTH;
+        /// The number of values that are read before the disks are measured. A server may keep its last answer for
+        /// each clerk and shard (section 8). The limit has room for three such answers, but not for all earlier ones.
+        const READ: usize = 3;
         let mut clerk = cfg.clerk();
         cfg.join(&[100]);
         let keys = Keys::put(cfg, &mut clerk, KEYS, LENGTH);
+        keys.check_first(&mut clerk, READ);
         for _ in 0..2 {
             cfg.join(&[101]);
             cfg.leave(&[100]);
             cfg.join(&[102]);
             cfg.sleep_ms(3000);
+            keys.check_first(&mut clerk, READ);
             cfg.leave(&[101]);
             cfg.join(&[100]);
             cfg.leave(&[102]);
             cfg.sleep_ms(3000);
+            keys.check_first(&mut clerk, READ);
         }
         cfg.join(&[101]);
         cfg.join(&[102]);
-        cfg.sleep_ms(3000);
-        // A server may keep its last answer for each clerk and shard (section 8), so the values are read afterwards.
+        for _ in 0..3 {
+            cfg.sleep_ms(1000);
+            keys.check_first(&mut clerk, READ);
+        }
         let sizes =
             || Vec::from_iter(GROUPS.into_iter().flat_map(members).map(|server| cfg.disk_size(server)));
         let spare = || sizes().iter().sum::<usize>().saturating_sub(NEEDED) as u64;
@@ -319,7 +333,8 @@ fn deletion_4B() {
         cfg.check_under(&rules::GIVEN_AWAY_DELETED, are_small, || {
             format!(
                 "the nine servers have {total} bytes on their disks, more than {max}, for values of {} bytes: \
-                 {sizes:?}. A group must delete a shard once the new owner has it{}.",
+                 {sizes:?}. A group must delete a shard once the new owner has it, and keep no answer but each \
+                 clerk's last{}.",
                 KEYS * LENGTH,
                 if sizes.chunks(3).any(is_uneven) {
                     ". The sizes within a group differ"
@@ -340,7 +355,7 @@ pub(crate) fn keys_of(config: &Configuration, id: u64) -> Vec<String> {
 /// Challenge 2: a change that can never be completed does not affect the shards that stay.
 #[test]
 fn unaffected_shards_4B() {
-    shard_test(Net::Unreliable, Some(100), |cfg| {
+    mit_test(Net::Unreliable, Some(100), |cfg| {
         let mut clerk = cfg.clerk();
         cfg.join(&[100]);
         (0..CLERKS).for_each(|key| clerk.put(&key.to_string(), "100"));
@@ -348,8 +363,7 @@ fn unaffected_shards_4B() {
         cfg.demand_all_shards();
         let keys = keys_of(&config, 101);
         keys.iter().for_each(|key| clerk.put(key, "101"));
-        // A group may take no further configuration until the old copies of its shards are deleted.
-        cfg.prepare_silence(1000);
+        cfg.wait_for_deletions();
         cfg.phase("group 100 is down for good and leaves: group 101 still serves its own shards");
         cfg.shut_down(100);
         // No clerk is at work, so the next entry in the group's log is the new configuration.
@@ -359,7 +373,7 @@ fn unaffected_shards_4B() {
         cfg.prepare_stage("group 101 did not begin the change", &mut || logs() != before);
         cfg.sleep_ms(1000);
         for key in &keys {
-            check_served(cfg, key, "101");
+            check_served_within(cfg, key, "101", OPERATION);
         }
     });
 }
@@ -367,7 +381,7 @@ fn unaffected_shards_4B() {
 /// Challenge 2: each shard is served as soon as it has arrived, although others will never arrive.
 #[test]
 fn partial_migration_4B() {
-    shard_test(Net::Unreliable, Some(100), |cfg| {
+    mit_test(Net::Unreliable, Some(100), |cfg| {
         let mut clerk = cfg.clerk();
         let config = cfg.join(&GROUPS);
         (0..CLERKS).for_each(|key| clerk.put(&key.to_string(), "100"));
@@ -375,8 +389,8 @@ fn partial_migration_4B() {
         cfg.shut_down(100);
         cfg.leave(&[100, 102]);
         cfg.sleep_ms(1000);
-        for key in keys_of(&config, 102).iter().chain(&keys_of(&config, 101)) {
-            check_served(cfg, key, "100");
+        for key in &keys_of(&config, 102) {
+            check_served_within(cfg, key, "100", OPERATION);
         }
     });
 }
@@ -384,6 +398,11 @@ fn partial_migration_4B() {
 /// Fails unless `key` has this value and can be written, within [`SERVED`].
 #[track_caller]
 pub(crate) fn check_served(cfg: &Config, key: &str, expected: &str) {
+    check_served_within(cfg, key, expected, SERVED);
+}
+
+#[track_caller]
+fn check_served_within(cfg: &Config, key: &str, expected: &str, limit: Limit) {
     let (asked, value) = (key.to_owned(), expected.to_owned());
     let served = cfg.spawn(format!("get and put of {key}"), move |cfg| {
         let mut clerk = cfg.clerk();
@@ -391,9 +410,9 @@ pub(crate) fn check_served(cfg: &Config, key: &str, expected: &str) {
         clerk.append(&asked, "+");
         clerk.check(&asked, &format!("{value}+"));
     });
-    cfg.check_under(&rules::SHARDS_SERVED, cfg.finishes(&served, SERVED), || {
+    cfg.check_under(&rules::SHARDS_SERVED, cfg.finishes(&served, limit), || {
         format!(
-            "key {key:?} in shard {} is not served within {SERVED}, although the groups that it needs are \
+            "key {key:?} in shard {} is not served within {limit}, although the groups that it needs are \
              running: a group must hand over or serve each shard that it has, also while it waits for others",
             shard_of(key)
         )

@@ -32,7 +32,13 @@ impl Keys {
     /// Fails unless all keys have the right values.
     #[track_caller]
     pub(crate) fn check(&self, clerk: &mut TestClerk) {
-        for (key, value) in self.values.iter().enumerate() {
+        self.check_first(clerk, self.values.len());
+    }
+
+    /// Fails unless the first `count` keys have the right values.
+    #[track_caller]
+    pub(crate) fn check_first(&self, clerk: &mut TestClerk, count: usize) {
+        for (key, value) in self.values.iter().enumerate().take(count) {
             clerk.check(&key.to_string(), value);
         }
     }

@@ -1,8 +1,8 @@
 //! Moments at which a hand-over can go wrong, and which rarely occur by chance: answers that are lost while a
 //! shard moves, shards that arrive twice, leaders that crash at one step or another.
 //!
-//! No test depends on the content of the messages between groups, or on which group asks the other. Any
-//! message from one group to another belongs to a hand-over.
+//! No test depends on the format of the messages between groups, on which group asks the other, or on their
+//! falling silent after a hand-over.
 
 mod availability;
 mod configurations;

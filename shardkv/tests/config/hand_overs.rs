@@ -6,13 +6,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use labrpc::{Event, Network, Observer, Step};
+use labrpc::{Envelope, Event, Network, Observer, Step};
 use labtest::{Run, observe};
 use parking_lot::Mutex;
 use shardctrler::SHARDS;
 
-use super::limits::{DELETION, SERVED};
-use super::{Config, End, Letter, TestClerk, shard_of};
+use super::limits::{DELETION, HEALTHY, SERVED};
+use super::{Config, Letter, ROUND_GAP_MS, SETTLED_MS, TestClerk, shard_of};
 
 /// How long a test waits for a stage that it only prepares.
 const PATIENCE: Duration = SERVED.duration();
@@ -20,28 +20,44 @@ const PATIENCE: Duration = SERVED.duration();
 /// Time between two looks at the disks.
 const DISK_POLL: Duration = Duration::from_millis(500);
 
-/// The time of the last message from one group to another.
+/// Time between two looks at the messages between groups.
+const SILENCE_POLL: Duration = Duration::from_millis(10);
+
+/// The time of the last message of a hand-over.
 pub(super) struct LastContact {
     run: Run,
     /// Only observers lock this field.
     sent: Mutex<Duration>,
+    /// A text in the shard that moves next, if the groups keep calling each other between hand-overs. Their messages
+    /// then count only from the first one that contains it.
+    awaited: Mutex<Option<String>>,
 }
 
 impl LastContact {
     pub(super) fn watch(run: &Run, network: &Network) -> Arc<LastContact> {
-        let contact = Arc::new(LastContact { run: run.clone(), sent: Mutex::default() });
+        let contact =
+            Arc::new(LastContact { run: run.clone(), sent: Mutex::default(), awaited: Mutex::default() });
         network.observe(contact.clone());
         contact
+    }
+
+    /// Whether a message belongs to a hand-over. It may be asked more than once for each message.
+    pub(super) fn is_of_hand_over(&self, envelope: &Envelope<'_>) -> bool {
+        let has = |text: &mut String| {
+            envelope.bytes.is_some_and(|bytes| bytes.windows(text.len()).any(|part| part == text.as_bytes()))
+        };
+        Letter::of(envelope).is_between_groups()
+            && observe(|| {
+                let mut awaited = self.awaited.lock();
+                awaited.take_if(has);
+                awaited.is_none()
+            })
     }
 }
 
 impl Observer for LastContact {
     fn observe(&self, event: &Event<'_>) {
-        if event.step != Step::Sent {
-            return;
-        }
-        let Letter { from, to, .. } = Letter::of(&event.envelope);
-        if matches!((from, to), (End::Member(from, _), End::Member(to, _)) if from != to) {
+        if event.step == Step::Sent && self.is_of_hand_over(&event.envelope) {
             observe(|| *self.sent.lock() = self.run.elapsed());
         }
     }
@@ -86,13 +102,41 @@ impl Config {
         observe(|| *self.last_contact.sent.lock()) > time
     }
 
-    /// Waits until no group has called another for `ms`. A hand-over goes on after its shard has arrived, because the
-    /// old copy must be deleted. Returns false if the calls do not end, and the run then counts as not exercised.
+    /// Waits until the groups have deleted the shards that have moved, because a group may take no further
+    /// configuration before that. Silence between the groups shows it. If they keep calling each other, the limit for a
+    /// deletion has passed by the end of the wait, so the test can go on in either case.
+    pub(crate) fn wait_for_deletions(&self) {
+        self.falls_silent(SETTLED_MS, DELETION.duration());
+    }
+
+    /// Lets the test tell the next hand-over from earlier ones. Its shard must contain `text`, which none had before.
+    ///
+    /// Usually the groups fall silent, and any later message between them belongs to the next hand-over. But they may
+    /// also repeat old messages for ever. The hand-over then begins with the first message that contains `text`.
+    pub(crate) fn expect_hand_over(&self, text: &str) {
+        observe(|| *self.last_contact.awaited.lock() = None);
+        if !self.falls_silent(ROUND_GAP_MS, HEALTHY.duration()) {
+            observe(|| *self.last_contact.awaited.lock() = Some(text.to_owned()));
+        }
+    }
+
+    /// Waits until no group has called another for `ms`. Returns false if the calls do not end, and the run then counts
+    /// as not exercised.
+    #[allow(dead_code, reason = "hidden tests may use it")]
     pub(crate) fn prepare_silence(&self, ms: u64) -> bool {
-        let is_silent =
-            || !self.groups_have_talked_since(self.elapsed().saturating_sub(Duration::from_millis(ms)));
-        self.prepare(PATIENCE, "the groups never stopped calling each other", || is_silent().then_some(()))
-            .is_some()
+        self.reached(self.falls_silent(ms, PATIENCE), "the groups never stopped calling each other")
+    }
+
+    /// Whether no group calls another for `ms`, at some time within `patience`.
+    fn falls_silent(&self, ms: u64, patience: Duration) -> bool {
+        let deadline = self.elapsed() + patience;
+        while self.groups_have_talked_since(self.elapsed().saturating_sub(Duration::from_millis(ms))) {
+            if self.elapsed() >= deadline {
+                return false;
+            }
+            self.sleep(SILENCE_POLL);
+        }
+        true
     }
 
     /// Demands that the disks are small within [`DELETION`]. Returns false if they are not. It calls `work` before each

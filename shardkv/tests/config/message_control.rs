@@ -39,6 +39,8 @@ pub(crate) struct Letter {
     pub(crate) to: End,
     pub(crate) kind: Kind,
     pub(crate) bytes: usize,
+    /// Whether it goes from one group to another, and is no idle repetition: see [`Config::expect_hand_over`].
+    pub(crate) is_of_hand_over: bool,
 }
 
 impl Letter {
@@ -48,11 +50,11 @@ impl Letter {
             to: End::of(Endpoint::of(envelope.to)),
             kind: envelope.kind,
             bytes: envelope.size(),
+            is_of_hand_over: false,
         }
     }
 
-    /// Whether the message goes from one group to another. Then it belongs to a hand-over, whatever its
-    /// content.
+    /// Whether the message goes from one group to another.
     pub(crate) fn is_between_groups(&self) -> bool {
         matches!((self.from, self.to), (End::Member(from, _), End::Member(to, _)) if from != to)
     }
@@ -73,7 +75,10 @@ impl Config {
 
     #[track_caller]
     fn decide_boxed(&self, decide: Box<dyn Fn(Letter) -> Fate + Send + Sync>) {
-        self.network().intercept(move |envelope| decide(Letter::of(envelope)));
+        let contact = self.last_contact.clone();
+        self.network().intercept(move |envelope| {
+            decide(Letter { is_of_hand_over: contact.is_of_hand_over(envelope), ..Letter::of(envelope) })
+        });
     }
 
     /// Like [`decide`](Config::decide): gives this fate to the messages for which `selects` returns true.

@@ -10,7 +10,7 @@ use labtest::rules;
 use super::{KEY, two_groups};
 use crate::appends;
 use crate::config::limits::{CATCH_UP, PAST_A_FAULT, SERVED};
-use crate::config::{Config, End, GROUPS, NO_SNAPSHOTS, Net, SETTLED_MS, members, shard_of, shard_test};
+use crate::config::{Config, End, GROUPS, NO_SNAPSHOTS, Net, members, shard_of, shard_test};
 use crate::load::Keys;
 
 /// Agreement is slow within the group that gives a shard away. Its log therefore has many requests after the
@@ -205,11 +205,10 @@ fn forty_changes_missed_4B() {
         let shard = shard_of(KEY);
         cfg.move_shard(shard, 101);
         clerk.put(KEY, "value");
-        // Group 101 may not go on before group 100 has deleted its copy.
-        let is_settled = cfg.prepare_silence(SETTLED_MS);
+        cfg.wait_for_deletions();
         cfg.phase("group 100 is down for forty changes");
         cfg.shut_down(100);
-        for round in cfg.rounds_in_time(if is_settled { 40 } else { 0 }) {
+        for round in cfg.rounds_in_time(40) {
             cfg.complete_move(shard, [102, 101][round % 2]);
         }
         cfg.start(100);

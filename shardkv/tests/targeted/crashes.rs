@@ -10,7 +10,7 @@ use labtest::{Run, rules};
 use super::{KEY, append_unanswered, two_groups};
 use crate::appends;
 use crate::config::limits::{PAST_A_FAULT, SERVED};
-use crate::config::{End, GROUPS, NO_SNAPSHOTS, Net, ROUND_GAP_MS, shard_test};
+use crate::config::{End, GROUPS, NO_SNAPSHOTS, Net, shard_test};
 use crate::load::Keys;
 
 /// A group has executed an append and cannot answer. It gives the shard away, but restarts from a snapshot
@@ -24,7 +24,7 @@ fn restart_on_the_way_4B() {
         clerk.put(KEY, "");
         for round in 0..4 {
             let (old, new) = (GROUPS[round % 2], GROUPS[(round + 1) % 2]);
-            cfg.prepare_silence(ROUND_GAP_MS);
+            cfg.expect_hand_over(&appends::text(0, round));
             cfg.phase(format!(
                 "group {old} executes an append and cannot answer; it hands the shard over and restarts"
             ));
@@ -115,15 +115,13 @@ fn taker_crashes_4B() {
         for round in 0..4 {
             let new = GROUPS[(round + 1) % 2];
             clerk.append(KEY, &appends::text(0, round));
-            cfg.prepare_silence(ROUND_GAP_MS);
+            cfg.expect_hand_over(&appends::text(0, round));
             let taker = cfg.leader(new);
             // After it gets the first message of the hand-over, it can no longer reach its group.
             let alone = Arc::new(AtomicBool::new(false));
             let is_alone = alone.clone();
             cfg.decide(move |letter| match (letter.from, letter.to) {
-                (End::Member(from, _), End::Member(to, server))
-                    if from != new && to == new && server == taker =>
-                {
+                (_, End::Member(_, server)) if letter.is_of_hand_over && server == taker => {
                     is_alone.store(true, Ordering::SeqCst);
                     Fate::Default
                 }
@@ -165,7 +163,7 @@ fn taker_crashes_last_4B() {
         for round in 0..6 {
             let (old, new) = (GROUPS[round % 2], GROUPS[(round + 1) % 2]);
             cfg.clerk().append(KEY, &appends::text(0, round));
-            cfg.prepare_silence(ROUND_GAP_MS);
+            cfg.expect_hand_over(&appends::text(0, round));
             let taker = cfg.leader(new);
             // Once the groups exchange messages, only this number of the leader's requests reach its own
             // group. Solutions need different numbers to pass the shard on. In one of the rounds, the other
@@ -173,7 +171,7 @@ fn taker_crashes_last_4B() {
             let most = 2 * (1 + round / 2);
             let (begun, sent) = (AtomicBool::new(false), AtomicUsize::new(0));
             cfg.decide(move |letter| {
-                if letter.is_between_groups() {
+                if letter.is_of_hand_over {
                     begun.store(true, Ordering::SeqCst);
                 }
                 let is_its = letter.is_within(new)
@@ -218,11 +216,11 @@ fn leaders_crash_at_each_step_4B() {
         for round in 0..8 {
             let (old, new) = (GROUPS[round % 2], GROUPS[(round + 1) % 2]);
             let (step, id) = (1 + round / 2, if round % 4 < 2 { old } else { new });
-            cfg.prepare_silence(ROUND_GAP_MS);
+            cfg.expect_hand_over(&appends::text(0, round));
             let seen = Arc::new(AtomicUsize::new(0));
             let (its, run) = (seen.clone(), Run::clone(cfg));
             cfg.decide(move |letter| {
-                if letter.is_between_groups() {
+                if letter.is_of_hand_over {
                     its.fetch_add(1, Ordering::SeqCst);
                     run.notify();
                 }

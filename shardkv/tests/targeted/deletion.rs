@@ -10,9 +10,7 @@ use labtest::rules;
 use super::{KEY, two_groups};
 use crate::appends;
 use crate::config::limits::{COPIES, DELETION, HEALTHY, SERVED};
-use crate::config::{
-    Config, End, GROUPS, NO_SNAPSHOTS, Net, SETTLED_MS, TestClerk, members, shard_of, shard_test,
-};
+use crate::config::{Config, End, GROUPS, NO_SNAPSHOTS, Net, TestClerk, members, shard_of, shard_test};
 use crate::lab_4b::keys_of;
 
 /// Two groups get shards from a third in the same change, and one of the two is down. The other must still
@@ -24,11 +22,8 @@ fn other_taker_is_down_4B() {
         cfg.join(&[100]);
         for (down, other) in [(101, 102), (102, 101)] {
             (0..10).for_each(|key| clerk.put(&key.to_string(), "here"));
-            // Groups that have given shards to group 100 may still have to delete them, and group 100 may
-            // wait for that.
-            if !cfg.prepare_silence(SETTLED_MS) {
-                return;
-            }
+            cfg.demand_all_shards();
+            cfg.wait_for_deletions();
             cfg.phase(format!("groups 101 and 102 join, and {down} is down: {other} gets its shards"));
             cfg.shut_down(down);
             let config = cfg.join(&[101, 102]);
