@@ -1,16 +1,20 @@
 //! Lab KV4: the store with versions on several servers, without snapshots.
 
 use kvsingle::{MAX_KEY_BYTES, MAX_VALUE_BYTES};
-use labkit::scenarios::{ReplicatedStore, one_partition};
+use labkit::scenarios::{ReplicatedStore, one_partition, remembers_leader};
 use labkit::versioned::scenarios;
 
 use crate::config::{NO_SNAPSHOTS, Net, kv_test};
 use crate::load::{self, Load};
 
-/// A put takes effect at the key's version, and only there.
+/// A put takes effect at the key's version, and only there. The clerk remembers the leader.
 #[test]
 fn versions_KV4() {
-    kv_test(3, Net::Near, NO_SNAPSHOTS, |cfg| scenarios::versions(&mut cfg.clerk()));
+    kv_test(3, Net::Near, NO_SNAPSHOTS, |cfg| {
+        let mut clerk = cfg.clerk();
+        scenarios::versions(&mut clerk);
+        remembers_leader(cfg, &mut clerk);
+    });
 }
 
 /// The clerk refuses keys and values above the limits.

@@ -12,11 +12,10 @@ use crate::load::{Keys, Writers};
 /// The pause between two changes, in milliseconds.
 const BETWEEN_CHANGES_MS: u64 = 200;
 
-/// The store is empty at first. Then any controller reads the first configuration.
+/// Any controller reads the first configuration.
 #[test]
 fn init_query_5A() {
     empty_test(|cfg| {
-        cfg.controller().query();
         cfg.init();
         cfg.controller().query();
     });
@@ -28,12 +27,10 @@ fn static_one_group_5A() {
     sharded_test(Net::Reliable, 1, NO_SNAPSHOTS, |cfg| {
         let mut clerk = cfg.clerk();
         let keys = Keys::sixty(&mut clerk, 0);
-        clerk.check_missing("no such key");
         keys.check(&mut clerk);
         cfg.phase("the leader crashes");
         cfg.shut_down(cfg.leader(1));
         keys.check(&mut clerk);
-        cfg.check_logs_trimmed(members(1), NO_SNAPSHOTS);
     });
 }
 
@@ -62,7 +59,6 @@ fn delete_basic_5A() {
         for _ in (0..100).take_while(|_| old.iter().any(|(server, old)| snapshot(*server) == *old)) {
             clerk.set(&Keys::first_of(shard), &"+".repeat(1000));
         }
-        cfg.check_logs_trimmed(members(gid), Some(LIMIT));
         members(gid).map(|server| cfg.snapshot_size(server)).max().unwrap_or(0)
     }
     sharded_test(Net::Near, 2, Some(LIMIT), |cfg| {
@@ -71,6 +67,7 @@ fn delete_basic_5A() {
         // A snapshot that was under way may lack the last keys, so the second one counts.
         fresh_snapshot(cfg, &mut clerk, 1);
         let before = fresh_snapshot(cfg, &mut clerk, 1);
+        cfg.reached(before > 0, "group 1 made no snapshot");
         cfg.join(2);
         // A follower may make a snapshot just before it applies the delete, so one look proves nothing.
         let (mut old, mut new) = (0, 0);
@@ -155,8 +152,8 @@ fn shutdown_5A() {
         let mut keys = Keys::sixty(&mut clerk, 0);
         cfg.join(2);
         cfg.join(3);
+        keys.check_outage(cfg, 2);
         keys.check_and_write(&mut clerk);
-        cfg.check_logs_trimmed((1..=3).flat_map(members), SNAPSHOTS);
         cfg.phase("all groups crash and are back");
         (1..=3).for_each(|gid| cfg.shut_down_group(gid));
         (1..=3).for_each(|gid| cfg.start_group(gid));

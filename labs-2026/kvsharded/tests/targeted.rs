@@ -7,14 +7,16 @@ use std::time::Duration;
 
 use kvsharded::{Config as Configuration, ConfigError, Gid, SHARDS};
 use kvsingle::{MAX_KEY_BYTES, MAX_VALUE_BYTES};
-use labkit::versioned::{PutError, scenarios};
+use labkit::versioned::{PutError, TestClerk, scenarios};
 use labkit::{ELECTION, Endpoint};
 use labrpc::{Fate, Notice};
 use labtest::{no_preempt, rules};
 use parking_lot::Mutex;
 
-use crate::config::{CONSTANT_SNAPSHOTS, Config, NO_SNAPSHOTS, empty_test, group_of, member, targeted_test};
-use crate::load::Keys;
+use crate::config::{
+    CONSTANT_SNAPSHOTS, Config, NO_SNAPSHOTS, SNAPSHOTS, empty_test, group_of, member, members, targeted_test,
+};
+use crate::load::{Keys, keys_in};
 
 /// The shard that moves in these tests.
 const MOVING: usize = 0;
@@ -23,11 +25,13 @@ const OF_FIRST: usize = 1;
 /// A shard that group 2 keeps.
 const OF_SECOND: usize = SHARDS - 1;
 
-/// Impossible configurations and oversized puts get errors, and leave no trace.
+/// Impossible configurations and oversized puts get errors, and leave no trace. A query of the empty store
+/// returns.
 #[test]
 fn wrong_use_5A() {
     empty_test(|cfg| {
         let mut controller = cfg.controller();
+        controller.query();
         let first = Configuration::first(vec![Endpoint::Server(1).to_string()]);
         let mut init = |config: &Configuration, error, why| {
             let result = controller.init_config(config);
@@ -95,11 +99,24 @@ fn check_refused(cfg: &Config, gid: Gid, shard: usize, why: &str) {
     }
 }
 
-/// A group refuses the shards that it never had, and those that it has given away.
+/// Gives each of the two groups 12,000 bytes of commands, which a log with a limit cannot keep.
+fn write_to_both_groups(clerk: &mut TestClerk) {
+    for shard in [OF_FIRST, OF_SECOND] {
+        let key = keys_in(shard, "filling").next().expect("the keys never end");
+        (0..40).for_each(|version| clerk.write(&key, &"+".repeat(300), version));
+    }
+}
+
+/// A group refuses the shards that it never had, and those that it has given away. Without
+/// `max_raft_state`, it makes no snapshots.
 #[test]
 fn absent_shards_5A() {
     targeted_test(NO_SNAPSHOTS, |cfg| {
-        Keys::in_shards(&mut cfg.clerk(), [OF_FIRST, OF_SECOND]);
+        let mut clerk = cfg.clerk();
+        Keys::in_shards(&mut clerk, [OF_FIRST, OF_SECOND]);
+        clerk.check_missing("no such key");
+        write_to_both_groups(&mut clerk);
+        cfg.check_logs_trimmed((1..=2).flat_map(members), NO_SNAPSHOTS);
         check_refused(cfg, 2, OF_FIRST, "never had that shard");
         check_refused(cfg, 1, OF_SECOND, "has given that shard away");
     });
@@ -151,13 +168,16 @@ fn late_calls_5A() {
     });
 }
 
-/// A server misses two moves, learns of them from a snapshot, and becomes the leader.
+/// The groups keep their logs short. A server misses two moves, learns of them from a snapshot, and becomes the leader.
 #[test]
 fn lagging_server_5A() {
     targeted_test(CONSTANT_SNAPSHOTS, |cfg| {
         let mut clerk = cfg.clerk();
         let mut keys = Keys::in_shards(&mut clerk, [MOVING, OF_FIRST, OF_SECOND]);
+        write_to_both_groups(&mut clerk);
         cfg.sleep_ms(300);
+        // An empty log may already exceed 8 times this test's `max_raft_state`, so the limit of the other tests applies.
+        cfg.check_logs_trimmed((1..=2).flat_map(members), SNAPSHOTS);
         let (_, [lagging, _]) = cfg.roles(1);
         cfg.phase(format!("server {lagging} is cut off while its group loses one shard and gets another"));
         cfg.cut_off(lagging);

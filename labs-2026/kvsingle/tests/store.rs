@@ -4,22 +4,34 @@ use std::time::Duration;
 
 use kvsingle::{Clerk, KvClient, MAX_KEY_BYTES, MAX_VALUE_BYTES};
 use labkit::Workers;
-use labkit::versioned::{Tally, keep_writing, scenarios};
+use labkit::versioned::{PutError, Tally, keep_writing, scenarios};
 use labtest::rules;
 
 use crate::config::limits::MEMORY;
 use crate::config::{Config, Net, server_test};
 
-/// A put takes effect at the key's version, and only there.
+/// A put creates a key with version 0, and with no other.
 #[test]
 fn reliable_put_KV2() {
-    server_test(Net::Reliable, |cfg| scenarios::versions(&mut cfg.clerk()));
+    server_test(Net::Reliable, |cfg| {
+        let mut clerk = cfg.clerk();
+        clerk.check_put("k", "first", 0, Ok(()), "version 0 creates a key");
+        clerk.check("k", "first", 1);
+        clerk.check_put("k", "first", 0, Err(PutError::Version), "the key exists, and has version 1");
+        clerk.check_put("other", "x", 1, Err(PutError::NoKey), "only version 0 creates a key");
+        clerk.check_missing("other");
+    });
 }
 
-/// The clerk refuses keys and values above the limits.
+/// The clerk refuses keys and values above the limits. The server refuses a version that is too high, and stores an
+/// empty value.
 #[test]
 fn too_large_KV2() {
-    server_test(Net::Reliable, |cfg| scenarios::limits(&mut cfg.clerk(), MAX_KEY_BYTES, MAX_VALUE_BYTES));
+    server_test(Net::Reliable, |cfg| {
+        let mut clerk = cfg.clerk();
+        scenarios::versions(&mut clerk);
+        scenarios::limits(&mut clerk, MAX_KEY_BYTES, MAX_VALUE_BYTES);
+    });
 }
 
 /// Of all clerks that put at one version, one succeeds.

@@ -23,11 +23,11 @@ fn basic_RSM4() {
             cfg.increment(&ALL, 1);
             cfg.check_copies();
         }
-        cfg.check_logs_trimmed(ALL, NO_SNAPSHOTS);
     });
 }
 
-/// A follower refuses operations, and every server refuses one that is too large.
+/// A follower refuses operations, and every server refuses one that is too large. Without `max_raft_state`,
+/// no server makes a snapshot.
 #[test]
 fn refusals_RSM4() {
     rsm_test(NO_SNAPSHOTS, |cfg| {
@@ -41,6 +41,9 @@ fn refusals_RSM4() {
             why,
         );
         cfg.submit_padded(leader, MAX_OP_BYTES / 10).succeeds();
+        cfg.increment(&ALL, 10);
+        cfg.check_copies();
+        cfg.check_logs_trimmed(ALL, NO_SNAPSHOTS);
 
         cfg.phase("a follower is asked");
         let follower = (cfg.leader() + 1) % 3;
@@ -156,6 +159,7 @@ fn restart_replay_RSM4() {
 }
 
 /// A server leads in two of its lives. It must not take an old command for the one that it has just submitted.
+/// At the end, `kill` must end all threads.
 #[test]
 fn restart_often_RSM4() {
     rsm_test(NO_SNAPSHOTS, |cfg| {
@@ -165,10 +169,13 @@ fn restart_often_RSM4() {
             cfg.restart_all();
         }
         cfg.increment(&ALL, 2);
+        kill_while_calls_wait(cfg);
+        cfg.sleep(THREADS_END.duration());
+        cfg.check_killed_threads_ended();
     });
 }
 
-/// `kill` ends all waiting calls and all threads.
+/// `kill` ends all waiting calls.
 #[test]
 fn shutdown_RSM4() {
     rsm_test(NO_SNAPSHOTS, |cfg| {
@@ -193,13 +200,10 @@ fn kill_while_calls_wait(cfg: &Config) {
     let (mut submits, _) = submit_to_a_cut_off_leader(cfg, 100);
     cfg.phase("all servers are killed");
     submits.extend(ALL.map(|server| cfg.kill_and_submit(server)));
-    let deadline = cfg.elapsed() + THREADS_END.duration();
     let (demand, why) = (cfg.demand(THREADS_END), format!("the server was killed {THREADS_END} ago"));
     for submit in submits {
         submit.check_error(SubmitError::WrongLeader, &demand, &why);
     }
-    cfg.sleep(deadline.saturating_sub(cfg.elapsed()));
-    cfg.check_killed_threads_ended();
 }
 
 /// Snapshots keep the log short, and the servers continue from them after a restart.

@@ -94,8 +94,12 @@ pub fn deposed_leader<N: Node>(
     };
     testbed.phase(format!("server {outsider} is cut off, and its term rises"));
     testbed.set_group_links(outsider, false);
-    let can_depose =
-        prepare("the term of a server that was cut off did not rise", &|| term(outsider) > term(leader));
+    // With pre-vote (thesis, section 9.6), the term stays. The follower must then depose the leader, before the clerk
+    // gives up waiting. So its clock runs fast.
+    let has_risen = (0..300).any(|_| {
+        testbed.sleep(ELECTION / 100);
+        term(outsider) > term(leader)
+    });
     let version = clerk.version(key);
 
     testbed.phase(format!("server {follower} receives a put, but the leader does not learn that"));
@@ -109,6 +113,9 @@ pub fn deposed_leader<N: Node>(
                 .then_some(Fate::Drop(Notice::AtOnce))
         },
     );
+    if !has_risen {
+        testbed.set_drift(follower, 9_000_000);
+    }
     let saved = || testbed.cluster().disk(follower).state_size();
     let (saved_before, old_term, written) = (saved(), term(leader), key.to_owned());
     let put = testbed.spawn("put", move || {
@@ -117,10 +124,17 @@ pub fn deposed_leader<N: Node>(
     });
     prepare("the leader did not pass the put on", &|| saved() != saved_before);
 
-    testbed.phase(format!("server {outsider} returns, and its term deposes the leader"));
+    testbed.phase(format!("server {outsider} returns, and the leader is deposed"));
+    if !has_risen {
+        rules.add(Priority::High, format!("drop each request of server {leader}"), move |message| {
+            let is_its = message.kind == Kind::Request && Endpoint::of(message.from).server() == Some(leader);
+            is_its.then_some(Fate::Drop(Notice::AtOnce))
+        });
+    }
     testbed.set_group_links(outsider, true);
-    if can_depose {
-        prepare("the leader was not deposed", &|| term(leader) > old_term);
+    prepare("the leader was not deposed", &|| term(leader) > old_term);
+    if !has_risen {
+        testbed.set_drift(follower, 0);
     }
     rules.clear();
     let mut clerk = put.join();
