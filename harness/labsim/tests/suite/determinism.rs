@@ -396,3 +396,29 @@ fn randomised_statics_are_noticed() {
         assert!(!crate::common::again("determinism::locks", &[]).text.contains("address randomisation"));
     }
 }
+
+/// Part of the test below.
+#[test]
+fn address_on_a_stack() {
+    if crate::common::is_inner() {
+        let address = || {
+            let variable = 0_u8;
+            std::hint::black_box(&raw const variable).addr()
+        };
+        let report =
+            labsim::run(labsim::Options::new(1), move || (address(), thread::spawn(address).join().unwrap()));
+        let (first, second) = report.result.unwrap();
+        println!("\naddresses={first:x},{second:x}");
+    }
+}
+
+/// Versions of the C library keep different amounts of data at the top of a stack. A setting of glibc imitates that.
+#[test]
+#[cfg(all(simulated, target_arch = "x86_64"))]
+fn addresses_on_stacks_do_not_depend_on_the_c_library() {
+    let [usual, larger] = [512, 2048].map(|bytes| {
+        let setting = format!("glibc.rtld.optional_static_tls={bytes}");
+        crate::common::inner("determinism::address_on_a_stack", &[("GLIBC_TUNABLES", &setting)])
+    });
+    assert_eq!(usual.value("addresses"), larger.value("addresses"));
+}

@@ -20,6 +20,7 @@ use std::sync::atomic::{AtomicI32, AtomicUsize, Ordering};
 
 use super::handover::{Baton, Kind};
 use super::raw::{self, PAGE, real};
+use super::stack_top::call_below_reserve;
 use crate::platform::give_up::give_up;
 
 /// Far from the addresses where the kernel puts executables (0x55..), libraries and stacks (0x7f..) on
@@ -79,7 +80,7 @@ impl Carrier {
             libc::pthread_attr_init(attributes.as_mut_ptr());
             libc::pthread_attr_setstack(attributes.as_mut_ptr(), stack.start as *mut c_void, stack.size);
             let error =
-                real(&mut pthread, attributes.as_ptr(), carry, ptr::from_ref(carrier).cast_mut().cast());
+                real(&mut pthread, attributes.as_ptr(), begin, ptr::from_ref(carrier).cast_mut().cast());
             libc::pthread_attr_destroy(attributes.as_mut_ptr());
             error
         };
@@ -110,9 +111,17 @@ impl Carrier {
     }
 }
 
-/// Executes the threads of a carrier, on its own stack.
-extern "C" fn carry(carrier: *mut c_void) -> *mut c_void {
+/// The first function of a carrier's kernel thread.
+extern "C" fn begin(carrier: *mut c_void) -> *mut c_void {
     // SAFETY: `create` passes a carrier.
+    let Stack { start, size } = unsafe { (*carrier.cast::<Carrier>()).stack };
+    call_below_reserve(start, size, carry, carrier);
+    ptr::null_mut()
+}
+
+/// Executes the threads of a carrier, on its own stack.
+extern "C" fn carry(carrier: *mut c_void) {
+    // SAFETY: `begin` passes a carrier.
     let carrier: &'static Carrier = unsafe { &*carrier.cast() };
     carrier.kernel_id.store(raw::thread_id(), Ordering::Relaxed);
     if carrier.is_first || carrier.kind == Kind::Futex {
@@ -127,7 +136,6 @@ extern "C" fn carry(carrier: *mut c_void) -> *mut c_void {
     while let Some(body) = carrier.next.take() {
         body();
     }
-    ptr::null_mut()
 }
 
 /// Gives the calling kernel thread, which executes threads of a run, a stack for signal handlers. It is large

@@ -17,6 +17,7 @@ pub(super) mod raw;
 #[cfg(target_arch = "x86_64")]
 mod read_sites;
 pub(super) mod signal_heap;
+mod stack_top;
 #[cfg(target_arch = "x86_64")]
 mod unlock_breakpoints;
 #[cfg(target_arch = "aarch64")]
