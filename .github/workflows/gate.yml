@@ -1,4 +1,5 @@
-# Everything that must pass before a change lands.
+# Everything that must pass before a change lands. System and compiler are fixed, because a new lint or library would
+# otherwise fail every change. The workflows `weekly` and `systems` try the newest ones.
 name: gate
 on:
   pull_request:
@@ -10,14 +11,14 @@ permissions:
 jobs:
   gate:
     if: github.event.repository.visibility == 'public' || vars.RUN_CHECKS == 'true'
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v7
         with:
           # The solutions of earlier releases must still pass.
           fetch-depth: 0
-      - run: rustup update stable && rustup default stable
+      - run: rustup toolchain install 1.95.0 --component clippy,rustfmt && rustup default 1.95.0
       # `make check_handout` tries the lints that students will get next.
       - run: rustup toolchain install nightly --profile minimal
       - uses: mamba-org/setup-micromamba@v3

@@ -36,6 +36,19 @@ jobs:
       - run: make check_release WITHOUT=check_aarch64 | tee "$GITHUB_STEP_SUMMARY"
         # With `pipefail`.
         shell: bash
+  # The gate has a fixed compiler. This shows what the newest one objects to.
+  newest_rust:
+    if: github.event.repository.visibility == 'public' || vars.RUN_CHECKS == 'true'
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          fetch-depth: 0
+      - run: rustup update stable && rustup default stable
+      - uses: mamba-org/setup-micromamba@v3
+      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - run: .ci/run
   aarch64:
     if: github.event.repository.visibility == 'public' || vars.RUN_CHECKS == 'true'
     runs-on: ubuntu-24.04-arm

@@ -14,6 +14,9 @@ def angled(parts: Iterable[str]) -> str:
 def outside_name(item: Item) -> str:
     """The name of an item that the workspace does not export. It omits inner modules, because those change."""
     crate, *modules, name = item.definition if len(item.definition) > 1 else ("crate", *item.definition)
+    if crate == "alloc" and modules[:1] == ["rcs"]:
+        # Newer compilers define `Arc` and `Rc` in this private module.
+        modules = ["sync" if modules[1:2] == ["arc"] else "rc"]
     return "::".join(["std", *modules[:1], name] if crate in ("core", "alloc", "std") else [crate, name])
 
 

@@ -1,6 +1,7 @@
 """Tries the check on two releases of a small workspace, with the installed rustdoc. Each case is a module."""
 
 import os
+import re
 import subprocess
 import tempfile
 import unittest
@@ -124,6 +125,16 @@ class Check(unittest.TestCase):
             file.write_text(wrong)
             with self.assertRaisesRegex(Unreadable, reason):
                 listing_of(Crates([file]), {})
+
+    def test_the_library_may_move_its_shared_pointers(self) -> None:
+        types = "std::sync::Arc<u8>, std::sync::Weak<u8>, std::rc::Rc<u8>, std::rc::Weak<u8>"
+        self.check(f"pub fn f(_: ({types})) {{}}", "--write")
+        file = self.tree / "target/doc/top.json"
+        for arc, rc in [('"sync"', '"rc"'), ('"rcs","arc"', '"rcs","rc"')]:
+            text = re.sub(r'\["alloc",("sync"|"rcs","arc"),', f'["alloc",{arc},', file.read_text())
+            file.write_text(re.sub(r'\["alloc",("rc"|"rcs","rc"),', f'["alloc",{rc},', text))
+            self.assertIn(f'["alloc",{arc},"Arc"]', file.read_text())
+            self.assertIn(types, str(listing_of(Crates([file]), {})))
 
     def test_a_damaged_listing_is_refused(self) -> None:
         self.assertRaises(Unreadable, read, self.listing)

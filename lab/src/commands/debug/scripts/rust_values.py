@@ -41,7 +41,7 @@ UNREADABLE = "<cannot be read>"
 READ_ERRORS = (RuntimeError, ArithmeticError, LookupError, AttributeError, TypeError, ValueError, MemoryError)
 # The name of a pointer to `[T]` or `str`, which may follow the counts of an `Arc` or an `Rc`.
 SLICE = re.compile(
-    r"(&(mut )?|\*(const|mut) |alloc::boxed::Box<)(?P<counted>alloc::\w+::(Arc|Rc)Inner<)?(\[|(?P<str>str\b))"
+    r"(&(mut )?|\*(const|mut) |alloc::boxed::Box<)(?P<counted>alloc::(\w+::)+(Arc|Rc)Inner<)?(\[|(?P<str>str\b))"
 )
 
 
