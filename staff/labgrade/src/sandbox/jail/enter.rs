@@ -148,7 +148,10 @@ fn build_root(jail: &Jail, user_namespace: bool) -> io::Result<()> {
         let at = within(Path::new("/proc"));
         if let Err(error) = mount(Some("proc"), &at, Some("proc"), flags, none) {
             if !user_namespace {
-                return Err(error.into());
+                return Err(io::Error::other(format!(
+                    "/proc cannot be mounted: {error}. A container engine without root needs \
+                     --security-opt=systempaths=unconfined"
+                )));
             }
             // The kernel refuses a new `/proc` if parts of the old one are hidden. The old one shows no more than
             // before.

@@ -138,6 +138,8 @@ impl Strength {
             let mut jail = Jail::of(strength, &["/usr/bin/true"], Path::new("/"));
             jail.readable = system_libraries();
             jail.readable.push(PathBuf::from("/usr/bin"));
+            // A system may allow namespaces and yet refuse the `/proc` that a build needs in them.
+            jail.whole_proc = strength == Strength::Namespaces;
             jail.run(Stdio::null(), Duration::from_secs(20))
         };
         let mut why = "as was asked for".to_owned();
