@@ -25,6 +25,16 @@ pub fn cargo() -> OsString {
     env::var_os("CARGO").unwrap_or_else(|| OsString::from("cargo"))
 }
 
+/// The command that builds a suite. It lacks the variables that switch incremental compilation, as `CI` does from Cargo
+/// 1.99 on. They change what is inlined, so a seed would give another run than in the grader.
+pub(crate) fn cargo_for_suite() -> Command {
+    let mut command = Command::new(cargo());
+    for name in ["CI", "TF_BUILD", "CARGO_INCREMENTAL", "CARGO_BUILD_INCREMENTAL"] {
+        command.env_remove(name);
+    }
+    command
+}
+
 /// Where cargo puts the compiler's messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Diagnostics {
@@ -62,8 +72,7 @@ pub(crate) fn build_shown_with(
     options: &[String],
 ) -> Result<PathBuf, BuildError> {
     build_suite(package, Diagnostics::Rendered, |arguments| {
-        let mut command = Command::new(cargo());
-        let built = command
+        let built = cargo_for_suite()
             .args(arguments)
             .args(options)
             .current_dir(root)

@@ -2,11 +2,11 @@
 
 use std::io::{BufRead as _, BufReader, Read as _};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 use std::thread;
 
 use crate::course::labs::Package;
-use crate::engine::builder::{BuildError, Diagnostics, build_suite, cargo};
+use crate::engine::builder::{BuildError, Diagnostics, build_suite, cargo_for_suite};
 use crossbeam_channel::{Receiver, select, unbounded};
 
 /// The reason why there is no suite.
@@ -31,7 +31,7 @@ pub(crate) fn build(root: &Path, package: Package, stop: &Receiver<()>) -> Resul
 
 /// Returns the standard output of cargo.
 fn run_cargo(arguments: &[&str], root: &Path, stop: &Receiver<()>) -> Result<String, NotBuilt> {
-    let mut command = Command::new(cargo());
+    let mut command = cargo_for_suite();
     command
         .args(arguments)
         .current_dir(root)
