@@ -44,7 +44,9 @@ pub(crate) fn check(version: &str) -> Result<(), String> {
 /// Makes rustup and the dev container use this version in everything that is made from the clone's `files`.
 pub(crate) fn pin(files: &mut Files, version: &str) {
     let text = format!(
-        "# Your course's compiler, which the grader uses too.\n[toolchain]\nchannel = \"{version}\"\n"
+        "# Your course's compiler, which the grader uses too.\n[toolchain]\nchannel = \"{version}\"\n\
+         # An editor's own rust-analyzer supports only recent compilers.\n\
+         components = [\"rust-analyzer\", \"rust-src\"]\n"
     );
     files.insert(format!("{HANDOUT}{TOOLCHAIN}"), text.into_bytes().into());
     if let Some(settings) = files.get_mut(DEV_CONTAINER) {
@@ -64,6 +66,13 @@ pub(crate) fn of_tree(root: &Path) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_gate_uses_the_tested_compiler() {
+        let gate =
+            read_text(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../.github/workflows/gate.yml")).unwrap();
+        assert!(gate.contains(&format!("rustup default {TESTED}\n")), "{gate}");
+    }
 
     #[test]
     fn only_a_newer_compiler_gets_a_note() {

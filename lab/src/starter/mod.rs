@@ -134,6 +134,11 @@ pub fn for_grader(course: &Files) -> Result<Files, StarterError> {
     let mut tree = with_sources(course, &sources, &[OF_DOCS, OF_MODEL])?;
     // The staff's settings for Cargo may name programs that the image lacks.
     tree.remove(".cargo/config.toml");
+    // The image has no editor, and may lack the network with which rustup would add that editor's components.
+    manifests::edit(&mut tree, allow_list::TOOLCHAIN, |settings, _| {
+        let toolchain = settings.get_mut("toolchain").and_then(toml_edit::Item::as_table_like_mut);
+        toolchain.map(|toolchain| toolchain.remove("components"));
+    })?;
     Ok(tree)
 }
 

@@ -296,10 +296,15 @@ fn an_editor_is_sent_to_the_dev_container_which_installs_the_command() {
     let script = "#!/bin/sh\n[ $1 = lab ] && LAB_CONTAINER=docker exec \"$OWN\" \"$@\"\necho \"$@\"\n";
     fs::write(&cargo, script).unwrap();
     fs::set_permissions(&cargo, fs::Permissions::from_mode(0o755)).unwrap();
+    std::os::unix::fs::symlink("/bin/mkdir", place.path().join("mkdir")).unwrap();
     let shell = |line: &str, own: &str| {
         run(&tree, Command::new("/bin/sh").args(["-c", line]).env("PATH", place.path()).env("OWN", own), "")
     };
     let settings = fs::read_to_string(tree.join(".devcontainer/devcontainer.json")).unwrap();
+    assert!(
+        !settings.contains("${local"),
+        "a clone in a volume has no local folder, and two can have one name"
+    );
     let settings: String = settings.lines().filter(|line| !line.trim().starts_with("//")).collect();
     let settings: serde_json::Value = serde_json::from_str(&settings).unwrap();
     let installed = env!("CARGO_BIN_EXE_cargo-lab");
@@ -309,6 +314,10 @@ fn an_editor_is_sent_to_the_dev_container_which_installs_the_command() {
             ["initializeCommand", "postStartCommand"].map(|it| shell(settings[it].as_str().unwrap(), own));
         assert_eq!((outside.1, inside.1), (Some(0), Some(0)), "{outside:?} {inside:?}");
         assert_says(&(outside.0 + &inside.0), &[expected]);
+        // The engine would make these for root.
+        for directory in ["target/debug", "target/lab-reports"] {
+            fs::remove_dir(tree.join(directory)).unwrap();
+        }
     }
     assert_eq!(run(&tree, Command::new("git").args(["status", "--short"]), "").0, "");
     let (said, code) = shell("cargo lab debug crash_L0 1 --prepare", installed);

@@ -128,6 +128,9 @@ fn the_compiler_reaches_the_package_its_trees_and_their_dev_containers() {
     // Students make their trees from the package.
     let tree = starter::tree(&package, Syllabus::DEFAULT, None).unwrap();
     assert!(String::from_utf8_lossy(&tree[".devcontainer/devcontainer.json"]).contains("rust:1.90.1-"));
+    let toolchain = |files: &Files| String::from_utf8_lossy(&files["rust-toolchain.toml"]).into_owned();
+    assert!(toolchain(&tree).contains("\ncomponents = [\"rust-analyzer\", \"rust-src\"]\n"));
+    assert!(toolchain(&starter::for_grader(&files).unwrap()).ends_with("\nchannel = \"1.90.1\"\n"));
     for mut made in [tree, package] {
         let place = tempfile::tempdir().unwrap();
         made.retain(|name, _| name.ends_with(".toml"));
