@@ -203,12 +203,77 @@ fn mirrors_and_proxies_reach_the_container() {
         ("LAB_IMAGE", "mirror.test/rust"),
         ("https_proxy", "http://127.0.0.1:7890"),
         ("HTTP_PROXY", "http://me:private@proxy.test:80"),
-        ("INSIDE", r#"cat "$(outside /usr/local/cargo/config.toml)""#),
+        (
+            "INSIDE",
+            r#"cat "$(outside /usr/local/cargo/config.toml)" "$(outside /cargo-lab-outside)/proxies""#,
+        ),
     ];
     let said = laptop.lab(&set, "container cargo fetch", 0);
-    assert_says(&said, &["--env https_proxy=http://host.docker.internal:7890 ", "--env HTTP_PROXY "]);
+    assert_says(
+        &said,
+        &["--env-file=", "\nhttps_proxy=http://host.docker.internal:7890\n", "--env HTTP_PROXY "],
+    );
     assert_says(&said, &[" mirror.test/rust:1.", "directory = \"~/bin\"", "source=~/bin,"]);
     assert!(!said.contains("private"), "{said}");
+}
+
+/// Regression test: the address of a proxy on this machine was an argument of the engine.
+#[test]
+fn the_password_of_a_local_proxy_is_on_no_command_line() {
+    let laptop = Laptop::with(&["docker"]);
+    let set = [("https_proxy", "http://me:private@localhost:80"), ("http_proxy", "http://localhost:81")];
+    let said = laptop.lab(&set, "debug a_2A", 0);
+    assert_says(&said, &["--secret=id=proxies,", "RUN --mount=type=secret", "--env-file="]);
+    assert_says(&said, &["--build-arg http_proxy=http://host.docker.internal:81"]);
+    assert!(!said.contains("private"), "{said}");
+}
+
+/// Regression test: `container ls /usr/local/cargo` showed the directory outside, and `rm` would have removed it.
+#[test]
+fn any_command_gets_the_system_directories_of_the_container() {
+    let laptop = Laptop::with(&["docker"]);
+    let mounts = |said: &str| said.matches("--mount ").count();
+    let usual = mounts(&laptop.lab(&[], "container true", 0));
+    for words in [
+        "/ /usr/local/cargo --file=/etc/hosts",
+        "/var /var/lib/dpkg /tmp/../usr",
+        "/a-pattern/d target/debug",
+    ] {
+        let said = laptop.lab(&[], &format!("container ls {words}"), 0);
+        assert!(said.ends_with(&format!(" ls {words}\n")) && mounts(&said) == usual, "{said}");
+    }
+    let own = laptop.tree.with_file_name("bin");
+    for path in [own.to_str().unwrap(), "../bin"] {
+        assert_says(&laptop.lab(&[], &format!("container ls {path}"), 0), &["source=~/bin,", " ls ~/bin\n"]);
+    }
+}
+
+/// Regression test: results below `target` went to the volume, where the user could not see them.
+#[test]
+fn our_commands_write_below_the_target_outside() {
+    let laptop = Laptop::of_teacher(&["docker"]);
+    let mount = r#""source=~/X, Y/target",target=/host/target "#;
+    for (words, inside) in
+        [("--out target/a/b", "--out /host/target/a/b"), ("--out=./target", "--out=/host/target")]
+    {
+        let said = laptop.lab(&[], &format!("grade {words} --work target/grade"), 0);
+        assert_says(&said, &[mount, &format!(" -- grade {inside} --work target/grade\n")]);
+    }
+    for line in ["run target", "play target/lab-reports/story.txt"] {
+        let said = laptop.lab(&[], line, 0);
+        assert!(said.contains(&format!(" -- {line}\n")) && !said.contains(mount), "{said}");
+    }
+}
+
+#[test]
+fn each_engine_lifts_the_limits_that_would_stop_tests_or_grader() {
+    for (engine, option) in [("docker", "systempaths=unconfined"), ("podman", "unmask=/proc/*")] {
+        let laptop = Laptop::of_teacher(&[engine]);
+        assert_says(&laptop.lab(&[], "grade --prepare", 0), &[option]);
+        let said = laptop.lab(&[], "run 2A", 0);
+        assert_says(&said, &["--pids-limit=-1", "label=disable"]);
+        assert!(!said.contains(option), "{said}");
+    }
 }
 
 #[test]

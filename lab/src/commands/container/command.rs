@@ -14,7 +14,8 @@ use crate::system::files::naming;
 
 /// Runs any command in the tests' container, or removes its builds
 ///
-/// Where tests need no container, as on Linux, the command runs directly. See docs/install.md.
+/// A path in a system directory, such as /usr or /etc, means the container's file. Any other path means yours, and its
+/// directory is shared. Where tests need no container, as on Linux, the command runs directly. See docs/install.md.
 ///
 /// Exit code: that of the command, or 2 if it could not be started.
 #[derive(Debug, clap::Args)]

@@ -8,6 +8,7 @@ use std::{env, fs, io};
 use labsim_protocol::Platform;
 
 use super::engine::Engine;
+use super::proxies::{Proxies, private_directory};
 use super::settings;
 use crate::course::{compiler, staff_file};
 use crate::system::files::fingerprint;
@@ -62,13 +63,11 @@ pub(super) fn prepare(engine: Engine, rust: &str, gdb: Gdb) -> io::Result<String
         return Ok(plain);
     }
     eprintln!("Adding gdb to the container's image: this happens once, and needs the network.");
-    let context = tempfile::tempdir()?;
-    fs::write(context.path().join("Dockerfile"), format!("FROM {plain}\nRUN {INSTALL}\n"))?;
+    let (context, secrets) = (tempfile::tempdir()?, private_directory(&env::temp_dir())?);
+    let (options, with_proxies) = Proxies::of_user(engine).for_build(secrets.path())?;
+    fs::write(context.path().join("Dockerfile"), format!("FROM {plain}\nRUN {with_proxies}{INSTALL}\n"))?;
     let mut build = engine.command();
-    build.args(["build", "--tag", &with_gdb]);
-    for proxy in settings::proxies(engine) {
-        build.args(["--build-arg", &proxy]);
-    }
+    build.args(["build", "--tag", &with_gdb]).args(options);
     match build.arg(context.path()).stdin(Stdio::null()).stdout(io::stderr()).status()?.success() {
         true => Ok(with_gdb),
         false if gdb == Gdb::Useful => Ok(plain),

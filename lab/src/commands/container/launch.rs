@@ -8,14 +8,13 @@ use std::{env, fs};
 
 use super::engine::Engine;
 use super::image::{self, Gdb};
-use super::mounts::Mounts;
+use super::mounts::{Mounts, SHARED};
+use super::proxies::{Proxies, private_directory};
 use super::{OUTSIDE, REPORTS, browser, settings, volumes};
 use crate::commands::play::server::{PUBLISHED, free_port};
 use crate::course::{compiler, staff_file};
 use crate::system::{git, signals};
 
-/// The parts of a tree's `target` that are the same inside and outside, because commands name their files.
-const SHARED: [&str; 2] = [REPORTS, "target/lab-stress"];
 /// Cargo's directory in the image.
 const CARGO_HOME: &str = "/usr/local/cargo";
 /// The exit code of Cargo after any error, and of a program that panics.
@@ -24,14 +23,21 @@ const CARGO_FAILED: u8 = 101;
 const REQUESTS: &str = "/cargo-lab-outside";
 /// Shared files belong to another user than the container's, and git would refuse to list them.
 const TRUSTED_BY_GIT: [&str; 2] = ["GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=safe.directory"];
-/// The options with which the grader can make namespaces, as root can on Linux. The code under test gets no
-/// capabilities, and the policy limits its processes.
-const FOR_JAIL: [&str; 4] = [
-    "--cap-add=SYS_ADMIN",
-    "--security-opt=apparmor=unconfined",
+/// The options of every container.
+const USUAL: [&str; 6] = [
+    "--rm",
+    "--init",
+    "--interactive",
+    // The tests switch off address space randomisation, which the default seccomp filter forbids.
+    "--security-opt=seccomp=unconfined",
+    // SELinux would deny access to the shared directories.
     "--security-opt=label=disable",
+    // Podman's default is 2,048, and one run may have hundreds of threads. The grader has a limit of its own.
     "--pids-limit=-1",
 ];
+/// The options with which the grader can make namespaces, as root can on Linux. The code under test gets no
+/// capabilities.
+const FOR_JAIL: [&str; 2] = ["--cap-add=SYS_ADMIN", "--security-opt=apparmor=unconfined"];
 
 pub(crate) struct Container {
     engine: Engine,
@@ -57,7 +63,7 @@ impl Container {
             mounts.bind(&root.join(part), &format!("{tree}/{part}"));
         }
         mounts.volume(volumes::CRATES, &format!("{CARGO_HOME}/registry"));
-        let mut variables = settings::variables(engine, &mut mounts)?;
+        let mut variables = settings::variables(&mut mounts)?;
         variables.extend(TRUSTED_BY_GIT.map(String::from));
         variables.extend([format!("GIT_CONFIG_VALUE_0={tree}"), format!("{OUTSIDE}={REQUESTS}")]);
         // Otherwise rustup would prefer the tree's compiler to that of a seed.
@@ -93,10 +99,12 @@ impl Container {
 
     pub(crate) fn allow_jail(&mut self) {
         self.options.extend(FOR_JAIL.map(String::from));
-        // Podman usually runs in a user namespace, where Linux refuses a new `/proc` while parts of the old are hidden.
-        if self.engine == Engine::Podman {
-            self.options.push("--security-opt=unmask=/proc/*".into());
-        }
+        // An engine without root runs in a user namespace. There, Linux refuses a new `/proc` while parts of the old
+        // are hidden. Podman also knows Docker's option, in case it is installed under that name.
+        self.options.push(match self.engine {
+            Engine::Docker => "--security-opt=systempaths=unconfined".into(),
+            Engine::Podman => "--security-opt=unmask=/proc/*".into(),
+        });
     }
 
     /// The path of the tree in the container.
@@ -117,15 +125,19 @@ impl Container {
         Ok(())
     }
 
-    /// Like [`run`](Container::run), for a `cargo run` of our own program `name`. Returns an error in place of Cargo's
-    /// exit code for a failed build, which none of our commands has.
+    /// Like [`run`](Container::run), for a `cargo run` of our own program `name`, to which every path means a file
+    /// outside. Returns an error in place of Cargo's exit code for a failed build, which none of our commands has.
     pub(crate) fn build_and_run(
-        self,
+        mut self,
         name: &str,
         cargo: &[&str],
         arguments: &[OsString],
     ) -> io::Result<ExitCode> {
-        match self.run(cargo, arguments)? {
+        let previous = [None].into_iter().chain(arguments.iter().map(Some));
+        let words =
+            arguments.iter().zip(previous).map(|(word, previous)| self.mounts.of_our_command(word, previous));
+        let arguments = words.collect::<io::Result<Vec<_>>>()?;
+        match self.start(cargo, &arguments)? {
             CARGO_FAILED => {
                 Err(io::Error::other(format!("{name} does not build, or has panicked; see above")))
             }
@@ -135,24 +147,26 @@ impl Container {
 
     /// Runs `program` with the user's `arguments`, which may name files outside. Blocks, and returns the exit code.
     pub(crate) fn run(mut self, program: &[&str], arguments: &[OsString]) -> io::Result<u8> {
-        let arguments =
-            arguments.iter().map(|word| self.mounts.argument(word)).collect::<io::Result<Vec<_>>>()?;
-        let mut private = tempfile::Builder::new();
+        let words = arguments.iter().map(|word| self.mounts.of_any_command(word));
+        let arguments = words.collect::<io::Result<Vec<_>>>()?;
+        self.start(program, &arguments)
+    }
+
+    /// Runs `program` with `arguments` that are valid inside.
+    fn start(mut self, program: &[&str], arguments: &[OsString]) -> io::Result<u8> {
         // The settings may have a proxy's password, and a request the ticket of `play`.
-        #[cfg(unix)]
-        private.permissions(std::os::unix::fs::PermissionsExt::from_mode(0o700));
-        let requests = private.prefix("container-").tempdir_in(self.root.join("target"))?;
+        let requests = private_directory(&self.root.join("target"))?;
         self.mounts.bind(requests.path(), REQUESTS);
         if let Some(file) = settings::of_cargo(self.engine, &mut self.mounts, requests.path())? {
             self.mounts.bind(&file, &format!("{CARGO_HOME}/config.toml"));
         }
         let mut command = self.engine.command();
-        // The tests switch off address space randomisation, which the default seccomp filter forbids.
-        command.args(["run", "--rm", "--init", "--interactive", "--security-opt=seccomp=unconfined"]);
+        command.arg("run").args(USUAL);
         command.args((io::stdin().is_terminal() && io::stdout().is_terminal()).then_some("--tty"));
         command.args(["--workdir", &self.mounts.share(&env::current_dir()?)?]);
         command.args(&self.options).args(self.mounts.options());
         command.args(self.variables.iter().flat_map(|variable| ["--env", variable]));
+        command.args(Proxies::of_user(self.engine).for_run(requests.path())?);
         command.arg(&self.image).args(program).args(arguments);
         signals::supervise(&mut command, || {
             if let Some(port) = self.port {

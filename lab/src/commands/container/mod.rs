@@ -9,7 +9,7 @@
 //! | `image` | chooses the compiler, and the image that has it |
 //! | `volumes` | the volumes that hold the builds |
 //! | `mounts` | the directories that the container shares, and their paths inside |
-//! | `settings` | the user's variables, mirrors and proxies |
+//! | `settings`, `proxies` | the user's variables, mirrors and proxies |
 //! | `browser` | opens the browser outside for the program inside |
 //! | `launch` | starts a container with all these, and waits for it |
 //! | `command` | `cargo lab container` |
@@ -20,6 +20,7 @@ pub(crate) mod engine;
 mod image;
 pub(crate) mod launch;
 mod mounts;
+mod proxies;
 mod settings;
 mod volumes;
 
@@ -41,8 +42,8 @@ const OUTSIDE: &str = "LABCONTAINER_OUTSIDE";
 const REPORTS: &str = "target/lab-reports";
 /// The path of this program's sources in the container.
 const SOURCES: &str = "/cargo-lab";
-/// The directory in which `.devcontainer/devcontainer.json` looks for these sources. A volume hides the
-/// tree's own `target` there. Git and the grader ignore every directory of that name.
+/// The directory in which `.devcontainer/devcontainer.json` looks for these sources.
+/// Git and the grader ignore every directory of that name.
 const FOR_DEV_CONTAINER: &str = ".devcontainer/target";
 /// The students' commands that run in a container.
 const COMMANDS: [(&str, Gdb); 9] = [
@@ -112,10 +113,12 @@ fn start(engine: Engine, gdb: Gdb, arguments: &[OsString]) -> io::Result<ExitCod
 }
 
 /// Leaves the sources of this program for the dev container, because a student's tree has neither them nor their
-/// address. Also makes the directory that the dev container mounts.
+/// address. Also makes the directories that the container would otherwise make for its own user, root.
 pub(crate) fn prepare_dev_container() -> io::Result<()> {
     let workspace = Workspace::find()?;
-    fs::create_dir_all(workspace.root().join(REPORTS))?;
+    for directory in [REPORTS, "target/debug"] {
+        fs::create_dir_all(workspace.root().join(directory))?;
+    }
     own_sources(&workspace.root().join(FOR_DEV_CONTAINER)).map(drop)
 }
 

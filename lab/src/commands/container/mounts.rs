@@ -8,10 +8,18 @@ use std::ffi::{OsStr, OsString};
 use std::path::{Component, Path, PathBuf, absolute};
 use std::{fs, io};
 
+use super::REPORTS;
 use crate::system::files::resolved;
 
+/// The parts of a tree's `target` that are the same inside and outside, because commands name their files.
+pub(super) const SHARED: [&str; 2] = [REPORTS, "target/lab-stress"];
 /// The directories at the top of the image that no mount may hide.
 const OF_IMAGE: [&str; 9] = ["bin", "dev", "etc", "lib", "lib64", "proc", "sbin", "sys", "usr"];
+
+/// Further directories in which the image has files.
+const ALSO_OF_IMAGE: [&str; 5] = ["boot", "run", "var/cache", "var/lib", "var/log"];
+/// The path in the container of the `target` outside. At its usual path, a volume hides it.
+const OUTER_TARGET: &str = "/host/target";
 
 pub(super) struct Mounts {
     root: PathBuf,
@@ -49,9 +57,7 @@ impl Mounts {
     pub(super) fn share(&mut self, path: &Path) -> io::Result<String> {
         let path = real(path)?;
         if let Ok(below) = path.strip_prefix(&self.root) {
-            return Ok(below
-                .iter()
-                .fold(self.tree.clone(), |above, name| above + "/" + &name.to_string_lossy()));
+            return Ok(joined(&self.tree, below));
         }
         // A policy needs the files beside it. An empty directory may be replaced, which a mount would prevent.
         let has_files = |place: &&Path| fs::read_dir(place).is_ok_and(|mut files| files.next().is_some());
@@ -73,11 +79,48 @@ impl Mounts {
         Ok(())
     }
 
+    /// Like [`argument`](Self::argument), for a word of one of our commands that follows the word `previous`. A path
+    /// below `target` means the directory outside, because results in the volume would be out of the user's sight.
+    pub(super) fn of_our_command(
+        &mut self,
+        word: &OsStr,
+        previous: Option<&OsString>,
+    ) -> io::Result<OsString> {
+        let (option, value) = split_option(word.to_str().unwrap_or_default());
+        let name = option.strip_suffix('=').or(previous.and_then(|previous| previous.to_str()));
+        // The grader's builds belong in the volume, and `target` alone may be a part of a test's name.
+        if value.is_empty() || name == Some("--work") || value == "target" && name != Some("--out") {
+            return self.argument(word);
+        }
+        let (target, path) = (self.root.join("target"), real(Path::new(value))?);
+        match path.strip_prefix(&target) {
+            Ok(below) if !SHARED.iter().any(|part| path.starts_with(self.root.join(part))) => {
+                self.bind_with_note(&target, OUTER_TARGET);
+                Ok(format!("{option}{}", joined(OUTER_TARGET, below)).into())
+            }
+            _ => self.argument(word),
+        }
+    }
+
+    /// Like [`argument`](Self::argument), for a word of any program, which may mean a file of the image or no file at
+    /// all. An absolute path stays as it is if the image has files there, or if this machine has no directory on it.
+    pub(super) fn of_any_command(&mut self, word: &OsStr) -> io::Result<OsString> {
+        let path = Path::new(split_option(word.to_str().unwrap_or_default()).1);
+        if let Ok(below) = resolved(path).strip_prefix("/") {
+            let mut of_image = OF_IMAGE.iter().chain(&ALSO_OF_IMAGE).map(Path::new);
+            let is_of_image = of_image.any(|place| below.starts_with(place) || place.starts_with(below));
+            let is_here = below.iter().next().is_some_and(|top| Path::new("/").join(top).is_dir());
+            if (is_of_image || !is_here) && !path.starts_with(&self.root) {
+                return Ok(word.to_owned());
+            }
+        }
+        self.argument(word)
+    }
+
     /// A word of a command line as the program inside needs it. If it leads out of the tree, that place is shared.
-    pub(super) fn argument(&mut self, word: &OsStr) -> io::Result<OsString> {
+    fn argument(&mut self, word: &OsStr) -> io::Result<OsString> {
         let Some(text) = word.to_str() else { return Ok(word.to_owned()) };
-        let (option, value) =
-            text.split_at(text.find('=').filter(|_| text.starts_with("--")).map_or(0, |at| at + 1));
+        let (option, value) = split_option(text);
         let path = Path::new(value);
         // The container has its own `/dev/stdin` and `/dev/null`.
         let is_device = path.parent() == Some(Path::new("/dev")) && !path.is_dir();
@@ -103,6 +146,16 @@ impl Mounts {
             ]
         })
     }
+}
+
+/// Splits a word such as `--out=results` after its `=`. The first part of any other word is empty.
+fn split_option(word: &str) -> (&str, &str) {
+    word.split_at(word.find('=').filter(|_| word.starts_with("--")).map_or(0, |at| at + 1))
+}
+
+/// The path of a file below a directory of the container.
+fn joined(directory: &str, below: &Path) -> String {
+    below.iter().fold(directory.to_owned(), |above, name| above + "/" + &name.to_string_lossy())
 }
 
 /// Both engines read the value of `--mount` as a line of CSV.

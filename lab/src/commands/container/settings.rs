@@ -1,4 +1,4 @@
-//! The user's settings that a container gets: variables, proxies, and the sources of crates.
+//! The user's settings that a container gets: variables, and the sources of crates.
 
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
@@ -8,6 +8,7 @@ use toml::{Table, Value};
 
 use super::engine::{self, Engine};
 use super::mounts::Mounts;
+use super::proxies::local_proxy;
 use crate::course::steps::Language;
 use crate::sources::NO_STAFF_FILE;
 use crate::system::cargo_settings;
@@ -26,22 +27,20 @@ const PASSED_ON: [&str; 7] = [
     "SOURCE_DATE_EPOCH",
     NO_STAFF_FILE,
 ];
-/// The variables for proxies, which programs also read in capitals.
-const PROXIES: [&str; 5] = ["http_proxy", "https_proxy", "all_proxy", "no_proxy", "cargo_http_proxy"];
 /// The variables whose values are paths.
 const PATHS: [&str; 2] = ["CARGO_HTTP_CAINFO", "LABGRADE_COURSE"];
 /// The tables of Cargo's settings that say where crates come from. Others may name programs that the image lacks.
 const TABLES: [&str; 4] = ["source", "registries", "http", "net"];
 
 /// The values for `--env`. With a name alone, the engine passes on its own value, which other users cannot see.
-pub(super) fn variables(engine: Engine, mounts: &mut Mounts) -> io::Result<Vec<String>> {
+pub(super) fn variables(mounts: &mut Mounts) -> io::Result<Vec<String>> {
     let shown = env::var(SHOWN).unwrap_or_default();
     let is_passed_on = |name: &str| {
         let is_ours =
             name.starts_with("LAB_") || Language::VARIABLES.contains(&name) || PASSED_ON.contains(&name);
         (is_ours || shown.split(',').any(|listed| listed.trim() == name)) && !KEPT_OUT.contains(&name)
     };
-    let mut variables = proxies(engine);
+    let mut variables = Vec::new();
     for (name, value) in environment() {
         if PATHS.contains(&&*name) && !value.is_empty() {
             variables.push(format!("{name}={}", mounts.share(Path::new(&value))?));
@@ -52,27 +51,8 @@ pub(super) fn variables(engine: Engine, mounts: &mut Mounts) -> io::Result<Vec<S
     Ok(variables)
 }
 
-/// The variables for proxies, as values for `--env` or `--build-arg`.
-pub(super) fn proxies(engine: Engine) -> Vec<String> {
-    let set = environment().filter(|(name, _)| PROXIES.contains(&&*name.to_lowercase()));
-    let pass_on = |(name, value): (String, String)| match local_proxy(&value, engine) {
-        Some(proxy) if !name.eq_ignore_ascii_case("no_proxy") => format!("{name}={proxy}"),
-        _ => name,
-    };
-    set.map(pass_on).collect()
-}
-
 fn environment() -> impl Iterator<Item = (String, String)> {
     env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
-}
-
-/// If a proxy runs on this machine, returns its address for a container, which has a loopback of its own.
-fn local_proxy(address: &str, engine: Engine) -> Option<String> {
-    ["localhost:", "127.0.0.1:", "[::1]:"].into_iter().find_map(|loopback| {
-        let (before, port) = address.rsplit_once(loopback)?;
-        (before.is_empty() || before.ends_with(['/', '@']))
-            .then(|| format!("{before}{}:{port}", engine.host_name()))
-    })
 }
 
 /// Writes Cargo's settings for the container to a file in `directory`, if the user has any that it needs. Call this

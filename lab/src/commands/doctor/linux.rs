@@ -12,6 +12,8 @@ use crate::commands::container::is_inside;
 use crate::commands::debug::gdb;
 
 const GIB: u64 = 1 << 30;
+/// Enough for several parallel runs with hundreds of threads each.
+const PROCESSES_MIN: u64 = 4096;
 const LITTLE_MEMORY: &str =
     "the system may kill builds: `cargo test -j 1` needs less. A run may use LAB_MEMORY MiB, by default 4096";
 const LITTLE_DISK: &str = "builds need some GiB: run `cargo clean`, or set CARGO_TARGET_DIR to another disk";
@@ -24,6 +26,8 @@ const SLOW_TURNS: &str =
 const RANDOM_ADDRESSES: &str =
     "a seed may not replay if threads contend for a lock in a static, whose address then changes";
 const FEW_PROCESSES: &str = "runs with many threads may fail: raise the limit with `ulimit -u`";
+const FEW_IN_GROUP: &str =
+    "runs with many threads may fail: raise the container's --pids-limit, or TasksMax of systemd";
 const FEW_FILES: &str = "many parallel runs may fail: raise the limit with `ulimit -n`";
 
 pub(super) fn memory() -> Finding {
@@ -81,12 +85,51 @@ pub(super) fn debugger() -> Finding {
 pub(super) fn limits() -> Finding {
     let soft = |resource| getrlimit(resource).current.unwrap_or(u64::MAX);
     let (processes, files) = (soft(Resource::Nproc), soft(Resource::Nofile));
-    let state = match (processes >= 4096, files >= 256) {
-        (true, true) => Good,
-        (false, _) => Costs(FEW_PROCESSES),
-        (true, false) => Costs(FEW_FILES),
+    let groups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
+    let of_group = processes_of_group(Path::new("/sys/fs/cgroup"), &groups).unwrap_or(u64::MAX);
+    let state = match (processes >= PROCESSES_MIN, of_group >= PROCESSES_MIN, files >= 256) {
+        (true, true, true) => Good,
+        (false, ..) => Costs(FEW_PROCESSES),
+        (_, false, _) => Costs(FEW_IN_GROUP),
+        (.., false) => Costs(FEW_FILES),
     };
+    let processes = processes.min(of_group);
     let number = |n: u64| if n == u64::MAX { "any number of".to_owned() } else { n.to_string() };
     let found = format!("{} processes and threads, {} open files", number(processes), number(files));
     Finding { what: "limits", found, state }
+}
+
+/// The lowest limit on processes of this process's control group and of those above it. `groups` is the text of
+/// `/proc/self/cgroup`, and `mounted` the directory of all groups.
+fn processes_of_group(mounted: &Path, groups: &str) -> Option<u64> {
+    let mut limits = Vec::new();
+    for line in groups.lines() {
+        // Version 2 has one tree of groups, without a name. Version 1 has one for each kind of limit.
+        let [_, tree @ ("" | "pids"), group] = Vec::from_iter(line.splitn(3, ':'))[..] else { continue };
+        for group in Path::new(group.trim_start_matches('/')).ancestors() {
+            let text =
+                fs::read_to_string(mounted.join(tree).join(group).join("pids.max")).unwrap_or_default();
+            // Without a limit, the text is `max`.
+            limits.extend(text.trim().parse::<u64>());
+        }
+    }
+    limits.into_iter().min()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::processes_of_group;
+    use crate::stand_in::put;
+
+    #[test]
+    fn the_lowest_limit_of_a_group_and_its_parents_counts() {
+        let place = tempfile::tempdir().unwrap();
+        for (file, limit) in [("a/b/pids.max", "max\n"), ("a/pids.max", "900\n"), ("pids/pids.max", "2048\n")]
+        {
+            put(place.path(), file, limit);
+        }
+        let limit = |groups| processes_of_group(place.path(), groups);
+        assert_eq!([limit("0::/a/b\n"), limit("0::/\n")], [Some(900), None]);
+        assert_eq!(limit("5:memory:/a\n4:pids:/container\n"), Some(2048));
+    }
 }
