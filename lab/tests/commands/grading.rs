@@ -63,6 +63,10 @@ fn a_policy_that_scores_by_rule_gives_the_graders_points() {
         ],
     );
     assert_eq!(code, Some(1), "{said}");
+    put(root, "student.toml", &format!("{policy}[test.a_2A]\nrules = ['step-down']\n[cap]\npercent = 50\n"));
+    let said = lab(root, &["run", "--policy", "student.toml"]).0;
+    let cap = "-0.4 points: Lab 2A is capped at 50 % (0.5 of 1 points), because a_2A broke";
+    assert_says(&said, &["1.3 of 2 points", cap]);
     put(root, "student.toml", &(policy + "[test.b_2B]\nrules = [\"commit-rule\"]\n"));
     let said = lab(root, &["run", "--policy", "student.toml"]).0;
     assert_says(&said, &["cargo lab LAB_WITHOUT=terms-never-go-back replay b_2B 1", "0.9 of 2 points"]);

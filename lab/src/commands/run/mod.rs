@@ -177,7 +177,7 @@ fn run_tests(
     }
     print!("\n{}", table::by_lab(&selection, &tallies, &workspace.names()?));
     if let Some(policy) = &policy {
-        print!("{}", table::points(&selection, &tallies, policy, &preview));
+        print!("{}", table::points(&selection, &tallies, policy, &preview, &workspace.names()?));
     }
     if time == Time::Sim && over != Over::Interrupted && (args.all_reports || !has_failures) {
         match costs::tables(workspace.root(), &engine, &tallies) {

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use crate::course::names::Names;
 use crate::engine::workspace::Selection;
+use crate::grading::cap::Cap;
 use crate::grading::policy::{Policy, points_text};
 use crate::grading::preview::Preview;
 use crate::grading::rounding::{apportioned, rounded, total};
@@ -57,7 +58,13 @@ pub(super) fn by_lab(selection: &Selection, tallies: &[Tally], names: &Names) ->
 }
 
 /// The points that the grader would give for these tests and seeds, and the reasons why its total may differ.
-pub(super) fn points(selection: &Selection, tallies: &[Tally], policy: &Policy, preview: &Preview) -> String {
+pub(super) fn points(
+    selection: &Selection,
+    tallies: &[Tally],
+    policy: &Policy,
+    preview: &Preview,
+    names: &Names,
+) -> String {
     let sum = |of: fn(Outcome<'_>) -> bool| -> f64 {
         let tests = selection.tests.iter().zip(tallies).filter(|(_, tally)| of(tally.outcome()));
         total(tests.map(|(test, _)| policy.points_of(&test.name)))
@@ -73,6 +80,15 @@ pub(super) fn points(selection: &Selection, tallies: &[Tally], policy: &Policy, 
     let costs = Vec::from_iter(losses.values().map(|losses| total(losses.iter().map(|loss| loss.lost))));
     let points = total([won, -deducted].into_iter());
     let costs = apportioned(&costs, rounded(most) - rounded(open) - rounded(points));
+    let caps = caps(selection, tallies, policy);
+    let capped = total([points].into_iter().chain(caps.iter().map(|cap| -cap.lost)));
+    let lost =
+        apportioned(&Vec::from_iter(caps.iter().map(|cap| cap.lost)), rounded(points) - rounded(capped));
+    let caps = caps.iter().zip(lost).map(|(cap, lost)| {
+        let text = cap.explanation(&names.label(cap.lab), |_| true);
+        let cost = if lost > 0.0 { format!("-{} points", points_text(lost)) } else { "note".to_owned() };
+        folded(&format!("{cost}: {text}"), 2) + "\n"
+    });
     let entries =
         losses.iter_mut().zip(costs).map(|((rule, losses), cost)| entry(rule.as_deref(), cost, losses));
     let seeds =
@@ -82,7 +98,19 @@ pub(super) fn points(selection: &Selection, tallies: &[Tally], policy: &Policy, 
     let open = if open > 0.0 { format!("; {} more are undecided", points_text(open)) } else { String::new() };
     let doubt =
         if preview.adds_crates { ", but none where the code needs a crate that you added" } else { "" };
-    format!("{}{doubt}{open}\n{}", line(points), String::from_iter(entries.chain(notes)))
+    format!("{}{doubt}{open}\n{}", line(capped), String::from_iter(entries.chain(caps).chain(notes)))
+}
+
+fn caps(selection: &Selection, tallies: &[Tally], policy: &Policy) -> Vec<Cap> {
+    let violations = Vec::from_iter(tallies.iter().map(|tally| tally.breaches.list()));
+    let (mut tests, mut failed) = (Vec::new(), Vec::new());
+    for ((test, tally), breaches) in selection.tests.iter().zip(tallies).zip(&violations) {
+        let (name, points_max) = (test.name.as_str(), policy.points_of(&test.name));
+        let points = if tally.outcome().is_pass() { points_max } else { 0.0 };
+        tests.push((name, ScoredTest { lab: test.lab, points, points_max, breaches, is_untested: false }));
+        failed.extend(tally.outcome().is_failure().then_some(name));
+    }
+    policy.caps(&tests, &failed)
 }
 
 /// The losses under each rule, and those without one.
