@@ -213,7 +213,7 @@ fn deaf(servers: Servers, to_puts: bool) -> Store {
             _ => !to_puts && !has_put,
         };
         if is_late {
-            thread::sleep(Duration::from_secs(9));
+            thread::sleep(Duration::from_secs(if to_puts { 9 } else { 40 }));
         }
         answer
     })
@@ -228,13 +228,14 @@ fn a_put_of_the_minority_that_does_not_complete_is_noticed() {
     failed.says(&["the put in the minority has not returned within 4 s"]);
 }
 
+/// The get has only the limit of every operation.
 #[test]
 fn a_get_of_the_minority_that_does_not_complete_is_noticed() {
     let setting = Setting { servers: 5, ..with_clerks(|servers| deaf(servers, false)) };
     let failed = FailedRun::of(setting, |cfg| {
         one_partition(cfg);
     });
-    failed.says(&["the get in the minority has not returned within 4 s"]);
+    failed.says(&["has not returned within 30 s"]);
 }
 
 /// This also works if no other clerk waits. The report shows what the clerk waits for, since when, which

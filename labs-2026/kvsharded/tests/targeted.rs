@@ -176,7 +176,7 @@ fn lagging_server_5A() {
         let mut keys = Keys::in_shards(&mut clerk, [MOVING, OF_FIRST, OF_SECOND]);
         write_to_both_groups(&mut clerk);
         cfg.sleep_ms(300);
-        // An empty log may already exceed 8 times this test's `max_raft_state`, so the limit of the other tests applies.
+        // Even an empty log may exceed 8 times this test's `max_raft_state`, so the usual limit applies.
         cfg.check_logs_trimmed((1..=2).flat_map(members), SNAPSHOTS);
         let (_, [lagging, _]) = cfg.roles(1);
         cfg.phase(format!("server {lagging} is cut off while its group loses one shard and gets another"));
