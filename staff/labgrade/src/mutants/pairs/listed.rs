@@ -15,7 +15,7 @@ pub(super) const FILE: &str = "staff/habits/pairs.toml";
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(super) struct Listed {
-    /// The pairs that survived earlier tests.
+    /// The pairs on which earlier tests lapsed.
     pub(super) regressions: Vec<String>,
     /// The pairs that must survive, each with the reason why the mutant does no harm in that solution.
     pub(super) harmless: BTreeMap<String, String>,
