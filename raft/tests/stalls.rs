@@ -545,10 +545,18 @@ fn two_snapshots_2D() {
 /// The reason why a run does not test two snapshots. A leader may well wait for the answer to the first.
 const ONE_SNAPSHOT: &str = "no leader had two different snapshots on their way to one follower";
 
-/// Whether [`hold_two_snapshots`] has succeeded.
+/// Whether [`hold_two_snapshots`] has succeeded. A snapshot from before the server's last candidacy does not count,
+/// because the server will reject it.
 fn are_both_held(stage: &Stage, names: &Names) -> bool {
-    let both = ["snapshot * -> A short-of K", "snapshot * -> A up-to K"].map(pattern);
-    both.iter().all(|snapshot| !stage.held(Some(snapshot), names).is_empty())
+    let away = names.servers["A"];
+    let candidacies =
+        stage.messages(|vote| (vote.kind == Kind::Vote && vote.from == away).then_some(vote.term));
+    let mut names = names.clone();
+    names
+        .terms
+        .insert("STALE".into(), candidacies.into_iter().max().map_or(0, |term| term.saturating_sub(1)));
+    let both = ["snapshot * -> A short-of K after STALE", "snapshot * -> A up-to K after STALE"].map(pattern);
+    both.iter().all(|snapshot| !stage.held(Some(snapshot), &names).is_empty())
 }
 
 /// Makes server `away` miss enough for two snapshots, and holds both on their way to it. In the names that it
@@ -584,8 +592,9 @@ fn hold_two_snapshots(cfg: &Config, stage: &Stage, away: usize) -> Names {
             cfg.connect(away);
         }
         cfg.sleep(Duration::from_millis(1500));
-        cfg.set_drift(away, 0);
     }
+    // Until now the server may have heard nothing. In a higher term, it would reject both snapshots.
+    cfg.set_drift(away, 0);
     names
 }
 
