@@ -54,11 +54,12 @@ fn promises_on_disk_2C() {
         cfg.one_retry(11, 3);
         cfg.one_retry(12, 3);
 
-        cfg.phase("two more elections, with entries to catch up on");
-        for round in 0..2 {
+        cfg.phase("two more elections: a long command replaces a short one, and then a short one a long one");
+        for (round, (lost_bytes, kept_bytes)) in [(8, 2_000), (2_000, 8)].into_iter().enumerate() {
             let leader = cfg.check_one_leader();
             cfg.disconnect(leader);
-            cfg.one_retry(20 + round, 2);
+            let _ = cfg.start(leader, cfg.random_text(lost_bytes));
+            cfg.one_retry(cfg.random_text(kept_bytes), 2);
             cfg.connect(leader);
             cfg.one_retry(30 + round, 3);
         }
