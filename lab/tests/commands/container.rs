@@ -19,7 +19,7 @@ arguments=$(printf '%s\n' "$@")
 outside() { echo "$arguments" | sed -n "s|^type=bind,\"source=\(.*\)\",target=$1\$|\1|p"; }
 case "$1 $2" in
     "info ${UNKNOWN_OPTION:-none}") exit 125 ;;
-    info*) [ "$STOPPED" != "${0##*/}" ] && echo linux ;;
+    info*) [ "$STOPPED" != "${0##*/}" ] && echo "${INFO:-linux}" ;;
     'image inspect') [ -n "$HAS_GDB" ] ;;
     'volume inspect') [ -n "$VOLUME" ] && echo "$VOLUME" ;;
     'volume ls') printf '%s\n' raft-labs-0123456789abcdef raft-labs-crates raft-labs-notes ;;
@@ -269,11 +269,15 @@ fn our_commands_write_below_the_target_outside() {
 fn each_engine_lifts_the_limits_that_would_stop_tests_or_grader() {
     for (engine, option) in [("docker", "systempaths=unconfined"), ("podman", "unmask=/proc/*")] {
         let laptop = Laptop::of_teacher(&[engine]);
-        assert_says(&laptop.lab(&[], "grade --prepare", 0), &[option]);
+        assert_says(&laptop.lab(&[], "grade --prepare", 0), &[option, "--pids-limit=1000000"]);
         let said = laptop.lab(&[], "run 2A", 0);
-        assert_says(&said, &["--pids-limit=-1", "label=disable"]);
-        assert!(!said.contains(option), "{said}");
+        assert!(
+            said.contains("label=disable") && !said.contains(option) && !said.contains("--pids"),
+            "{said}"
+        );
     }
+    let said = Laptop::with(&["podman"]).lab(&[("INFO", "[memory pids]")], "run 2A", 0);
+    assert_says(&said, &["--pids-limit=1000000"]);
 }
 
 #[test]

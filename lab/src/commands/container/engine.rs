@@ -65,6 +65,13 @@ impl Engine {
         }
     }
 
+    /// Whether the engine limits the processes of a container by default. Without root, Podman may lack the control
+    /// group for that, and may then refuse any limit.
+    pub(super) fn limits_processes(self) -> bool {
+        let controllers = || self.ask(&["info", "--format", "{{.Host.CgroupControllers}}"]);
+        self == Engine::Podman && controllers().is_ok_and(|names| names.contains("pids"))
+    }
+
     /// The name by which a container reaches the machine outside.
     pub(super) fn host_name(self) -> &'static str {
         match self {

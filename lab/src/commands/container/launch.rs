@@ -24,7 +24,7 @@ const REQUESTS: &str = "/cargo-lab-outside";
 /// Shared files belong to another user than the container's, and git would refuse to list them.
 const TRUSTED_BY_GIT: [&str; 2] = ["GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=safe.directory"];
 /// The options of every container.
-const USUAL: [&str; 6] = [
+const USUAL: [&str; 5] = [
     "--rm",
     "--init",
     "--interactive",
@@ -32,12 +32,13 @@ const USUAL: [&str; 6] = [
     "--security-opt=seccomp=unconfined",
     // SELinux would deny access to the shared directories.
     "--security-opt=label=disable",
-    // Podman's default is 2,048, and one run may have hundreds of threads. The grader has a limit of its own.
-    "--pids-limit=-1",
 ];
+/// Podman's default is 2,048, and one run may have hundreds of threads. Some of its versions take -1, which should lift
+/// the limit, for a limit of one process.
+const MANY_PROCESSES: &str = "--pids-limit=1000000";
 /// The options with which the grader can make namespaces, as root can on Linux. The code under test gets no
-/// capabilities.
-const FOR_JAIL: [&str; 2] = ["--cap-add=SYS_ADMIN", "--security-opt=apparmor=unconfined"];
+/// capabilities, and the policy limits its processes.
+const FOR_JAIL: [&str; 3] = ["--cap-add=SYS_ADMIN", "--security-opt=apparmor=unconfined", MANY_PROCESSES];
 
 pub(crate) struct Container {
     engine: Engine,
@@ -73,7 +74,7 @@ impl Container {
             root: root.to_owned(),
             image,
             mounts,
-            options: Vec::new(),
+            options: Vec::from_iter(engine.limits_processes().then(|| MANY_PROCESSES.to_owned())),
             variables,
             port: None,
         })
@@ -98,6 +99,7 @@ impl Container {
     }
 
     pub(crate) fn allow_jail(&mut self) {
+        self.options.retain(|option| option != MANY_PROCESSES);
         self.options.extend(FOR_JAIL.map(String::from));
         // An engine without root runs in a user namespace. There, Linux refuses a new `/proc` while parts of the old
         // are hidden. Podman also knows Docker's option, in case it is installed under that name.
