@@ -178,8 +178,8 @@ fn variables_before_the_command_need_no_shell() {
 /// A seed from a grade must give the same run in a workflow, so the build must be incremental there too.
 #[test]
 fn the_variables_of_a_workflow_do_not_reach_the_build() {
-    let is_unset = "const _: () = assert!(option_env!(\"CI\").is_none() && option_env!(\"CARGO_INCREMENTAL\").is_none());";
-    let place = tree(&format!("{GOOD}{is_unset}"));
+    let is_unset = |name| format!("const _: () = assert!(option_env!({name:?}).is_none());\n");
+    let place = tree(&format!("{GOOD}{}{}", is_unset("CI"), is_unset("CARGO_INCREMENTAL")));
     for command in [&["watch", "--once"][..], &["run", "2A", "--seeds", "1"]] {
         let (said, code) =
             crate::lab_with(&[("CI", "true"), ("CARGO_INCREMENTAL", "0")], place.path(), command);
