@@ -34,6 +34,7 @@
 
 mod platform;
 mod relaxed_check;
+mod runaways;
 
 use std::io::{self, Read};
 use std::time::Duration;
@@ -44,6 +45,7 @@ use serde::{Deserialize, Serialize};
 
 pub use platform::Platform;
 pub use relaxed_check::RelaxedCheck;
+pub use runaways::{KnownLoops, Runaways};
 
 /// The version of the messages and of the records in them.
 pub const VERSION: u64 = 2;
@@ -89,9 +91,12 @@ pub mod variable {
     pub const CPU: &str = "LABSIM_CPU";
     /// The result of the test's preflight. If a program sets this, the test makes none.
     pub const PREFLIGHT_RESULT: &str = "LABSIM_PREFLIGHT_RESULT";
-    /// A file, at first empty, in which all processes of one test binary share the results of their preflights. The
-    /// code under test can write to it, so a grader must not set this.
+    /// A file, at first empty, in which all processes of one test binary share the results of their preflights, and
+    /// their known loops. The code under test can write to it, so a grader must not set this.
     pub const PREFLIGHT_CACHE: &str = "LABSIM_PREFLIGHT_CACHE";
+    /// The [`KnownLoops`](crate::KnownLoops) of this test binary, at first none. If a program sets this, the test
+    /// starts no further seed after a runaway run, and prints its [`Runaways`](crate::Runaways).
+    pub const KNOWN_LOOPS: &str = "LABSIM_KNOWN_LOOPS";
 }
 
 /// The maximum number of seeds in a request.

@@ -103,6 +103,29 @@ fn every_seed_is_tried_and_its_result_reported() {
 }
 
 #[test]
+fn seed_3_hangs() {
+    only_judged("seed_3_hangs", |run| {
+        assert_ne!(run.seed, 1, "an ordinary failure");
+        if run.seed == 3 {
+            std::thread::park();
+        }
+        String::new()
+    });
+}
+
+#[test]
+fn no_seed_follows_a_runaway_run_if_the_grader_asks_for_that() {
+    let statuses = |environment: &[(&str, &str)]| {
+        let (told, ended) =
+            judged_with(&[environment, &[("LABSIM_SLOTS", "1")]].concat(), "seed_3_hangs", &[1, 2, 3, 4]);
+        assert!(ended);
+        Vec::from_iter(told.iter().map(|(_, status, ..)| *status))
+    };
+    assert_eq!(statuses(&[("LABSIM_KNOWN_LOOPS", "")]), [1, 0, 1]);
+    assert_eq!(statuses(&[]), [1, 0, 1, 0]);
+}
+
+#[test]
 fn leaves_early() {
     only_judged("leaves_early", |run| {
         println!("leaves_early: ok; all is well\ntest result: ok. 1 passed");

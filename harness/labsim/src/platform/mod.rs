@@ -11,6 +11,7 @@
 #[cfg(target_os = "linux")]
 pub(crate) mod give_up;
 pub(crate) mod real_time;
+pub(crate) mod runaway;
 
 #[cfg(not(simulated))]
 mod real_time_fallback;

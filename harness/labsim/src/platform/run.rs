@@ -17,7 +17,7 @@ use super::runtime::runtime_ops::Inside;
 use super::runtime::scope::Scope;
 use super::runtime::state::{Ending, HAS_BEGUN, Runtime, Waits};
 use super::runtime::thread::Thread;
-use super::runtime::watchdog::{Watch, watch};
+use super::runtime::watchdog::{Watch, Watchdog};
 use super::runtime::{coverage, diagnosis};
 use crate::sim::ids::{FIRST, ThreadId};
 use crate::sim::options::{Handover, Options};
@@ -57,6 +57,7 @@ where
     let debugged = debugged();
     let runtime = Runtime::new(options, choose(options.handover, debugged), debugged, locks);
     *earlier = Some(runtime);
+    let watchdog = Watchdog::of_run(runtime);
     let returned = Arc::new(Mutex::new(None));
     let slot = Arc::clone(&returned);
     // SAFETY: a run that can be repeated has its own process, in which no thread executes before or after the run.
@@ -78,14 +79,14 @@ where
     if let Err(error) = first {
         panic!("labsim: no thread for the run: {error}");
     }
-    let watch = watch(runtime, options);
+    let watch = watchdog.watch(options);
     drop(environment);
     UnlockPoints::end();
     coverage::stop(runtime);
     let unfinished = matches!(*runtime.ending.borrow(), Some(Ending::Unfinished));
     let value = match watch {
         Watch::Over => returned.lock().unwrap_or_else(PoisonError::into_inner).take(),
-        Watch::Busy(..) | Watch::OutOfTime(..) | Watch::OutOfCpu(..) | Watch::Still(..) => None,
+        _ => None,
     };
     let result = match value {
         Some(Ok(value)) => Ok(value),
@@ -150,6 +151,10 @@ pub(crate) fn debugged() -> bool {
 fn failure(runtime: &Runtime, options: &Options, watch: Watch) -> RunFailure {
     match watch {
         Watch::Busy(id, stack) => return RunFailure::BusyLoop(running(runtime, id, stack)),
+        Watch::InKnownLoop(id, stack) => {
+            let state = "runs in a loop that did not end in an earlier run, so it was stopped early".into();
+            return RunFailure::BusyLoop(ThreadDump { state, ..running(runtime, id, stack) });
+        }
         Watch::OutOfTime(after, id, stack) => {
             return RunFailure::WallLimit(after, running(runtime, id, stack));
         }

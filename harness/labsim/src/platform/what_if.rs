@@ -10,9 +10,15 @@ use std::panic::{self, AssertUnwindSafe};
 use std::sync::atomic::{AtomicI32, Ordering};
 use std::time::{Duration, Instant};
 
+use labsim_protocol::KnownLoops;
+
+use super::os::carrier;
+use super::os::raw;
 use super::run::{ended, last_panic};
+use super::runaway::{ENDS_COPYING, HAS_RUNAWAY_COPY, known_loops};
 use super::runtime::runtime_ops::Inside;
 use super::runtime::state::{Ending, Runtime};
+use super::runtime::watchdog::Watchdog;
 use crate::sim::ids::OUTSIDE;
 use crate::sim::report::{NoAnswer, RunFailure};
 
@@ -23,6 +29,8 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 const ANSWER: u8 = 1;
 const PANICKED: u8 = 2;
 const FAILED: u8 = 3;
+/// The copy has reached a limit. A line with its known loops comes before the reason.
+const RAN_AWAY: u8 = 4;
 
 /// In a copy: the descriptor for its answer.
 static ANSWER_TO: AtomicI32 = AtomicI32::new(-1);
@@ -38,6 +46,9 @@ fn ask_copy(f: &mut dyn FnMut() -> Vec<u8>) -> Option<Result<Vec<u8>, NoAnswer>>
     let inside = Inside::enter()?;
     if inside.runtime().end_of_copy.get().is_some() {
         return Some(Err(NoAnswer::Died("a copy cannot be copied".into())));
+    }
+    if HAS_RUNAWAY_COPY.load(Ordering::Relaxed) && ENDS_COPYING.load(Ordering::Relaxed) {
+        return Some(Err(NoAnswer::Died("an earlier copy has reached a limit".into())));
     }
     let no_copy = |error| Err(NoAnswer::Died(format!("the process cannot be copied: {error}")));
     Some(fork(inside, f).unwrap_or_else(no_copy))
@@ -69,6 +80,7 @@ fn fork(inside: Inside, f: impl FnOnce() -> Vec<u8>) -> io::Result<Result<Vec<u8
                 Some((&ANSWER, answer)) => Ok(answer.to_vec()),
                 Some((&PANICKED, why)) => Err(NoAnswer::Panicked(text(why))),
                 Some((&FAILED, why)) => Err(NoAnswer::Failed(text(why))),
+                Some((&RAN_AWAY, message)) => Err(learn_from_runaway(&text(message))),
                 _ => {
                     let why = format!("the copy died, or gave no answer within {TIMEOUT:?} of real time");
                     Err(NoAnswer::Died(why))
@@ -76,6 +88,13 @@ fn fork(inside: Inside, f: impl FnOnce() -> Vec<u8>) -> io::Result<Result<Vec<u8
             })
         }
     }
+}
+
+fn learn_from_runaway(message: &str) -> NoAnswer {
+    let (loops, why) = message.split_once('\n').unwrap_or_default();
+    known_loops().merge(KnownLoops::decode(loops));
+    HAS_RUNAWAY_COPY.store(true, Ordering::Relaxed);
+    NoAnswer::Failed(why.to_owned())
 }
 
 /// Executes the copy after the fork, until it exits.
@@ -91,6 +110,12 @@ fn in_copy(inside: Inside, answer: OwnedFd, f: impl FnOnce() -> Vec<u8>) -> ! {
         depth.set(0);
     }
     silence();
+    thread.carrier.kernel_id.store(raw::thread_id(), Ordering::Relaxed);
+    runtime.runner.store(raw::thread_id(), Ordering::Relaxed);
+    let watchdog = Watchdog::of_copy(runtime);
+    if carrier::spawn_outside(Box::new(move || watch_copy(runtime, watchdog))).is_err() {
+        answer_and_exit(answer.as_raw_fd(), 0, &[]);
+    }
     drop(inside);
     let answered = panic::catch_unwind(AssertUnwindSafe(f));
     match answered {
@@ -99,8 +124,25 @@ fn in_copy(inside: Inside, answer: OwnedFd, f: impl FnOnce() -> Vec<u8>) -> ! {
     }
 }
 
+/// Ends a copy that reaches a limit.
+fn watch_copy(runtime: &Runtime, watchdog: Watchdog) {
+    let ending = watchdog.watch_copy().then(|| runtime.ending.take()).flatten();
+    let why = ending
+        .map_or("busy loop: a thread computes without ever waiting or yielding".into(), |ending| {
+            ended(runtime, ending).to_string()
+        });
+    let message = format!("{}\n{why}", known_loops().encode());
+    answer_and_exit(ANSWER_TO.load(Ordering::Relaxed), RAN_AWAY, message.as_bytes())
+}
+
 /// Ends a copy whose run ended before there was an answer.
 fn end_copy(runtime: &Runtime, ending: Ending) -> ! {
+    if matches!(ending, Ending::Memory | Ending::Livelock) {
+        // Only the watchdog has the samples of the loop.
+        *runtime.ending.borrow_mut() = Some(ending);
+        raw::futex_post(&runtime.over);
+        raw::park_forever();
+    }
     let fd = ANSWER_TO.load(Ordering::Relaxed);
     match ended(runtime, ending) {
         RunFailure::Panicked(note) => answer_and_exit(fd, PANICKED, note.to_string().as_bytes()),

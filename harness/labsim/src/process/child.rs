@@ -18,6 +18,7 @@ use super::build_id::executable;
 use super::child_messages::{Finished, Task};
 use super::debugger::leave_script;
 use super::result_file::{hide_memory_if_judged, standard_input};
+use super::shared_loops;
 use crate::platform::{self, give_up};
 
 /// Passes the task to the child process, and the id of its parent.
@@ -152,11 +153,14 @@ impl Assignment {
 /// fails while threads wait for mutexes, it is repeated to find out which threads hold them. A run that
 /// stopped early to request this is repeated too. `variables` are added to the child's environment.
 pub(crate) fn run(task: &Task, wall_max: Duration, variables: &[(&'static str, String)]) -> Ended {
-    run_watched(task, wall_max, variables).unwrap_or_else(|error| Ended {
+    let variables = [&[shared_loops::variable()], variables].concat();
+    let ended = run_watched(task, wall_max, &variables).unwrap_or_else(|error| Ended {
         finished: Finished::failed(format!("no process for the run: {error}")),
         exit: ExitKind::NotStarted,
         output: String::new(),
-    })
+    });
+    shared_loops::learn(&ended.finished.known_loops);
+    ended
 }
 
 fn run_watched(task: &Task, wall_max: Duration, variables: &[(&'static str, String)]) -> io::Result<Ended> {

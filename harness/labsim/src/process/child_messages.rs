@@ -25,6 +25,13 @@ pub(crate) struct Finished {
     pub(crate) simulated: bool,
     /// The run reached its limit of real time before its limit of CPU time, so its result is unknown.
     pub(crate) starved: bool,
+    /// The run failed in a way that costs much time: see [`Runaways`](labsim_protocol::Runaways).
+    pub(crate) is_runaway: bool,
+    pub(crate) is_out_of_memory: bool,
+    /// A copy of the run has reached a limit.
+    pub(crate) has_runaway_copy: bool,
+    /// The [`KnownLoops`](labsim_protocol::KnownLoops) at the end of the run.
+    pub(crate) known_loops: String,
     /// The run must be repeated with `locks`.
     pub(crate) unfinished: bool,
     pub(crate) elapsed_ns: u64,
@@ -95,6 +102,10 @@ mod tests {
             text: "läuft".into(),
             simulated: true,
             starved: true,
+            is_runaway: true,
+            is_out_of_memory: true,
+            has_runaway_copy: true,
+            known_loops: "1f".into(),
             unfinished: true,
             elapsed_ns: 5,
             trace: u64::MAX,

@@ -7,6 +7,8 @@
 //! If several tests run, each [`failure`] is only a [`draft`] with a [`finding`]. They are grouped by [`causes`], and
 //! the [`closing`] lines of the process have a report for each. Before that, a harness may look for a shorter
 //! [`retelling`](mod@retelling) of the failure. In real time, the last lines list the [`unchecked`] parts.
+//!
+//! An endless loop costs its whole limit only once, because the runs have `shared_loops`.
 
 pub(crate) mod build_id;
 mod causes;
@@ -31,6 +33,8 @@ mod real_time_slots;
 mod result_file;
 pub(crate) mod retelling;
 pub(crate) mod seeds;
+#[cfg(target_os = "linux")]
+mod shared_loops;
 pub(crate) mod summary;
 pub(crate) mod terminal;
 pub(crate) mod test;

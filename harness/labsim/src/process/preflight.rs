@@ -23,8 +23,9 @@ const RESULT_MAX: usize = 2000;
 const BEGIN: char = '\x01';
 const END: char = '\0';
 
-/// Limit of real time. All runs wait for the preflight, which normally takes milliseconds.
-pub(super) const WALL_MAX: Duration = Duration::from_secs(10);
+/// Limit of real time. All runs wait for the preflight, which normally takes milliseconds. With half a processor,
+/// a busy loop must still reach its limit of CPU time first, or every test would wait for it again.
+pub(super) const WALL_MAX: Duration = Duration::from_secs(20);
 
 /// Whether this process was started to make the preflight.
 pub(super) fn is_requested() -> bool {
@@ -39,18 +40,40 @@ pub(super) fn variable(key: &str, test: &str) -> Option<(&'static str, String)> 
         return None;
     }
     let mut records = RECORDS.lock().unwrap_or_else(PoisonError::into_inner);
-    // A cache that cannot be read or written only costs time.
-    let cache = env::var_os(PREFLIGHT_CACHE);
-    records.extend(cache.as_ref().and_then(|cache| fs::read_to_string(cache).ok()));
+    records.push_str(&read_cache());
     let head = format!("{BEGIN}{key}{END}");
     if !records.contains(&head) {
         let record = format!("{head}{}", run(key, test));
-        let _ = cache.map(|cache| File::options().append(true).open(cache)?.write_all(record.as_bytes()));
+        append_to_cache(&record);
         records.push_str(&record);
     }
     match records.split_once(&head)?.1.split(BEGIN).next()? {
         CRASHED => Some((CRASHED, "1".to_owned())),
         rest => Some((PREFLIGHT_RESULT, rest.strip_suffix(END)?.to_owned())),
+    }
+}
+
+/// The texts that [`add_to_cache`] has stored under this key, in any process.
+#[cfg(target_os = "linux")]
+pub(super) fn cached(key: &str) -> Vec<String> {
+    let (records, head) = (read_cache(), format!("{BEGIN}{key}{END}"));
+    records.split(&head).skip(1).filter_map(|rest| Some(rest.split_once(END)?.0.to_owned())).collect()
+}
+
+#[cfg(target_os = "linux")]
+pub(super) fn add_to_cache(key: &str, text: &str) {
+    append_to_cache(&format!("{BEGIN}{key}{END}{text}{END}"));
+}
+
+/// A cache that cannot be read or written only costs time.
+fn read_cache() -> String {
+    env::var_os(PREFLIGHT_CACHE).and_then(|cache| fs::read_to_string(cache).ok()).unwrap_or_default()
+}
+
+fn append_to_cache(record: &str) {
+    if let Some(cache) = env::var_os(PREFLIGHT_CACHE) {
+        let _ =
+            File::options().append(true).open(cache).and_then(|mut file| file.write_all(record.as_bytes()));
     }
 }
 
@@ -62,6 +85,10 @@ fn run(key: &str, test: &str) -> String {
     let variables = [(REQUEST, key.to_owned()), ("RUST_BACKTRACE", "0".to_owned())];
     let begun = Instant::now();
     let ended = child::run(&task, WALL_MAX, &variables);
+    // Which limit a loop reaches first depends on the machine, so each of them counts as that of real time.
+    if ended.finished.has_runaway_copy {
+        return String::new();
+    }
     if ended.finished.ok {
         return ended.finished.text.replace([BEGIN, END], "").chars().take(RESULT_MAX).chain([END]).collect();
     }

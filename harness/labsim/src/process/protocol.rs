@@ -25,14 +25,15 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use labsim_protocol::variable::{CPU, EXCERPT, JUDGE, REVIEW, SHOWS};
-use labsim_protocol::{MISMATCH, Message, Nonce, Request, SeedResult, Status, VERSION};
+use labsim_protocol::variable::{CPU, EXCERPT, JUDGE, KNOWN_LOOPS, REVIEW, SHOWS};
+use labsim_protocol::{MISMATCH, Message, Nonce, Request, Runaways, SeedResult, Status, VERSION};
 
 use super::child::{Ended, ExitKind};
 use super::child_messages::Finished;
 use super::result_file::{hide_memory_if_judged, result};
 use super::seeds::{Seeds, Sink};
 use super::summary::shown;
+use crate::platform::runaway::known_loops;
 
 /// A request from a program.
 pub(crate) struct Judge(Request);
@@ -49,6 +50,8 @@ struct Socket<'a> {
     review: Option<&'a Review>,
     /// The value of [`SHOWS`].
     shows: Option<String>,
+    /// The seed of each run that has ended, and whether that ran away.
+    ended: Mutex<Vec<(u64, bool)>>,
     /// The first error. After it, the program no longer receives results.
     written: Mutex<io::Result<()>>,
 }
@@ -77,23 +80,35 @@ impl Judge {
         })
     }
 
-    /// Runs every seed, whatever the results of the others, and sends the results. Returns an error if the
-    /// program no longer receives them.
+    /// Runs every seed, whatever the results of the others, and sends the results. With [`KNOWN_LOOPS`], it starts no
+    /// seed after a runaway run. Returns an error if the program no longer receives the results.
     pub(crate) fn run(self, seeds: &Seeds<'_>, review: Option<&Review>) -> io::Result<()> {
         let shows = std::env::var(SHOWS).ok();
-        let (nonce, written) = (self.0.nonce, Mutex::new(Ok(())));
-        let socket = Socket { nonce, seeds, cpu_max: cpu_max(), review, shows, written };
-        let count = self.0.seeds.len() as u64;
-        seeds.run(self.0.seeds.into_iter(), &socket);
-        socket.write(&Message::End(count));
+        let (nonce, ended, written) = (self.0.nonce, Mutex::default(), Mutex::new(Ok(())));
+        let socket = Socket { nonce, seeds, cpu_max: cpu_max(), review, shows, ended, written };
+        seeds.run(self.0.seeds.iter().copied(), &socket);
+        let ended = std::mem::take(&mut *socket.ended.lock().unwrap_or_else(PoisonError::into_inner));
+        if ends_at_runaway() {
+            let mut runaways = Runaways::default();
+            runaways.seed = self.0.seeds.into_iter().find(|seed| ended.contains(&(*seed, true)));
+            runaways.loops = known_loops().clone();
+            writeln!(io::stdout(), "{}", runaways.encode())?;
+        }
+        socket.write(&Message::End(ended.len() as u64));
         socket.written.into_inner().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
+fn ends_at_runaway() -> bool {
+    std::env::var_os(KNOWN_LOOPS).is_some()
+}
+
 impl Sink for Socket<'_> {
     fn take(&self, seed: u64, ended: Ended) -> bool {
+        let is_runaway = ended.finished.is_runaway;
+        self.ended.lock().unwrap_or_else(PoisonError::into_inner).push((seed, is_runaway));
         self.write(&Message::Result(self.result(seed, ended)));
-        true
+        !(is_runaway && ends_at_runaway())
     }
 
     fn waits(&self) {
@@ -168,8 +183,9 @@ mod tests {
     fn a_message_contains_the_result_of_a_seed() {
         let seeds = Seeds { test: "a", wall_max: Duration::MAX, real: false, check: false, variables: &[] };
         let result = |ended, cpu_max| {
-            let written = Mutex::new(Ok(()));
-            let socket = Socket { nonce: NONCE, seeds: &seeds, cpu_max, review: None, shows: None, written };
+            let (nonce, seeds, written) = (NONCE, &seeds, Mutex::new(Ok(())));
+            let socket =
+                Socket { nonce, seeds, cpu_max, review: None, shows: None, ended: Mutex::default(), written };
             socket.result(9, ended)
         };
         let limit = Some(Duration::from_secs(60));

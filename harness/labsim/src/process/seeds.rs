@@ -13,6 +13,7 @@ use std::{
 };
 
 use labsim_protocol::Warning;
+use labsim_protocol::variable::KNOWN_LOOPS;
 
 use super::child::{self, Ended};
 use super::child_messages::{Finished, Task};
@@ -186,6 +187,8 @@ impl Seeds<'_> {
         let task = Task { test: self.test.to_owned(), seed, record: false, locks: first.locks.clone() };
         let mut variables = self.variables.to_vec();
         variables.extend(repetition.clone().map(|text| (REPETITION, text)));
+        // The run's loop is known now, and would end the second run at an earlier point.
+        variables.extend(first.is_out_of_memory.then(|| (KNOWN_LOOPS, String::new())));
         let again = child::run(&task, self.wall_max, &variables).finished;
         let is_same = !again.ok && again.trace == first.trace && again.finding.is_some();
         if is_same {

@@ -4,6 +4,7 @@ use std::any::type_name;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::panic::resume_unwind;
+use std::sync::atomic::Ordering;
 use std::sync::{Mutex, Once, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -23,7 +24,7 @@ use super::summary::{failure, shown, success};
 use super::terminal::show;
 use super::unchecked::Remedy;
 use super::{closing, draft, preflight};
-use crate::platform::{self, real_time};
+use crate::platform::{self, real_time, runaway};
 use crate::sim::options::{Options, Schedule};
 use crate::sim::report::{RunFailure, RunReport};
 
@@ -230,6 +231,7 @@ impl Test {
                 // The options of this test must not affect a result that other tests share.
                 let Options { handover, memory_max, isolated, .. } = self.options;
                 let wall_max = preflight::WALL_MAX;
+                runaway::ENDS_COPYING.store(true, Ordering::Relaxed);
                 let options = Options { handover, memory_max, isolated, wall_max, ..Options::new(0) };
                 (self, body) = (Test::new(&self.name).options(options), check);
             }
@@ -299,13 +301,30 @@ impl Test {
             platform::run(&options, locks, move || body(run))
         };
         let process_ended = matches!(report.result, Err(RunFailure::ProcessEnded(..)));
+        let is_out_of_memory = matches!(report.result, Err(RunFailure::MemoryLimit(..)));
+        let is_runaway = is_runaway(&report);
         draft::end(&report);
         if let Some(after) = self.after.filter(|_| !report.unfinished) {
             after(&mut report);
         }
         let notes = self.notes.map(|notes| notes()).unwrap_or_default();
         let finding = self.finding.filter(|_| report.result.is_err()).and_then(|finding| finding());
-        (Finished { finding, is_draft: draft::is_draft(), ..finished(report, notes) }, process_ended)
+        let finished = finished(report, notes);
+        (
+            Finished { finding, is_draft: draft::is_draft(), is_runaway, is_out_of_memory, ..finished },
+            process_ended,
+        )
+    }
+}
+
+/// Whether a run has failed at a limit or with threads that hang. Its report then needs stacks, which take longer to
+/// read than several runs that pass.
+fn is_runaway(report: &RunReport<String>) -> bool {
+    match report.result {
+        // A busy machine can cause this limit.
+        Ok(_) | Err(RunFailure::WallLimit(..)) => false,
+        Err(RunFailure::Reported(_) | RunFailure::Panicked(_)) => !report.stuck.is_empty(),
+        Err(_) => true,
     }
 }
 
@@ -514,6 +533,8 @@ fn finished(report: RunReport<String>, mut notes: Notes) -> Finished {
         simulated: report.simulated,
         // In real time, a run that waits for ever looks the same as one that computes.
         starved: report.simulated && matches!(report.result, Err(RunFailure::WallLimit(..))),
+        has_runaway_copy: runaway::HAS_RUNAWAY_COPY.load(Ordering::Relaxed),
+        known_loops: runaway::known_loops().encode(),
         elapsed_ns: report.elapsed.as_nanos() as u64,
         trace: report.trace,
         switches: report.switches,

@@ -20,7 +20,9 @@ pub struct Options {
     /// The run fails if its heap exceeds this number of bytes (rounded up as the allocator does). Needs
     /// [`Alloc`](crate::Alloc) as the global allocator.
     pub memory_max: usize,
-    /// The run fails if a thread uses this much CPU time without giving up its turn: a busy loop.
+    /// The run fails if a thread uses this much CPU time without waiting or yielding: a busy loop. A slow processor
+    /// gets more time in proportion. Once a loop has reached this limit or `memory_max`, later runs get a tenth of a
+    /// second in that loop.
     pub busy_max: Duration,
     /// The run fails if it makes no progress and uses no CPU time for this long, although it could run: a
     /// thread waits for something outside virtual time.

@@ -183,7 +183,7 @@ pub enum RunFailure {
     /// Threads that waited for a lock for `stuck_max`, or with `deadlocks`, for each other's locks. The
     /// second list has all other threads; one of them may hold the lock.
     Stuck(Vec<ThreadDump>, Vec<ThreadDump>),
-    /// A thread used `busy_max` of CPU time without giving up its turn.
+    /// A thread used `busy_max` of CPU time without waiting or yielding.
     BusyLoop(ThreadDump),
     /// The run used `wall_max` of real time. The thread is the one that ran last.
     WallLimit(Duration, ThreadDump),

@@ -13,6 +13,7 @@ mod determinism;
 mod diagnosis;
 mod foreign_wakes;
 mod host;
+mod loops;
 mod nested_reads;
 mod nodes;
 mod preflight;

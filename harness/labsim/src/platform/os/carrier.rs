@@ -138,6 +138,33 @@ extern "C" fn carry(carrier: *mut c_void) {
     }
 }
 
+/// Runs `body` on a kernel thread that belongs to no run. Unlike `std::thread`, this works after a fork: it takes no
+/// lock of the standard library, and does not reuse the stack of a thread that the fork has left behind.
+pub(crate) fn spawn_outside(body: ThreadBody) -> io::Result<()> {
+    const SIZE: usize = 1 << 20;
+    extern "C" fn start(body: *mut c_void) -> *mut c_void {
+        // SAFETY: `spawn_outside` passes this box to one thread.
+        (unsafe { Box::from_raw(body.cast::<ThreadBody>()) })();
+        ptr::null_mut()
+    }
+    let flags = libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_NORESERVE | libc::MAP_STACK;
+    let (mut attributes, mut pthread) = (MaybeUninit::uninit(), 0);
+    let real = real!(pthread_create: Create);
+    // SAFETY: the stack is new memory that is never freed, and the attributes are initialised before use.
+    let error = unsafe {
+        let stack = libc::mmap(ptr::null_mut(), SIZE, libc::PROT_READ | libc::PROT_WRITE, flags, -1, 0);
+        if stack == libc::MAP_FAILED {
+            return Err(io::Error::last_os_error());
+        }
+        libc::pthread_attr_init(attributes.as_mut_ptr());
+        libc::pthread_attr_setstack(attributes.as_mut_ptr(), stack, SIZE);
+        let error = real(&mut pthread, attributes.as_ptr(), start, Box::into_raw(Box::new(body)).cast());
+        libc::pthread_attr_destroy(attributes.as_mut_ptr());
+        error
+    };
+    if error == 0 { Ok(()) } else { Err(io::Error::from_raw_os_error(error)) }
+}
+
 /// Gives the calling kernel thread, which executes threads of a run, a stack for signal handlers. It is large
 /// enough to record the stack that has overflowed. The standard library sees that it exists and does not
 /// create one per thread. Such a stack would belong to the kernel thread only until its next thread, or until

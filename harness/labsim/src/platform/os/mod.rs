@@ -6,6 +6,7 @@
 
 pub(super) mod arena;
 pub(super) mod backtrace;
+pub(super) mod call_stack;
 pub(super) mod carrier;
 pub(super) mod handover;
 pub(super) mod heap;
@@ -17,6 +18,7 @@ pub(super) mod raw;
 #[cfg(target_arch = "x86_64")]
 mod read_sites;
 pub(super) mod signal_heap;
+pub(super) mod slowness;
 mod stack_top;
 #[cfg(target_arch = "x86_64")]
 mod unlock_breakpoints;

@@ -5,7 +5,8 @@
 //! functions. The other files find out why a run is stuck: [`lock_holders`], [`deadlock`], [`watchdog`] and
 //! [`diagnosis`]. [`blocking_holds`] finds threads that wait while they hold a lock, and [`foreign_wakes`]
 //! threads that several nodes share. [`nested_reads`] finds read locks that a thread takes twice. [`coverage`] records
-//! the lines that threads run, and [`sampling`] reads the state of nodes.
+//! the lines that threads run, and [`sampling`] reads the state of nodes. The watchdog follows long [`bursts`] of
+//! computing, and recognises endless loops by their [`loop_hashes`].
 //!
 //! # Why eight of these files import each other
 //!
@@ -22,12 +23,14 @@
 //! safety arguments in these files depend on that.
 
 mod blocking_holds;
+mod bursts;
 pub(crate) mod coverage;
 mod deadlock;
 pub(super) mod debugger;
 pub(super) mod diagnosis;
 mod foreign_wakes;
 mod lock_holders;
+mod loop_hashes;
 mod nested_reads;
 pub(super) mod runtime_ops;
 pub(crate) mod sampling;

@@ -10,7 +10,7 @@ use super::blocking_holds::{Caller, Threads};
 use super::deadlock::Suspicion;
 use super::state::{Ending, Runtime, Waits};
 use super::thread::Thread;
-use super::{coverage, diagnosis, sampling, watchdog};
+use super::{bursts, coverage, diagnosis, sampling, watchdog};
 use crate::platform::os::handover::Kind;
 use crate::platform::os::lock_layout::Lock;
 use crate::platform::os::unlock_points::UnlockPoints;
@@ -46,6 +46,10 @@ impl Drop for Inside {
     fn drop(&mut self) {
         if watchdog::stop_is_asked(self.thread) {
             watchdog::stop_here(self.thread);
+        }
+        if bursts::sample_is_asked() {
+            // SAFETY: the thread is still inside, and no signal of the watchdog has interrupted it.
+            unsafe { bursts::leave_sample(self.runtime().progress.load(Ordering::Relaxed)) };
         }
         self.thread.inside.set(false);
     }
@@ -85,6 +89,7 @@ impl Inside {
     /// Gives up the turn until the thread is woken. Returns true if the deadline passed first.
     pub(crate) fn wait(&self, waiting: Waiting) -> bool {
         sampling::before_switch(self, waiting.futex.map(|(address, _)| address));
+        self.end_burst();
         let now = self.scheduler().now();
         if waiting.deadline.is_some_and(|deadline| deadline < now + POLL_COST) {
             // The wait is over by the time that others have had their turn. It still costs time, or a loop
@@ -166,8 +171,13 @@ impl Inside {
     fn charge_poll(&self) {
         let polls = self.thread.polls.get().saturating_add(1);
         self.thread.polls.set(polls);
-        self.runtime().note_progress();
+        self.end_burst();
         self.scheduler().charge(self.thread.id, POLL_COST << (polls / 64).min(9));
+    }
+
+    fn end_burst(&self) {
+        self.thread.bursts.set(self.thread.bursts.get().wrapping_add(1));
+        self.runtime().note_burst(self.thread);
     }
 
     /// A point at which the schedule may switch to another thread.
@@ -271,7 +281,6 @@ impl Inside {
 
     fn next(&self) -> &'static Thread {
         let runtime = self.runtime();
-        runtime.note_progress();
         sampling::end_turn(self);
         runtime.nested_reads.end_turn(self.thread.id);
         coverage::begin_stretch();
@@ -322,6 +331,7 @@ impl Inside {
             self.show_stack();
             self.thread.carrier.baton.pass(runtime.kind, &collector.carrier.baton);
         }
+        runtime.note_burst(self.thread);
         if runtime.kind == Kind::Futex {
             self.note_runner();
         }

@@ -10,6 +10,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use std::ffi::{CString, c_int};
 use std::sync::atomic::{AtomicBool, AtomicI32, AtomicU32, AtomicU64, Ordering};
+use std::time::Duration;
 
 use rustc_hash::FxHashMap;
 
@@ -115,11 +116,11 @@ pub(crate) struct Runtime {
     /// hook, which would stay locked.
     pub(crate) ends_by_panic: Cell<bool>,
     pub(crate) stuck_max: Nanos,
+    pub(crate) busy_max: Duration,
     /// Set only in a copy of the run: called instead of ending the run. See `what_if`.
     pub(crate) end_of_copy: Cell<Option<EndOfCopy>>,
     pub(crate) over: AtomicU32,
-    /// For the watchdog: a counter that changes whenever a thread gives up its turn, the running thread, and
-    /// its kernel thread.
+    /// For the watchdog: the current [burst](super::bursts), the running thread, and its kernel thread.
     pub(crate) progress: AtomicU64,
     pub(crate) running: AtomicU32,
     pub(crate) runner: AtomicI32,
@@ -170,6 +171,7 @@ impl Runtime {
             end_on_panic: options.end_on_panic,
             ends_by_panic: Cell::new(false),
             stuck_max: options.stuck_max.as_nanos().try_into().unwrap_or(Nanos::MAX),
+            busy_max: options.busy_max,
             end_of_copy: Cell::new(None),
             over: AtomicU32::new(0),
             progress: AtomicU64::new(0),
@@ -178,9 +180,10 @@ impl Runtime {
         }))
     }
 
-    /// Changes `progress`. Only the holder of the baton writes it, so this needs no locked instruction.
-    pub(crate) fn note_progress(&self) {
-        self.progress.store(self.progress.load(Ordering::Relaxed) + 1, Ordering::Relaxed);
+    /// Tells the watchdog that the current burst of this thread executes now.
+    pub(crate) fn note_burst(&self, thread: &Thread) {
+        self.progress
+            .store((u64::from(thread.id.0) << 32) | u64::from(thread.bursts.get()), Ordering::Relaxed);
     }
 
     pub(crate) fn thread(&self, id: ThreadId) -> &'static Thread {

@@ -30,6 +30,8 @@ pub(crate) struct Thread {
     pub(crate) registering: Cell<bool>,
     /// The number of clock readings and yields since the thread last waited while time passed.
     pub(crate) polls: Cell<u32>,
+    /// The number of its [bursts](super::bursts) that have ended.
+    pub(crate) bursts: Cell<u32>,
     /// The maximum duration of a stall that is due at its next release of a lock, or 0.
     pub(crate) late: Cell<u64>,
     pub(crate) exit_calls: RefCell<Vec<ExitCall>>,
@@ -62,6 +64,7 @@ impl Thread {
             visits: Cell::new(0),
             registering: Cell::new(false),
             polls: Cell::new(0),
+            bursts: Cell::new(0),
             late: Cell::new(0),
             exit_calls: RefCell::new(Vec::new()),
             result: Cell::new(ptr::null_mut()),

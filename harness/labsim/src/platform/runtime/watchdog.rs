@@ -1,7 +1,7 @@
 //! The thread that waits for a run also watches it. It waits for the end of the run and checks the limits of
-//! real time and CPU time. It also detects a thread that computes without giving up its turn, and one that
-//! waits where the runtime does not see it. In all these cases it ends the run from outside, after a signal
-//! has made the running thread record its stack.
+//! real time and CPU time. It also detects a thread that computes without ever waiting, and one that waits where the
+//! runtime does not see it. In all these cases it ends the run from outside, after a signal has made the running
+//! thread record its stack. The same signal takes samples of long [`bursts`].
 
 use std::backtrace::Backtrace;
 use std::ffi::c_int;
@@ -11,15 +11,23 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicPtr, AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
-use super::state::Runtime;
+use super::bursts::{self, Burst, BurstId, Bursts};
+use super::state::{Ending, Runtime};
 use super::thread::Thread;
-use crate::platform::os::raw;
-use crate::platform::os::signal_heap;
+use crate::platform::os::{heap, raw, signal_heap, slowness};
+use crate::platform::runaway::known_loops;
 use crate::sim::ids::ThreadId;
 use crate::sim::options::Options;
 
 /// The time between two checks. The end of the run is noticed immediately.
-const PERIOD: Duration = Duration::from_millis(100);
+const PERIOD: Duration = Duration::from_millis(10);
+/// The CPU time that one burst may spend in [known loops](crate::platform::runaway). A loop that ends, such as one over
+/// a log, takes microseconds.
+const KNOWN_LOOP_MAX: Duration = Duration::from_millis(100);
+/// The same two for a copy of the run. Every run may make a copy, and passes although that gives no answer. So this
+/// limit must be small beside the time of a run.
+const PERIOD_OF_COPY: Duration = Duration::from_millis(2);
+const KNOWN_LOOP_MAX_OF_COPY: Duration = Duration::from_millis(8);
 /// The time for an interrupted thread to record its stack.
 const STACK_TIMEOUT: Duration = Duration::from_secs(2);
 /// This signal is ignored by default, and few programs use it.
@@ -29,8 +37,10 @@ const SIGNAL: c_int = libc::SIGURG;
 #[derive(Debug)]
 pub(crate) enum Watch {
     Over,
-    /// A thread computes without giving up its turn.
+    /// A thread computes without ever waiting.
     Busy(ThreadId, Option<Backtrace>),
+    /// A thread does that in a loop which has not ended in an earlier run.
+    InKnownLoop(ThreadId, Option<Backtrace>),
     /// The run took this much real time.
     OutOfTime(Duration, ThreadId, Option<Backtrace>),
     OutOfCpu(ThreadId, Option<Backtrace>),
@@ -47,67 +57,130 @@ static EVEN_IN_OBSERVER: AtomicBool = AtomicBool::new(false);
 static SHOWN: AtomicU32 = AtomicU32::new(0);
 static STACK: Mutex<Option<Backtrace>> = Mutex::new(None);
 
-/// The turn of the running thread, as the watchdog first saw it.
-#[derive(Default)]
-struct Turn {
-    progress: u64,
-    runner: i32,
-    cpu: Duration,
+/// Create this before the run starts, because that allocates.
+pub(crate) struct Watchdog {
+    runtime: &'static Runtime,
+    bursts: Bursts,
+    period: Duration,
+    known_loop_max: Duration,
 }
 
-impl Turn {
-    /// The CPU time of the current turn, given the clock `cpu` of the kernel thread `runner`. On a busy
-    /// machine, the runner may change long after the progress, and the clocks of two threads are unrelated.
-    fn cpu_used(&mut self, progress: u64, runner: i32, cpu: Duration) -> Duration {
-        if (progress, runner) != (self.progress, self.runner) {
-            *self = Turn { progress, runner, cpu };
-        }
-        cpu.saturating_sub(self.cpu)
+/// The burst that executes now, its kernel thread, and the CPU clock of that thread. Other threads in the process do not
+/// count.
+#[derive(Clone, Copy)]
+struct Running {
+    id: BurstId,
+    runner: i32,
+    clock: Duration,
+}
+
+impl Running {
+    fn in_run(runtime: &Runtime) -> Running {
+        let (id, runner) = (runtime.progress.load(Ordering::Relaxed), runtime.runner.load(Ordering::Relaxed));
+        Running { id, runner, clock: raw::cpu_of(runner) }
     }
 }
 
-/// Waits for the end of the run. `busy_max` is CPU time, so a thread is not blamed if the machine gives it
-/// none.
-pub(crate) fn watch(runtime: &'static Runtime, options: &Options) -> Watch {
-    let Options { wall_max, cpu_max, busy_max, still_max, .. } = *options;
-    install();
-    let start = Instant::now();
-    let mut turn = Turn::default();
-    let mut last_cpu = Duration::ZERO;
-    let mut still = 0;
-    loop {
-        raw::futex_wait(&runtime.over, 0, Some(PERIOD));
-        if runtime.over.load(Ordering::Acquire) != 0 {
-            return Watch::Over;
+/// The limit that a burst has exceeded.
+enum Excess {
+    Busy,
+    InKnownLoop,
+}
+
+impl Watchdog {
+    pub(crate) fn of_run(runtime: &'static Runtime) -> Watchdog {
+        install();
+        Watchdog::new(runtime, PERIOD, KNOWN_LOOP_MAX)
+    }
+
+    /// Call this in the copy.
+    pub(crate) fn of_copy(runtime: &'static Runtime) -> Watchdog {
+        Watchdog::new(runtime, PERIOD_OF_COPY, KNOWN_LOOP_MAX_OF_COPY)
+    }
+
+    fn new(runtime: &'static Runtime, period: Duration, known_loop_max: Duration) -> Watchdog {
+        Watchdog { runtime, bursts: Bursts::new(known_loops().clone(), period), period, known_loop_max }
+    }
+
+    /// Waits for the end of the run.
+    pub(crate) fn watch(mut self, options: &Options) -> Watch {
+        let Options { wall_max, cpu_max, still_max, .. } = *options;
+        let (runtime, start) = (self.runtime, Instant::now());
+        let mut last_cpu = Duration::ZERO;
+        let mut still = 0;
+        while !self.wait_for_end() {
+            let running @ Running { runner, clock: cpu, .. } = Running::in_run(runtime);
+            if let Some(excess) = self.check_burst(running) {
+                let (thread, stack) = interrupt(runtime);
+                return match excess {
+                    Excess::Busy => Watch::Busy(thread, stack),
+                    Excess::InKnownLoop => Watch::InKnownLoop(thread, stack),
+                };
+            }
+            // Counts checks instead of time, because no checks happen while the machine or a debugger stops the
+            // process.
+            still = if cpu == last_cpu { still + 1 } else { 0 };
+            last_cpu = cpu;
+            if PERIOD * still > still_max && !is_held_by_debugger(runner, cpu) {
+                let (thread, stack) = interrupt(runtime);
+                // A waiting thread handles a signal at once. If it does not, the machine keeps it from running.
+                return match stack {
+                    Some(_) => Watch::Still(thread, stack),
+                    None => Watch::OutOfTime(start.elapsed(), thread, stack),
+                };
+            }
+            if raw::cpu_of_process() > cpu_max {
+                let (thread, stack) = interrupt(runtime);
+                return Watch::OutOfCpu(thread, stack);
+            }
+            if start.elapsed() > wall_max {
+                let (thread, stack) = interrupt(runtime);
+                return Watch::OutOfTime(wall_max, thread, stack);
+            }
         }
-        let progress = runtime.progress.load(Ordering::Relaxed);
-        let runner = runtime.runner.load(Ordering::Relaxed);
-        // Only the CPU time of the running thread counts, and not that of other threads in the process.
-        let cpu = raw::cpu_of(runner);
-        if turn.cpu_used(progress, runner, cpu) > busy_max {
-            let (thread, stack) = interrupt(runtime);
-            return Watch::Busy(thread, stack);
+        Watch::Over
+    }
+
+    /// Waits until a copy of the run is over, or one of its threads is in a busy loop. Returns whether it is over. The
+    /// original run keeps the limit of real time.
+    pub(crate) fn watch_copy(mut self) -> bool {
+        while !self.wait_for_end() {
+            if self.check_burst(Running::in_run(self.runtime)).is_some() {
+                return false;
+            }
         }
-        // Counts checks instead of time, because no checks happen while the machine or a debugger stops the
-        // process.
-        still = if cpu == last_cpu { still + 1 } else { 0 };
-        last_cpu = cpu;
-        if PERIOD * still > still_max && !is_held_by_debugger(runner, cpu) {
-            let (thread, stack) = interrupt(runtime);
-            // A waiting thread handles a signal at once. If it does not, the machine keeps it from running.
-            return match stack {
-                Some(_) => Watch::Still(thread, stack),
-                None => Watch::OutOfTime(start.elapsed(), thread, stack),
-            };
+        true
+    }
+
+    /// Waits until the next check is due. Returns whether the run is over.
+    fn wait_for_end(&self) -> bool {
+        raw::futex_wait(&self.runtime.over, 0, Some(self.period));
+        if self.runtime.over.load(Ordering::Acquire) == 0 {
+            return false;
         }
-        if raw::cpu_of_process() > cpu_max {
-            let (thread, stack) = interrupt(runtime);
-            return Watch::OutOfCpu(thread, stack);
+        if matches!(*self.runtime.ending.borrow(), Some(Ending::Memory)) {
+            let burst = self.runtime.progress.load(Ordering::Relaxed);
+            known_loops().extend(self.bursts.allocating_loop(burst, heap::limit()));
         }
-        if start.elapsed() > wall_max {
-            let (thread, stack) = interrupt(runtime);
-            return Watch::OutOfTime(wall_max, thread, stack);
+        true
+    }
+
+    /// Both limits are CPU time, so a thread is not blamed if the machine gives it none.
+    fn check_burst(&mut self, Running { id, runner, clock }: Running) -> Option<Excess> {
+        let burst @ Burst { cpu, in_known_loop, .. } = self.bursts.observe(id, runner, clock);
+        // The first comparison saves nearly all runs the measurement.
+        let exceeds = |used: Duration, limit: Duration| used > limit && used > slowness::allow_for(limit);
+        if exceeds(cpu, self.runtime.busy_max) {
+            known_loops().extend(self.bursts.busy_loop(id));
+            return Some(Excess::Busy);
         }
+        if exceeds(in_known_loop, self.known_loop_max) {
+            return Some(Excess::InKnownLoop);
+        }
+        if self.bursts.ask_for_sample(&burst) {
+            raw::signal_thread(runner, SIGNAL);
+        }
+        None
     }
 }
 
@@ -158,6 +231,14 @@ extern "C" fn handler(_: c_int, _: *mut libc::siginfo_t, context: *mut libc::c_v
             // from it.
             unsafe { correct_program_counter(&mut *context.cast::<libc::ucontext_t>()) };
             stop_here(thread);
+        }
+        // The unwinder must not interrupt itself. It runs in a panic, and under a shield while it holds a lock of the C
+        // library. A thread that is inside the runtime leaves its sample when it comes out.
+        let may_unwind = std::thread::panicking() || thread.shield.get() > 0;
+        if bursts::sample_is_asked() && !may_unwind && !thread.inside.replace(true) {
+            // SAFETY: a thread that executes the program's code holds the baton.
+            unsafe { bursts::leave_sample(thread.runtime.progress.load(Ordering::Relaxed)) };
+            thread.inside.set(false);
         }
     }
 }
@@ -215,33 +296,4 @@ pub(crate) fn stop_here(thread: &Thread) -> ! {
     }
     raw::futex_post(&SHOWN);
     raw::park_forever()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    const SECOND: Duration = Duration::from_secs(1);
-
-    /// Regression test: the watchdog read its own clock, and reported a busy loop.
-    #[test]
-    fn a_run_that_has_not_started_has_used_no_cpu_time() {
-        assert_eq!(Turn::default().cpu_used(0, 0, raw::cpu_of(0)), Duration::ZERO);
-    }
-
-    #[test]
-    fn a_turn_lasts_until_there_is_progress() {
-        let mut turn = Turn::default();
-        assert_eq!(turn.cpu_used(1, 100, SECOND), Duration::ZERO);
-        assert_eq!(turn.cpu_used(1, 100, 7 * SECOND), 6 * SECOND);
-        assert_eq!(turn.cpu_used(2, 100, 8 * SECOND), Duration::ZERO);
-    }
-
-    #[test]
-    fn a_new_runner_is_not_charged_for_its_earlier_turns() {
-        let mut turn = Turn::default();
-        turn.cpu_used(1, 100, SECOND);
-        assert_eq!(turn.cpu_used(1, 101, 9 * SECOND), Duration::ZERO);
-        assert_eq!(turn.cpu_used(1, 101, 10 * SECOND), SECOND);
-    }
 }

@@ -1,0 +1,66 @@
+//! [`CallStack`]: the addresses of a thread's calls. Unlike a `Backtrace`, it can be taken in a signal handler after
+//! which the thread continues, because that needs no allocation and no lock of ours.
+
+use std::ffi::{c_int, c_void};
+use std::ops::Range;
+use std::ptr;
+
+use super::machine_code;
+
+/// Calls further out are left out.
+const DEPTH_MAX: usize = 64;
+/// Addresses within this many bytes count as one, so that a few samples cover a loop.
+const GRAIN: usize = 16;
+
+unsafe extern "C" {
+    fn _Unwind_Backtrace(each: extern "C" fn(*mut c_void, *mut c_void) -> c_int, data: *mut c_void) -> c_int;
+    fn _Unwind_GetIPInfo(context: *mut c_void, was_interrupted: *mut c_int) -> usize;
+}
+
+/// Positions in the executable's own code, innermost first. They are the same in every process, which addresses in the
+/// C library are not.
+#[derive(Clone, Debug)]
+pub(crate) struct CallStack {
+    positions: [u32; DEPTH_MAX],
+    depth: usize,
+}
+
+/// A stack while the unwinder fills it.
+struct Walk {
+    stack: CallStack,
+    code: Range<usize>,
+}
+
+impl CallStack {
+    /// The stack of the calling thread; in a signal handler, that of the interrupted code. The first call in a process
+    /// prepares the unwinder, and must not be made in a handler. Nor may a handler call this while its thread unwinds.
+    pub(crate) fn capture() -> CallStack {
+        let code = machine_code::text().map_or(&[][..], |(code, _)| code).as_ptr_range();
+        let stack = CallStack { positions: [0; DEPTH_MAX], depth: 0 };
+        let mut walk = Walk { stack, code: code.start.addr()..code.end.addr() };
+        // SAFETY: `add_frame` expects a `Walk`, which outlives the call.
+        unsafe { _Unwind_Backtrace(add_frame, ptr::from_mut(&mut walk).cast()) };
+        walk.stack
+    }
+
+    pub(crate) fn positions(&self) -> &[u32] {
+        &self.positions[..self.depth]
+    }
+}
+
+/// Returns 0 to ask for the next frame.
+extern "C" fn add_frame(context: *mut c_void, walk: *mut c_void) -> c_int {
+    let mut was_interrupted = 0;
+    // SAFETY: the unwinder passes its own context, and the data that `capture` gave it.
+    let (address, Walk { stack, code }) =
+        unsafe { (_Unwind_GetIPInfo(context, &mut was_interrupted), &mut *walk.cast::<Walk>()) };
+    if was_interrupted != 0 {
+        // The frames so far were those of the handler.
+        stack.depth = 0;
+    }
+    if code.contains(&address) {
+        stack.positions[stack.depth] = ((address - code.start) / GRAIN) as u32;
+        stack.depth += 1;
+    }
+    c_int::from(stack.depth == DEPTH_MAX)
+}

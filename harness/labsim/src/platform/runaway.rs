@@ -1,0 +1,25 @@
+//! The facts that this process keeps about code that does not end.
+//!
+//! A busy loop is known to be endless only after seconds of CPU time, and one mistake puts most runs of most tests into
+//! the same loop. So the first run pays the whole limit, and leaves hashes of the call stacks that it had in the loop.
+//! A later run is stopped much sooner, but only while it has one of these stacks. All other code keeps the whole limit,
+//! and so does all code of a program in which no run has reached a limit.
+#![cfg_attr(not(simulated), allow(dead_code, reason = "only runs in virtual time are sampled"))]
+
+use std::sync::atomic::AtomicBool;
+use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
+
+use labsim_protocol::KnownLoops;
+use labsim_protocol::variable::KNOWN_LOOPS;
+
+/// Whether a [copy](crate::what_if) of this process's run has reached a limit.
+pub(crate) static HAS_RUNAWAY_COPY: AtomicBool = AtomicBool::new(false);
+/// Whether the run has no use for further copies after that.
+pub(crate) static ENDS_COPYING: AtomicBool = AtomicBool::new(false);
+
+/// The loops that this process has found, and those that it was told of when it started.
+pub(crate) fn known_loops() -> MutexGuard<'static, KnownLoops> {
+    static KNOWN: LazyLock<Mutex<KnownLoops>> =
+        LazyLock::new(|| Mutex::new(KnownLoops::decode(&std::env::var(KNOWN_LOOPS).unwrap_or_default())));
+    KNOWN.lock().unwrap_or_else(PoisonError::into_inner)
+}
