@@ -23,6 +23,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use std::time::Instant;
 
 use super::options::{INCOMPLETE, Rules, see};
 use crate::intake::policy::Visibility;
@@ -35,6 +36,10 @@ use crate::runs::results::{GradedTest, Results, State};
 use crate::runs::session::{Session, Watch};
 use crate::support::progress::ProgressLine;
 use crate::support::text;
+
+/// The warning about a policy with a deadline. Only a roster has each student's extension.
+pub(super) const NO_DEADLINE: &str = "the policy has a deadline, but a single submission is graded without it, so the \
+    host must enforce it. To deduct points for late days, export the submissions and run `cargo lab batch`";
 
 /// Grades a submission, even if its code is hostile
 ///
@@ -73,6 +78,7 @@ pub(crate) struct Args {
 
 /// Runs `labgrade grade`. Returns an error if grading could not begin.
 pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
+    let begun = Instant::now();
     let write = |results: &Results| folder::write(results, &args.format, &args.out);
     // Write a result first, so that there is always one, and it does not count if anything goes wrong.
     if let Some(submission) = &args.submission {
@@ -82,6 +88,11 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let mut session = args.rules.open()?;
     let Some(submission) = &args.submission else { return Ok(ExitCode::SUCCESS) };
     args.rules.check_secrets(&session)?;
+    // A host's clock also runs while the shared parts are built.
+    session.clock_start = Some(begun);
+    if session.policy.deadline.is_some() {
+        eprintln!("note: {NO_DEADLINE}");
+    }
     let results = grade_and_print(&mut session, submission, args.print_secrets, &write)?;
     println!("{}", StudentView::of(&results).summary());
     if args.print_secrets {

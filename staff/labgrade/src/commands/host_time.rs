@@ -1,4 +1,4 @@
-//! Compares the time that a correct solution needs with the time that a host gives to one submission.
+//! Compares the time that correct and broken submissions need with the time that a host gives to one submission.
 
 use std::io;
 use std::path::Path;
@@ -33,19 +33,42 @@ fn positive(text: &str) -> Result<f64, &'static str> {
 impl Host {
     /// Prints whether the policy in this file fits the host, by its last check.
     pub(crate) fn report(&self, file: &Path, policy: &Policy) -> io::Result<()> {
-        match Checked::read(file)?.cpu_s(policy) {
+        let checked = Checked::read(file)?;
+        match checked.cpu_s(policy) {
             Some(cpu_s) => eprintln!("{}", self.verdict(cpu_s)),
             None => eprintln!(
                 "warning: it is not known whether grading fits the host's time; run: cargo lab policy check {}",
                 file.display()
             ),
         }
+        checked
+            .broken_cpu_s(policy)
+            .into_iter()
+            .for_each(|cpu_s| eprintln!("{}", self.verdict_on_broken(cpu_s)));
         Ok(())
     }
 
+    fn slower(&self) -> f64 {
+        self.slower.unwrap_or(if container::is_inside() { 2.0 } else { 1.0 })
+    }
+
+    fn verdict_on_broken(&self, cpu_s: f64) -> String {
+        // Such a submission makes one run at a time, so further processors do not help.
+        let (seconds, within) = (cpu_s * self.slower() / self.cpus.min(1.0), self.within);
+        let fact = format!(
+            "a submission that loops, allocates without end, deadlocks or floods its output needs up to {seconds:.0} of \
+             {within} s there"
+        );
+        if seconds <= within / 2.0 {
+            return format!("note: {fact}");
+        }
+        format!(
+            "warning: {fact}, and may get no final grade. Grade fewer labs at a time, or give the host more time"
+        )
+    }
+
     fn verdict(&self, cpu_s: f64) -> String {
-        let Host { cpus, within, slower } = self;
-        let slower = slower.unwrap_or(if container::is_inside() { 2.0 } else { 1.0 });
+        let (Host { cpus, within, .. }, slower) = (self, self.slower());
         let seconds = cpu_s * slower / cpus;
         let speed =
             if slower == 1.0 { "like these".into() } else { format!("{slower} times as slow as these") };
@@ -77,5 +100,8 @@ mod tests {
         assert!(host.verdict(143.0).starts_with("warning: "));
         assert!(Host { slower: Some(2.0), ..host }.verdict(72.0).starts_with("warning: "));
         assert!(Host { cpus: 1.0, ..host }.verdict(143.0).starts_with("note: "));
+        assert!(host.verdict_on_broken(142.0).starts_with("note: "));
+        assert!(host.verdict_on_broken(143.0).starts_with("warning: "));
+        assert!(Host { cpus: 8.0, ..host }.verdict_on_broken(286.0).starts_with("warning: "));
     }
 }

@@ -1,6 +1,7 @@
 //! The staff's commands: their arguments, their output and their exit codes.
 
 pub(crate) mod batch;
+mod broken_time;
 pub(crate) mod doctor;
 pub(crate) mod grade;
 pub(crate) mod handout;

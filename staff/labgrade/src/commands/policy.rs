@@ -8,7 +8,8 @@ use std::process::ExitCode;
 use lab::course::labs::Lab;
 use lab::grading::policy::names_of_staff;
 
-use super::grade::grade_and_print;
+use super::broken_time::{self, timed};
+use super::grade::{NO_DEADLINE, grade_and_print};
 use super::host_time::Host;
 use super::options::{Directories, see};
 use crate::class::deadlines::late::Deadline;
@@ -40,6 +41,9 @@ enum PolicyCommand {
     /// policy with which a correct solution fails. They print a warning if the current policy was not
     /// checked.
     ///
+    /// If all solutions pass, it also times the first with each of four mistakes: a loop, endless allocation, a
+    /// deadlock and endless output.
+    ///
     /// Exit code: 0 if all solutions get full marks, 1 if not, 2 if the check itself failed, 130 after
     /// Ctrl-C.
     Check {
@@ -57,7 +61,8 @@ enum PolicyCommand {
         #[command(flatten)]
         directories: Directories,
     },
-    /// Say how much of a host's time the correct solutions needed in the last check, and warn above half of it
+    /// Say how much of a host's time correct and broken submissions needed in the last check, and warn above half of
+    /// it. Also name the parts of the policy that a host's grader does not enforce
     Time {
         policy: PathBuf,
         #[command(flatten)]
@@ -88,10 +93,22 @@ pub(crate) fn run(args: &PolicyArgs) -> io::Result<ExitCode> {
             let code = check(policy, solution, *variants, directories)?;
             host.report(policy, &directories.read_policy(policy)?).map(|()| code)
         }
-        PolicyCommand::Time { policy, host, directories } => {
-            host.report(policy, &directories.read_policy(policy)?).map(|()| ExitCode::SUCCESS)
+        PolicyCommand::Time { policy: file, host, directories } => {
+            let policy = directories.read_policy(file)?;
+            host.report(file, &policy)?;
+            not_enforced_on_hosts(&policy).for_each(|warning| eprintln!("warning: {warning}"));
+            Ok(ExitCode::SUCCESS)
         }
     }
+}
+
+/// The things that a policy relies on, and that the grader of a single submission cannot know.
+fn not_enforced_on_hosts(policy: &Policy) -> impl Iterator<Item = &'static str> {
+    const NO_LIMIT: &str = "the grader does not limit the number of submissions, and each can reveal a little of the \
+        secret seeds. Set a limit on the host if it has one, or give the final marks with `cargo lab batch` and a new \
+        secret";
+    let warnings = [(policy.deadline.is_some(), NO_DEADLINE), (policy.seeds.derived > 0, NO_LIMIT)];
+    warnings.into_iter().filter_map(|(applies, warning)| applies.then_some(warning))
 }
 
 /// The students' copy of the policy in `file`.
@@ -146,9 +163,10 @@ fn check(
         Scratch::open(&at)?.hold(&solution)?;
         correct.push((at, labs));
     }
-    let mut worst = 0;
+    let (mut worst, mut first) = (0, None);
     for (solution, labs) in correct {
-        let mut results = grade_and_print(&mut session, &solution, true, &|_| Ok(()))?;
+        let (mut results, cpu) = timed(|| grade_and_print(&mut session, &solution, true, &|_| Ok(())))?;
+        first.get_or_insert((solution.clone(), cpu));
         results.tests.retain(|test| labs.contains(&test.lab));
         // The results are kept by name, and one solution must not replace the failure of another.
         if solutions.iter().filter(|other| other.file_name() == solution.file_name()).count() > 1 {
@@ -157,6 +175,10 @@ fn check(
         worst = worst.max(complain(&results));
         session.add_to(&mut checked, &labs, &results)?;
         // Write after each solution, so that an interruption loses no results.
+        checked.write(file)?;
+    }
+    if let Some((solution, cpu)) = first.filter(|_| worst == 0) {
+        checked.set_broken_cpu(broken_time::measure(&mut session, &solution, cpu)?);
         checked.write(file)?;
     }
     Ok(ExitCode::from(worst))

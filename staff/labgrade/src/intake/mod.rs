@@ -5,8 +5,9 @@
 //! searches these for forbidden code, token by token. [`statics`] and [`code_similarity`] make notes for the staff.
 //!
 //! [`course`] puts the files into a fresh copy of the course's workspace, without the course's own solution. There
-//! the crates forbid unsafe code, regardless of the sources.
+//! the crates forbid unsafe code, regardless of the sources. [`broken`] makes submissions that never end, to time them.
 
+pub(crate) mod broken;
 pub(crate) mod code_similarity;
 pub(crate) mod course;
 pub(crate) mod policy;

@@ -16,7 +16,7 @@ use lab::outcome::first_place;
 use lab::outcome::run::{FinishedRun, RunResult};
 use lab::outcome::violation_summary::ViolationSummary;
 use lab::starter::student_files::is_student_file;
-use labsim_protocol::variable::{ATTACH_LOG, SHOWS};
+use labsim_protocol::variable::{ATTACH_LOG, KNOWN_LOOPS, SHOWS};
 
 use super::results::{GradedTest, Results, ViolationPlace};
 use super::session::Session;
@@ -100,14 +100,19 @@ impl<'a> Evidence<'a> {
         let is_same = |run: &FinishedRun| {
             run.became == RunResult::Failed && trial::headline(&run.objection.key()) == violation.key
         };
-        let run_in = |sources: Option<&Path>| {
+        let run_in = |sources: Option<&Path>, variables: &[_]| {
             let until = self.session.deadline(Duration::ZERO);
-            let mut attempt = self.session.run(suite, &test.name, &[seed], &variables, sources, until)?;
+            let mut attempt = self.session.run(suite, &test.name, &[seed], variables, sources, until)?;
             Ok(attempt.answer.runs.remove(&seed).filter(is_same))
         };
-        let run = self.with_sources(suite, |sources| run_in(Some(sources)));
+        let mut run = self.with_sources(suite, |sources| run_in(Some(sources), &variables))?;
+        // A loop that has filled the memory is known now, and ends the run earlier.
+        if run.is_none() && !suite.known_loops.borrow().is_empty() {
+            variables.push((KNOWN_LOOPS, String::new()));
+            run = self.with_sources(suite, |sources| run_in(Some(sources), &variables))?;
+        }
         // The sources are read-only, so code that keeps a log file fails in another way there. It gets no places.
-        run?.map_or_else(|| run_in(None), |run| Ok(Some(run)))
+        run.map_or_else(|| run_in(None, &variables), |run| Ok(Some(run)))
     }
 
     /// The suite of the test with this position in the results.

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use lab::course::labs::Lab;
 use lab::system::files::{read_text, write_whole};
@@ -28,6 +29,9 @@ struct LabCheck {
     /// Checks of earlier releases have none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     cpu_s: Option<f64>,
+    /// This lab's share of the CPU time of the slowest [broken](crate::intake::broken) submission, in seconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    broken_cpu_s: Option<f64>,
     /// The [`Policy::workload`] that took this time.
     #[serde(default)]
     workload: String,
@@ -80,6 +84,12 @@ impl Checked {
         }
     }
 
+    /// Stores the CPU time of the slowest broken submission for all labs together.
+    pub(crate) fn set_broken_cpu(&mut self, cpu: Option<Duration>) {
+        let share = cpu.map(|cpu| cpu.as_secs_f64() / self.0.len() as f64);
+        self.0.values_mut().for_each(|check| check.broken_cpu_s = share);
+    }
+
     /// Forgets the labs that the policy no longer grades.
     pub(crate) fn keep(&mut self, labs: &[Lab]) {
         self.0.retain(|lab, _| labs.contains(lab));
@@ -87,7 +97,16 @@ impl Checked {
 
     /// The CPU time that a correct solution needs for the labs and the published seeds of a policy, if it is known.
     pub(crate) fn cpu_s(&self, policy: &Policy) -> Option<f64> {
-        let of_lab = |lab| self.0.get(lab).filter(|check| check.workload == policy.workload())?.cpu_s;
+        self.sum(policy, |check| check.cpu_s)
+    }
+
+    /// The same for the slowest broken submission.
+    pub(crate) fn broken_cpu_s(&self, policy: &Policy) -> Option<f64> {
+        self.sum(policy, |check| check.broken_cpu_s)
+    }
+
+    fn sum(&self, policy: &Policy, seconds: fn(&LabCheck) -> Option<f64>) -> Option<f64> {
+        let of_lab = |lab| seconds(self.0.get(lab).filter(|check| check.workload == policy.workload())?);
         policy.labs.iter().map(of_lab).sum()
     }
 

@@ -35,14 +35,17 @@ pub(super) fn judge(
     watch: &Watch<'_>,
 ) -> io::Result<()> {
     let published = session.policy.seeds.published;
-    let mut open = Vec::new();
+    let (mut open, mut expects_runaway) = (Vec::new(), false);
     for (suite, place) in suites.iter().flat_map(|(suite, places)| places.iter().map(move |it| (suite, *it)))
     {
         let test = &mut results.tests[place];
         let trial = Trial::new(session.policy.batches_of(&test.name), published);
         let mut one = Open { place, suite, trial };
         while one.trial.lacks_required_seeds() && !session.is_over(Duration::ZERO) {
-            one.advance(session, test, usize::MAX, Duration::ZERO, watch)?;
+            // If the last test had a runaway run, the first run of this one may end it, and waste those beside it.
+            let seeds_max = if expects_runaway { 1 } else { usize::MAX };
+            one.advance(session, test, seeds_max, Duration::ZERO, watch)?;
+            expects_runaway = one.trial.has_runaway;
         }
         open.extend(one.conclude_if_over(session, test, watch));
     }

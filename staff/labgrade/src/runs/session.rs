@@ -1,6 +1,5 @@
 //! Grades submissions, from their files to the results.
 
-use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io;
 use std::os::fd::OwnedFd;
@@ -16,14 +15,16 @@ use lab::engine::suite::{LIST_ARGUMENTS, UNRECORDED, listed_tests, test_argument
 use lab::engine::workspace::short_name;
 use lab::grading::added_tests::is_added;
 use lab::starter::tokio;
-use lab::system::files::{digest, write_whole};
+use lab::system::files::digest;
+use labsim_protocol::Runaways;
+use labsim_protocol::variable::KNOWN_LOOPS;
 use rustix::fs::{FlockOperation, flock};
 use rustix::io::Errno;
-use serde::{Deserialize, Serialize};
 
 use super::costly_rules;
 use super::evidence::Evidence;
 use super::policy_check::Checked;
+use super::prepared::Prepared;
 use super::results::{GradedTest, Results, State, Status};
 use super::rounds;
 use super::story;
@@ -40,14 +41,6 @@ use crate::sandbox::jailed_build::{self, BuildFailure, Builder, BuiltSuite};
 use crate::sandbox::secrets;
 use crate::support::progress::ProgressLine;
 use crate::support::tree::{Scratch, Tree, fingerprint};
-
-/// The tests found when the suites were built with the starter files.
-#[derive(Serialize, Deserialize)]
-struct Prepared {
-    /// A fingerprint of the sources and the compiler of that build.
-    key: u64,
-    tests: Vec<(String, Lab, bool)>,
-}
 
 /// The builds of a submission.
 struct Builds {
@@ -95,6 +88,8 @@ pub(crate) struct Session {
     pub(crate) graded_with: String,
     /// The limit of real time for a whole submission.
     pub(crate) within: Option<Duration>,
+    /// The start of that time for the next submission, if it is earlier than the start of its grading.
+    pub(crate) clock_start: Option<Instant>,
     /// The end of that time for the current submission.
     until: Option<Instant>,
     /// Keeps other graders out of the working directory.
@@ -143,6 +138,7 @@ impl Session {
             tests: Vec::new(),
             graded_with: String::new(),
             within: None,
+            clock_start: None,
             until: None,
             _lock: lock,
         };
@@ -234,6 +230,11 @@ impl Session {
         self.take(from).map_or(String::new(), |(taken, _)| digest_of(&taken))
     }
 
+    /// The files that would be graded, unless the submission is not accepted.
+    pub(crate) fn files_of(&self, from: &SubmissionSource) -> io::Result<Option<Tree>> {
+        Ok(self.take(from)?.0.ok().map(|accepted| accepted.files))
+    }
+
     /// A digest of everything but the submission that the results of these labs depend on.
     fn digest_of_rules(&self, labs: &[Lab]) -> io::Result<String> {
         let policy = self.policy.of_runs(labs);
@@ -247,55 +248,63 @@ impl Session {
         Ok(digest(parts.chain([policy.as_bytes(), self.builder.compiler.as_bytes()])))
     }
 
-    /// The tests of the course's suites. Takes the list from the file `at` if nothing has changed since.
+    /// The tests of the policy's labs. Builds the suites that the list in the file `at` lacks.
     fn prepared(&mut self, at: &Path) -> io::Result<Vec<(String, Lab, bool)>> {
         let starter = self.course.given();
         let trees = [self.tree(&starter, false)?, self.tree(&starter, true)?];
-        let mut parts: Vec<_> =
-            trees.iter().flatten().map(|tree| tree.fingerprint().to_le_bytes().to_vec()).collect();
-        parts.push(format!("checked {:?} {}", self.policy.labs, self.builder.compiler).into_bytes());
-        let key = fingerprint(parts.iter().map(Vec::as_slice));
-        let known = fs::read(at).ok().and_then(|text| serde_json::from_slice::<Prepared>(&text).ok());
-        if let Some(known) = known.filter(|known| known.key == key) {
-            return Ok(known.tests);
+        let key = |tree: &Option<Tree>| {
+            let sources = tree.as_ref().map(Tree::fingerprint);
+            fingerprint([format!("{sources:?} {}", self.builder.compiler).as_bytes()])
+        };
+        let mut prepared = Prepared::read(at, trees.each_ref().map(key));
+        let mut missing = Vec::new();
+        for (hidden, tree) in [false, true].into_iter().zip(&trees) {
+            let is_missing = |package: &Package| prepared.tests_of(*package, hidden).is_none();
+            let packages = packages(&self.policy).into_iter().filter(is_missing);
+            missing.extend(packages.filter_map(|package| Some((package, hidden, tree.as_ref()?))));
         }
-        // After an interruption, the old list must not pass for a finished build.
-        write_whole(at, "")?;
-        self.baseline.discard()?;
-        let tests = self.prepare(&starter)?;
-        write_whole(at, serde_json::to_string(&Prepared { key, tests: tests.clone() })?)?;
-        Ok(tests)
+        if !missing.is_empty() {
+            self.prepare(&missing, &mut prepared)?;
+        }
+        self.tests_of_policy(&prepared)
     }
 
-    /// Builds the suites with the starter files and lists their tests.
-    fn prepare(&mut self, starter: &Tree) -> io::Result<Vec<(String, Lab, bool)>> {
+    /// Builds each of these suites from its tree with the starter files, and lists its tests.
+    fn prepare(&mut self, missing: &[(Package, bool, &Tree)], prepared: &mut Prepared) -> io::Result<()> {
         let failed =
             |error: BuildFailure| io::Error::other(format!("the course's own suites do not build:\n{error}"));
-        let mut tests: Vec<(String, Lab, bool)> = Vec::new();
+        prepared.withdraw()?;
+        if missing.iter().any(|(_, hidden, _)| !hidden) || self.baseline.has_been_used() {
+            self.baseline.discard()?;
+        }
         eprintln!("Building what all submissions share: some minutes the first time.");
-        let kinds = if self.policy.hidden.is_some() { 2 } else { 1 };
-        let progress = ProgressLine::new(kinds * packages(&self.policy).len());
-        let mut usual = BTreeMap::new();
-        for hidden in [false, true] {
-            let Some(tree) = self.tree(starter, hidden)? else { continue };
-            self.scratch.hold(&tree)?;
-            for package in packages(&self.policy) {
-                let with = if hidden { ", with hidden tests" } else { "" };
-                let what = format!("the suite of {}{with}", package.name());
-                progress.doing(&format!("building {what}"));
-                let begun = Instant::now();
-                let suite = self.builder.build(package, "prepared", false, None).map_err(failed)?;
-                let mut listed = self.list(&suite)?;
-                let usual: &Vec<String> = usual.entry(package).or_insert_with(|| listed.clone());
-                if hidden {
-                    listed.retain(|test| !usual.iter().any(|ours| is_same_test(ours, test)));
-                    self.check_hidden(package, &listed)?;
-                }
+        let progress = ProgressLine::new(missing.len());
+        for &(package, hidden, tree) in missing {
+            self.scratch.hold(tree)?;
+            let with = if hidden { ", with hidden tests" } else { "" };
+            let what = format!("the suite of {}{with}", package.name());
+            progress.doing(&format!("building {what}"));
+            let begun = Instant::now();
+            let suite = self.builder.build(package, "prepared", false, None).map_err(failed)?;
+            prepared.add(package, hidden, self.list(&suite)?);
+            progress.done(&format!("built {what} in {:.0} s", begun.elapsed().as_secs_f64()));
+        }
+        prepared.write()
+    }
+
+    /// Picks the tests of the policy's labs from the prepared suites, in the order in which they are graded.
+    fn tests_of_policy(&self, prepared: &Prepared) -> io::Result<Vec<(String, Lab, bool)>> {
+        let mut tests: Vec<(String, Lab, bool)> = Vec::new();
+        for package in packages(&self.policy) {
+            let [usual, mut new] =
+                [false, true].map(|hidden| prepared.tests_of(package, hidden).cloned().unwrap_or_default());
+            new.retain(|test| !usual.iter().any(|ours| is_same_test(ours, test)));
+            self.check_hidden(package, &new)?;
+            for (listed, hidden) in [(usual, false), (new, true)] {
                 for test in listed {
                     let lab = self.policy.labs.iter().find(|lab| lab.package() == package && lab.has(&test));
                     tests.extend(lab.map(|lab| (test, *lab, hidden)));
                 }
-                progress.done(&format!("built {what} in {:.0} s", begun.elapsed().as_secs_f64()));
             }
         }
         if let Some(lab) = self.policy.labs.iter().find(|lab| tests.iter().all(|(_, its, _)| its != *lab)) {
@@ -377,7 +386,8 @@ impl Session {
         watch: &Watch<'_>,
     ) -> io::Result<()> {
         let begun = Instant::now();
-        self.until = self.within.map(|within| begun + within);
+        let clock_start = self.clock_start.take().unwrap_or(begun);
+        self.until = self.within.map(|within| clock_start + within);
         let (taken, has_code) = self.take(from)?;
         results.without_code = !has_code;
         results.handed_in = digest_of(&taken);
@@ -574,7 +584,9 @@ impl Session {
         }
         jail.command.extend(test_arguments(test).map(str::to_owned));
         let slots = jailed_build::at_once().to_string();
-        let own = [("LABSIM_SLOTS", &*slots), ("CARGO_PKG_NAME", suite.package.name())];
+        let loops = suite.known_loops.borrow().encode();
+        let own =
+            [("LABSIM_SLOTS", &*slots), ("CARGO_PKG_NAME", suite.package.name()), (KNOWN_LOOPS, &*loops)];
         let mut usual = [&[protocol::ASKS, protocol::ASKS_FOR_NOTES][..], &UNRECORDED, &own].concat();
         usual.extend(std::env::var_os(ONLY_THE_JAIL).map(|_| (labsim_protocol::variable::SHOWN, "*")));
         let variables = usual.into_iter().chain(variables.iter().map(|(name, value)| (*name, &**value)));
@@ -604,8 +616,11 @@ impl Session {
                     format!("the test's process gave no valid answer: {broken}. {last}")
                 }
             });
+            let runaways = Runaways::find(&ended.stdout).unwrap_or_default();
+            suite.known_loops.borrow_mut().merge(runaways.loops);
             Ok(Attempt {
                 answer,
+                runaway: runaways.seed,
                 cpu: ended.cpu,
                 is_cut_short: ended.late && left < limit,
                 stdout: ended.stdout,

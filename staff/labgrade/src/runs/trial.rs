@@ -2,7 +2,8 @@
 //! [outcome](lab::outcome::tally).
 //!
 //! Inconclusive runs are tried again, up to twice. If some stay inconclusive and no run has failed, the test is
-//! not judged.
+//! not judged. A test ends with its first [runaway run](labsim_protocol::Runaways): it has failed, and each further
+//! such run would cost as much as several that pass.
 
 use std::io;
 use std::mem;
@@ -12,7 +13,7 @@ use std::time::Duration;
 use lab::engine::batches::Batches;
 use lab::engine::protocol::{ATTEMPTS, Answer, retry};
 use lab::outcome::cause::Signature;
-use lab::outcome::run::FinishedRun;
+use lab::outcome::run::{FinishedRun, RunResult};
 use lab::outcome::tally::{Outcome, Tally};
 use lab::outcome::violation_summary::ViolationSummary;
 use lab::outcome::warnings::RelaxedCheck;
@@ -28,11 +29,27 @@ const HEADLINE_MAX: usize = 200;
 /// The runs of one process of a suite.
 pub(crate) struct Attempt {
     pub(super) answer: Answer,
+    /// The first seed whose run ran away. It counts only if the answer has that failure.
+    pub(super) runaway: Option<u64>,
     pub(crate) cpu: Duration,
     /// Whether the time for the submission ended first. Runs without a result are then not tried again.
     pub(super) is_cut_short: bool,
     /// The output of the process. No verdict may depend on it.
     pub(super) stdout: String,
+}
+
+impl Attempt {
+    /// Drops the runs after a runaway one, because it depends on the machine which of them had begun. Returns whether
+    /// there is such a run.
+    fn end_at_runaway(&mut self, seeds: &[u64]) -> bool {
+        let runs = &mut self.answer.runs;
+        let has_failed = |seed: &u64| runs.get(seed).is_some_and(|run| run.became == RunResult::Failed);
+        let Some(last) = seeds.iter().position(|seed| Some(*seed) == self.runaway && has_failed(seed)) else {
+            return false;
+        };
+        runs.retain(|seed, _| seeds[..=last].contains(seed));
+        true
+    }
 }
 
 /// A test while it is being judged.
@@ -46,6 +63,7 @@ pub(crate) struct Trial {
     published: Range<u64>,
     /// The CPU time of all attempts.
     cpu: Duration,
+    pub(super) has_runaway: bool,
 }
 
 impl Trial {
@@ -54,7 +72,8 @@ impl Trial {
         let mut tally = batches.tally();
         let waiting = batches.next(&mut tally).unwrap_or_default();
         let published = first..first.saturating_add(count.into());
-        Trial { batches, tally, waiting, required: count.max(1) as usize, published, cpu: Duration::ZERO }
+        let required = count.max(1) as usize;
+        Trial { batches, tally, waiting, required, published, cpu: Duration::ZERO, has_runaway: false }
     }
 
     pub(super) fn is_over(&self) -> bool {
@@ -80,11 +99,12 @@ impl Trial {
         // Only the first attempt counts against the limit, because the machine caused the others.
         let (mut first_attempt, mut is_cut_short) = (None, false);
         let attempt = |seeds: &[u64], each: &mut dyn FnMut(u64, FinishedRun)| {
-            let attempt = run(seeds)?;
+            let mut attempt = run(seeds)?;
+            self.has_runaway = attempt.end_at_runaway(seeds);
             self.cpu += attempt.cpu;
             first_attempt.get_or_insert(attempt.cpu);
             attempt.answer.runs.into_iter().for_each(|(seed, run)| each(seed, run));
-            is_cut_short = attempt.is_cut_short;
+            is_cut_short = attempt.is_cut_short || self.has_runaway;
             if is_cut_short { Err(io::ErrorKind::TimedOut.into()) } else { Ok(attempt.answer.broken) }
         };
         let tried = retry(ATTEMPTS, &seeds, attempt, |seed, run| self.tally.count(seed, run));
@@ -166,7 +186,6 @@ fn harmless(text: &str) -> String {
 mod tests {
     use std::collections::BTreeMap;
 
-    use lab::outcome::run::RunResult;
     use labrecord::Violation;
 
     use super::*;
@@ -209,6 +228,7 @@ mod tests {
             let broken = (runs.len() < seeds.len()).then(|| "it ended".to_owned());
             Ok(Attempt {
                 answer: Answer { runs, broken },
+                runaway: None,
                 cpu: Duration::from_secs(1),
                 is_cut_short: false,
                 stdout: String::new(),
@@ -300,6 +320,7 @@ mod tests {
             Ok(Attempt {
                 is_cut_short: answer.runs.len() < seeds.len(),
                 answer,
+                runaway: None,
                 cpu: Duration::ZERO,
                 stdout: String::new(),
             })
@@ -317,6 +338,31 @@ mod tests {
         let status = |finished, fails| judged_until(finished, fails).status;
         assert_eq!([status(4, 0), status(3, 0)], [Status::Passed, Status::NotJudged]);
         assert_eq!([status(7, 7), status(2, 2)], [Status::Failed; 2]);
+    }
+
+    /// Seeds 5 and 7 fail. The suite has results up to the seed `finished`, and names `runaway` in its output.
+    fn judged_with_runaway(runaway: u64, finished: u64) -> (Status, u32, u32) {
+        let mut test = GradedTest::waiting("lab::a_2B", "2B".parse().unwrap(), Visibility::Visible, 2.0, 10);
+        let mut trial = Trial::new(Batches::graded(&Vec::from_iter(1..=10), 8, Duration::MAX), FOUR);
+        let run = |seeds: &[u64]| {
+            let became = |seed| if seed == 5 || seed == 7 { RunResult::Failed } else { RunResult::Passed };
+            let ended = seeds.iter().filter(|seed| **seed <= finished);
+            let runs =
+                ended.map(|seed| (*seed, FinishedRun { became: became(*seed), ..FinishedRun::unknown("") }));
+            let (answer, runaway) = (Answer { runs: runs.collect(), broken: None }, Some(runaway));
+            Ok(Attempt { answer, runaway, cpu: Duration::ZERO, is_cut_short: false, stdout: String::new() })
+        };
+        while !trial.is_over() {
+            trial.advance(usize::MAX, run).unwrap();
+        }
+        trial.conclude(&mut test, "too late");
+        (test.status, test.passed, test.known)
+    }
+
+    #[test]
+    fn a_test_ends_with_its_first_runaway_run_however_many_others_had_begun() {
+        assert_eq!([5, 8].map(|finished| judged_with_runaway(5, finished)), [(Status::Failed, 4, 5); 2]);
+        assert_eq!(judged_with_runaway(2, 10), (Status::Failed, 8, 10), "output alone skips no seed");
     }
 
     #[test]

@@ -42,6 +42,11 @@ impl Baseline {
         fs::rename(partial, &self.saved)
     }
 
+    /// Whether the build directory may have parts of a submission.
+    pub(crate) fn has_been_used(&self) -> bool {
+        self.saved.exists()
+    }
+
     /// Call this before the starter files are built, whose build is then the baseline.
     pub(crate) fn discard(&self) -> io::Result<()> {
         self.remove_labs()?;

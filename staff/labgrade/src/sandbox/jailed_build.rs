@@ -4,6 +4,7 @@
 //! The compiler never runs a student's code, because students cannot have build scripts or procedural macros.
 //! It can only read files and use memory and time, and the jail limits all of these.
 
+use std::cell::RefCell;
 use std::env;
 use std::fs::{self, Permissions};
 use std::io;
@@ -16,6 +17,7 @@ use std::time::{Duration, Instant};
 
 use lab::course::labs::Package;
 use lab::engine::builder::{self, Diagnostics, build_suite};
+use labsim_protocol::KnownLoops;
 
 use super::cargo_home::Crates;
 use super::jail::{self, Ended, Jail, Strength};
@@ -56,6 +58,8 @@ pub(crate) struct BuiltSuite {
     pub(crate) user: u32,
     /// The CPU time of its build.
     pub(crate) cpu: Duration,
+    /// The loops in which its runs have reached a limit so far.
+    pub(crate) known_loops: RefCell<KnownLoops>,
     built: Identity,
 }
 
@@ -177,7 +181,7 @@ impl Builder {
             fs::set_permissions(&kept, Permissions::from_mode(0o555))?;
         }
         let built = identity(&kept)?;
-        Ok(BuiltSuite { binary: kept, package, user, cpu, built })
+        Ok(BuiltSuite { binary: kept, package, user, cpu, known_loops: RefCell::default(), built })
     }
 
     /// Returns the output of cargo if the build succeeds, and otherwise whose fault it is.
@@ -345,6 +349,7 @@ mod tests {
             package: Package::named("raft").unwrap(),
             user: 0,
             cpu: Duration::ZERO,
+            known_loops: RefCell::default(),
         };
         assert!(suite.is_intact());
         // Regression test: no submission could be graded as root in a container, because starting a run

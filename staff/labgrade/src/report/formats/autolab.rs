@@ -5,8 +5,8 @@
 //! so on. The line before the scores shows the tests as feedback in stages. Lateness and adjustments count for the
 //! first lab.
 //!
-//! A result that is not final has no scores. Autolab then reports an error of the autograder above the feedback
-//! (`saveAutograde` in its `assessment_autograde_core.rb`).
+//! Autolab rejects a result without scores (`saveAutograde` in its `assessment_autograde_core.rb`). So one that is not
+//! final has 0 for each lab, with an explanation. Only a grader that could not read its policy knows no lab.
 
 use serde_json::{Map, Value, json};
 
@@ -21,12 +21,12 @@ pub(super) fn render(view: &StudentView) -> String {
     feedback.insert("stages".into(), json!(labs.iter().map(|(lab, _)| lab.name()).collect::<Vec<_>>()));
     for &(lab, points) in labs {
         let tests = view.rows.iter().filter(|test| test.lab.unwrap_or(labs[0].0) == lab);
-        if view.state.is_final() {
-            scores.insert(lab.name().into(), json!(points));
-        }
+        scores.insert(lab.name().into(), json!(view.required_score(points)));
         let stage = tests.map(|test| {
             let passed = test.status == Status::Passed;
             let verdict = match (passed, test.warnings.is_empty()) {
+                // A plain value is shown without a mark.
+                _ if !test.has_verdict() => json!(test.line()),
                 (true, true) => json!({ "passed": true }),
                 (true, false) => json!({ "passed": true, "hint": test.text() }),
                 (false, _) => json!({ "passed": false, "hint": test.line() }),
@@ -37,7 +37,7 @@ pub(super) fn render(view: &StudentView) -> String {
     }
     // The summary may be about a submission without tests. Each of its lines gets a `#`, so that none is read
     // as JSON.
-    let summary = view.summary();
+    let summary = view.explain_score(view.summary());
     let text: Vec<_> = summary.lines().map(|line| format!("# {line}")).collect();
     format!("{}\n{}\n{}\n", text.join("\n"), Value::Object(feedback), json!({ "scores": scores }))
 }
@@ -60,8 +60,13 @@ mod tests {
         let failed = &feedback["2B"]["backup_2B"];
         assert_eq!(failed["passed"], false);
         assert!(failed["hint"].as_str().unwrap().contains("29 of 30"));
+        assert!(feedback["2B"]["count_2B"].is_string(), "it was not judged");
         for state in [State::Unfinished, State::Incomplete] {
-            assert!(render(&StudentView::of(&Results { state, ..example() })).ends_with("{\"scores\":{}}\n"));
+            let text = render(&StudentView::of(&Results { state, ..example() }));
+            assert!(
+                text.ends_with("{\"scores\":{\"2B\":0.0}}\n") && text.contains("grader or its host"),
+                "{text}"
+            );
         }
     }
 }

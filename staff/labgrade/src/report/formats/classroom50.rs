@@ -4,8 +4,8 @@
 //! Scores are whole numbers from 0. So points are given in hundredths if the policy can lead to fractions, and
 //! lateness and adjustments change only the total, up to the maximum.
 //!
-//! The runner takes a result without `score` for an error of the
-//! autograder, and publishes no grade. We use that if the result is not final.
+//! The schema requires a score, and gives an error result 0 of 0 points. We use that if the result is not final, with
+//! the summary as its only test: a test cannot be listed without a verdict.
 
 use std::time::SystemTime;
 
@@ -21,6 +21,7 @@ pub(super) fn render(view: &StudentView, variable: impl Fn(&str) -> Option<Strin
     let given =
         |name, otherwise: &str| variable(name).filter(|it| !it.is_empty()).unwrap_or(otherwise.into());
     let is_whole = !view.has_fractions;
+    let rows = if view.state.is_final() { &view.rows[..] } else { &[] };
     let score = |points: f64| (points.max(0.0) * if is_whole { 1.0 } else { 100.0 }).round() as u64;
     let test = |test: &Row| {
         json!({
@@ -34,13 +35,13 @@ pub(super) fn render(view: &StudentView, variable: impl Fn(&str) -> Option<Strin
     // Without any test, the runner would report a success.
     let summary = json!({
         "test-name": if is_whole { "submission" } else { "submission (scores are hundredths of points)" },
-        "passed": !view.rows.is_empty() && view.is_flawless(),
+        "passed": !rows.is_empty() && view.is_flawless(),
         "score": 0,
         "max-score": 0,
-        "output": view.summary(),
+        "output": view.explain_score(view.summary()),
     });
     let commit = given("COMMIT_URL", "unknown");
-    let mut value = json!({
+    pretty(&json!({
         "schema": "classroom50/result/v1",
         "classroom": given("CLASSROOM", "unknown"),
         "assignment": given("ASSIGNMENT", "unknown"),
@@ -52,13 +53,10 @@ pub(super) fn render(view: &StudentView, variable: impl Fn(&str) -> Option<Strin
         "owner": given("OWNER", "unknown"),
         "assignment_type": given("ASSIGNMENT_TYPE", "individual"),
         "datetime": DateTime::<Utc>::from(SystemTime::now()).format("%FT%TZ").to_string(),
-        "max-score": score(view.sum.points_max),
-        "tests": Value::from_iter([summary].into_iter().chain(view.rows.iter().map(test))),
-    });
-    if view.state.is_final() {
-        value["score"] = json!(score(view.sum.points.min(view.sum.points_max)));
-    }
-    pretty(&value)
+        "score": score(view.required_score(view.sum.points.min(view.sum.points_max))),
+        "max-score": score(view.required_score(view.sum.points_max)),
+        "tests": Value::from_iter([summary].into_iter().chain(rows.iter().map(test))),
+    }))
 }
 
 #[cfg(test)]
@@ -76,9 +74,11 @@ mod tests {
 
     #[test]
     fn scores_are_whole_numbers_and_only_a_final_result_has_a_total() {
-        assert_eq!(parsed(&example())["score"], Value::Null);
         let mut results = Results { state: State::Graded, ..example() };
         let totals = |value: &Value| ["score", "max-score"].map(|key| value[key].as_u64().unwrap());
+        let not_final = parsed(&example());
+        assert_eq!((totals(&not_final), not_final["tests"].as_array().unwrap().len()), ([0, 0], 1));
+        assert_eq!(not_final["tests"][0]["passed"], false);
         assert_eq!((totals(&parsed(&results)), &parsed(&results)["classroom"]), ([2, 8], &json!("ds")));
         results.scoring = lab::grading::scoring::Scoring::ByRule;
         results.adjustments = vec![Adjustment { points: -0.25, reason: "style".into() }];

@@ -5,8 +5,8 @@
 //! `after_published` or `hidden`. So this format also has the tests that students see later. Gradescope hides the
 //! total score while any test is hidden, and our summary does the same.
 //!
-//! The format cannot mark a score as provisional: any score becomes the grade. So a result that is not final has
-//! none, neither for the whole nor for a test. The format requires one, and Gradescope may enter 0 instead.
+//! The format requires a score, and cannot mark it as provisional. So a result that is not final has 0 for the whole,
+//! with an explanation, and no score for any test.
 
 use serde_json::{Value, json};
 
@@ -24,9 +24,11 @@ pub(super) fn render(view: &StudentView) -> String {
     let all_visible = view.rows.iter().all(|test| test.visibility == Visibility::Visible);
     let tests: Vec<Value> =
         view.rows.iter().enumerate().map(|(place, test)| test_of(test, place + 1, is_final)).collect();
-    let mut value = json!({
+    let summary = if all_visible { view.summary() } else { view.summary_without_points(NOT_YET) };
+    pretty(&json!({
+        "score": view.required_score(view.sum.points),
         "execution_time": view.seconds.ceil(),
-        "output": if all_visible { view.summary() } else { view.summary_without_points(NOT_YET) },
+        "output": view.explain_score(summary),
         "output_format": "text",
         "test_output_format": "text",
         "test_name_format": "text",
@@ -34,11 +36,7 @@ pub(super) fn render(view: &StudentView) -> String {
         // The staff read the output of `--print-secrets` there.
         "stdout_visibility": "hidden",
         "tests": tests,
-    });
-    if is_final {
-        value["score"] = json!(view.sum.points);
-    }
-    pretty(&value)
+    }))
 }
 
 fn test_of(test: &Row, number: usize, is_final: bool) -> Value {
@@ -79,7 +77,7 @@ mod tests {
     #[serde(deny_unknown_fields)]
     #[allow(dead_code)]
     struct Document {
-        score: Option<f64>,
+        score: f64,
         execution_time: f64,
         output: String,
         output_format: TextFormat,
@@ -166,13 +164,14 @@ mod tests {
         }
     }
 
-    /// Regression test: tests that were not judged counted as zero in `score`.
+    /// Points so far would pass for a grade in which the tests that were not judged have failed.
     #[test]
-    fn a_result_that_is_not_final_has_no_score() {
+    fn a_result_that_is_not_final_has_only_a_placeholder_for_its_score() {
         for state in [State::Unfinished, State::Incomplete, State::Unread("damaged".into())] {
             let text = render(&Results { state, ..example() });
             check(&serde_json::from_str(&text).unwrap());
-            assert!(!text.contains("score\"") && text.contains("Hand in again"), "{text}");
+            assert!(text.matches("score\"").count() == 1 && text.contains("\"score\": 0.0"), "{text}");
+            assert!(text.contains("is not a grade") && text.contains("Hand in again"), "{text}");
         }
         let refused =
             render(&Results { state: State::Refused("no".into()), ..Results::unfinished("a", "b") });

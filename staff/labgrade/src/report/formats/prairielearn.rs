@@ -40,14 +40,17 @@ fn value(view: &StudentView) -> Value {
 }
 
 fn test_of(test: &Row) -> Value {
-    json!({
+    let mut value = json!({
         "name": test.name,
         "description": test.lab.map(|lab| format!("Lab {lab}")).unwrap_or_default(),
-        "points": test.points,
-        "max_points": test.points_max,
         "message": test.line(),
         "output": test.details(),
-    })
+    });
+    // The page would mark a test with 0 points as failed.
+    if test.has_verdict() {
+        (value["points"], value["max_points"]) = (json!(test.points), json!(test.points_max));
+    }
+    value
 }
 
 #[cfg(test)]
@@ -68,7 +71,8 @@ mod tests {
         assert_eq!((&value["gradable"], &value["score"]), (&json!(true), &json!(0.25)));
         for test in value["tests"].as_array().unwrap() {
             assert!(["name", "description", "message", "output"].iter().all(|key| test[key].is_string()));
-            assert!(["points", "max_points"].iter().all(|key| test[key].is_number()));
+            let is_judged = test["name"] != "count_2B";
+            assert!(["points", "max_points"].iter().all(|key| test[key].is_number() == is_judged));
         }
         (results.state, results.tests[0].points) = (State::Refused("it does not compile".into()), 0.0);
         let value = parsed(&results);

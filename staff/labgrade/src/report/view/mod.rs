@@ -138,6 +138,19 @@ impl StudentView {
         self.summary_of(&format!("{} points", self.sum.total_text()), account)
     }
 
+    /// The score for a host that requires one. If the result is not final, the points so far depend on the host's
+    /// speed, and the score is 0.
+    pub(crate) fn required_score(&self, points: f64) -> f64 {
+        if self.state.is_final() { points } else { 0.0 }
+    }
+
+    /// A `summary` for such a host, with the meaning of that 0.
+    pub(crate) fn explain_score(&self, summary: String) -> String {
+        const PLACEHOLDER: &str =
+            "The score of 0 is not a grade. It is there only because this site requires a number.";
+        if self.state.is_final() { summary } else { format!("{PLACEHOLDER}\n{summary}") }
+    }
+
     /// The summary with `text` in place of the points, and without anything that depends on tests that are not visible.
     pub(crate) fn summary_without_points(&self, text: &str) -> String {
         let terms = self.sum.terms.iter().filter_map(|term| match term.kind {
@@ -155,11 +168,12 @@ impl StudentView {
     /// `account` has the lines that explain the points.
     fn summary_of(&self, points: &str, account: impl Iterator<Item = String>) -> String {
         const REMEDY: &str = "Hand in again, or tell the staff.";
+        const OUR_FAULT: &str = "That is a problem of the grader or its host, and no verdict on your code.";
         let not_judged =
             if self.not_judged == 1 { "1 test".into() } else { format!("{} tests", self.not_judged) };
         let first = match &self.state {
             State::Unfinished => {
-                format!("The grader did not finish, so this result does not count. {REMEDY}")
+                format!("The grader did not finish, so this result does not count. {OUR_FAULT} {REMEDY}")
             }
             State::Refused(_) if self.sum.points > 0.0 => format!("{points}. No test ran."),
             State::Refused(_) => "The submission was not graded.".to_owned(),
@@ -169,7 +183,7 @@ impl StudentView {
             State::Graded => points.to_owned(),
             State::Incomplete => {
                 format!(
-                    "{points} so far. {not_judged} could not be judged, so this is not your grade. {REMEDY}"
+                    "{points} so far. {not_judged} could not be judged, so this is not your grade. {OUR_FAULT} {REMEDY}"
                 )
             }
         };

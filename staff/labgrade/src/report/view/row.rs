@@ -44,6 +44,11 @@ pub(crate) struct Row {
 }
 
 impl Row {
+    /// Whether it has passed or failed.
+    pub(crate) fn has_verdict(&self) -> bool {
+        matches!(self.status, Status::Passed | Status::Failed)
+    }
+
     /// A visible row of a test without points.
     pub(super) fn new(name: &str, lab: Option<Lab>, status: Status, result: String) -> Row {
         Row {
