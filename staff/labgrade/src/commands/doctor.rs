@@ -1,25 +1,45 @@
-//! `labgrade doctor`: the students' `doctor`, with an additional check of the jail for submissions.
+//! `labgrade doctor`: the students' `doctor`, with an additional check of the jail for submissions. It fails
+//! wherever the grader would grade nothing.
 
 use std::env;
 use std::io;
 use std::process::ExitCode;
 
-use lab::commands::doctor::{Finding, State};
+use lab::commands::doctor::{self, Finding, State};
+use lab::course::labs::Package;
 
+use crate::runs::self_test::{SelfTests, prepared_suite};
 use crate::sandbox::jail::Strength;
 
 const NETWORK: &str =
     "only for staff: code that you grade can reach the network, if this machine or container has one";
 const FILES: &str =
     "only for staff: code that you grade can read your files, so `grade` refuses a policy with a secret";
-const NOTHING: &str = "only for staff: nothing can be graded";
+const NOTHING: &str = "nothing can be graded";
+const MISSES_RACES: &str = "nothing is graded, unless the policy has `allow_missed_races = true`";
+const NO_SELF_TEST: &str = "a race may get full marks";
 
 pub(crate) fn run() -> io::Result<ExitCode> {
     // The grader's container image names its course here, and starts in another directory.
     if let Some(course) = env::var_os("LABGRADE_COURSE") {
         env::set_current_dir(course)?;
     }
-    lab::commands::doctor::run(&[&jail])
+    doctor::run_with(&[&jail], &|| stalls_of_image().unwrap_or_else(doctor::stalls))
+}
+
+/// In the grader's image, checks the suites that were prepared there. Returns `None` elsewhere.
+fn stalls_of_image() -> Option<Finding> {
+    env::var_os("LABGRADE_COURSE")?;
+    let work = env::current_dir().ok()?.join("target/grade");
+    let packages = Vec::from_iter(Package::all().filter(|package| prepared_suite(&work, *package).exists()));
+    packages.first()?;
+    let results = SelfTests::run(&work, packages, Strength::find(false).ok()?.0);
+    let (found, state) = match (results.doubts(), results.staff_notes().pop()) {
+        (Some(doubts), _) => (doubts, State::Missing(MISSES_RACES)),
+        (None, Some(note)) => (note, State::Costs(NO_SELF_TEST)),
+        (None, None) => (results.success()?, State::Good),
+    };
+    Some(Finding { what: "stalls", found, state })
 }
 
 fn jail() -> Finding {
@@ -32,7 +52,7 @@ fn jail() -> Finding {
                 Strength::Limits => (format!("limits only: {why}"), State::Costs(FILES)),
             }
         }
-        Err(error) => (error.to_string(), State::Costs(NOTHING)),
+        Err(error) => (error.to_string(), State::Missing(NOTHING)),
     };
     Finding { what: "jail", found, state }
 }

@@ -143,6 +143,7 @@ fn check(
     let (graded, mut checked) = (policy.labs.clone(), Checked::read(file)?);
     checked.keep(&graded);
     let mut session = directories.open(policy)?;
+    session.self_tests.success().iter().for_each(|success| println!("{success}"));
     let own = tempfile::tempdir()?;
     let mut correct: Vec<(PathBuf, Vec<Lab>)> =
         solutions.iter().map(|solution| (solution.clone(), graded.clone())).collect();

@@ -18,6 +18,7 @@ pub(crate) mod policy_check;
 mod prepared;
 pub(crate) mod results;
 mod rounds;
+pub(crate) mod self_test;
 pub(crate) mod session;
 mod story;
 pub(crate) mod trial;

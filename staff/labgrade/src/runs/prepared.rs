@@ -47,9 +47,10 @@ impl Prepared {
         self.stored.suites[usize::from(hidden)].tests.get(package.name())
     }
 
-    /// Call this before a build. After an interruption, the old list must not pass for a finished build.
-    pub(super) fn withdraw(&self) -> io::Result<()> {
-        write_whole(&self.file, "")
+    /// Call this before the builds are deleted. After an interruption, the old list must not pass for finished builds.
+    pub(super) fn forget_all(&mut self) -> io::Result<()> {
+        self.stored.suites.iter_mut().for_each(|suites| suites.tests.clear());
+        self.write()
     }
 
     pub(super) fn add(&mut self, package: Package, hidden: bool, tests: Vec<String>) {

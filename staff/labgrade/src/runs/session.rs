@@ -27,6 +27,7 @@ use super::policy_check::Checked;
 use super::prepared::Prepared;
 use super::results::{GradedTest, Results, State, Status};
 use super::rounds;
+use super::self_test::{PREPARED, SelfTests};
 use super::story;
 use super::trial::Attempt;
 use crate::intake::code_similarity::{self, KnownSolutions};
@@ -81,6 +82,7 @@ pub(crate) struct Session {
     weakness: Option<String>,
     /// A warning about the policy, for the staff.
     caution: Option<String>,
+    pub(crate) self_tests: SelfTests,
     scratch: Scratch,
     /// The tests with their labs, in order. The last field is true for hidden tests.
     pub(crate) tests: Vec<(String, Lab, bool)>,
@@ -134,6 +136,7 @@ impl Session {
             strength,
             weakness,
             caution: None,
+            self_tests: SelfTests::default(),
             scratch,
             tests: Vec::new(),
             graded_with: String::new(),
@@ -144,6 +147,11 @@ impl Session {
         };
         session.tests = session.prepared(&work.join("prepared.json"))?;
         session.builder.limit = limit;
+        let newer = lab::course::compiler::note_if_newer(&session.builder.compiler);
+        newer.iter().for_each(|note| eprintln!("note: {note}"));
+        let self_tests = SelfTests::run(&work, packages(&session.policy), strength);
+        session.self_tests = self_tests.require(session.policy.allow_missed_races)?;
+        session.self_tests.staff_notes().iter().for_each(|note| eprintln!("warning: {note}"));
         let Session { policy, tests, .. } = &mut session;
         policy.share_points(tests.iter().map(|(test, ..)| test.as_str()));
         policy.check_tests(tests.iter().map(|(test, ..)| test.as_str())).map_err(io::Error::other)?;
@@ -257,11 +265,19 @@ impl Session {
             fingerprint([format!("{sources:?} {}", self.builder.compiler).as_bytes()])
         };
         let mut prepared = Prepared::read(at, trees.each_ref().map(key));
-        let mut missing = Vec::new();
+        let mut needed = Vec::new();
         for (hidden, tree) in [false, true].into_iter().zip(&trees) {
-            let is_missing = |package: &Package| prepared.tests_of(*package, hidden).is_none();
-            let packages = packages(&self.policy).into_iter().filter(is_missing);
-            missing.extend(packages.filter_map(|package| Some((package, hidden, tree.as_ref()?))));
+            let packages = packages(&self.policy).into_iter();
+            needed.extend(packages.filter_map(|package| Some((package, hidden, tree.as_ref()?))));
+        }
+        let mut missing = needed.clone();
+        missing.retain(|(package, hidden, _)| prepared.tests_of(*package, *hidden).is_none());
+        // A fresh image only lacks the hidden tests. Anywhere else, the baseline of all builds is made anew.
+        let must_renew = |(_, hidden, _): &(Package, bool, &Tree)| !hidden || self.baseline.has_been_used();
+        if missing.iter().any(must_renew) {
+            prepared.forget_all()?;
+            self.baseline.discard()?;
+            missing = needed;
         }
         if !missing.is_empty() {
             self.prepare(&missing, &mut prepared)?;
@@ -273,10 +289,6 @@ impl Session {
     fn prepare(&mut self, missing: &[(Package, bool, &Tree)], prepared: &mut Prepared) -> io::Result<()> {
         let failed =
             |error: BuildFailure| io::Error::other(format!("the course's own suites do not build:\n{error}"));
-        prepared.withdraw()?;
-        if missing.iter().any(|(_, hidden, _)| !hidden) || self.baseline.has_been_used() {
-            self.baseline.discard()?;
-        }
         eprintln!("Building what all submissions share: some minutes the first time.");
         let progress = ProgressLine::new(missing.len());
         for &(package, hidden, tree) in missing {
@@ -285,7 +297,9 @@ impl Session {
             let what = format!("the suite of {}{with}", package.name());
             progress.doing(&format!("building {what}"));
             let begun = Instant::now();
-            let suite = self.builder.build(package, "prepared", false, None).map_err(failed)?;
+            // The self-test needs the course's own suite, which hidden tests may replace.
+            let name = if hidden { "hidden" } else { PREPARED };
+            let suite = self.builder.build(package, name, false, None).map_err(failed)?;
             prepared.add(package, hidden, self.list(&suite)?);
             progress.done(&format!("built {what} in {:.0} s", begun.elapsed().as_secs_f64()));
         }
@@ -431,6 +445,7 @@ impl Session {
             let files = if self.strength == Strength::Limits { "files, " } else { "" };
             format!("without namespaces ({why}), {files}network and processes were held back by user and limits only")
         }));
+        results.staff_notes.extend(self.self_tests.staff_notes());
         self.remind(&mut results);
         results.tests = self
             .tests

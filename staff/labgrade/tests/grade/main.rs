@@ -15,5 +15,6 @@ mod points;
 mod releases;
 mod rosters;
 mod scoring;
+mod self_test;
 mod similarity;
 mod stories;
