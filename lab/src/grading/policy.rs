@@ -62,6 +62,9 @@ pub struct Policy {
     /// Whether this is the students' copy of a policy that grades further tests.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     omits_tests: bool,
+    /// Whether to grade although the simulator has missed a known race.
+    #[serde(skip_serializing)]
+    pub allow_missed_races: bool,
     pub visibility: Visibility,
     pub points: f64,
     /// The points of each lab. If they are given, the points of tests are weights within their lab.
@@ -172,6 +175,7 @@ impl Default for Policy {
             secret_file: None,
             hidden: None,
             omits_tests: false,
+            allow_missed_races: false,
             visibility: Visibility::Visible,
             points: 1.0,
             lab_points: BTreeMap::new(),
