@@ -1,10 +1,11 @@
-//! The grader refuses a machine on which it would use another compiler, or a weaker jail than the staff expect.
+//! The grader refuses a machine on which it would use another compiler, or a weaker jail than the staff expect. It
+//! reuses what a host's image has prepared, and says what the host must enforce.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
 
-use crate::course::{assert_says, course, file, labgrade, put, said};
+use crate::course::{GOOD, assert_says, course, file, labgrade, put, run, said, shared_course};
 
 /// A stand-in for rustup, with the default 1.88.0 and also 1.90.0. Neither has Cargo, so the grader names its choice.
 const RUSTC: &str = r#"#!/bin/sh
@@ -53,4 +54,35 @@ fn no_token_of_a_registry_reaches_the_jail_of_the_build() {
     said(prepare.env("CARGO_HOME", place.join("home")), 0);
     let taken = file(place, "work/cargo/config.toml");
     assert!(taken.contains("mirror.test") && !taken.contains("PLANTED"), "{taken}");
+}
+
+/// An image is prepared without the policy, and each submission gets a fresh container.
+#[test]
+fn prepared_suites_serve_any_policy() {
+    let place = &*course();
+    put(place, "amy/raft/src/lib.rs", GOOD);
+    run(place, 0, &["grade", "--prepare", "--labs", "2A,2B,3A"]);
+    let said = run(place, 0, &["grade", "--prepare", "--labs", "2B"]);
+    assert!(!said.contains("built the suite"), "{said}");
+    let said = run(place, 0, &["grade", "--submission", "amy", "--policy", "policy.toml", "--labs", "2B"]);
+    assert_says(&said, &["built the suite of raft, with hidden tests", "3 of 3 points"]);
+    assert_eq!(said.matches("built the suite").count(), 1, "{said}");
+    // Now the build directory has had a submission in it.
+    put(place, "hidden/raft/tests/other.rs", "");
+    let said = run(place, 0, &["grade", "--prepare", "--policy", "policy.toml", "--labs", "2B"]);
+    assert_eq!(said.matches("built the suite").count(), 2, "{said}");
+}
+
+#[test]
+fn packing_and_grading_say_what_the_host_must_enforce() {
+    let place = &*shared_course();
+    put(place, "amy/raft/src/lib.rs", GOOD);
+    let [deadline, limit] = ["so the host must enforce it", "does not limit the number of submissions"];
+    let policy = file(place, "policy.toml");
+    put(place, "policy.toml", &policy.replace("derived = 2", "derived = 0"));
+    let said = run(place, 0, &["policy", "time", "policy.toml"]);
+    assert!(!said.contains(deadline) && !said.contains(limit), "{said}");
+    put(place, "policy.toml", &format!("{policy}[deadline]\ndue = 2026-12-01T23:59:00+01:00\n"));
+    assert_says(&run(place, 0, &["policy", "time", "policy.toml"]), &[deadline, limit]);
+    assert_says(&run(place, 0, &["grade", "--submission", "amy", "--policy", "policy.toml"]), &[deadline]);
 }
