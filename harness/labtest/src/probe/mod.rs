@@ -63,7 +63,7 @@ pub(crate) fn enforce(run: &Run, is_required: bool) {
             }
             None => (
                 false,
-                "its experiments need virtual time and a process of their own, and must end within 10 s"
+                "its experiments need virtual time and a process of their own, and must end in time"
                     .to_owned(),
             ),
         };
