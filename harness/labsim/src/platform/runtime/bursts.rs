@@ -122,7 +122,7 @@ impl Bursts {
             return;
         }
         let since_last = burst.cpu - std::mem::replace(&mut burst.sampled_at, burst.cpu);
-        if loop_hashes::of_inner_parts(sample.stack.positions()).any(|hash| self.known.contains(hash)) {
+        if loop_hashes::of_each_call(sample.stack.positions()).any(|hash| self.known.contains(hash)) {
             // A machine that keeps the watchdog waiting must not let a single sample decide.
             burst.in_known_loop += since_last.min(2 * self.period);
         }
