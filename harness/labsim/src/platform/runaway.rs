@@ -14,6 +14,8 @@ use labsim_protocol::variable::KNOWN_LOOPS;
 
 /// Whether a [copy](crate::what_if) of this process's run has reached a limit.
 pub(crate) static HAS_RUNAWAY_COPY: AtomicBool = AtomicBool::new(false);
+/// Whether the run has had so many threads that the system has refused it another.
+pub(crate) static HAS_TOO_MANY_THREADS: AtomicBool = AtomicBool::new(false);
 /// Whether the run has no use for further copies after that.
 pub(crate) static ENDS_COPYING: AtomicBool = AtomicBool::new(false);
 

@@ -126,11 +126,11 @@ fn in_copy(inside: Inside, answer: OwnedFd, f: impl FnOnce() -> Vec<u8>) -> ! {
 
 /// Ends a copy that reaches a limit.
 fn watch_copy(runtime: &Runtime, watchdog: Watchdog) {
-    let ending = watchdog.watch_copy().then(|| runtime.ending.take()).flatten();
-    let why = ending
-        .map_or("busy loop: a thread computes without ever waiting or yielding".into(), |ending| {
-            ended(runtime, ending).to_string()
-        });
+    let why = match watchdog.watch_copy().then(|| runtime.ending.take()) {
+        None => "busy loop: a thread computes without ever waiting or yielding".to_owned(),
+        Some(None) => "it has started more threads than the system allows".to_owned(),
+        Some(Some(ending)) => ended(runtime, ending).to_string(),
+    };
     let message = format!("{}\n{why}", known_loops().encode());
     answer_and_exit(ANSWER_TO.load(Ordering::Relaxed), RAN_AWAY, message.as_bytes())
 }

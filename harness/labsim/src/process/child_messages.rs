@@ -27,6 +27,7 @@ pub(crate) struct Finished {
     pub(crate) starved: bool,
     /// The run failed in a way that costs much time: see [`Runaways`](labsim_protocol::Runaways).
     pub(crate) is_runaway: bool,
+    /// The run got no more memory, or no further thread.
     pub(crate) is_out_of_memory: bool,
     /// A copy of the run has reached a limit.
     pub(crate) has_runaway_copy: bool,

@@ -301,7 +301,8 @@ impl Test {
             platform::run(&options, locks, move || body(run))
         };
         let process_ended = matches!(report.result, Err(RunFailure::ProcessEnded(..)));
-        let is_out_of_memory = matches!(report.result, Err(RunFailure::MemoryLimit(..)));
+        let is_out_of_memory = matches!(report.result, Err(RunFailure::MemoryLimit(..)))
+            || runaway::HAS_TOO_MANY_THREADS.load(Ordering::Relaxed);
         let is_runaway = is_runaway(&report);
         draft::end(&report);
         if let Some(after) = self.after.filter(|_| !report.unfinished) {
@@ -323,7 +324,9 @@ fn is_runaway(report: &RunReport<String>) -> bool {
     match report.result {
         // A busy machine can cause this limit.
         Ok(_) | Err(RunFailure::WallLimit(..)) => false,
-        Err(RunFailure::Reported(_) | RunFailure::Panicked(_)) => !report.stuck.is_empty(),
+        Err(RunFailure::Reported(_) | RunFailure::Panicked(_)) => {
+            !report.stuck.is_empty() || runaway::HAS_TOO_MANY_THREADS.load(Ordering::Relaxed)
+        }
         Err(_) => true,
     }
 }

@@ -17,6 +17,7 @@ use crate::platform::runtime::runtime_ops::Inside;
 use crate::platform::runtime::scope::Scope;
 use crate::platform::runtime::state::Runtime;
 use crate::platform::runtime::thread::Thread;
+use crate::platform::runtime::watchdog;
 use crate::sim::ids::{FIRST, ThreadId};
 use crate::sim::scheduler::{State, Waiting};
 
@@ -50,7 +51,10 @@ pub(crate) unsafe extern "C" fn pthread_create(
         match idle.map_or_else(|| Carrier::create(runtime.kind, false, size), Ok) {
             // SAFETY: the caller's place for the handle.
             Ok(carrier) => unsafe { *out = runtime.begin(inside.spawn(), carrier, start, argument) },
-            Err(error) => return error,
+            Err(error) => {
+                watchdog::note_refused_thread(runtime);
+                return error;
+            }
         }
         inside.offer();
         return 0;

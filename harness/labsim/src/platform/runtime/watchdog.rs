@@ -8,14 +8,14 @@ use std::ffi::c_int;
 use std::mem::MaybeUninit;
 use std::ptr;
 use std::sync::Mutex;
-use std::sync::atomic::{AtomicBool, AtomicPtr, AtomicU32, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicPtr, AtomicU32, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use super::bursts::{self, Burst, BurstId, Bursts};
 use super::state::{Ending, Runtime};
 use super::thread::Thread;
 use crate::platform::os::{heap, raw, signal_heap, slowness};
-use crate::platform::runaway::known_loops;
+use crate::platform::runaway::{HAS_TOO_MANY_THREADS, known_loops};
 use crate::sim::ids::ThreadId;
 use crate::sim::options::Options;
 
@@ -56,6 +56,8 @@ static EVEN_IN_OBSERVER: AtomicBool = AtomicBool::new(false);
 /// Set when the stopped thread has stored its stack in `STACK`.
 static SHOWN: AtomicU32 = AtomicU32::new(0);
 static STACK: Mutex<Option<Backtrace>> = Mutex::new(None);
+/// With [`HAS_TOO_MANY_THREADS`], the burst that got no further thread.
+static REFUSED: AtomicU64 = AtomicU64::new(0);
 
 /// Create this before the run starts, because that allocates.
 pub(crate) struct Watchdog {
@@ -90,6 +92,7 @@ enum Excess {
 impl Watchdog {
     pub(crate) fn of_run(runtime: &'static Runtime) -> Watchdog {
         install();
+        HAS_TOO_MANY_THREADS.store(false, Ordering::Relaxed);
         Watchdog::new(runtime, PERIOD, KNOWN_LOOP_MAX)
     }
 
@@ -161,6 +164,8 @@ impl Watchdog {
         if matches!(*self.runtime.ending.borrow(), Some(Ending::Memory)) {
             let burst = self.runtime.progress.load(Ordering::Relaxed);
             known_loops().extend(self.bursts.allocating_loop(burst, heap::limit()));
+        } else if HAS_TOO_MANY_THREADS.load(Ordering::Relaxed) {
+            known_loops().extend(self.bursts.busy_loop(REFUSED.load(Ordering::Relaxed)));
         }
         true
     }
@@ -181,6 +186,17 @@ impl Watchdog {
             raw::signal_thread(runner, SIGNAL);
         }
         None
+    }
+}
+
+/// Called inside the runtime. A loop that starts threads ends at this limit before any other. The program gets the
+/// error, but a copy of the run ends here, as at any limit.
+pub(crate) fn note_refused_thread(runtime: &Runtime) {
+    REFUSED.store(runtime.progress.load(Ordering::Relaxed), Ordering::Relaxed);
+    HAS_TOO_MANY_THREADS.store(true, Ordering::Relaxed);
+    if runtime.end_of_copy.get().is_some() {
+        raw::futex_post(&runtime.over);
+        raw::park_forever();
     }
 }
 
