@@ -21,8 +21,8 @@ use crate::terminal::text::{counted, one_line};
 
 /// When this many runs of a test have failed and none has passed, the remaining seeds are skipped.
 const HOPELESS: u32 = 8;
-/// A run counts as slow if it uses this much CPU time. Most runs take a tenth of a second, but a busy loop, for
-/// example, is only detected after five seconds.
+/// A run counts as slow if it uses this much CPU time. Most runs take a tenth of a second, but a new busy loop,
+/// for example, is only detected after five seconds.
 const SLOW: Duration = Duration::from_secs(3);
 /// After this many slow failures under one rule or at one place, the queue stops.
 const SLOW_MAX: u32 = 4;

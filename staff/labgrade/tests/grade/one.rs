@@ -294,7 +294,7 @@ fn files_below(directory: &Path) -> Vec<PathBuf> {
 }
 
 #[test]
-fn errors_before_grading_are_named_and_leave_no_score() {
+fn errors_before_grading_are_named_and_leave_no_grade() {
     let place = &*course();
     put(place, "bad.toml", "labs = [\"9Z\"]\n");
     put(place, "good/raft/src/lib.rs", GOOD);
@@ -304,8 +304,11 @@ fn errors_before_grading_are_named_and_leave_no_score() {
     };
     assert_says(&grade("bad.toml", "good"), &["`9Z` is not a lab; labs are L0, 2A"]);
     let shown = json_in(place, "out/results.json");
-    assert_eq!(shown.get("score"), None);
-    assert_says(shown["output"].as_str().unwrap(), &["did not finish"]);
+    assert_eq!(shown["score"], 0.0);
+    assert_says(
+        shown["output"].as_str().unwrap(),
+        &["is not a grade", "did not finish", "grader or its host"],
+    );
     // Nothing is built for a submission that does not exist.
     assert_says(&grade("policy.toml", "none"), &["none: No such file"]);
     assert!(!place.join("course/target").exists());
