@@ -83,7 +83,7 @@ pub(super) unsafe fn leave_sample(burst: BurstId) {
 impl Bursts {
     pub(super) fn new(known: KnownLoops, period: Duration) -> Bursts {
         ASKED.store(false, Ordering::Relaxed);
-        drop(take_sample());
+        take_sample();
         let (latest, samples) = ([Burst::default(); THREADS], VecDeque::with_capacity(SAMPLES_MAX));
         Bursts { latest, last_check: (0, Duration::ZERO), samples, known, period }
     }

@@ -4,8 +4,8 @@
 //! Scores are whole numbers from 0. So points are given in hundredths if the policy can lead to fractions, and
 //! lateness and adjustments change only the total, up to the maximum.
 //!
-//! The schema requires a score, and gives an error result 0 of 0 points. We use that if the result is not final, with
-//! the summary as its only test: a test cannot be listed without a verdict.
+//! The schema requires a score, and gives an error result 0 of 0 points. We use that if the result is not final.
+//! It then lacks the tests that were not judged, because each listed test must have passed or failed.
 
 use std::time::SystemTime;
 
@@ -21,8 +21,9 @@ pub(super) fn render(view: &StudentView, variable: impl Fn(&str) -> Option<Strin
     let given =
         |name, otherwise: &str| variable(name).filter(|it| !it.is_empty()).unwrap_or(otherwise.into());
     let is_whole = !view.has_fractions;
-    let rows = if view.state.is_final() { &view.rows[..] } else { &[] };
-    let score = |points: f64| (points.max(0.0) * if is_whole { 1.0 } else { 100.0 }).round() as u64;
+    let rows = view.rows.iter().filter(|row| view.state.is_final() || row.has_verdict());
+    let unit = if is_whole { 1.0 } else { 100.0 };
+    let score = |points: f64| (view.required_score(points).max(0.0) * unit).round() as u64;
     let test = |test: &Row| {
         json!({
             "test-name": test.name,
@@ -35,7 +36,7 @@ pub(super) fn render(view: &StudentView, variable: impl Fn(&str) -> Option<Strin
     // Without any test, the runner would report a success.
     let summary = json!({
         "test-name": if is_whole { "submission" } else { "submission (scores are hundredths of points)" },
-        "passed": !rows.is_empty() && view.is_flawless(),
+        "passed": view.state.is_final() && !view.rows.is_empty() && view.is_flawless(),
         "score": 0,
         "max-score": 0,
         "output": view.explain_score(view.summary()),
@@ -53,9 +54,9 @@ pub(super) fn render(view: &StudentView, variable: impl Fn(&str) -> Option<Strin
         "owner": given("OWNER", "unknown"),
         "assignment_type": given("ASSIGNMENT_TYPE", "individual"),
         "datetime": DateTime::<Utc>::from(SystemTime::now()).format("%FT%TZ").to_string(),
-        "score": score(view.required_score(view.sum.points.min(view.sum.points_max))),
-        "max-score": score(view.required_score(view.sum.points_max)),
-        "tests": Value::from_iter([summary].into_iter().chain(rows.iter().map(test))),
+        "score": score(view.sum.points.min(view.sum.points_max)),
+        "max-score": score(view.sum.points_max),
+        "tests": Value::from_iter([summary].into_iter().chain(rows.map(test))),
     }))
 }
 
@@ -77,7 +78,8 @@ mod tests {
         let mut results = Results { state: State::Graded, ..example() };
         let totals = |value: &Value| ["score", "max-score"].map(|key| value[key].as_u64().unwrap());
         let not_final = parsed(&example());
-        assert_eq!((totals(&not_final), not_final["tests"].as_array().unwrap().len()), ([0, 0], 1));
+        assert_eq!((totals(&not_final), totals(&not_final["tests"][1])), ([0, 0], [0, 0]));
+        assert!(!not_final["tests"].to_string().contains("count_2B"), "it was not judged");
         assert_eq!(not_final["tests"][0]["passed"], false);
         assert_eq!((totals(&parsed(&results)), &parsed(&results)["classroom"]), ([2, 8], &json!("ds")));
         results.scoring = lab::grading::scoring::Scoring::ByRule;
