@@ -56,8 +56,8 @@ impl Host {
         // Such a submission makes one run at a time, so further processors do not help.
         let (seconds, within) = (cpu_s * self.slower() / self.cpus.min(1.0), self.within);
         let fact = format!(
-            "a submission that loops, allocates without end, deadlocks or floods its output needs up to {seconds:.0} of \
-             {within} s there"
+            "a submission that loops, allocates without end, deadlocks or floods its output needs up to {seconds:.0} \
+             of {within} s there"
         );
         if seconds <= within / 2.0 {
             return format!("note: {fact}");

@@ -30,8 +30,9 @@ pub(crate) struct Rules {
     /// The grading policy [default: all labs of the default course, with published seeds only]
     #[arg(long, value_name = "FILE")]
     policy: Option<PathBuf>,
-    /// Limit of real time for each submission; for `grade`, from the start of the command. Secret seeds that do not fit are left out; a test whose published
-    /// seeds do not fit is not judged. Choose less than the platform's own limit, after which it kills the grader
+    /// Limit of real time for each submission; for `grade`, from the start of the command. Secret seeds that do not fit
+    /// are left out; a test whose published seeds do not fit is not judged. Choose less than the platform's own limit,
+    /// after which it kills the grader
     #[arg(long, value_name = "SECONDS")]
     within: Option<u64>,
     #[command(flatten)]

@@ -67,8 +67,8 @@ pub(crate) struct Watchdog {
     known_loop_max: Duration,
 }
 
-/// The burst that executes now, its kernel thread, and the CPU clock of that thread. Other threads in the process do not
-/// count.
+/// The burst that executes now, its kernel thread, and the CPU clock of that thread. Other threads in the process do
+/// not count.
 #[derive(Clone, Copy)]
 struct Running {
     id: BurstId,
