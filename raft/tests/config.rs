@@ -32,6 +32,7 @@
 
 pub(crate) mod adapter;
 pub(crate) mod backtracking;
+pub(crate) mod checks;
 pub(crate) mod limits;
 
 use std::ops::Deref;

@@ -1,6 +1,7 @@
 //! Lab 2A: leader election (section 5.2), on a reliable network.
 
-use crate::config::{Config, ELECTION, Net, mit_test, raft_test};
+use crate::config::checks::check_leader_stays;
+use crate::config::{ELECTION, Net, mit_test, raft_test};
 
 /// A leader is elected, and all servers agree on its term.
 #[test]
@@ -34,18 +35,6 @@ fn steady_leader_2A() {
     raft_test(3, Net::Reliable, |cfg| {
         check_leader_stays(cfg);
     });
-}
-
-/// Waits for the first leader, and fails if an election follows. Call it before any fault.
-pub(crate) fn check_leader_stays(cfg: &Config) {
-    cfg.phase("elect a leader");
-    cfg.check_one_leader();
-    cfg.check_terms();
-    cfg.phase("the leader stays");
-    cfg.sleep(2 * ELECTION);
-    cfg.check_terms();
-    cfg.check_one_leader();
-    cfg.check_no_needless_election();
 }
 
 /// If the leader is cut off, another one is elected. The old leader follows it when it comes back. A minority

@@ -2,7 +2,7 @@
 
 use labtest::rules;
 
-use crate::config::{Config, Net, SNAPSHOT_INTERVAL, limits, mit_snapshot_test};
+use crate::config::{Config, Net, SNAPSHOT_INTERVAL, mit_snapshot_test};
 
 /// Servers trim their logs at each snapshot, and continue.
 #[test]
@@ -138,24 +138,6 @@ impl Config {
         for server in self.all() {
             self.restart(server);
             self.connect(server);
-        }
-    }
-
-    /// Fails if a server's Raft state on disk stays too large. `snapshot` need not wait for the disk.
-    #[track_caller]
-    pub(crate) fn check_state_size(&self) {
-        let limit = limits::STATE_BYTES;
-        for server in self.all() {
-            let size = || self.disk(server).state_size() as u64;
-            let is_small = || self.is_within(limit, size()).then_some(());
-            self.must(limits::RESPONSE, is_small, || {
-                rules::LOG_TRIMMED.broken(format!(
-                    "server {server} has {} bytes of Raft state on disk, but may have at most {limit}: the log \
-                     that a snapshot covers must be discarded (section 7)",
-                    size()
-                ))
-                .server(server)
-            });
         }
     }
 }

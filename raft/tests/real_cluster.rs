@@ -9,9 +9,9 @@ use labrpc::{Fate, Faults, Notice, Priority};
 use labtest::events::Endpoint;
 use labtest::{Limit, Violation, rules};
 
+use crate::config::checks::check_leader_stays;
 use crate::config::limits::{self, BACKING_UP, ELECT, HEARTBEAT, SNAPSHOT_SILENCE};
 use crate::config::{Config, ELECTION, Net, SNAPSHOT_INTERVAL, raft_test, targeted_test};
-use crate::lab_2a::check_leader_stays;
 use crate::scene::message::Kind;
 use crate::scene::pattern::{Command, Names, pattern};
 use crate::scene::stage::Stage;

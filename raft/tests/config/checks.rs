@@ -1,0 +1,37 @@
+//! Checks that tests in several files make. A suite may leave out any of those files.
+
+use labtest::rules;
+
+use super::{Config, ELECTION, limits};
+
+/// Waits for the first leader, and fails if an election follows. Call it before any fault.
+pub(crate) fn check_leader_stays(cfg: &Config) {
+    cfg.phase("elect a leader");
+    cfg.check_one_leader();
+    cfg.check_terms();
+    cfg.phase("the leader stays");
+    cfg.sleep(2 * ELECTION);
+    cfg.check_terms();
+    cfg.check_one_leader();
+    cfg.check_no_needless_election();
+}
+
+impl Config {
+    /// Fails if a server's Raft state on disk stays too large. `snapshot` need not wait for the disk.
+    #[track_caller]
+    pub(crate) fn check_state_size(&self) {
+        let limit = limits::STATE_BYTES;
+        for server in self.all() {
+            let size = || self.disk(server).state_size() as u64;
+            let is_small = || self.is_within(limit, size()).then_some(());
+            self.must(limits::RESPONSE, is_small, || {
+                rules::LOG_TRIMMED.broken(format!(
+                    "server {server} has {} bytes of Raft state on disk, but may have at most {limit}: the log \
+                     that a snapshot covers must be discarded (section 7)",
+                    size()
+                ))
+                .server(server)
+            });
+        }
+    }
+}
