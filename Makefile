@@ -78,8 +78,7 @@ generate: costs ## writes the generated parts of the pages: the steps of the gui
 	$(RUN) labdocs --bin generate
 
 book: mdbook ## both editions of the guides for a browser, in target/book and target/book/zh; needs mdbook
-	mdbook build docs
-	mdbook build docs/zh
+	$(RUN) labdocs --bin site -- book
 
 site: mdbook ## the guides as a website, in target/site, with failures to step through; needs mdbook
 	$(RUN) labdocs --bin site

@@ -4,7 +4,7 @@ name: site
 on:
   push:
     branches: [main]
-    paths: [".github/workflows/site.yml", "docs/**", "harness/timeline-page/**", "staff/labdocs/**"]
+    paths: [".github/workflows/site.yml", "docs/**", "harness/timeline-page/**", "staff/labdocs/**", "**.md"]
   workflow_dispatch:
 permissions:
   contents: read

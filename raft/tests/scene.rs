@@ -1,4 +1,5 @@
-//! Scenarios as tests. `docs/scenarios.md` describes their language, and `harness/labraft/src/scene` runs them.
+//! Scenarios as tests. `harness/labraft/scenarios.md` describes their language, and `harness/labraft/src/scene`
+//! runs them.
 
 pub(crate) use labraft::scene::*;
 use labtest::TestName;

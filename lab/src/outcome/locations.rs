@@ -1,4 +1,5 @@
-//! The locations in the student's code that a failure comes from, as the event log has them (`docs/event-log.md`).
+//! The locations in the student's code that a failure comes from, as the event log has them
+//! (`harness/labreport/event-log.md`).
 
 use serde::{Deserialize, Serialize};
 

@@ -163,7 +163,7 @@ fn the_example_of_the_guide_leads_to_its_mistake() {
     assert!(code == Some(0) && !shown.contains("note:"), "{shown}");
     // The runs for the debugger once replaced the files of the student's run.
     assert_eq!(fs::metadata(&log).unwrap().modified().unwrap(), written);
-    assert_says_as_guide(&shown, "debugger.md", 0..2);
+    assert_says_as_guide(&shown, "debugging.md", 4..6);
     let (_, writes) = shown.split_once("It has changed").unwrap();
     assert_eq!(numbers_after(writes, "success, term "), [1, 1], "{shown}");
 

@@ -62,11 +62,11 @@ pub(crate) struct Args {
     #[arg(long, value_name = "SECONDS", value_parser = seconds)]
     pub(crate) timeout: Option<Duration>,
     /// Takes over a journal that was copied from another server of this cluster, or written with an earlier
-    /// secret. Read "Replace a journal" in docs/show-it.md first
+    /// secret. Read "Replace a journal" in real/labserve/README.md first
     #[arg(long)]
     pub(crate) adopt: bool,
     /// Joins the other servers as a new member, in place of this server, whose journal is lost or damaged. Needs
-    /// lab 2E: see "Replace a server" in docs/show-it.md
+    /// lab 2E: see "Replace a server" in real/labserve/README.md
     #[arg(long, requires = "peers", conflicts_with = "torture")]
     pub(crate) replace: bool,
     /// Kills, pauses, cuts off and replaces three new servers and slows their disks for this time while clients

@@ -14,6 +14,8 @@
 //! | `limits` | generates each guide's table of limits |
 //! | `rules` | generates the index of the rules |
 //! | [`markdown`] | parses pages: headings, links, code, tables |
+//! | [`redirects`] | leads the old addresses of the website to the present ones |
+//! | [`site_map`] | decides where the website shows each page |
 //! | [`site`] | adds links for the website, and checks all links in it |
 //! | [`steps`] | generates parts of the guides from the labs' `steps` |
 //! | [`test_tables`] | generates the tables of all tests from the same files |
@@ -28,8 +30,10 @@ mod lessons;
 mod limits;
 pub mod markdown;
 pub mod mit_tests;
+pub mod redirects;
 mod rules;
 pub mod site;
+pub mod site_map;
 pub mod steps;
 pub mod test_tables;
 pub mod workspace;

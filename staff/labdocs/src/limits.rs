@@ -14,8 +14,7 @@ pub(crate) fn section(lab: Lab, language: Language) -> String {
     };
     let (edition, heading, header) = match language {
         Language::English => (0, "## Limits", "what | [at most](limits.md)"),
-        // The anchor is the heading's address in earlier releases.
-        Language::Chinese => (1, "<a id=\"限额\"></a>\n\n## 限制", "项目 | [上限](limits.md)"),
+        Language::Chinese => (1, "## 限制", "项目 | [上限](limits.md)"),
     };
     let mut section = format!("{heading}\n\n");
     if !table.limits.is_empty() {

@@ -12,8 +12,6 @@ pub struct Page {
     pub path: PathBuf,
     /// The level and text of each heading.
     pub headings: Vec<(usize, String)>,
-    /// The names in `<a id="NAME">`, which keep old addresses working.
-    ids: Vec<String>,
     /// The targets of links and images.
     pub links: Vec<String>,
     /// The inline code in the text.
@@ -55,10 +53,6 @@ impl Page {
                 Event::End(TagEnd::CodeBlock) => in_block = false,
                 Event::Start(Tag::Link { dest_url, .. } | Tag::Image { dest_url, .. }) => {
                     page.links.push(dest_url.into_string());
-                }
-                Event::InlineHtml(html) => {
-                    let id = html.strip_prefix("<a id=\"").and_then(|rest| rest.strip_suffix("\">"));
-                    page.ids.extend(id.map(String::from));
                 }
                 Event::Start(Tag::TableRow) => page.rows.push(Vec::new()),
                 // Keep the cell as it is written, with its Markdown. Cells of a table's head belong to no
@@ -102,7 +96,6 @@ impl Page {
             let before = anchors.iter().filter(|&it| *it == anchor).count();
             anchors.push(if before == 0 { anchor } else { format!("{anchor}-{before}") });
         }
-        anchors.extend(self.ids.iter().cloned());
         anchors
     }
 

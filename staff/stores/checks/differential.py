@@ -1,6 +1,6 @@
 """Sends the same random requests to the store and to a real Redis, and compares the bytes of the answers.
 
-Each difference must be one of the table in docs/show-it.md. Two rows of that table change the data, so they are
+Each difference must be one of the table in real/labserve/README.md. Two rows of that table change the data, so they are
 imitated on Redis: an empty value is deleted there, and a transaction is discarded. SEED=N draws other requests.
 """
 

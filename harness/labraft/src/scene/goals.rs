@@ -26,7 +26,7 @@ impl Situation {
             "figure-8c" => Ok(Situation::Figure8c),
             "figure-8d" => Ok(Situation::Figure8d),
             "figure-8e" => Ok(Situation::Figure8e),
-            _ => Err(format!("expected a goal, found `{word}`: docs/scenarios.md lists them")),
+            _ => Err(format!("expected a goal, found `{word}`: harness/labraft/scenarios.md lists them")),
         }
     }
 }

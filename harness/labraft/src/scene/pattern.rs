@@ -4,7 +4,7 @@
 //! vote A -> C in T held
 //! ```
 //!
-//! A pattern has a kind, a sender, a receiver and conditions. `docs/scenarios.md` describes them.
+//! A pattern has a kind, a sender, a receiver and conditions. `harness/labraft/scenarios.md` describes them.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;

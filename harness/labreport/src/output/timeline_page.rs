@@ -7,7 +7,7 @@ use miniz_oxide::deflate::compress_to_vec_zlib;
 /// The compression level. The lines of a log are very similar, so a higher level hardly makes the page smaller.
 const EFFORT: u8 = 4;
 
-/// Makes the page for an event log (`docs/event-log.md`). `title` is the title of the browser's tab.
+/// Makes the page for an event log (`harness/labreport/event-log.md`). `title` is the title of the browser's tab.
 pub fn timeline_page(title: &str, log: &str) -> String {
     labrecord::page::with_log(title, &pack(log))
 }

@@ -517,7 +517,7 @@ fn number(line: &str, field: &str) -> Option<u64> {
     rest[..end].parse().ok()
 }
 
-/// Checks the promises of `docs/event-log.md`.
+/// Checks the promises of `harness/labreport/event-log.md`.
 #[test]
 fn the_event_log_of_a_failure_is_complete() {
     if time_is_real() {
@@ -531,7 +531,7 @@ fn the_event_log_of_a_failure_is_complete() {
     let end = lines[lines.len() - 1];
     assert!(end.starts_with("{\"kind\":\"end\",") && end.contains("\"ok\":false"), "{end}");
 
-    let guide = fs::read_to_string("../../docs/event-log.md");
+    let guide = fs::read_to_string("../labreport/event-log.md");
     let guide = guide.expect("it says what lines there are");
     let mut before = (0, 0);
     for line in &lines[1..] {

@@ -36,7 +36,7 @@ pub(crate) const NEEDS_VIRTUAL_TIME: &str = "a run in real time cannot be repeat
 ///
 /// Repeats the run under gdb, and stops in your code at the first event that shows the failure. There you
 /// can step, set breakpoints, and go to any other event, also backwards. With --print or --writes, you need
-/// not know gdb. See docs/debugger.md.
+/// not know gdb. See docs/debugging.md.
 ///
 /// Exit code: 0 if the run could be shown, 2 if not.
 #[derive(Debug, clap::Args)]

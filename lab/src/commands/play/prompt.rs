@@ -17,7 +17,7 @@ crash 0, restart 0, cut 0, join 0, partition 0 1 | 2 3 4
 undo, redo, goto 3   go back or forward; goto 3 goes to the moment after move 3
 build                build your code again, and repeat the moves
 save NAME, moves, quit (or q)
-docs/scenarios.md has all statements.
+harness/labraft/scenarios.md has all statements.
 ";
 
 /// The first view. The directions come last, so that a long report does not push them off the screen.

@@ -40,7 +40,7 @@ const SLOW_SYNC: Duration = Duration::from_millis(150);
 /// Advice for the operator of a server without a usable journal.
 pub(crate) const SAFE_REPAIR: &str = "Do not start it with an empty directory or an older copy, because a \
     server must not forget its votes and entries. Replace it: with the key n on the screen, or with --replace. \
-    \"Replace a server\" in docs/show-it.md explains that, and the way for a solution without lab 2E.";
+    \"Replace a server\" in real/labserve/README.md explains that, and the way for a solution without lab 2E.";
 
 /// Why a server cannot use its directory.
 #[derive(Debug, thiserror::Error)]

@@ -48,7 +48,7 @@ const REPORT_AFTER: Duration = Duration::from_secs(2);
 const DISK_PATIENCE: Duration = Duration::from_secs(5);
 /// Advice for the operator of a server whose journal is from before a replacement.
 const USE_SUCCESSOR: &str = "Run it only with its successor's journal. If that is lost too, see \"Replace a \
-    server\" in docs/show-it.md";
+    server\" in real/labserve/README.md";
 
 /// The first message in each direction.
 #[derive(Debug, Serialize, Deserialize)]
@@ -293,7 +293,7 @@ impl Peers {
         if let Some(third) = ours.iter().zip(theirs).position(differ) {
             return Err(channel::refused(format_args!(
                 "the two have worked with different journals of server {third}, so each may have acknowledged writes \
-                 that the other lacks. See \"Replace a journal\" in docs/show-it.md"
+                 that the other lacks. See \"Replace a journal\" in real/labserve/README.md"
             )));
         }
         self.disk.record_journals(theirs);

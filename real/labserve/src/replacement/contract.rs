@@ -67,7 +67,7 @@ pub(crate) fn check(servers: usize) -> io::Result<()> {
         (3.., false) => format!("your solution lacks {}", missing.join(", ")),
         _ => "with fewer than three servers, the others are no majority".to_owned(),
     };
-    Err(io::Error::other(format!("{why}. See \"Replace a server\" in docs/show-it.md")))
+    Err(io::Error::other(format!("{why}. See \"Replace a server\" in real/labserve/README.md")))
 }
 
 /// Starts the service with this `id`, on a Raft whose members can change if [`check`] allows it. `client` connects

@@ -61,7 +61,8 @@ enum Refusal {
     )]
     Intact,
     #[error(
-        "it has used all its {GENERATIONS} ids. \"Replace a journal\" in docs/show-it.md has a way that needs none"
+        "it has used all its {GENERATIONS} ids. \"Replace a journal\" in real/labserve/README.md has \
+         a way that needs none"
     )]
     NoId,
     #[error("another server runs a solution that cannot change its members: run the same on all")]

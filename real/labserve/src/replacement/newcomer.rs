@@ -77,7 +77,7 @@ pub(crate) fn ask_for_id(
         "But its journal is intact, so start it without --replace, unless the journal is an older copy"
     } else {
         "Start them, and repeat the command. If their journals are lost too, see \"Replace a journal\" in \
-         docs/show-it.md"
+         real/labserve/README.md"
     };
     Err(io::Error::other(format!(
         "that needs a majority of the servers, without this one. {advice}{}",

@@ -2,7 +2,7 @@
 //! to step through.
 //!
 //! The guides explain these runs, and their pictures come from the same event logs. A new site replaces the
-//! last one only if it has no broken links.
+//! last one only if it has no broken links. An argument names another folder in `target`, as for `make book`.
 #![forbid(unsafe_code)]
 
 use std::error::Error;
@@ -10,7 +10,10 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, ExitCode};
 
+use labdocs::markdown::Page;
+use labdocs::redirects::Redirects;
 use labdocs::site::{broken_links, with_link_below_title, with_player, with_site_text};
+use labdocs::site_map::{BESIDE_CRATES, CHINESE, in_chinese, link, site_path, with_site_links};
 use labdocs::workspace::{files, root};
 
 /// A run that the site shows on a timeline page.
@@ -26,22 +29,19 @@ const EXAMPLES: [Example; 3] = [
     Example {
         log: "docs/runs/vote-never-saved.ndjson.gz",
         title: "A vote that was forgotten",
-        guides: [
-            "three-failures.html#the-first-failure-a-forgotten-vote",
-            "three-failures.html#第一个失败忘掉的一票",
-        ],
+        guides: ["debugging.html#the-first-failure-a-forgotten-vote", "debugging.html#第一个失败忘掉的一票"],
     },
     Example {
         log: "docs/runs/commit-by-counting.ndjson.gz",
         title: "Figure 8",
-        guides: ["three-failures.html#the-second-failure-figure-8", "three-failures.html#第二个失败图-8"],
+        guides: ["debugging.html#the-second-failure-figure-8", "debugging.html#第二个失败图-8"],
     },
     Example {
         log: "docs/runs/commit-to-own-last-index.ndjson.gz",
         title: "A commit index that runs ahead",
         guides: [
-            "three-failures.html#the-third-failure-a-commit-index-that-runs-ahead",
-            "three-failures.html#第三个失败提交索引超前",
+            "debugging.html#the-third-failure-a-commit-index-that-runs-ahead",
+            "debugging.html#第三个失败提交索引超前",
         ],
     },
 ];
@@ -51,9 +51,10 @@ fn main() -> ExitCode {
 }
 
 fn conclude() -> ExitCode {
-    match build() {
+    let folder = std::env::args().nth(1).unwrap_or_else(|| "site".to_owned());
+    match build(&folder) {
         Ok(broken) if broken.is_empty() => {
-            println!("open target/site/index.html in a browser");
+            println!("open target/{folder}/index.html in a browser");
             ExitCode::SUCCESS
         }
         Ok(broken) => {
@@ -68,29 +69,23 @@ fn conclude() -> ExitCode {
 }
 
 /// Builds the site. Returns its broken links. If there are any, the last site stays.
-fn build() -> Result<Vec<String>, Box<dyn Error>> {
+fn build(folder: &str) -> Result<Vec<String>, Box<dyn Error>> {
     let target = root().join("target");
     fs::create_dir_all(&target)?;
     let scratch = tempfile::tempdir_in(&target)?;
     let (source, site) = (scratch.path().join("docs"), scratch.path().join("site"));
     copy(&root().join("docs"), &source)?;
-    for page in files(&source, "md") {
-        let text = with_site_text(&fs::read_to_string(&page)?);
-        // mdbook calls the first page `index.html`, but does not follow that in links to its sections.
-        let text = text.replace("](README.md#", "](index.md#");
-        // The same holds for the first page of the lessons.
-        let text = match page.ends_with("SUMMARY.md") {
-            true => text,
-            false => {
-                text.replace("lessons/README.md", "lessons/index.md").replace("](README.md)", "](index.md)")
-            }
-        };
-        fs::write(&page, with_other_edition(&text, page.strip_prefix(&source)?))?;
-    }
+    write_pages(&source)?;
     // Build the English edition first. Its build empties the directory, and the Chinese edition goes inside
     // it.
-    book(&source, &site)?;
-    book(&source.join("zh"), &site.join("zh"))?;
+    let redirects = Redirects::read()?;
+    for edition in ["", CHINESE] {
+        book(
+            &source.join(edition),
+            &site.join(edition),
+            &serde_json::to_string(&redirects.of_book(edition)?)?,
+        )?;
+    }
     for page in ["lessons", "zh/lessons"].into_iter().flat_map(|folder| files(&site.join(folder), "html")) {
         fs::write(&page, with_player(&fs::read_to_string(&page)?))?;
     }
@@ -99,7 +94,7 @@ fn build() -> Result<Vec<String>, Box<dyn Error>> {
     }
     let broken = broken_links(&site);
     if broken.is_empty() {
-        let place = target.join("site");
+        let place = target.join(folder);
         if place.exists() {
             fs::remove_dir_all(&place)?;
         }
@@ -108,19 +103,54 @@ fn build() -> Result<Vec<String>, Box<dyn Error>> {
     Ok(broken)
 }
 
+/// Writes the pages of both books into `source`.
+fn write_pages(source: &Path) -> Result<(), Box<dyn Error>> {
+    let root = root();
+    let mut pages =
+        Vec::from_iter(BESIDE_CRATES.iter().flat_map(|page| [(*page).to_owned(), in_chinese(page)]));
+    for path in files(&root.join("docs"), "md") {
+        pages.push(path.strip_prefix(&root)?.display().to_string());
+    }
+    for page in pages {
+        let mut text = with_site_text(&fs::read_to_string(root.join(&page))?);
+        if page.ends_with("SUMMARY.md") {
+            text += &appendix(&page)?;
+        }
+        let path = site_path(&page).ok_or(format!("the site does not show {page}"))?;
+        let text = with_other_edition(&with_site_links(&text, &page), &path);
+        let file = source.join(path);
+        fs::create_dir_all(file.parent().expect("a file's folder"))?;
+        fs::write(file, text)?;
+    }
+    Ok(())
+}
+
+/// The part of a book's `contents` that lists the pages beside the crates.
+fn appendix(contents: &str) -> Result<String, Box<dyn Error>> {
+    let is_chinese = contents.contains(CHINESE);
+    let mut part = format!("\n# {}\n\n", if is_chinese { "格式与内部原理" } else { "Formats and internals" });
+    for page in BESIDE_CRATES {
+        let page = if is_chinese { in_chinese(page) } else { page.to_owned() };
+        let headings = Page::read(&root().join(&page)).headings;
+        let (_, title) = headings.first().ok_or(format!("{page} has no title"))?;
+        part += &format!("- [{title}]({})\n", link(contents, &page));
+    }
+    Ok(part)
+}
+
 /// Adds a link to the same page in the other language. The first page of each edition has one already.
-fn with_other_edition(text: &str, page: &Path) -> String {
-    let up = "../".repeat(page.components().count() - 1);
-    match page.strip_prefix("zh") {
-        _ if page.ends_with("README.md") || page.ends_with("SUMMARY.md") => text.to_string(),
-        Ok(english) => with_link_below_title(text, "English", &format!("{up}{}", english.display())),
-        Err(_) => with_link_below_title(text, "中文", &format!("{up}zh/{}", page.display())),
+fn with_other_edition(text: &str, path: &str) -> String {
+    let english = path.trim_start_matches(CHINESE);
+    match english {
+        "index.md" | "SUMMARY.md" => text.to_owned(),
+        _ if english == path => with_link_below_title(text, "中文", &link(path, &format!("{CHINESE}{path}"))),
+        _ => with_link_below_title(text, "English", &link(path, english)),
     }
 }
 
-/// Copies the source files of the books.
+/// Copies the settings and pictures of the books.
 fn copy(from: &Path, to: &Path) -> Result<(), Box<dyn Error>> {
-    for extension in ["html", "md", "png", "toml"] {
+    for extension in ["html", "png", "toml"] {
         for file in files(from, extension) {
             let copy = to.join(file.strip_prefix(from)?);
             fs::create_dir_all(copy.parent().expect("a file's folder"))?;
@@ -130,10 +160,12 @@ fn copy(from: &Path, to: &Path) -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-fn book(source: &Path, site: &Path) -> Result<(), Box<dyn Error>> {
+/// Builds one edition. `redirects` is its table of redirects in JSON.
+fn book(source: &Path, site: &Path, redirects: &str) -> Result<(), Box<dyn Error>> {
     let mut mdbook = Command::new("mdbook");
     // Turn off the page for wrong addresses, because it would need the site's own address.
     mdbook.arg("build").arg(source).arg("--dest-dir").arg(site).env("MDBOOK_OUTPUT__HTML__INPUT_404", "");
+    mdbook.env("MDBOOK_OUTPUT__HTML__REDIRECT", redirects);
     let status = mdbook.status().map_err(|error| format!("mdbook: {error}"))?;
     if status.success() { Ok(()) } else { Err(format!("mdbook: {status}").into()) }
 }

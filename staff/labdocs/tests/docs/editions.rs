@@ -4,6 +4,7 @@
 use std::path::PathBuf;
 
 use labdocs::markdown::Page;
+use labdocs::site_map::{BESIDE_CRATES, in_chinese};
 use labdocs::workspace::{files, root};
 
 use crate::check;
@@ -17,9 +18,8 @@ fn pairs() -> Vec<(Page, Page)> {
         (Page::read(&english), Page::read(&path))
     };
     let mut pairs: Vec<(Page, Page)> = chinese.map(pair).collect();
-    for name in ["README", "CHANGELOG"] {
-        let read = |ending: &str| Page::read(&root().join(format!("{name}.{ending}")));
-        pairs.push((read("md"), read("zh-CN.md")));
+    for page in ["README.md", "CHANGELOG.md"].into_iter().chain(BESIDE_CRATES) {
+        pairs.push((Page::read(&root().join(page)), Page::read(&root().join(in_chinese(page)))));
     }
     pairs
 }

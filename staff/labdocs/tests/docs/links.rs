@@ -49,25 +49,13 @@ fn a_broken_link_or_anchor_is_named() {
 }
 
 /// The contents page of each book must list each of its pages once, and so must the staff's list.
-/// Pages that only keep an old address working, such as `simplest-run.md`, are left out.
 #[test]
 fn contents_pages_list_each_page_once() {
     let mut problems = Vec::new();
     for (list, left_out) in [
-        (
-            "docs/SUMMARY.md",
-            &[
-                "SUMMARY.md",
-                "simplest-run.md",
-                "stories.md",
-                "commands.md",
-                "kill-matrix.md",
-                "zh/",
-                "staff/",
-            ][..],
-        ),
-        ("docs/zh/SUMMARY.md", &["SUMMARY.md", "simplest-run.md", "stories.md", "commands.md"]),
-        ("docs/staff/README.md", &["README.md", "conformance-4.md", "localization.md", "stories.md"]),
+        ("docs/SUMMARY.md", &["SUMMARY.md", "kill-matrix.md", "zh/", "staff/"][..]),
+        ("docs/zh/SUMMARY.md", &["SUMMARY.md"]),
+        ("docs/staff/README.md", &["README.md"]),
     ] {
         let list_path = root().join(list);
         let dir = list_path.parent().unwrap();

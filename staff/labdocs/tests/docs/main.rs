@@ -17,9 +17,10 @@ mod steps;
 mod systems;
 
 use labdocs::markdown::Page;
+use labdocs::site_map::{BESIDE_CRATES, in_chinese};
 use labdocs::workspace::{files, root};
 
-/// All pages of the documentation, and those in the root directories of the repository and the starter.
+/// All pages in `docs`, beside the crates, and in the root directories of the repository and the starter.
 fn pages() -> Vec<Page> {
     let mut paths = files(&root().join("docs"), "md");
     for path in [
@@ -36,6 +37,7 @@ fn pages() -> Vec<Page> {
     ] {
         paths.push(root().join(path));
     }
+    paths.extend(BESIDE_CRATES.iter().flat_map(|page| [root().join(page), root().join(in_chinese(page))]));
     paths.iter().map(|path| Page::read(path)).collect()
 }
 

@@ -56,8 +56,9 @@ fn pictures_were_taken_from_the_present_logs_and_timeline() {
 /// The check of the editions makes sure that the Chinese page has the same quotations.
 #[test]
 fn quoted_reports_are_those_of_the_recorded_runs() {
-    let page = fs::read_to_string(root().join("docs/three-failures.md")).unwrap();
-    let sections: Vec<&str> = page.split("\n## ").skip(1).collect();
+    let page = fs::read_to_string(root().join("docs/debugging.md")).unwrap();
+    let (_, failures) = page.split_once("\n## Three failures").expect("the part with the recorded runs");
+    let sections: Vec<&str> = failures.split("\n### ").skip(1).collect();
     assert_eq!(sections.len(), 3);
     let mut problems = Vec::new();
     for section in sections {

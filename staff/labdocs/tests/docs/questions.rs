@@ -29,14 +29,13 @@ fn unsupported(section: &str) -> Vec<String> {
     problems
 }
 
-/// A handout keeps only the sections of its own labs, and each guide links to the anchor with its own name.
+/// A handout keeps only the sections of its own labs.
 #[test]
 fn each_lab_has_a_marked_section_with_answered_questions() {
     for page in ["docs/questions.md", "docs/zh/questions.md"] {
         let text = fs::read_to_string(root().join(page)).unwrap();
         for lab in Lab::all() {
-            let anchor = lab.guide().replace(".md", "");
-            let beginning = format!("<!-- only lab {lab} -->\n\n<a id=\"{anchor}\"></a>\n");
+            let beginning = format!("<!-- only lab {lab} -->\n\n## ");
             let (_, rest) = text.split_once(&beginning).unwrap_or_else(|| panic!("{page} lacks {beginning}"));
             let section = rest.split("<!-- only lab ").next().unwrap_or_default();
             assert!(section.contains("\n**"), "{page} has no question for lab {lab}");

@@ -1,5 +1,5 @@
-//! The event log of a run, in the format that `docs/event-log.md` defines. It holds all events, for programs that
-//! display them.
+//! The event log of a run, in the format that `harness/labreport/event-log.md` defines. It holds all events,
+//! for programs that display them.
 //!
 //! **How it is recorded.** The event stream, which the oracles watch, keeps its latest events in memory, unchanged.
 //! `Lines` does the same with log lines. They are written as text only if the run failed or the log was asked for, and
@@ -8,8 +8,8 @@
 //!
 //! **Why it is done this way.** The alternative is to record little, and to replay a failed run with more recording.
 //! But a failure in real time does not come back, and a run that has used up its time or memory should not be repeated.
-//! Recording costs little (a few percent, see `docs/event-log.md`), since the oracles need the events anyway. Memory is
-//! bounded by limits on the number of events, log entries and lines.
+//! Recording costs little (a few percent, see `harness/labreport/event-log.md`), since the oracles need the events
+//! anyway. Memory is bounded by limits on the number of events, log entries and lines.
 //!
 //! | type | what it is |
 //! |---|---|

@@ -1,4 +1,4 @@
-//! Writes the recorded events as lines, in the format that `docs/event-log.md` defines.
+//! Writes the recorded events as lines, in the format that `harness/labreport/event-log.md` defines.
 
 use std::fmt::Write;
 use std::time::Duration;

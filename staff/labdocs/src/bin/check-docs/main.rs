@@ -27,6 +27,7 @@ use std::{fs, io};
 
 use clap::Parser as _;
 use labdocs::markdown::Page;
+use labdocs::site_map::BESIDE_CRATES;
 use labdocs::workspace::{files, root};
 
 use sandbox::Sandbox;
@@ -107,6 +108,7 @@ fn english_pages(tree: &Path) -> Vec<String> {
     ["README.md"]
         .into_iter()
         .chain(docs)
+        .chain(BESIDE_CRATES)
         .filter(|page| !page.starts_with("docs/zh/"))
         .map(String::from)
         .collect()
