@@ -31,7 +31,7 @@ use crate::tracking::step_order::{At, StepOrder};
 #[command(after_help = "Examples:
   cargo lab status            all labs, and the steps of the one you are at
   cargo lab status 2B         the steps of a lab
-  cargo lab status --json     for programs; docs/running.md describes it")]
+  cargo lab status --json     for programs; see lab/status-json.md in the labs' repository")]
 pub struct Args {
     /// Labs whose steps to show
     labs: Vec<String>,
