@@ -9,6 +9,7 @@ mod editions;
 mod guides;
 mod links;
 mod names;
+mod node_wrapper;
 mod pictures;
 mod questions;
 mod quoted;
