@@ -1,4 +1,6 @@
 //! Runs the wrapper that `docs/talent-plan.md` shows, around a stand-in for the `Node` of talent-plan.
+// In a project, the wrapper and the messages are public items of the crate.
+#![allow(unreachable_pub)]
 
 use std::fs;
 use std::sync::Arc;
@@ -8,11 +10,18 @@ use futures::channel::mpsc::{UnboundedSender, unbounded};
 use futures::executor::{block_on, block_on_stream};
 use labdocs::markdown::blocks;
 use labdocs::workspace::root;
+use labnode::{ApplyMsg, NotLeader, Persister, Start, State};
 use parking_lot::Mutex;
-use raft::{
-    AppendEntriesArgs, AppendEntriesReply, ApplyMsg, InstallSnapshotArgs, InstallSnapshotReply, NotLeader,
-    Persister, RaftClient, RaftService, RequestVoteArgs, RequestVoteReply, Start, State,
+
+use messages::{
+    AppendEntriesArgs, AppendEntriesReply, InstallSnapshotArgs, InstallSnapshotReply, RaftClient,
+    RaftService, RequestVoteArgs, RequestVoteReply,
 };
+
+// The RPCs as a student gets them. The solution has one more, for lab 2E.
+#[allow(dead_code)]
+#[path = "../../../handout/raft/src/messages.rs"]
+mod messages;
 
 #[derive(Clone)]
 pub struct Raft {
