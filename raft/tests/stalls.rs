@@ -355,12 +355,15 @@ fn stalled_answers_2B() {
             let visitors = stall_in_queue(cfg, leader, Duration::from_secs(3));
             cfg.phase(format!("round {round}: one of servers {a}, {b} and {c} leads, and takes that back"));
             cfg.disconnect(friend);
-            cfg.set_drift(leader, -750_000);
+            // Long election timeouts have not expired yet, so these servers would still accept the leader's entries.
+            // Do not slow its clock instead: a wait that begins on a slow clock outlasts the stalls.
+            stage.rule(pattern("append L -> *"), &names, Fate::Drop(Notice::AtOnce));
             [a, b, c].iter().for_each(|&server| cfg.connect(server));
             cfg.set_drift(a, 2_000_000);
             let successor = pre_vote::favour(stage, a, || {
                 cfg.wait_for_leader(Duration::from_secs(2), |server| server != leader)
             });
+            stage.calm();
             cfg.one_retry(format!("instead {round}"), 4);
             cfg.phase(format!("round {round}: server {leader} leads again, without server {friend}"));
             cfg.set_drift(leader, 2_000_000);
