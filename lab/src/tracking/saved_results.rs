@@ -60,6 +60,11 @@ fn fingerprint_below(root: &str, mut files: Vec<(String, Vec<u8>)>) -> u64 {
     fingerprint(files.iter().flat_map(|(path, text)| [path.as_bytes(), text.as_slice()]))
 }
 
+/// Whether a file may be compiled, as Rust or as a scenario.
+pub(crate) fn is_source(file: &Path) -> bool {
+    file.extension().is_some_and(|extension| extension == "rs" || extension == "txt")
+}
+
 /// Collects the names and contents of the source files below a directory, without the files that editors
 /// leave there. Skips files that vanish in the meantime.
 pub(crate) fn collect(directory: &Path, files: &mut Vec<(String, Vec<u8>)>) {
@@ -69,7 +74,7 @@ pub(crate) fn collect(directory: &Path, files: &mut Vec<(String, Vec<u8>)>) {
     for path in entries {
         if path.is_dir() {
             collect(&path, files);
-        } else if path.extension().is_some_and(|it| it == "rs" || it == "txt") {
+        } else if is_source(&path) {
             if let Ok(contents) = fs::read(&path) {
                 files.push((path.display().to_string(), contents));
             }

@@ -1,111 +1,196 @@
-//! [`Changes`]: reports when the source files have changed and no more events arrive.
+//! [`Changes`]: reports when the source files have changed and then stayed the same for a moment.
 //!
 //! Editors write to a new file and rename it, write twice, or save many files at once. All this counts as one
 //! change. The caller has to check whether the contents differ.
+//!
+//! The files are polled. A container or WSL gets no event for a change outside, and no error either, so events could
+//! not replace polling. Polling is cheap because it mostly reads only the sizes and times of the student's few files.
 
+use std::collections::BTreeSet;
+use std::fs;
 use std::io;
-use std::path::Path;
-use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, Instant};
+use std::path::{Path, PathBuf};
+use std::thread;
+use std::time::{Duration, SystemTime};
+
+use crossbeam_channel::{Receiver, Sender, bounded};
 
 use crate::course::labs::Package;
-use notify::{Config, Event, PollWatcher, RecommendedWatcher, RecursiveMode, Watcher};
+use crate::system::signals::is_closed;
+use crate::tracking::saved_results::is_source;
 
-/// The time without events after which a change is complete.
-const QUIET: Duration = Duration::from_millis(150);
-/// The polling interval. Events are faster, but a container or WSL gets none for changes outside, and no error either.
-const POLL: Duration = Duration::from_millis(500);
+/// The interval between two scans of the student's files.
+const POLL: Duration = Duration::from_millis(250);
+/// One in this many scans is thorough.
+const THOROUGH_ONE_IN: u32 = 12;
+/// The time without a further difference after which a change is complete.
+const QUIET: Duration = Duration::from_millis(100);
 
 pub(crate) struct Changes {
-    /// When the latest unreported event arrived.
-    last: Arc<Mutex<Option<Instant>>>,
-    /// They watch the files until they are dropped.
-    _watchers: Vec<Box<dyn Watcher>>,
+    /// Holds a message while a complete change is unreported.
+    complete: Receiver<()>,
+    /// The thread that polls ends when this is dropped.
+    _alive: Sender<()>,
 }
 
 impl Changes {
     /// Watches the labs' crates in the tree at `root`.
     pub(crate) fn of(root: &Path) -> io::Result<Changes> {
-        let last: Arc<Mutex<Option<Instant>>> = Arc::default();
-        let last_event = last.clone();
-        let on_event = move |event: notify::Result<Event>| {
-            // Ignore read access. Treat an error as a change, because it may hide one.
-            if event.is_ok_and(|event| event.kind.is_access()) {
-                return;
+        let ((report, complete), (alive, dropped)) = (bounded(1), bounded(0));
+        let mut poller = Poller::of(root);
+        thread::Builder::new().name("changes".into()).spawn(move || {
+            for number in (1..=THOROUGH_ONE_IN).cycle().take_while(|_| !is_closed(&dropped)) {
+                thread::sleep(POLL);
+                if poller.quick.has_changed() || number == THOROUGH_ONE_IN && poller.has_any_changed() {
+                    poller.await_quiet();
+                    // The channel is full if the previous change is still unreported, and one report covers both.
+                    let _ = report.try_send(());
+                }
             }
-            *last_event.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
-        };
-        let config = Config::default().with_poll_interval(POLL);
-        let poll = |part, config| {
-            watching::<PollWatcher>(root, part, on_event.clone(), config).map_err(io::Error::other)
-        };
-        // Polling compares times in whole seconds, so it needs the contents to notice a second save.
-        let mut watchers = vec![poll("", config)?, poll("src", config.with_compare_contents(true))?];
-        // Watch the whole package, because `src` itself may be replaced.
-        watchers.extend(watching::<RecommendedWatcher>(root, "", on_event, config));
-        Ok(Changes { last, _watchers: watchers })
+        })?;
+        Ok(Changes { complete, _alive: alive })
     }
 
     /// Whether there was a change since the last call, and it is complete.
     pub(crate) fn have_come(&self) -> bool {
-        let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
-        last.take_if(|last| last.elapsed() >= QUIET).is_some()
+        self.complete.try_recv().is_ok()
     }
 }
 
-/// Watches the directory `part` of each package.
-fn watching<W: Watcher + 'static>(
-    root: &Path,
-    part: &str,
-    on_event: impl notify::EventHandler,
-    config: Config,
-) -> notify::Result<Box<dyn Watcher>> {
-    let mut watcher = W::new(on_event, config)?;
-    for package in Package::all() {
-        let directory = root.join(package.directory()).join(part);
-        if directory.is_dir() {
-            watcher.watch(&directory, RecursiveMode::Recursive)?;
+struct Poller {
+    /// The sizes and times of the files that a student edits.
+    quick: Scan,
+    /// The contents of those files, because some file systems give two saves within a second the same time.
+    contents: Scan,
+    /// The sizes and times of the course's tests, which an update replaces.
+    tests: Scan,
+}
+
+impl Poller {
+    fn of(root: &Path) -> Poller {
+        let in_each_package = |parts: &[&str]| {
+            let directories = Package::all().map(|package| root.join(package.directory()));
+            let paths = directories.flat_map(|directory| parts.iter().map(move |part| directory.join(part)));
+            BTreeSet::from_iter(paths)
+        };
+        let edited = in_each_package(&["src", "Cargo.toml"]);
+        Poller {
+            quick: Scan::new(edited.clone(), Version::by_metadata),
+            contents: Scan::new(edited, Version::by_contents),
+            tests: Scan::new(in_each_package(&["tests"]), Version::by_metadata),
         }
     }
-    Ok(Box::new(watcher))
+
+    /// Repeats all scans, also after one has found a difference, so that no other reports it again.
+    fn has_any_changed(&mut self) -> bool {
+        self.quick.has_changed() | self.contents.has_changed() | self.tests.has_changed()
+    }
+
+    fn await_quiet(&mut self) {
+        self.has_any_changed();
+        thread::sleep(QUIET);
+        while self.has_any_changed() {
+            thread::sleep(QUIET);
+        }
+    }
+}
+
+/// Tells one state of a file from another.
+#[derive(PartialEq, Eq)]
+enum Version {
+    Metadata { bytes: u64, modified: Option<SystemTime> },
+    Contents(Vec<u8>),
+}
+
+impl Version {
+    fn by_metadata(_: &Path, metadata: &fs::Metadata) -> Version {
+        Version::Metadata { bytes: metadata.len(), modified: metadata.modified().ok() }
+    }
+
+    fn by_contents(file: &Path, _: &fs::Metadata) -> Version {
+        Version::Contents(fs::read(file).unwrap_or_default())
+    }
+}
+
+/// The versions of some files, and of the sources below some directories.
+struct Scan {
+    paths: BTreeSet<PathBuf>,
+    version_of: fn(&Path, &fs::Metadata) -> Version,
+    last: Vec<(PathBuf, Version)>,
+}
+
+impl Scan {
+    fn new(paths: BTreeSet<PathBuf>, version_of: fn(&Path, &fs::Metadata) -> Version) -> Scan {
+        let mut scan = Scan { paths, version_of, last: Vec::new() };
+        scan.has_changed();
+        scan
+    }
+
+    /// Scans again. Returns whether a file differs from the last scan.
+    fn has_changed(&mut self) -> bool {
+        let mut found = Vec::with_capacity(self.last.len());
+        for path in &self.paths {
+            self.collect(path.clone(), &mut found);
+        }
+        std::mem::replace(&mut self.last, found) != self.last
+    }
+
+    /// Skips paths that do not exist, and the files that editors leave beside the sources.
+    fn collect(&self, path: PathBuf, found: &mut Vec<(PathBuf, Version)>) {
+        let Ok(metadata) = fs::metadata(&path) else { return };
+        if metadata.is_dir() {
+            for entry in fs::read_dir(&path).into_iter().flatten().flatten() {
+                self.collect(entry.path(), found);
+            }
+        } else if is_source(&path) || self.paths.contains(&path) {
+            let version = (self.version_of)(&path, &metadata);
+            found.push((path, version));
+        }
+    }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::fs;
-
     use super::*;
+    use crate::stand_in::put;
 
     /// Editors write a new file and then rename it.
     #[test]
     fn a_replaced_file_is_reported_once() {
         let place = tempfile::tempdir().unwrap();
         let sources = place.path().join("raft/src");
-        fs::create_dir_all(&sources).unwrap();
-        fs::write(sources.join("raft.rs"), "1").unwrap();
+        put(&sources, "raft.rs", "1");
         let changes = Changes::of(place.path()).unwrap();
-        fs::write(sources.join("raft.rs.new"), "2").unwrap();
+        put(&sources, "raft.rs.new", "22");
         fs::rename(sources.join("raft.rs.new"), sources.join("raft.rs")).unwrap();
-        // Wait as long as the system needs to report the event.
-        while !changes.have_come() {
-            std::thread::sleep(Duration::from_millis(10));
-        }
-        assert!(!changes.have_come(), "it is told once");
+        changes.complete.recv().unwrap();
+        assert!(!changes.have_come());
     }
 
-    /// A write through another link gives no event, like a save outside a container.
     #[test]
-    fn a_save_is_noticed_without_an_event_or_a_new_time() {
+    fn a_save_is_noticed_without_a_new_size_or_time() {
         let place = tempfile::tempdir().unwrap();
-        crate::stand_in::put(place.path(), "raft/src/raft.rs", "1");
-        let link = place.path().join("link");
-        fs::hard_link(place.path().join("raft/src/raft.rs"), &link).unwrap();
-        let time = fs::metadata(&link).unwrap().modified().unwrap();
-        let changes = Changes::of(place.path()).unwrap();
-        fs::write(&link, "2").unwrap();
-        fs::File::options().write(true).open(&link).unwrap().set_modified(time).unwrap();
-        while !changes.have_come() {
-            std::thread::sleep(Duration::from_millis(10));
+        put(place.path(), "raft/src/raft.rs", "1");
+        let file = place.path().join("raft/src/raft.rs");
+        let time = fs::metadata(&file).unwrap().modified().unwrap();
+        let mut poller = Poller::of(place.path());
+        fs::write(&file, "2").unwrap();
+        fs::File::options().write(true).open(&file).unwrap().set_modified(time).unwrap();
+        assert!(poller.has_any_changed() && !poller.has_any_changed());
+    }
+
+    #[test]
+    fn only_the_students_files_are_in_the_quick_scan() {
+        let place = tempfile::tempdir().unwrap();
+        let mut poller = Poller::of(place.path());
+        for (file, quick_and_thorough) in [
+            ("raft/src/log/mod.rs", [true, true]),
+            ("kvraft/Cargo.toml", [true, true]),
+            ("raft/tests/scenarios/late_2B.txt", [false, true]),
+            ("raft/src/.raft.rs.swp", [false, false]),
+        ] {
+            put(place.path(), file, "new");
+            assert_eq!([poller.quick.has_changed(), poller.has_any_changed()], quick_and_thorough, "{file}");
         }
     }
 }

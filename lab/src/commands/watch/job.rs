@@ -75,6 +75,13 @@ pub(crate) enum News {
     Done,
 }
 
+impl News {
+    /// Whether this is one of the frequent events that only advance a counter.
+    pub(crate) fn is_progress(&self) -> bool {
+        matches!(self, News::Trying { over: 1.., .. })
+    }
+}
+
 /// A failure to show to the user.
 #[derive(Clone, Debug)]
 pub(crate) struct FailedTest {

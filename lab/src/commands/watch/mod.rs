@@ -24,7 +24,7 @@ use std::io::{self, IsTerminal as _};
 use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use crossbeam_channel::{RecvTimeoutError, unbounded};
 
@@ -43,7 +43,10 @@ use job::News;
 use screen::Screen;
 
 /// The interval between checks for keys and signals.
-const TICK: Duration = Duration::from_millis(50);
+const TICK: Duration = Duration::from_millis(100);
+/// The interval between two drawings that only show the progress of a job. Laying out the screen takes
+/// milliseconds, so a drawing after each run would take a processor's time from the tests.
+const PROGRESS_EVERY: Duration = Duration::from_millis(500);
 
 /// Runs the tests of your step whenever you save, and gives hints
 ///
@@ -80,17 +83,19 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     on_screen(app)
 }
 
-/// Runs the command on a full screen, which is redrawn after each change.
+/// Runs the command on a full screen, which is redrawn only after a change.
 fn on_screen(mut app: App) -> io::Result<ExitCode> {
     let (interrupts, changes) = (interrupts()?, Changes::of(app.root())?);
     let (sender, news) = unbounded();
     let mut screen = Screen::enter()?;
     app.begin(&sender, false)?;
+    let mut drawn_at = Instant::now();
     while !is_closed(&interrupts) {
         if !screen.is_ours() {
             return Err(io::Error::other("`cargo lab watch` itself has failed; see above"));
         }
         let key = screen.key(TICK)?;
+        let mut is_outdated = key.is_some() || screen.needs_drawing();
         match key.and_then(|key| app.key(key)) {
             None => {}
             Some(Action::Quit) => break,
@@ -127,8 +132,14 @@ fn on_screen(mut app: App) -> io::Result<ExitCode> {
         if changes.have_come() && app.sources_changed() {
             app.begin(&sender, false)?;
         }
-        news.try_iter().try_for_each(|news| app.receive(news).map(drop))?;
-        screen.draw(|width, height| view::lines(&app, width, height))?;
+        for (job, event) in news.try_iter() {
+            is_outdated |= !event.is_progress();
+            app.receive((job, event))?;
+        }
+        if is_outdated || app.doing.is_some() && drawn_at.elapsed() >= PROGRESS_EVERY {
+            screen.draw(|width, height| view::lines(&app, width, height))?;
+            drawn_at = Instant::now();
+        }
     }
     drop(screen);
     app.end();

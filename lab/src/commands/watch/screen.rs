@@ -50,6 +50,11 @@ impl Screen {
         TAKEN.load(Ordering::Relaxed)
     }
 
+    /// Whether the screen is new, was resized, or was used by another program.
+    pub(crate) fn needs_drawing(&self) -> bool {
+        self.drawn.is_empty()
+    }
+
     /// The next key, if the user presses one within `limit`.
     pub(crate) fn key(&mut self, limit: Duration) -> io::Result<Option<KeyEvent>> {
         if !poll(limit)? {
