@@ -124,6 +124,16 @@ fn the_compilers_first_error_is_told() {
     assert_once(two, 1, &["error[E0308]: mismatched types", "raft/src/lib.rs:1:", "2 errors in all\n"]);
 }
 
+#[test]
+fn the_compilers_warning_comes_before_the_failure_also_without_a_new_build() {
+    let place = tree(&format!("{BAD}pub fn advance() {{ let mut next = 1; next += 1; }}\n"));
+    for _ in 0..2 {
+        let said = output(place.path(), "watch --once", 1);
+        let (before, _) = said.split_once("FAILED  b_2B").unwrap();
+        assert_says(before, &["warning: value assigned to `next` is never read", "raft/src/lib.rs:4:"]);
+    }
+}
+
 /// Without the save, the first run would take a quarter of an hour.
 #[test]
 fn a_save_stops_the_running_tests_and_starts_again() {

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use crate::commands::play::{CounterexampleVerdict, saved};
 use crate::course::labs::{Lab, Package};
 use crate::course::steps::Language;
+use crate::engine::compile::CompilerWarning;
 use crate::engine::self_test;
 use crate::engine::workspace::short_name;
 use crate::grading::preview::Preview;
@@ -25,6 +26,9 @@ use labrecord::counterexample::Counterexample;
 use super::job::{FailedTest, Job, News};
 use super::snapshot::Snapshot;
 
+/// The interval between two lines about the progress of a build, in the output without a screen.
+const BUILD_LINE_EVERY: Duration = Duration::from_secs(10);
+
 pub(crate) struct App {
     pub(crate) course: Arc<StepOrder>,
     pub(crate) language: Language,
@@ -39,6 +43,8 @@ pub(crate) struct App {
     number: u64,
     /// When the latest job began.
     pub(crate) begun: Instant,
+    /// When the last line about a build was returned.
+    build_line_at: Instant,
     /// The activity at present; `None` when the program waits for a change.
     pub(crate) doing: Option<String>,
     /// How long the last job took until the user could act on its result: a failure, compiler errors, the end
@@ -46,6 +52,8 @@ pub(crate) struct App {
     pub(crate) took: Option<Duration>,
     /// The errors of the compiler.
     pub(crate) errors: Vec<String>,
+    /// The compiler's warnings about the student's files in the latest job.
+    pub(crate) compiler_warnings: Vec<CompilerWarning>,
     /// Failures by test. A report stays until the test has passed, or changed code has its first result.
     pub(crate) reports: BTreeMap<String, FailedTest>,
     /// The tests whose reports are about earlier code.
@@ -85,6 +93,7 @@ pub(crate) enum Action {
     /// Show the log of a run, which ends with its report.
     Read(PathBuf),
     ReadErrors,
+    ReadWarnings,
     /// Debug the run of this test and seed.
     Debug(String, u64),
     /// Show the code that led to its failure.
@@ -116,9 +125,11 @@ impl App {
             job: None,
             number: 0,
             begun: Instant::now(),
+            build_line_at: Instant::now(),
             doing: None,
             took: None,
             errors: Vec::new(),
+            compiler_warnings: Vec::new(),
             reports: BTreeMap::new(),
             outdated: BTreeSet::new(),
             counterexample: None,
@@ -147,6 +158,7 @@ impl App {
         self.counterexample_news = None;
         self.scenario = None;
         self.limitations.clear();
+        self.compiler_warnings.clear();
         let (number, news) = (self.number, news.clone());
         // Sending fails when the program ends, because then the receiver is gone.
         self.job = Some(Job::start(self.course.clone(), all, move |said| drop(news.send((number, said))))?);
@@ -188,13 +200,26 @@ impl App {
         }
         Ok(match news {
             News::Building(package) => {
-                let name = package.name();
-                let message = format!("building {name}");
                 // The first build includes all dependencies. Without this text, a beginner may think that it
                 // hangs.
-                let first = format!("first build of {name}: a few minutes");
-                self.doing = Some(if self.has_tried(package) { message.clone() } else { first });
-                Some(message)
+                let length = if self.has_tried(package) { "" } else { ": a few minutes" };
+                self.doing = Some(self.building(package) + length);
+                self.build_line_at = Instant::now();
+                Some(format!("building {}", package.name()))
+            }
+            News::Compiled { package, done, of } => {
+                self.doing = Some(format!("{}: {done} of {of} crates", self.building(package)));
+                if self.build_line_at.elapsed() < BUILD_LINE_EVERY {
+                    return Ok(None);
+                }
+                self.build_line_at = Instant::now();
+                self.doing.clone()
+            }
+            // The build of a later lab repeats the warnings of the crates that it uses.
+            News::Warned(warning) if self.compiler_warnings.contains(&warning) => None,
+            News::Warned(warning) => {
+                self.compiler_warnings.push(warning.clone());
+                Some(warning.rendered)
             }
             News::NotBuilt(errors) => {
                 self.has_result();
@@ -297,6 +322,12 @@ impl App {
                 }
             }
         })
+    }
+
+    /// The activity during a build.
+    fn building(&self, package: Package) -> String {
+        let verb = if self.has_tried(package) { "building" } else { "first build of" };
+        format!("{verb} {}", package.name())
     }
 
     /// The activity after a failure of this test. The screen may show another step, such as the end of a lab.
@@ -522,6 +553,11 @@ impl App {
             }
             KeyCode::Char('d') => self.with_failure(at, "debug", Action::Debug),
             KeyCode::Char('e') => self.with_failure(at, "explain", Action::Explain),
+            KeyCode::Char('w') if self.compiler_warnings.is_empty() => {
+                self.remark = Some("the compiler has no warning about your files".into());
+                None
+            }
+            KeyCode::Char('w') => Some(Action::ReadWarnings),
             KeyCode::Char('l') if !self.errors.is_empty() => Some(Action::ReadErrors),
             KeyCode::Char('l') => self.file(at, "log", log).map(Action::Read),
             _ => None,
@@ -699,6 +735,37 @@ mod tests {
         assert!(app.sources_changed());
         app.took = None;
         assert!(head(&mut app).contains("  building raft ... "));
+    }
+
+    #[test]
+    fn a_long_build_says_how_many_crates_are_done() {
+        let (_place, mut app) = app();
+        let progress = || (0, News::Compiled { package: Package::named("raft").unwrap(), done: 12, of: 85 });
+        app.build_line_at -= BUILD_LINE_EVERY;
+        assert_eq!(app.receive(progress()).unwrap().unwrap(), "first build of raft: 12 of 85 crates");
+        assert!(screen(&app).contains("  first build of raft: 12 of 85 crates ... "), "{}", screen(&app));
+    }
+
+    #[test]
+    fn the_compilers_warnings_come_before_the_failure() {
+        let (_place, mut app) = app();
+        press(&mut app, 'w');
+        assert!(screen(&app).contains("no warning"));
+        press(&mut app, 'x');
+        // The build of another lab repeats the first warning.
+        for line in [1, 1, 2, 3, 4, 5] {
+            let warning =
+                CompilerWarning { summary: format!("a.rs:{line}: unused"), rendered: String::new() };
+            app.receive((0, News::Warned(warning))).unwrap();
+        }
+        tried(&mut app, "a_2A", failure());
+        let expected =
+            "\na.rs:1: unused\na.rs:2: unused\n5 warnings of the compiler: press w\n\na_2A failed with";
+        assert!(screen(&app).contains(expected), "{}", screen(&app));
+        assert_eq!(
+            app.key(KeyEvent::new(KeyCode::Char('w'), KeyModifiers::NONE)),
+            Some(Action::ReadWarnings)
+        );
     }
 
     /// If an error does not fit on the screen, space shows its rest, and `l` all errors.

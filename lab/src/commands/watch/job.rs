@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 use crate::commands::play::{CounterexampleVerdict, saved, try_last_counterexample};
 use crate::course::labs::{Lab, Package};
 use crate::engine::batches::Batches;
-use crate::engine::compile::{NotBuilt, build};
+use crate::engine::compile::{BuildEvent, CompilerWarning, NotBuilt, build_reporting};
 use crate::engine::queue::{Queue, Stop};
 use crate::engine::recorded_run::{Recorded, Recording, with_counterexample};
 use crate::engine::self_test;
@@ -51,6 +51,13 @@ enum Depth {
 #[derive(Debug)]
 pub(crate) enum News {
     Building(Package),
+    /// `done` of the `of` crates that the package's suite needs are built.
+    Compiled {
+        package: Package,
+        done: usize,
+        of: usize,
+    },
+    Warned(CompilerWarning),
     /// The compiler's errors.
     NotBuilt(Vec<String>),
     /// A test is running. `over` of the `of` runs have ended, counted over all tests that run together.
@@ -78,7 +85,7 @@ pub(crate) enum News {
 impl News {
     /// Whether this is one of the frequent events that only advance a counter.
     pub(crate) fn is_progress(&self) -> bool {
-        matches!(self, News::Trying { over: 1.., .. })
+        matches!(self, News::Compiled { .. } | News::Trying { over: 1.., .. })
     }
 }
 
@@ -248,7 +255,11 @@ impl Work {
             return Ok(Some(suite.clone()));
         }
         (self.send)(News::Building(package));
-        let built = build(&self.course.root, package, &self.stopped);
+        let report = |event| match event {
+            BuildEvent::Progress { done, of } => (self.send)(News::Compiled { package, done, of }),
+            BuildEvent::Warning(warning) => (self.send)(News::Warned(warning)),
+        };
+        let built = build_reporting(&self.course.root, package, &self.stopped, &report);
         self.send_preview();
         match built {
             Ok(binary) => {

@@ -51,12 +51,14 @@ const PROGRESS_EVERY: Duration = Duration::from_millis(500);
 /// Runs the tests of your step whenever you save, and gives hints
 ///
 /// First runs the tests of the first step that is not done, then those that passed before. Shows the
-/// compiler's first error, or a short form of the first failure. Without a terminal, it prints lines.
+/// compiler's first error, or else its warnings and a short form of the first failure. Without a terminal, it
+/// prints lines.
 ///
 /// Keys: `h` a hint, up to three for each step; `e` the lines of your code that led to the failure;
 /// `s` step through the failure's counterexample; `r` run again; `a` run everything up to this step with all
-/// seeds; `o` open the timeline of the failure in a browser; `l` its log and report, or all compiler errors; `d`
-/// debug the failure in gdb; `n` and `p` look at other steps; space shows the rest of a long text; `q` quit.
+/// seeds; `o` open the timeline of the failure in a browser; `l` its log and report, or all compiler errors; `w`
+/// the compiler's warnings in full; `d` debug the failure in gdb; `n` and `p` look at other steps; space shows the
+/// rest of a long text; `q` quit.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   cargo lab watch         begins with the first step that is not done
@@ -124,9 +126,13 @@ fn on_screen(mut app: App) -> io::Result<ExitCode> {
                 screen.hand_over([Path::new("play"), &counterexample], false)?
             }
             Some(Action::ReadErrors) => {
-                let file = app.root().join("target/lab-reports/errors.txt");
-                write_whole(&file, app.errors.join("\n\n") + "\n")?;
-                read(&mut screen, &mut app, &file, false);
+                let errors = app.errors.clone();
+                read_messages(&mut screen, &mut app, "errors.txt", &errors)?;
+            }
+            Some(Action::ReadWarnings) => {
+                let warnings =
+                    Vec::from_iter(app.compiler_warnings.iter().map(|warning| warning.rendered.clone()));
+                read_messages(&mut screen, &mut app, "warnings.txt", &warnings)?;
             }
         }
         if changes.have_come() && app.sources_changed() {
@@ -151,6 +157,14 @@ fn read(screen: &mut Screen, app: &mut App, file: &Path, at_end: bool) {
     if let Err(error) = screen.page(file, at_end) {
         app.remark = Some(format!("no pager can be started ({error}); the text is {}", file.display()));
     }
+}
+
+/// Writes the compiler's messages to a file beside the reports, and shows it.
+fn read_messages(screen: &mut Screen, app: &mut App, name: &str, messages: &[String]) -> io::Result<()> {
+    let file = app.root().join("target/lab-reports").join(name);
+    write_whole(&file, messages.join("\n\n") + "\n")?;
+    read(screen, app, &file, false);
+    Ok(())
 }
 
 /// Runs the command without a terminal, and prints a line for each event.

@@ -7,7 +7,7 @@ use crate::course::steps::Language;
 use crate::engine::time::Time;
 use crate::outcome::tally::FirstFailure;
 use crate::terminal::markdown::lay_out;
-use crate::terminal::text::{cut, wrap};
+use crate::terminal::text::{counted, cut, wrap};
 use crate::tracking::step_order::{At, Done};
 use labrecord::counterexample::Counterexample;
 use unicode_width::UnicodeWidthStr as _;
@@ -43,7 +43,9 @@ pub(crate) fn lines(app: &App, width: usize, height: usize) -> Vec<Line> {
     let detail = with_cautions(app, at, width, detail(app, at, width));
     // The title, one step, an empty line and the two lines at the bottom are always there.
     let left = height.saturating_sub(5);
-    let (mut detail, more) = turn_to(&detail, &tasks_after_error(app, at, width), left, app.turns());
+    let fixed = compiler_warnings(app, width, left / 6);
+    let (page, more) = turn_to(&detail, &tasks_after_error(app, at, width), left - fixed.len(), app.turns());
+    let mut detail = [fixed, page].concat();
     detail.extend(more.map(|more| Line { style: Style::Strong, text: cut(&more, width) }));
     // If there is not enough room, show only the selected step, because the details matter more.
     let steps = steps(app, at);
@@ -61,6 +63,23 @@ pub(crate) fn lines(app: &App, width: usize, height: usize) -> Vec<Line> {
     screen.push(Line { style: Style::Faint, text: cut(keys, width) });
     screen.truncate(height);
     screen
+}
+
+/// The compiler's warnings in at most `height` lines, and an empty line. They come before the details, because they
+/// often name the faulty line itself.
+fn compiler_warnings(app: &App, width: usize, height: usize) -> Vec<Line> {
+    let warnings = &app.compiler_warnings;
+    if warnings.is_empty() || !app.errors.is_empty() || height == 0 {
+        return Vec::new();
+    }
+    let mut texts =
+        Vec::from_iter(warnings.iter().take(height - 1).flat_map(|warning| wrap(&warning.summary, width)));
+    texts.truncate(height - 1);
+    let mut lines = Vec::from_iter(texts.into_iter().map(|text| Line { style: Style::Strong, text }));
+    let count = format!("{} of the compiler: press w", counted(warnings.len(), "warning"));
+    lines.push(Line { style: Style::Faint, text: cut(&count, width) });
+    lines.push(Line { style: Style::Plain, text: String::new() });
+    lines
 }
 
 /// The tasks that follow an error or a failure. Without either, the task is a part of the details.
