@@ -23,6 +23,7 @@ use crossbeam_channel::Sender;
 use crossterm::event::{KeyCode, KeyEvent, KeyEventKind, KeyModifiers};
 use labrecord::counterexample::Counterexample;
 
+use super::explanation::Explanation;
 use super::job::{FailedTest, Job, News};
 use super::snapshot::Snapshot;
 
@@ -58,6 +59,8 @@ pub(crate) struct App {
     pub(crate) reports: BTreeMap<String, FailedTest>,
     /// The tests whose reports are about earlier code.
     pub(crate) outdated: BTreeSet<String>,
+    /// The explanation that the user has asked for. It replaces the details of its failure until the next job or hint.
+    pub(crate) explanation: Option<Explanation>,
     /// The latest result of the last counterexample.
     counterexample: Option<CounterexampleVerdict>,
     /// That result, if the user should see it: the counterexample still fails, or its result has just changed.
@@ -132,6 +135,7 @@ impl App {
             compiler_warnings: Vec::new(),
             reports: BTreeMap::new(),
             outdated: BTreeSet::new(),
+            explanation: None,
             counterexample: None,
             counterexample_news: None,
             scenario: None,
@@ -166,6 +170,7 @@ impl App {
     }
 
     pub(crate) fn end(&mut self) {
+        self.explanation = None;
         self.job.take().into_iter().for_each(Job::end);
     }
 
@@ -420,6 +425,13 @@ impl App {
         self.course.step(at).tests.iter().find_map(of)
     }
 
+    /// The explanation of a step's failure, if the user has asked for it.
+    pub(crate) fn explanation_of(&self, at: At) -> Option<&str> {
+        let (explanation, report) = (self.explanation.as_ref()?, self.report(at)?);
+        let (test, seed) = &explanation.of;
+        (*test == report.test && *seed == report.first.failure.seed).then_some(&explanation.text)
+    }
+
     /// How often the user has asked for the next part of the text on the screen.
     pub(crate) fn turns(&self) -> usize {
         self.turns.filter(|(at, _)| *at == self.shown()).map_or(0, |(_, turns)| turns)
@@ -526,6 +538,7 @@ impl App {
             KeyCode::Char('r') => Some(Action::Run { all: false }),
             KeyCode::Char('a') => Some(Action::Run { all: true }),
             KeyCode::Char('h') => {
+                self.explanation = None;
                 let next = self.all_hints(at).into_iter().nth(self.hints(at).len());
                 self.hints.entry((at, self.advising(at))).or_default().extend(next);
                 None
@@ -552,6 +565,10 @@ impl App {
                 counterexample.map(|counterexample| Action::Play(counterexample.path))
             }
             KeyCode::Char('d') => self.with_failure(at, "debug", Action::Debug),
+            KeyCode::Char('e') if self.explanation_of(at).is_some() => {
+                self.explanation = None;
+                None
+            }
             KeyCode::Char('e') => self.with_failure(at, "explain", Action::Explain),
             KeyCode::Char('w') if self.compiler_warnings.is_empty() => {
                 self.remark = Some("the compiler has no warning about your files".into());
@@ -614,6 +631,7 @@ fn broken_rule(root: &Path, rule: &str, language: Language) -> String {
 
 #[cfg(test)]
 mod tests {
+    use crate::commands::watch::explanation::tests::by_script;
     use crate::commands::watch::view;
     use crate::outcome::run::FinishedRun;
     use crate::system::files::write_whole;
@@ -700,6 +718,40 @@ mod tests {
         assert!(matches!(app.key(key), Some(Action::Debug(test, _)) if test == "a_2A"));
         let key = KeyEvent::new(KeyCode::Char('e'), KeyModifiers::NONE);
         assert!(matches!(app.key(key), Some(Action::Explain(test, _)) if test == "a_2A"));
+    }
+
+    /// Presses space through all pages. Checks that each has the headline, and that one has `last`.
+    #[track_caller]
+    fn assert_headline_stays(app: &mut App, last: &str) {
+        let mut pages = String::new();
+        for _ in 0..12 {
+            let page = screen(app);
+            assert!(page.contains("\na_2A failed with seed 7\nit hangs\n"), "{page}");
+            assert_eq!(page.matches("it hangs").count(), 1, "{page}");
+            pages += &page;
+            press(app, ' ');
+        }
+        assert!(pages.contains(last), "{pages}");
+    }
+
+    #[test]
+    fn the_headline_stays_above_a_long_failure_its_explanation_and_its_hints() {
+        let (_place, mut app) = app();
+        let threads = String::from_iter((1..=100).map(|number| format!("\nthread {number}")));
+        tried(
+            &mut app,
+            "a_2A",
+            Some(FirstFailure::of(7, FinishedRun::unknown(&format!("it hangs{threads}")))),
+        );
+        assert_headline_stays(&mut app, "\nthread 100\n");
+
+        app.explanation = Some(by_script("echo 'a_2A 7: it hangs'; seq -f 'line %g' 100"));
+        assert_headline_stays(&mut app, "\nline 100\n");
+        press(&mut app, 'e');
+        assert!(screen(&app).contains("\nthread 1\n"), "the same key leads back");
+
+        "hhh".chars().for_each(|key| press(&mut app, key));
+        assert_headline_stays(&mut app, "hint 3: third");
     }
 
     #[test]
@@ -858,7 +910,7 @@ mod tests {
             let text =
                 |app: &App| Vec::from_iter(view::lines(app, width, height).into_iter().map(|line| line.text));
             let mut unseen = lay_out(&app.course.step(app.shown()).words(language).task, width);
-            for _ in 0..5 {
+            for _ in 0..8 {
                 let screen = text(&app);
                 unseen.retain(|line| !screen.contains(line));
                 press(&mut app, ' ');
@@ -866,7 +918,7 @@ mod tests {
             assert_eq!(unseen, [""; 0]);
             press(&mut app, 'x');
             assert!(
-                text(&app).concat().contains("failed with seed"),
+                text(&app).concat().contains("cargo lab replay"),
                 "another key leads back to the failure"
             );
         }

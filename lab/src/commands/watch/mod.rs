@@ -6,6 +6,7 @@
 //! | [`job`] | the tests that run after a save, in a thread that can be stopped |
 //! | [`changes`] | reports changes of the source files |
 //! | [`app`] | the state, which events and keys change |
+//! | [`explanation`] | the output of `cargo lab explain`, which the key `e` starts |
 //! | [`snapshot`] | a copy of the labs' files, to find the changes since a test passed |
 //! | [`view`] | the state as lines of text, for a screen of any size |
 //! | [`wrap_errors`] | fits the compiler's errors to the width of the screen |
@@ -13,6 +14,7 @@
 
 mod app;
 mod changes;
+mod explanation;
 mod job;
 mod pages;
 mod screen;
@@ -39,8 +41,9 @@ use crate::system::signals::{interrupts, is_closed};
 use crate::tracking::step_order::StepOrder;
 use app::{Action, App};
 use changes::Changes;
+use explanation::Explanation;
 use job::News;
-use screen::Screen;
+use screen::{Screen, own_command};
 
 /// The interval between checks for keys and signals.
 const TICK: Duration = Duration::from_millis(100);
@@ -116,15 +119,12 @@ fn on_screen(mut app: App) -> io::Result<ExitCode> {
                 });
             }
             Some(Action::Read(log)) => read(&mut screen, &mut app, &log, true),
-            Some(Action::Debug(test, seed)) => {
-                screen.hand_over(["debug", &test, &seed.to_string()], false)?
-            }
+            Some(Action::Debug(test, seed)) => screen.hand_over(["debug", &test, &seed.to_string()])?,
             Some(Action::Explain(test, seed)) => {
-                screen.hand_over(["explain", &test, &seed.to_string()], true)?
+                let command = own_command(["explain", &test, &seed.to_string()])?;
+                app.explanation = Some(Explanation::start(command, (test, seed))?);
             }
-            Some(Action::Play(counterexample)) => {
-                screen.hand_over([Path::new("play"), &counterexample], false)?
-            }
+            Some(Action::Play(counterexample)) => screen.hand_over([Path::new("play"), &counterexample])?,
             Some(Action::ReadErrors) => {
                 let errors = app.errors.clone();
                 read_messages(&mut screen, &mut app, "errors.txt", &errors)?;
@@ -141,6 +141,9 @@ fn on_screen(mut app: App) -> io::Result<ExitCode> {
         for (job, event) in news.try_iter() {
             is_outdated |= !event.is_progress();
             app.receive((job, event))?;
+        }
+        if let Some(explanation) = &mut app.explanation {
+            is_outdated |= explanation.update()?;
         }
         if is_outdated || app.doing.is_some() && drawn_at.elapsed() >= PROGRESS_EVERY {
             screen.draw(|width, height| view::lines(&app, width, height))?;

@@ -136,21 +136,26 @@ impl Screen {
         done
     }
 
-    /// Gives the terminal to another command until it ends. With `waits`, its output stays until the user goes on.
-    pub(crate) fn hand_over(
-        &mut self,
-        arguments: impl IntoIterator<Item: AsRef<OsStr>>,
-        waits: bool,
-    ) -> io::Result<()> {
-        // The path of this program is no longer valid if it was installed again in the meantime.
-        let own = if cfg!(target_os = "linux") { "/proc/self/exe".into() } else { env::current_exe()? };
+    /// Gives the terminal to another command of this program until it ends. After an error, its output stays until the
+    /// user goes on.
+    pub(crate) fn hand_over(&mut self, arguments: impl IntoIterator<Item: AsRef<OsStr>>) -> io::Result<()> {
+        let mut command = own_command(arguments)?;
         leave();
-        if !run_in_foreground(Command::new(own).args(arguments))?.success() || waits {
+        if !run_in_foreground(&mut command)?.success() {
             await_enter()?;
         }
         self.drawn.clear();
         take()
     }
+}
+
+/// Another command of this program.
+pub(crate) fn own_command(arguments: impl IntoIterator<Item: AsRef<OsStr>>) -> io::Result<Command> {
+    // The path of this program is no longer valid if it was installed again in the meantime.
+    let own = if cfg!(target_os = "linux") { "/proc/self/exe".into() } else { env::current_exe()? };
+    let mut command = Command::new(own);
+    command.args(arguments);
+    Ok(command)
 }
 
 /// Lets the user read the output of another program before the screen hides it.

@@ -40,10 +40,13 @@ const KEYS_SHORT: &str = "h e r a o l d n p q";
 /// The lines of the whole screen: exactly `height` lines, each at most `width` columns wide.
 pub(crate) fn lines(app: &App, width: usize, height: usize) -> Vec<Line> {
     let at = app.shown();
-    let detail = with_cautions(app, at, width, detail(app, at, width));
     // The title, one step, an empty line and the two lines at the bottom are always there.
     let left = height.saturating_sub(5);
-    let fixed = compiler_warnings(app, width, left / 6);
+    // The headline and the warnings stay on every page. An overlong headline continues in the details.
+    let mut headline = headline(app, at, width);
+    let rest = headline.split_off(headline.len().min(left / 2));
+    let fixed = [compiler_warnings(app, width, left / 6), headline].concat();
+    let detail = [rest, with_cautions(app, at, width, detail(app, at, width))].concat();
     let (page, more) = turn_to(&detail, &tasks_after_error(app, at, width), left - fixed.len(), app.turns());
     let mut detail = [fixed, page].concat();
     detail.extend(more.map(|more| Line { style: Style::Strong, text: cut(&more, width) }));
@@ -80,6 +83,28 @@ fn compiler_warnings(app: &App, width: usize, height: usize) -> Vec<Line> {
     lines.push(Line { style: Style::Faint, text: cut(&count, width) });
     lines.push(Line { style: Style::Plain, text: String::new() });
     lines
+}
+
+/// The failed test of a step and the first line of its failure. Empty if the screen shows no failure.
+fn headline(app: &App, at: At, width: usize) -> Vec<Line> {
+    let Some(report) = app.report(at).filter(|_| app.errors.is_empty()) else { return Vec::new() };
+    let known = if app.outdated.contains(&report.test) {
+        ", before your last change"
+    } else if app.had_passed(report) {
+        ", and had passed before: press h"
+    } else {
+        ""
+    };
+    let test = format!("{} failed with seed {}{known}", report.test, report.first.failure.seed);
+    let (first_line, _) = split_headline(report);
+    let styled = |style, text| wrap(text, width).into_iter().map(move |text| Line { style, text });
+    styled(Style::Bad, &test).chain(styled(Style::Plain, first_line)).collect()
+}
+
+/// The first line of a failure's text, and the others.
+fn split_headline(report: &FailedTest) -> (&str, &str) {
+    let text = report.first.text.trim();
+    text.split_once('\n').unwrap_or((text, ""))
 }
 
 /// The tasks that follow an error or a failure. Without either, the task is a part of the details.
@@ -192,15 +217,17 @@ fn detail(app: &App, at: At, width: usize) -> Vec<Line> {
         return lines;
     }
     if let Some(report) = app.report(at) {
-        let known = if app.outdated.contains(&report.test) {
-            ", before your last change"
-        } else if app.had_passed(report) {
-            ", and had passed before: press h"
-        } else {
-            ""
-        };
-        add(Style::Bad, &format!("{} failed with seed {}{known}", report.test, report.first.failure.seed));
-        add(Style::Plain, report.first.text.trim());
+        if let Some(explanation) = app.explanation_of(at) {
+            // The command begins with the headline, which is on the screen already.
+            let is_headline = |line: &&str| line.ends_with(&report.first.failure.headline);
+            explanation
+                .lines()
+                .skip_while(is_headline)
+                .for_each(|line| add(Style::Plain, &format!("{line}\n")));
+            add(Style::Faint, "Press e to go back to the report.");
+            return lines;
+        }
+        add(Style::Plain, split_headline(report).1);
         for place in report.recorded.iter().flat_map(|recorded| &recorded.located.locations) {
             add(Style::Plain, &format!("- {}: {}", place.at, place.sentence()));
         }
@@ -326,7 +353,7 @@ mod tests {
             let has = |text: &str| lines.iter().any(|line| line.text == text);
             (has("it hangs"), lay_out(&task, 1000).iter().all(|line| has(line)))
         };
-        assert_eq!([shown(40), shown(8)], [(true, true), (true, false)]);
+        assert_eq!([shown(40), shown(9)], [(true, true), (true, false)]);
     }
 
     #[test]
