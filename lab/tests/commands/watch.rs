@@ -118,6 +118,17 @@ fn a_regression_does_not_wait_for_all_seeds_of_the_step() {
     assert!(said.contains("FAILED  b_2B") && !said.contains("next_2B"), "{said}");
 }
 
+/// The unwritten lab fails too, but its task is not the one to read.
+#[test]
+fn an_edit_that_breaks_a_finished_lab_fails_in_that_lab() {
+    let place = tree(BAD);
+    assert_says(&output(place.path(), "watch 2A --once", 1), &["done    2A", "next    2B.1"]);
+    put(place.path(), "raft/src/lib.rs", &BAD.replace("ends_with(\"b_2B\")", "contains(\"_2\")"));
+    let said = output(place.path(), "watch 2A --once", 1);
+    assert_says(&said, &["FAILED  a_2A", "next    2A.1"]);
+    assert!(!said.contains("b_2B"), "{said}");
+}
+
 #[test]
 fn the_compilers_first_error_is_told() {
     let two = "pub fn behave(_: &str, _: u64) -> (u64, &'static str) { (0, 1) }\nfn more() { 1 }\n";

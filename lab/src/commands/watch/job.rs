@@ -2,9 +2,9 @@
 //!
 //! A job runs the tests of the first step that is not done, and then of the next steps, as long as they pass.
 //! After that, it repeats the tests that passed with earlier sources, with fewer seeds. The earlier steps of the
-//! current lab also get one seed at the start, as a smoke test. The job stores each result for
-//! `cargo lab status`. Before all tests, it runs the counterexample of the last failure and the saved scenarios, which
-//! take only milliseconds.
+//! current lab also get one seed at the start, as a smoke test. At the first step of a lab, the previous lab is
+//! repeated at the start instead. The job stores each result for `cargo lab status`. Before all tests, it runs the
+//! counterexample of the last failure and the saved scenarios, which take only milliseconds.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -181,7 +181,7 @@ impl Work {
             if !all_passed || !tried.insert(at) {
                 break;
             }
-            all_passed = (tried.len() > 1 || self.smoke_test(at)?)
+            all_passed = (tried.len() > 1 || self.try_previous_lab(at)? && self.smoke_test(at)?)
                 && self.try_tests(course.lab(at), &course.step(at).tests, Depth::Full)?;
         }
         self.try_again(self.all)?;
@@ -192,6 +192,23 @@ impl Work {
             }
         }
         Ok(())
+    }
+
+    /// Repeats the previous lab, if this step is the first of its lab and has never passed. The student may still be
+    /// editing the finished lab. The unwritten step fails with any code, so its failure would send them to the wrong
+    /// task. Returns whether all passed.
+    fn try_previous_lab(&mut self, at: At) -> io::Result<bool> {
+        // In real time, a whole lab would delay the result of the step by minutes.
+        if at.step > 0 || at.lab <= self.course.first.unwrap_or_default() || Time::choose(None) == Time::Real
+        {
+            return Ok(true);
+        }
+        let progress = Progress::read(&self.course.root)?;
+        let tests = self.passed_tests(at.lab - 1, &progress, false);
+        if tests.is_empty() || self.course.step(at).tests.iter().any(|test| progress.had_passed(test)) {
+            return Ok(true);
+        }
+        self.try_tests(self.course.labs[at.lab - 1].0, &tests, Depth::Again)
     }
 
     /// Tries one seed of a step and of the earlier steps of its lab, so that a regression need not wait for
