@@ -298,7 +298,8 @@ fn ctrl_c_ends_stress_with_a_summary() {
         &said,
         &[
             "failure at raft/src/lib.rs:1:1\n            seeds 1",
-            "interrupted; the same command continues from here",
+            "\n1 of 1 test ran; the fewest seeds that one got: ",
+            "interrupted; the same command continues from here, for about ",
         ],
     );
 }

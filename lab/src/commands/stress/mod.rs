@@ -7,6 +7,7 @@
 mod exploration;
 mod plan;
 mod state;
+mod time_left;
 
 use std::io;
 use std::process::ExitCode;
@@ -26,16 +27,17 @@ use crate::terminal::text::folded;
 use exploration::SHARE_ONE_IN;
 use plan::{Pace, StressPlan};
 use state::State;
+use time_left::roughly;
 
 /// The default number of seeds for each test.
 const SEEDS: u64 = 1000;
 
 /// Tries tests with thousands of seeds, on all cores
 ///
-/// Starts with seed 1 and advances all tests evenly. Groups the failures of a test by the broken rule or the
-/// location in the code, and by the diagnosis if there is one. One group may still contain several bugs. Also
-/// counts warnings. Ctrl-C ends the command with a summary. If you start it again, it continues from there, as
-/// long as your code has not changed.
+/// Starts with seed 1, advances all tests evenly, and shows the time left. Groups the failures of a test by the broken
+/// rule or the location in the code, and by the diagnosis if there is one. One group may still contain several bugs.
+/// Also counts warnings. Ctrl-C ends the command with a summary, which says how many tests ran and the fewest seeds
+/// that one got. If you start it again, it continues from there, as long as your code has not changed.
 ///
 /// While the tests of Raft pass, a fifth of the time goes to random moves on a paused cluster. A bug that
 /// only they find is a warning with its counterexample.
@@ -44,9 +46,9 @@ const SEEDS: u64 = 1000;
 /// if some runs were inconclusive and no other failed, 130 after Ctrl-C.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
-  cargo lab stress 2B                    1000 seeds for each test of a lab
+  cargo lab stress 2B --for 5m           as many seeds as fit into five minutes
+  cargo lab stress 2B                    1000 seeds for each test of a lab, which may take hours
   cargo lab stress 2B --seeds 20000      so many, counting those that were tried before
-  cargo lab stress --for 10m             whatever ten minutes are enough for
   cargo lab stress figure8 --until-fail  up to the first failure
   cargo lab stress 2B --fresh            from the beginning, whatever was found before")]
 pub struct Args {
@@ -87,31 +89,36 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let limitations = self_test::limitations(&selection.suites, time);
     self_test::notes(&limitations).iter().for_each(|note| println!("note: {}", folded(note, 6)));
     let without_end = args.time_max.is_some() || args.until_fail;
+    let explored = exploration::latest_test(&selection).filter(|_| time == Time::Sim && !args.no_simplify);
+    let for_exploration = |time| if explored.is_some() { time / SHARE_ONE_IN } else { Duration::ZERO };
     let pace = Pace {
         seeds: args.seeds.or((!without_end).then_some(SEEDS)),
         unit: if time == Time::Real { 1 } else { plan::UNIT },
         until_fail: args.until_fail,
+        time_max: args.time_max.map(|time| time - for_exploration(time)),
+        explores: explored.is_some(),
     };
     let engine = Engine { selection: &selection, time, variables: Vec::new(), interrupts: &interrupts()? };
     let begun = Instant::now();
-    let explored = exploration::latest_test(&selection).filter(|_| time == Time::Sim && !args.no_simplify);
-    let for_exploration = |time| if explored.is_some() { time / SHARE_ONE_IN } else { Duration::ZERO };
-    let until = args.time_max.map(|time| begun + time - for_exploration(time));
+    let until = pace.time_max.map(|time| begun + time);
     let mut plan = StressPlan::new(&selection, state, pace, Board::new());
     let over = engine.carry_out(until, &mut plan)?;
+    // With `--for`, the next session has the whole time again.
+    let time_left = plan.time_left().filter(|_| args.time_max.is_none());
     let StressPlan { state, session, .. } = plan;
     state.write()?;
     let took = begun.elapsed().as_secs_f64();
-    print!("{}", state.summary());
+    print!("{}{}", state.summary(), state.coverage());
     if time == Time::Sim && !args.no_simplify && over != Over::Interrupted {
         let new = session.new.iter().map(|(test, seed, cause)| (&selection.tests[*test], *seed, &**cause));
         simplify::first_of_each_symptom(&selection, new, engine.interrupts)?;
     }
-    let failed = state.tests().any(|(_, found)| found.failed > 0);
+    let failed = state.has_failure();
     if let Some(test) = explored.filter(|_| !failed && over != Over::Interrupted) {
         // Each command that adds runs makes other walks.
         let first_walk = (known % (1 << 30)) as u32;
         let time = begun.elapsed() / (SHARE_ONE_IN - 1);
+        eprintln!("trying random moves on a paused cluster, {} left", roughly(time));
         if let Err(error) =
             exploration::explore(selection.suite(test), test, first_walk, time, engine.interrupts)
         {
@@ -131,7 +138,8 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     }
     Ok(match over {
         Over::Interrupted => {
-            println!("interrupted; the same command continues from here");
+            let left = time_left.map(|time| format!(", for {}", roughly(time))).unwrap_or_default();
+            println!("interrupted; the same command continues from here{left}");
             ExitCode::from(exit::INTERRUPTED)
         }
         _ if failed => ExitCode::from(exit::FAILED),

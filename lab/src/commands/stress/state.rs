@@ -17,7 +17,7 @@ use crate::engine::time::Time;
 use crate::engine::workspace::{Selection, unique_name};
 use crate::outcome::warnings::Warnings;
 use crate::system::files::{fingerprint, read_results, write_whole};
-use crate::terminal::text::folded;
+use crate::terminal::text::{counted, folded};
 
 /// The number of failing seeds kept for each test and cause. These are the smallest ones.
 const SEEDS_MAX: usize = 5;
@@ -98,7 +98,7 @@ impl State {
         Ok(State { all: all.map(str::to_owned).collect(), ..state })
     }
 
-    fn read(path: PathBuf, names: Vec<String>, fresh: bool) -> io::Result<State> {
+    pub(super) fn read(path: PathBuf, names: Vec<String>, fresh: bool) -> io::Result<State> {
         let mut found: BTreeMap<String, TestRecord> = read_results(&path)?;
         if fresh {
             found.retain(|name, _| !names.contains(name));
@@ -121,6 +121,26 @@ impl State {
 
     pub(crate) fn of(&mut self, test: &str) -> &mut TestRecord {
         self.found.entry(test.to_owned()).or_default()
+    }
+
+    pub(crate) fn has_failure(&self) -> bool {
+        self.tests().any(|(_, found)| found.failed > 0)
+    }
+
+    /// A line with the number of the selected tests that have run, and the fewest seeds that one of them got. The total
+    /// of all seeds would hide a test that got few or none.
+    pub(crate) fn coverage(&self) -> String {
+        let seeds = |name: &String| self.found.get(name).map_or(0, |found| found.tried.count());
+        let Some(least_tried) = self.names.iter().min_by_key(|name| seeds(name)) else {
+            return String::new();
+        };
+        format!(
+            "{} of {} ran; the fewest seeds that one got: {} ({})\n",
+            self.names.iter().filter(|name| seeds(name) > 0).count(),
+            counted(self.names.len(), "test"),
+            seeds(least_tried),
+            unique_name(least_tried, self.all.iter().map(String::as_str))
+        )
     }
 
     /// The warnings and failures of the selected tests, with the total numbers of seeds and failures.
@@ -238,6 +258,20 @@ mod tests {
         assert!(summary.starts_with(wrong), "{summary}");
         assert!(summary.ends_with("\n10 seeds were tried in all, 10 of them failed\n"), "{summary}");
         assert_eq!(State::read(path, names(), true).unwrap().tests().count(), 0, "fresh");
+    }
+
+    #[test]
+    fn the_test_with_the_fewest_seeds_is_named() {
+        let place = tempfile::tempdir().unwrap();
+        let names = ["lab::a_2A", "lab::b_2A", "lab::c_2A"].map(String::from);
+        let mut state = State::read(place.path().join("x.json"), names.into(), false).unwrap();
+        (1..=64).for_each(|seed| state.of("lab::a_2A").tried.add(seed));
+        state.of("lab::b_2A");
+        assert_eq!(state.coverage(), "1 of 3 tests ran; the fewest seeds that one got: 0 (b_2A)\n");
+        for (test, seed) in [("lab::b_2A", 1), ("lab::b_2A", 2), ("lab::c_2A", 1)] {
+            state.of(test).tried.add(seed);
+        }
+        assert_eq!(state.coverage(), "3 of 3 tests ran; the fewest seeds that one got: 1 (c_2A)\n");
     }
 
     #[test]
