@@ -25,5 +25,6 @@ mod late;
 mod load;
 mod misuse;
 mod mixed_faults;
+mod own_tests;
 mod reads;
 mod targeted;

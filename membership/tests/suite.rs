@@ -17,6 +17,7 @@ mod changes;
 mod config;
 mod contract;
 mod overlap;
+mod own_tests;
 mod random;
 mod recovery;
 mod removal;

@@ -16,3 +16,4 @@ labtest::self_test!();
 mod config;
 mod contract;
 mod lab_0;
+mod own_tests;

@@ -14,7 +14,7 @@
 //! | `advice`, `speed` | tests that only warn or measure |
 //! | `watched`, `wire` | check that observing a run does not change it, and how messages are decoded |
 //! | `lapses` | checks that the harness demands nothing of a leader that has lost its term |
-//! | `play` | your own scenarios, which no grade counts |
+//! | `own_tests`, `play` | your own tests and scenarios, which no grade counts |
 //!
 //! | harness | content |
 //! |---|---|
@@ -45,6 +45,7 @@ mod lab_2d;
 mod lapses;
 mod misuse;
 mod mixed_faults;
+mod own_tests;
 mod play;
 mod real_cluster;
 mod scenarios;

@@ -20,4 +20,5 @@ mod configurations;
 mod contract;
 mod lab_4a;
 mod mixed_faults;
+mod own_tests;
 mod targeted;

@@ -21,4 +21,5 @@ mod config;
 mod contract;
 mod lab_4b;
 mod load;
+mod own_tests;
 mod targeted;

@@ -5,21 +5,26 @@ mod names;
 mod request;
 mod spelling;
 mod translate;
+mod unbuilt;
 
 use std::collections::HashSet;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::{fmt, fs, io};
 
 pub use names::{Meaning, MitTest, Resolver, mit_tests, not_released};
 pub use request::Request;
 pub use spelling::respelled;
 pub use translate::translate;
+pub use unbuilt::UnbuiltFile;
 
 use spelling::{in_our_words, plain};
 
 /// `cargo test` at the root sets this variable for the suites that it starts, and itself reports a filter that matches
 /// no test.
 pub const FROM_ROOT: &str = "LABINDEX_FROM_ROOT";
+
+/// The module of each suite that belongs to the student. Updates keep its files, and grades ignore its tests.
+pub const OWN_TESTS: &str = "own_tests";
 
 /// The directories of the members of the workspace at `root`.
 pub fn members(root: &Path) -> io::Result<Vec<String>> {
@@ -97,11 +102,14 @@ pub fn lab_of(test: &str) -> Option<&str> {
 /// The Rust files of a lab's crate.
 #[derive(Debug, Default)]
 pub struct Sources {
+    directory: PathBuf,
     files: Vec<File>,
 }
 
 #[derive(Debug)]
 struct File {
+    /// Relative to the crate's directory, with `/` as the separator.
+    path: String,
     /// The path of the file's module, such as `config::clerk::`. Empty for the root of a crate.
     module: String,
     text: String,
@@ -119,7 +127,7 @@ impl Sources {
 
     /// Like [`Sources::read`], without the suite.
     pub fn of_student(package: &Path) -> Sources {
-        let mut sources = Sources::default();
+        let mut sources = Sources { directory: package.to_owned(), files: Vec::new() };
         sources.collect(&package.join("src"), "", false);
         sources
     }
@@ -133,16 +141,18 @@ impl Sources {
                 "lib" | "mod" | "suite" => above.to_owned(),
                 name => format!("{above}{name}::"),
             };
+            let inside =
+                path.strip_prefix(&self.directory).unwrap_or(&path).to_string_lossy().replace('\\', "/");
             if path.is_dir() {
                 self.collect(&path, &module, is_of_suite);
             } else if path.extension().is_some_and(|extension| extension == "rs") {
                 let text = String::from_utf8_lossy(&fs::read(&path).unwrap_or_default()).into_owned();
-                self.files.push(File { module, text, is_of_suite });
+                self.files.push(File { path: inside, module, text, is_of_suite });
             } else if path.extension().is_some_and(|it| it == "txt") && is_of_suite && above == "scenarios::"
             {
                 // A scenario is a test with the name of its file.
                 let text = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
-                self.files.push(File { module: above.to_owned(), text, is_of_suite });
+                self.files.push(File { path: inside, module: above.to_owned(), text, is_of_suite });
             }
         }
     }

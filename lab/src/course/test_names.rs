@@ -12,6 +12,32 @@ pub fn tests(root: &Path, package: Package) -> Vec<String> {
     sources.of_suite().filter(|test| Lab::of_test(test).is_some()).collect()
 }
 
+/// Whether a test, by its full name, is one of the student's own.
+pub(crate) fn is_own(test: &str) -> bool {
+    test.split_once("::").is_some_and(|(module, _)| module == labindex::OWN_TESTS)
+}
+
+/// A message for each file of a package whose tests are not built.
+pub(crate) fn unbuilt(root: &Path, package: Package) -> Vec<String> {
+    let sources = Sources::read(&root.join(package.directory()));
+    sources.unbuilt().iter().map(|file| file.message(package.directory())).collect()
+}
+
+/// The reason why the commands cannot run a test that the student has written, if `filter` matches such a test.
+pub(crate) fn why_not_run(root: &Path, filter: &str) -> Option<String> {
+    Package::all().find_map(|package| {
+        let sources = Sources::read(&root.join(package.directory()));
+        if let Some(file) = sources.unbuilt().iter().find(|file| file.has_test(filter)) {
+            return Some(file.message(package.directory()));
+        }
+        let test = sources
+            .of_suite()
+            .find(|test| is_own(test) && test.contains(filter) && Lab::of_test(test).is_none())?;
+        let lab = Lab::all().find(|lab| lab.package() == package)?;
+        Some(format!("{test} belongs to no lab: end its name in one, as in {test}_{lab}"))
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

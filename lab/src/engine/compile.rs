@@ -8,7 +8,7 @@ use std::thread;
 use crate::course::labs::Package;
 use crate::engine::builder::{BuildError, Diagnostics, build_suite, cargo_for_suite};
 use crate::engine::recorded_run::without_colours;
-use crate::starter::student_files::is_student_file;
+use crate::starter::student_files::{is_own_test_file, is_student_file};
 use crate::system::{away_from_the_terminal, end_with_children};
 use crossbeam_channel::{Receiver, Sender, select, unbounded};
 use serde_json::Value;
@@ -170,7 +170,7 @@ fn error_in(diagnostic: &Value) -> Option<String> {
 fn warning_in(diagnostic: &Value) -> Option<CompilerWarning> {
     let span = diagnostic["spans"].as_array()?.iter().find(|span| span["is_primary"] == true)?;
     let file = span["file_name"].as_str()?.replace('\\', "/");
-    if diagnostic["level"] != "warning" || !is_student_file(&file) {
+    if diagnostic["level"] != "warning" || !(is_student_file(&file) || is_own_test_file(&file)) {
         return None;
     }
     Some(CompilerWarning {

@@ -100,6 +100,9 @@ impl Workspace {
         self.left_out(filters, &packages).iter().for_each(|note| eprintln!("note: {note}"));
         for package in packages {
             let binary = build_shown(&self.root, package).map_err(io::Error::other)?;
+            test_names::unbuilt(&self.root, package)
+                .iter()
+                .for_each(|message| eprintln!("warning: {message}"));
             let suite = Suite::open(binary, package, &self.root)?;
             let place = selection.suites.len();
             for lab in Lab::all() {
@@ -113,7 +116,7 @@ impl Workspace {
             filters.iter().find(|(_, filter)| !selection.tests.iter().any(|it| filter.selects(&it.name)))
         {
             let names: Vec<_> = selection.tests.iter().map(|test| test.name.clone()).collect();
-            return Err(io::Error::other(no_such_test(word, &names, &self.names()?)));
+            return Err(self.no_match(word, &names)?);
         }
         selection
             .tests
@@ -150,12 +153,20 @@ impl Workspace {
             );
             if having.is_empty() {
                 let known = Vec::from_iter(there.iter().flat_map(tests));
-                return Err(io::Error::other(no_such_test(word, &known, &self.names()?)));
+                return Err(self.no_match(word, &known)?);
             }
             packages.extend(having);
         }
         there.retain(|package| packages.contains(package));
         Ok(there)
+    }
+
+    /// The error for a filter that matches none of `tests`.
+    fn no_match(&self, filter: &str, tests: &[String]) -> io::Result<io::Error> {
+        let names = self.names()?;
+        let why = test_names::why_not_run(&self.root, filter)
+            .unwrap_or_else(|| no_such_test(filter, tests, &names));
+        Ok(io::Error::other(why))
     }
 
     /// A note for each filter that also matches tests outside of the `packages` that are built.

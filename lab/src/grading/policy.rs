@@ -531,6 +531,9 @@ impl Policy {
 
     /// Whether a test of the graded labs is graded. `test` may be the full name or the short one.
     pub fn grades(&self, test: &str) -> bool {
+        if crate::course::test_names::is_own(test) {
+            return false;
+        }
         if !self.only.is_empty() {
             return self.only.iter().any(|name| name == short_name(test));
         }

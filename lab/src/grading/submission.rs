@@ -252,11 +252,13 @@ fn is_copy(name: &str) -> bool {
     entries().any(|entry| name.strip_suffix(entry).is_some_and(|above| above.ends_with('/')))
 }
 
-/// Whether no student expects this file to affect a test: documents, and the settings of editors and of git.
+/// Whether no student expects this file to affect a grade: documents, their own tests, and the settings of editors and
+/// of git.
 fn is_inert(name: &str) -> bool {
     (name.starts_with('.') && !name.starts_with(".cargo/"))
         || name.starts_with("docs/")
         || name.ends_with(".md")
+        || student_files::is_own_test_file(name)
         || matches!(name, "Makefile" | "rustfmt.toml" | crate::version::FILE)
 }
 
@@ -342,7 +344,12 @@ mod tests {
     const MANIFEST: &str = "[dependencies]\nlog.workspace = true\n";
 
     fn taken(files: &[(&str, &str)]) -> Submission {
-        let course = [("raft/Cargo.toml", MANIFEST), ("raft/tests/suite.rs", "a\nb\n"), ("README.md", "")];
+        let course = [
+            ("raft/Cargo.toml", MANIFEST),
+            ("raft/tests/suite.rs", "a\nb\n"),
+            ("raft/tests/own_tests.rs", ""),
+            ("README.md", ""),
+        ];
         let course: Files = course.map(|(name, text)| (name.to_owned(), text.as_bytes().into())).into();
         let files: Vec<_> = files.iter().map(|(name, text)| (*name, Content::Text((*text).into()))).collect();
         Submission::of_tree(files.iter().map(|(name, is)| (*name, is)), &Handout::Files(vec![&course]))
@@ -377,6 +384,12 @@ mod tests {
         let files = [("raft/tests/suite.rs", "a\r\nb\r\n"), ("README.md", "mine"), (".old/Cargo.toml", "")];
         assert_eq!(taken(&files).notes, [""; 0]);
         assert!(taken(&[("old/raft/src/lib.rs", "")]).notes[0].ends_with("the outer one counts"));
+    }
+
+    #[test]
+    fn own_tests_are_left_out_without_a_note() {
+        let taken = taken(&[("raft/tests/own_tests.rs", "#[test] fn mine_2B() {}")]);
+        assert!(taken.files.is_empty() && taken.notes.is_empty(), "{taken:?}");
     }
 
     #[test]

@@ -13,6 +13,14 @@ pub fn is_student_file(name: &str) -> bool {
     student_dirs().any(|dir| is_in(name, dir))
 }
 
+/// Whether a file has the student's own tests of a lab, such as `raft/tests/own_tests.rs`. It is not handed in.
+pub(crate) fn is_own_test_file(name: &str) -> bool {
+    let Some((directory, inside)) = name.split_once("/tests/") else { return false };
+    let is_module =
+        inside.strip_prefix(labindex::OWN_TESTS).is_some_and(|rest| rest == ".rs" || rest.starts_with('/'));
+    is_module && Package::all().any(|package| package.directory() == directory)
+}
+
 /// Whether a file of the solution is declared to be a starter file too.
 pub fn is_shared_with_solution(name: &str) -> bool {
     allow_list::SHARED_WITH_SOLUTION.contains(&name)

@@ -6,6 +6,7 @@ mod costs;
 mod grading;
 mod names;
 mod one_screen;
+mod own_tests;
 mod play;
 #[cfg(target_os = "linux")]
 mod self_test;

@@ -161,6 +161,23 @@ fn an_update_replaces_only_the_courses_files_and_can_be_undone() {
 }
 
 #[test]
+fn own_tests_outlast_an_update_and_its_undo() {
+    const OWN: [&str; 2] = ["raft/tests/own_tests.rs", "kvraft/tests/own_tests.rs"];
+    let place = tempfile::tempdir().unwrap();
+    assert!(lab(place.path(), &["new", "my-raft"], &[]).1);
+    let tree = place.path().join("my-raft");
+    let text = |name: &str| fs::read_to_string(tree.join(name)).ok();
+    // An earlier release had no such files.
+    OWN.iter().for_each(|name| fs::remove_file(tree.join(name)).unwrap());
+    assert!(lab(&tree, &["update", "--yes"], &[]).1);
+    assert!(OWN.iter().all(|name| text(name).is_some()));
+    put(&tree, OWN[0], "mine");
+    assert_says(&lab(&tree, &["update", "--yes"], &[]).0, &["of the labs already"]);
+    assert!(lab(&tree, &["update", "--undo", "--yes"], &[]).1);
+    assert_eq!(OWN.map(text), [Some("mine".to_owned()), None]);
+}
+
+#[test]
 fn command_tree_and_update_name_the_release() {
     let place = tempfile::tempdir().unwrap();
     assert!(lab(place.path(), &["new", "my-raft"], &[]).1);

@@ -19,3 +19,4 @@ mod lab_4c;
 mod lab_kv4;
 mod load;
 mod mixed_faults;
+mod own_tests;

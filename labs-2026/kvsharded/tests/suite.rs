@@ -24,4 +24,5 @@ mod lab_5b;
 mod lab_5c;
 mod load;
 mod mixed_faults;
+mod own_tests;
 mod targeted;

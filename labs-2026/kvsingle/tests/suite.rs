@@ -17,4 +17,5 @@ mod config;
 mod contract;
 mod lock;
 mod mixed_faults;
+mod own_tests;
 mod store;

@@ -16,4 +16,5 @@ labtest::self_test!();
 mod config;
 mod contract;
 mod lab_mr1;
+mod own_tests;
 mod stragglers;

@@ -18,3 +18,4 @@ mod config;
 mod contract;
 mod lab_rsm4;
 mod mixed_faults;
+mod own_tests;

@@ -85,6 +85,7 @@ fn tree(name: &str) -> TempTree {
         "labindex/src/request.rs",
         "labindex/src/spelling.rs",
         "labindex/src/translate.rs",
+        "labindex/src/unbuilt.rs",
         "root-tests/Cargo.toml",
         "root-tests/src/profile.rs",
         "root-tests/tests/other_labs/main.rs",
@@ -173,6 +174,22 @@ fn the_tests_that_are_asked_for_run_or_their_absence_is_an_error() {
         fs::rename(root, &moved.0).unwrap();
         self::assert_runs(&moved.0, new_layout, "L0", Ok(&["answers_L0"]));
     }
+}
+
+#[test]
+fn a_test_file_that_is_not_built_is_named_with_the_reason() {
+    let place = tree("unbuilt");
+    let (root, manifest) = (&place.0, place.0.join("raft/Cargo.toml"));
+    let text = fs::read_to_string(&manifest).unwrap().replace("[lib]", "autotests = false\n[lib]");
+    fs::write(manifest, text + "[[test]]\nname = \"suite\"\n").unwrap();
+    fs::write(root.join("raft/tests/my_test.rs"), "#[test] fn mine_2A() {}").unwrap();
+    let reason =
+        "the tests in raft/tests/my_test.rs are not built, because no file has the line `mod my_test;`";
+    for filter in ["mine_2A", "my_test"] {
+        assert_runs(root, "false", filter, Err(&format!("error: no test matches `{filter}`: {reason}")));
+    }
+    let (success, said) = cargo_test(root, "false", &["2A"]);
+    assert!(success && said.contains(&format!("warning: {reason}")), "{said}");
 }
 
 #[test]

@@ -10,7 +10,8 @@
 //! It translates names such as `3` or `TestWc` first, and then runs Raft's tests too if Cargo has missed
 //! them.
 //!
-//! It runs last, so it also reports an error if a filter has matched no test at all.
+//! It runs last, so it also reports an error if a filter has matched no test at all, and warns of test files that are
+//! not built.
 #![forbid(unsafe_code)]
 
 use std::env;
@@ -18,7 +19,7 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 
-use labindex::{Request, Sources};
+use labindex::{Request, Sources, UnbuiltFile};
 
 /// The crate whose suite `cargo test` at the root has run before this program.
 const DONE: &str = "raft";
@@ -53,6 +54,10 @@ fn run(typed: &[String]) -> Result<(), Option<String>> {
         labindex::members(&root).map_err(|error| format!("the workspace cannot be read: {error}"))?;
     let labs = members.iter().filter(|member| labindex::is_lab(&root, member));
     let crates: Vec<_> = labs.map(|directory| Package::read(&root, directory)).collect();
+    let unbuilt = Vec::from_iter(crates.iter().flat_map(Package::unbuilt));
+    unbuilt.iter().for_each(|(message, _)| eprintln!("warning: {message}"));
+    let why_unbuilt =
+        |filter: &str| unbuilt.iter().find(|(_, file)| file.has_test(filter)).map(|(why, _)| why);
     let (mut asked, mut left): (Vec<_>, Vec<_>) = crates.iter().partition(|package| package.name == DONE);
     let arguments = &labindex::translate(&root, typed)?;
     let request = &Request::new(arguments);
@@ -78,7 +83,10 @@ fn run(typed: &[String]) -> Result<(), Option<String>> {
         cargo.test(&new, arguments)?;
         asked.extend(new);
         // If the course's own suite has the test, we can be sure without asking Cargo.
-        let is_sure = |filter: &&str| asked.iter().any(|package| package.sources.suite_has_test(filter));
+        let is_sure = |filter: &&str| {
+            why_unbuilt(filter).is_none()
+                && asked.iter().any(|package| package.sources.suite_has_test(filter))
+        };
         if request.options.is_empty() && missing.iter().all(is_sure) {
             return Ok(());
         }
@@ -89,7 +97,7 @@ fn run(typed: &[String]) -> Result<(), Option<String>> {
         }
     }
     let meant = labindex::nearest(missing[0], &names).map(|name| format!("; did you mean `{name}`?"));
-    let hint = meant.unwrap_or_else(|| {
+    let hint = why_unbuilt(missing[0]).map(|why| format!(": {why}")).or(meant).unwrap_or_else(|| {
         ": give a lab, as `cargo lab status` lists them, or a part of a test's name".to_owned()
     });
     Err(Some(format!("no test matches `{}`{hint}", missing[0])))
@@ -98,6 +106,8 @@ fn run(typed: &[String]) -> Result<(), Option<String>> {
 /// The crate of one or more labs.
 struct Package {
     name: String,
+    /// Relative to the root.
+    directory: String,
     sources: Sources,
     /// For an optional lab, the crate that it extends, and the function that a student adds there first.
     extends: Option<(String, String)>,
@@ -109,7 +119,13 @@ impl Package {
         let name = directory.rsplit('/').next().unwrap_or(directory).to_owned();
         let path = root.join(directory);
         let extends = labindex::declared(&path, "extends").zip(labindex::declared(&path, "begun_by"));
-        Package { name, sources: Sources::read(&path), extends }
+        Package { name, directory: directory.to_owned(), sources: Sources::read(&path), extends }
+    }
+
+    /// A message for each file whose tests are not built, with that file.
+    fn unbuilt(&self) -> Vec<(String, UnbuiltFile<'_>)> {
+        let files = self.sources.unbuilt().into_iter();
+        files.map(|file| (file.message(&self.directory), file)).collect()
     }
 
     /// Whether the package is not optional, is begun in one of the `crates`, or is named by a filter. The suite has the

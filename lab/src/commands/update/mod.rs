@@ -2,9 +2,9 @@
 //! embeds.
 //!
 //! It replaces, adds and removes the course's files. It never touches the students' own files, in `src` of the
-//! labs' crates, or an `AGENTS.md` that they wrote or changed. The list of checksums in each tree shows which
-//! of the course's files a student has changed. When the tree changes its course, a lab that it loses keeps its
-//! `src` if the student has worked there.
+//! labs' crates, or an `AGENTS.md` or `tests/own_tests.rs` that they wrote or changed. The list of checksums in each
+//! tree shows which of the course's files a student has changed. When the tree changes its course, a lab that it loses
+//! keeps its `src` if the student has worked there.
 
 mod change;
 mod source;
@@ -23,7 +23,7 @@ use crate::grading::preview::{checksums, parse_checksums};
 use crate::sources;
 use crate::starter::allow_list::{AGENTS, TOOLCHAIN, is_in};
 use crate::starter::checksums::{self, LIST};
-use crate::starter::student_files::is_student_file;
+use crate::starter::student_files::{is_own_test_file, is_student_file};
 use crate::starter::{Files, listed, tokio};
 use crate::version;
 use change::Changes;
@@ -38,8 +38,8 @@ const NAMES: usize = 12;
 /// A project from your course's staff gets the labs that they have released, from their address. Any other project
 /// gets those of this command.
 ///
-/// Shows the changes and asks before making them. Your own files, in src of the labs' crates, stay as they
-/// are. All other files that it replaces or removes are kept in .lab-before-update.
+/// Shows the changes and asks before making them. Your own files, src and tests/own_tests.rs of the labs' crates,
+/// stay as they are. All other files that it replaces or removes are kept in .lab-before-update.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   cargo lab update                  shows what it would change, and asks
@@ -109,7 +109,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Plans to undo the last update. The student may have begun a lab that it brought, and that work stays.
+/// Plans to undo the last update. The student may have begun a lab or a file of tests that it brought, and that work stays.
 fn plan_undo(tree: &Path) -> io::Result<Plan> {
     let mut plan = Plan { changes: change::undoing(tree)?, ..Plan::default() };
     for package in Package::all() {
@@ -117,6 +117,13 @@ fn plan_undo(tree: &Path) -> io::Result<Plan> {
         if plan.changes.keys().any(is_source) && untouched_sources(tree, package)?.is_none() {
             plan.changes.retain(|name, _| !is_source(name));
             plan.retired.push(package.sources());
+        }
+    }
+    let given = checksums(tree)?.unwrap_or_default();
+    for name in Vec::from_iter(plan.changes.keys().filter(|name| is_own_test_file(name)).cloned()) {
+        let theirs = change::read(&tree.join(&name))?.map(|contents| checksums::checksum(&contents));
+        if theirs.is_some() && theirs.as_ref() != given.get(&name) {
+            plan.changes.remove(&name);
         }
     }
     Ok(plan)
@@ -155,8 +162,8 @@ fn plan(tree: &Path, mut new: Files) -> io::Result<Plan> {
         }
         let theirs = before.map(|it| checksums::checksum(&tokio::without(&name, &it)));
         if name != LIST && theirs.is_some() && theirs.as_ref() != old.get(&name) {
-            if name == AGENTS {
-                plan.keeps_agents_file = true;
+            if name == AGENTS || is_own_test_file(&name) {
+                plan.keeps_agents_file |= name == AGENTS;
                 continue;
             }
             plan.yours.push(name.clone());

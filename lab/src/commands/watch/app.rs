@@ -55,6 +55,8 @@ pub(crate) struct App {
     pub(crate) errors: Vec<String>,
     /// The compiler's warnings about the student's files in the latest job.
     pub(crate) compiler_warnings: Vec<CompilerWarning>,
+    /// A warning for each file whose tests the latest job has not built.
+    pub(crate) unbuilt: Vec<String>,
     /// Failures by test. A report stays until the test has passed, or changed code has its first result.
     pub(crate) reports: BTreeMap<String, FailedTest>,
     /// The tests whose reports are about earlier code.
@@ -133,6 +135,7 @@ impl App {
             took: None,
             errors: Vec::new(),
             compiler_warnings: Vec::new(),
+            unbuilt: Vec::new(),
             reports: BTreeMap::new(),
             outdated: BTreeSet::new(),
             explanation: None,
@@ -163,6 +166,7 @@ impl App {
         self.scenario = None;
         self.limitations.clear();
         self.compiler_warnings.clear();
+        self.unbuilt.clear();
         let (number, news) = (self.number, news.clone());
         // Sending fails when the program ends, because then the receiver is gone.
         self.job = Some(Job::start(self.course.clone(), all, move |said| drop(news.send((number, said))))?);
@@ -225,6 +229,10 @@ impl App {
             News::Warned(warning) => {
                 self.compiler_warnings.push(warning.clone());
                 Some(warning.rendered)
+            }
+            News::Unbuilt(message) => {
+                self.unbuilt.push(format!("warning: {message}"));
+                self.unbuilt.last().cloned()
             }
             News::NotBuilt(errors) => {
                 self.has_result();

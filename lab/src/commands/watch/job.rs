@@ -14,6 +14,7 @@ use std::time::{Duration, Instant};
 
 use crate::commands::play::{CounterexampleVerdict, saved, try_last_counterexample};
 use crate::course::labs::{Lab, Package};
+use crate::course::test_names;
 use crate::engine::batches::Batches;
 use crate::engine::compile::{BuildEvent, CompilerWarning, NotBuilt, build_reporting};
 use crate::engine::queue::{Queue, Stop};
@@ -58,6 +59,8 @@ pub(crate) enum News {
         of: usize,
     },
     Warned(CompilerWarning),
+    /// A message about a file whose tests are not built.
+    Unbuilt(String),
     /// The compiler's errors.
     NotBuilt(Vec<String>),
     /// A test is running. `over` of the `of` runs have ended, counted over all tests that run together.
@@ -278,6 +281,7 @@ impl Work {
         };
         let built = build_reporting(&self.course.root, package, &self.stopped, &report);
         self.send_preview();
+        test_names::unbuilt(&self.course.root, package).into_iter().map(News::Unbuilt).for_each(&self.send);
         match built {
             Ok(binary) => {
                 let suite = Suite::open(binary, package, &self.course.root)?;

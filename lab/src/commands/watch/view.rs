@@ -151,8 +151,8 @@ fn warnings(app: &App, at: At) -> impl Iterator<Item = String> + '_ {
     app.course.step(at).tests.iter().flat_map(|test| app.warnings(test))
 }
 
-/// Adds the grader's remarks, the simulator's limitations and the warnings of the whole lab, because the screen leaves
-/// a step once it has passed. They come first, unless there is a failure or an answer to a key.
+/// Adds the remarks on the project, the simulator's limitations and the warnings of the whole lab, because the screen
+/// leaves a step once it has passed. They come first, unless there is a failure or an answer to a key.
 fn with_cautions(app: &App, at: At, width: usize, detail: Vec<Line>) -> Vec<Line> {
     const WARNINGS_MAX: usize = 2;
     if !app.errors.is_empty() {
@@ -165,7 +165,8 @@ fn with_cautions(app: &App, at: At, width: usize, detail: Vec<Line>) -> Vec<Line
         texts.push(format!("and {more} more: cargo lab status {}", app.course.lab(at)));
     }
     let limitations = super::app::limitation_notes(&app.limitations);
-    let texts = app.preview.text().into_iter().chain(limitations).chain(texts).collect::<Vec<_>>().join("\n");
+    let of_project = app.preview.text().into_iter().chain(app.unbuilt.iter().cloned());
+    let texts = of_project.chain(limitations).chain(texts).collect::<Vec<_>>().join("\n");
     let cautions =
         texts.lines().flat_map(|line| wrap(line, width)).map(|text| Line { style: Style::Strong, text });
     if app.report(at).is_some() || app.remark.is_some() || !app.hints(at).is_empty() {

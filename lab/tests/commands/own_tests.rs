@@ -1,0 +1,38 @@
+//! A student's own tests run like the course's, and count for no grade.
+
+use crate::{assert_says, output, tree};
+use lab::stand_in::{put, suite};
+
+/// Only the test `mine_2A` fails.
+const FAILS_MINE: &str = "pub fn behave(test: &str, _: u64) -> (u64, &'static str) {
+    if test.ends_with(\"mine_2A\") { (1, \"my check fails\") } else { (0, \"\") }
+}\n";
+
+#[test]
+fn an_own_test_runs_with_its_lab_but_not_with_a_policy() {
+    let place = tree(FAILS_MINE);
+    let root = place.path();
+    put(root, "raft/tests/suite.rs", &suite("raft", &["lab::a_2A", "own_tests::mine_2A"]));
+    assert_says(&output(root, "run 2A --no-simplify", 1), &["FAILED  mine_2A"]);
+    put(root, "policy.toml", "labs = ['2A']\nseeds.derived = 0\n");
+    let said = output(root, "run --policy policy.toml", 0);
+    assert!(!said.contains("mine_2A"), "{said}");
+}
+
+#[test]
+fn a_test_that_cannot_run_gets_the_reason() {
+    let place = tree(FAILS_MINE);
+    let root = place.path();
+    let manifest = std::fs::read_to_string(root.join("raft/Cargo.toml")).unwrap();
+    put(root, "raft/Cargo.toml", &manifest.replace("[lints]", "autotests = false\n[lints]"));
+    put(root, "raft/tests/my_test.rs", "#[test]\nfn mine_2A() {}\n");
+    let reason =
+        "the tests in raft/tests/my_test.rs are not built, because no file has the line `mod my_test;`";
+    assert_says(&output(root, "run mine_2A", 2), &[&format!("error: {reason}")]);
+    for command in ["run 2A", "watch --once"] {
+        assert_says(&output(root, command, 0), &[&format!("warning: {reason}")]);
+    }
+    put(root, "raft/tests/suite.rs", &(suite("raft", &["lab::a_2A"]) + "mod own_tests;\n"));
+    put(root, "raft/tests/own_tests.rs", "#[test]\nfn lost_vote() {}\n");
+    assert_says(&output(root, "run lost_vote", 2), &["belongs to no lab", "as in own_tests::lost_vote_2A"]);
+}
