@@ -115,7 +115,7 @@ fix: ## formats the code, and applies clippy's suggestions
 	@# Through standard input, because rustfmt would look here for the modules that the solution shares.
 	for file in $$(find staff/handout -path '*/src/*.rs'); do \
 	    text=$$(rustfmt --edition 2024 <$$file) && printf '%s\n' "$$text" >$$file || exit; done
-	$(CARGO) clippy --workspace --all-targets --fix --allow-dirty --allow-staged
+	$(CARGO) clippy --workspace --all-targets --features raft/unit-tests --fix --allow-dirty --allow-staged
 
 bench: ## figures as JSON lines: RPCs, commits and operations per second, encoding
 	$(CARGO) bench --quiet -p labcodec -p labrpc -p raft -p kvraft

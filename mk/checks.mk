@@ -127,8 +127,8 @@ lint: ## the checks that run no test: formatting, clippy, rustdoc, the public in
 	$(CARGO) fmt --manifest-path staff/peers/Cargo.toml -- --check
 	$(CARGO) fmt --manifest-path staff/stores/Cargo.toml -- --check
 	$(CARGO) fmt --manifest-path staff/stores/fuzz/Cargo.toml -- --check
-	$(CARGO) clippy --workspace --all-targets --quiet -- -D warnings
-	$(CARGO) clippy --workspace --test browser --test gdb --quiet -- -D warnings
+	$(CARGO) clippy --workspace --all-targets --features raft/unit-tests --quiet -- -D warnings
+	$(CARGO) clippy --workspace --features raft/unit-tests --test browser --test gdb --quiet -- -D warnings
 	@$(MAKE) --no-print-directory check_interface
 	$(call with,actionlint,check_workflows)
 	$(call with,shellcheck,lint_shell)

@@ -60,7 +60,7 @@ jobs:
       - run: staff/systems/steps
       # A real processor has time for all seeds, the examples in comments, and the other tests of counterexamples and
       # gdb.
-      - run: cargo test -p labsim -p raft
+      - run: cargo test -p labsim -p raft && cargo test -p raft --lib --features unit-tests
       - run: make check_counterexamples check_debugger
   variants:
     if: github.event.repository.visibility == 'public' || vars.RUN_CHECKS == 'true'

@@ -143,6 +143,7 @@ impl Log {
     }
 }
 
+#[cfg(feature = "unit-tests")]
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -28,6 +28,7 @@ impl Quorum<'_> {
     }
 }
 
+#[cfg(feature = "unit-tests")]
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -66,6 +66,7 @@ impl Core {
     }
 }
 
+#[cfg(feature = "unit-tests")]
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -97,6 +97,7 @@ impl Core {
     }
 }
 
+#[cfg(feature = "unit-tests")]
 #[cfg(test)]
 mod tests {
     use labnode::membership::MemberChange::{Add, Remove};

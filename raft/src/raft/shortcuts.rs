@@ -57,6 +57,7 @@ impl Core {
     }
 }
 
+#[cfg(feature = "unit-tests")]
 #[cfg(test)]
 mod tests {
     use crate::apply::ToApply;

@@ -251,6 +251,7 @@ impl Shared {
 }
 
 /// Tests of the threads, in real time. The rules have their tests in their own modules.
+#[cfg(feature = "unit-tests")]
 #[cfg(test)]
 mod tests {
     use std::collections::HashMap;

@@ -177,6 +177,28 @@ fn the_tests_that_are_asked_for_run_or_their_absence_is_an_error() {
 }
 
 #[test]
+fn unit_tests_behind_the_feature_are_built_only_if_they_are_asked_for() {
+    let place = tree("unit-tests");
+    let (root, manifest) = (&place.0, place.0.join("raft/Cargo.toml"));
+    fs::write(&manifest, fs::read_to_string(&manifest).unwrap() + "[features]\nunit-tests = []\n").unwrap();
+    let put_test = |body: &str| {
+        let test = format!("#[cfg(feature = \"unit-tests\")]\n#[test]\nfn of_the_solution() {{ {body} }}");
+        fs::write(root.join("raft/src/lib.rs"), test).unwrap();
+    };
+    put_test("");
+    assert_runs(root, "false", "of_the_solution", Ok(&["of_the_solution"]));
+    assert_runs(
+        root,
+        "false",
+        "-- --skip 3",
+        Ok(&["elects_2A", "by_macro", "answers_L0", "of_the_solution"]),
+    );
+    put_test("compile_error!(\"it is built\")");
+    assert_runs(root, "false", "2A", Ok(&["elects_2A"]));
+    assert_runs(root, "false", "-- --skip 3", Err("error: it is built"));
+}
+
+#[test]
 fn a_test_file_that_is_not_built_is_named_with_the_reason() {
     let place = tree("unbuilt");
     let (root, manifest) = (&place.0, place.0.join("raft/Cargo.toml"));

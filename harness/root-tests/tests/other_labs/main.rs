@@ -5,6 +5,8 @@
 //! builds only Raft's suite and this small program. The program looks for the filter in the sources of the
 //! other labs, and starts `cargo test` for the crates that have such a test.
 //!
+//! For the same reason, the unit tests of our Raft need a feature. This program treats them like another crate.
+//!
 //! It leaves out an optional lab until the student has begun it, unless a filter has the lab's name.
 //!
 //! It translates names such as `3` or `TestWc` first, and then runs Raft's tests too if Cargo has missed
@@ -59,6 +61,8 @@ fn run(typed: &[String]) -> Result<(), Option<String>> {
     let why_unbuilt =
         |filter: &str| unbuilt.iter().find(|(_, file)| file.has_test(filter)).map(|(why, _)| why);
     let (mut asked, mut left): (Vec<_>, Vec<_>) = crates.iter().partition(|package| package.name == DONE);
+    let unit_tests = Vec::from_iter(crates.iter().filter_map(|package| package.separate_unit_tests(&root)));
+    left.extend(&unit_tests);
     let arguments = &labindex::translate(&root, typed)?;
     let request = &Request::new(arguments);
     if arguments != typed && !cargo.has_restarted(&asked, &Request::new(typed))? {
@@ -109,6 +113,8 @@ struct Package {
     /// Relative to the root.
     directory: String,
     sources: Sources,
+    /// Cargo's options that select the tests. Empty for the crate's usual ones.
+    options: &'static [&'static str],
     /// For an optional lab, the crate that it extends, and the function that a student adds there first.
     extends: Option<(String, String)>,
 }
@@ -119,7 +125,25 @@ impl Package {
         let name = directory.rsplit('/').next().unwrap_or(directory).to_owned();
         let path = root.join(directory);
         let extends = labindex::declared(&path, "extends").zip(labindex::declared(&path, "begun_by"));
-        Package { name, directory: directory.to_owned(), sources: Sources::read(&path), extends }
+        Package {
+            name,
+            directory: directory.to_owned(),
+            sources: Sources::read(&path),
+            options: &[],
+            extends,
+        }
+    }
+
+    /// The unit tests of the crate, if they need the feature.
+    fn separate_unit_tests(&self, root: &Path) -> Option<Package> {
+        let sources = Sources::of_student(&root.join(&self.directory));
+        sources.mentions("cfg(feature = \"unit-tests\")").then(|| Package {
+            name: self.name.clone(),
+            directory: self.directory.clone(),
+            sources,
+            options: &["--lib", "--features=unit-tests"],
+            extends: None,
+        })
     }
 
     /// A message for each file whose tests are not built, with that file.
@@ -148,12 +172,13 @@ struct Cargo<'a> {
 impl Cargo<'_> {
     /// Runs the tests of `packages`. Does nothing if the list is empty.
     fn test(&self, packages: &[&Package], arguments: &[String]) -> Result<(), Option<String>> {
-        if packages.is_empty() {
-            return Ok(());
+        for mut command in self.commands(packages) {
+            if !command.args(arguments).status().map_err(no_cargo)?.success() {
+                // Cargo or the tests have already printed the reason.
+                return Err(None);
+            }
         }
-        let ended = self.command(packages).args(arguments).status().map_err(no_cargo)?;
-        // Cargo or the tests have already printed the reason.
-        ended.success().then_some(()).ok_or(None)
+        Ok(())
     }
 
     /// Whether the suite of one of `packages` has run the translated request already. The harness does that
@@ -167,24 +192,29 @@ impl Cargo<'_> {
 
     /// The names of the tests that the request selects. The tests of these packages have already been run.
     fn list(&self, packages: &[&Package], request: &Request<'_>) -> Result<Vec<String>, Option<String>> {
-        if packages.is_empty() {
-            return Ok(Vec::new());
+        let mut names = Vec::new();
+        for mut command in self.commands(packages) {
+            let listed = command.arg("--list").args(&request.options).args(&request.filters).output();
+            let listed = listed.map_err(no_cargo)?;
+            if !listed.status.success() {
+                return Err(Some(String::from_utf8_lossy(&listed.stderr).into_owned()));
+            }
+            let text = String::from_utf8_lossy(&listed.stdout);
+            names.extend(text.lines().filter_map(|line| line.strip_suffix(": test")).map(str::to_owned));
         }
-        let mut command = self.command(packages);
-        let listed = command.arg("--list").args(&request.options).args(&request.filters).output();
-        let listed = listed.map_err(no_cargo)?;
-        if !listed.status.success() {
-            return Err(Some(String::from_utf8_lossy(&listed.stderr).into_owned()));
-        }
-        let text = String::from_utf8_lossy(&listed.stdout);
-        Ok(text.lines().filter_map(|line| line.strip_suffix(": test")).map(str::to_owned).collect())
+        Ok(names)
     }
 
-    fn command(&self, packages: &[&Package]) -> Command {
-        let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-        cargo.arg("test").args(packages.iter().flat_map(|package| ["--package", &package.name]));
-        cargo.args(&self.build).arg("--").current_dir(self.root).env(labindex::FROM_ROOT, "1");
-        cargo
+    /// A `cargo test` for each group of neighbours with the same options, because those apply to all packages.
+    fn commands(&self, packages: &[&Package]) -> Vec<Command> {
+        let command = |group: &[&Package]| {
+            let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+            cargo.arg("test").args(group.iter().flat_map(|package| ["--package", &package.name]));
+            cargo.args(group[0].options).args(&self.build).arg("--");
+            cargo.current_dir(self.root).env(labindex::FROM_ROOT, "1");
+            cargo
+        };
+        packages.chunk_by(|one, next| one.options == next.options).map(command).collect()
     }
 }
 
