@@ -4,6 +4,7 @@
 mod container;
 mod costs;
 mod grading;
+mod installation;
 mod names;
 mod one_screen;
 mod own_tests;
