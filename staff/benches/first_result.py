@@ -1,5 +1,6 @@
-"""Measures how long a new student waits from `cargo install` to the first result of lab 0. Prints seconds and CPU time
-of each command, for an earlier release and for the last commit, and then their sums.
+"""Measures how long a new student waits from `cargo install` to the first result of lab 2A, by way of lab 0. Then
+measures `cargo test 2B` in the clone, which has no build of the labs yet. Prints seconds and CPU time of each command,
+for an earlier release and for the last commit, and then the sums and ratios of both ways.
 """
 
 import os
@@ -10,11 +11,11 @@ from pathlib import Path
 from comparison import Comparison, Timed, print_compact, timed
 from planting import Clone, call
 
-USUAL_EARLIER = "d803b68"
+USUAL_EARLIER = "e1e9471f"
 
 
-def measure(clone: Clone, place: Path) -> list[Timed]:
-    """Installs the command in the empty directory `place`, and makes a student's tree there."""
+def measure(clone: Clone, place: Path) -> dict[str, list[Timed]]:
+    """The commands of each way. Installs the command in the empty directory `place`, and makes a project there."""
     release = call(clone.tree, "git", "rev-parse", "--short", "HEAD").strip()
     # The first is the directory of the package in earlier releases.
     package = next(path for path in (clone.tree / "lab/installed", clone.tree / "lab") if path.is_dir())
@@ -27,22 +28,28 @@ def measure(clone: Clone, place: Path) -> list[Timed]:
         print_compact(release=release, step=name, seconds=round(used.seconds, 1), cpu_s=round(used.cpu_s, 1))
         return used
 
-    return [
-        step("install", place, "install", "--locked", "--path", package, "--root", place / "installed"),
-        step("new", place, "lab", "new", "tree"),
-        step("doctor", place / "tree", "lab", "doctor"),
-        step("first result", place / "tree", "lab", "run", "L0", "--seeds", "1"),
-    ]
+    return {
+        "from the installation to lab 2A": [
+            step("install", place, "install", "--locked", "--path", package, "--root", place / "installed"),
+            step("new", place, "lab", "new", "tree"),
+            step("doctor", place / "tree", "lab", "doctor"),
+            step("lab 0", place / "tree", "lab", "run", "L0", "--seeds", "1"),
+            step("lab 2A", place / "tree", "lab", "run", "2A", "--seeds", "1"),
+        ],
+        "cargo test 2B in a fresh clone": [step("cargo test 2B", clone.tree, "test", "2B")],
+    }
 
 
 def run(comparison: Comparison) -> None:
     clones = replace(comparison, earlier=comparison.earlier or USUAL_EARLIER).fresh_clones()
     releases = [measure(clone, Path(tempfile.mkdtemp(dir=comparison.scratch))) for clone in clones]
-    earlier_seconds, seconds = (sum(step.seconds for step in steps) for steps in releases)
-    earlier_cpu_s, cpu_s = (sum(step.cpu_s for step in steps) for steps in releases)
-    print_compact(
-        seconds=[round(earlier_seconds), round(seconds)],
-        ratio=round(seconds / earlier_seconds, 2),
-        cpu_s=[round(earlier_cpu_s), round(cpu_s)],
-        cpu_ratio=round(cpu_s / earlier_cpu_s, 2),
-    )
+    for way in releases[0]:
+        earlier_seconds, seconds = (sum(step.seconds for step in ways[way]) for ways in releases)
+        earlier_cpu_s, cpu_s = (sum(step.cpu_s for step in ways[way]) for ways in releases)
+        print_compact(
+            way=way,
+            seconds=[round(earlier_seconds), round(seconds)],
+            ratio=round(seconds / earlier_seconds, 2),
+            cpu_s=[round(earlier_cpu_s), round(cpu_s)],
+            cpu_ratio=round(cpu_s / earlier_cpu_s, 2),
+        )
