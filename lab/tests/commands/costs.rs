@@ -33,6 +33,10 @@ fn costs_are_measured_with_one_seed_and_shown_beside_the_saved_figures() {
         &["costs in b_2B, seed 1 yours reference time to catch up 1.0 ms 25.5 ms", "a_2A measured no costs"],
     );
 
+    assert!(!said.contains("Usual causes"), "{said}");
+    put(place.path(), "raft/costs.toml", &saved.replace("1.0", "0.25"));
+    assert_says(&run(&["2B"]).0, &["\ntime to catch up: 4.0 times the reference's. Usual causes: a deposed"]);
+
     put(place.path(), "raft/costs.toml", "no table");
     let (said, code) = run(&["2B"]);
     assert_eq!(code, Some(0), "{said}");

@@ -14,13 +14,30 @@ use crate::engine::{Engine, Plan, Unit};
 use crate::outcome::run::{FinishedRun, RunResult};
 use crate::outcome::tally::Tally;
 use crate::system::files::{naming, read_text, write_whole};
-use crate::terminal::text::cut;
+use crate::terminal::text::{cut, folded};
 
 const SEED: u64 = 1;
 /// The width of the names, in columns.
 const NAME_WIDTH: usize = 34;
 const HEAD: &str = "# The costs of the reference solution, which `cargo lab run` shows. `make generate` \
     writes this file.\n\n";
+
+/// A cost gets a remark if it is this many times the reference's. Random timeouts move some costs by half.
+const REMARKABLE: f64 = 2.0;
+/// The usual causes of a high cost, by its name. The rows below a latency show its causes.
+const USUAL_CAUSES: [(&str, &str); 4] = [
+    ("RPCs for a command", "frequent heartbeats, or further RPCs that only announce the commit index"),
+    (
+        "bytes for a command",
+        "entries that are sent again before their reply has arrived, or large fields in messages",
+    ),
+    ("time to a new leader", "long election timeouts, or split votes because the timeouts hardly differ"),
+    (
+        "time to catch up",
+        "a deposed leader that starts an election at once, because its timer ran out while it led; a leader that \
+         waits for a lost RPC, or for its next heartbeat after a rejection",
+    ),
+];
 
 /// The figures of a lab, by the short name of the test and the name of the measurement.
 type Reference = BTreeMap<String, Figures>;
@@ -106,8 +123,10 @@ fn table(test: &str, run: &FinishedRun, reference: &Figures) -> String {
     };
     let mut table =
         format!("\n{}", row(&format!("costs in {test}, seed {SEED}"), "yours   ", "reference   "));
+    let mut remarks = String::new();
     for measurement @ Measurement { name, unit, .. } in &run.measurements {
         let (yours, theirs) = (measurement.value(), reference.get(name.trim()).copied());
+        remarks.extend(theirs.and_then(|theirs| remark(name, yours / theirs)));
         // Most stages of a command take no time in a good solution.
         if yours.max(theirs.unwrap_or_default()) >= 0.05 {
             // The code under test may have written the texts.
@@ -116,5 +135,14 @@ fn table(test: &str, run: &FinishedRun, reference: &Figures) -> String {
             table += &row(&cut(name, NAME_WIDTH), &shown(yours), &theirs);
         }
     }
+    if !remarks.is_empty() {
+        table += &format!("{remarks}This costs no point. To see the run: cargo lab replay {test} {SEED}\n");
+    }
     table
+}
+
+/// Says where to look, if a cost is far above the reference's.
+fn remark(name: &str, factor: f64) -> Option<String> {
+    let (_, causes) = USUAL_CAUSES.iter().find(|(cost, _)| *cost == name && factor >= REMARKABLE)?;
+    Some(folded(&format!("{name}: {factor:.1} times the reference's. Usual causes: {causes}."), 2) + "\n")
 }
