@@ -106,6 +106,7 @@ pub(crate) fn as_run(command: &str, clone: &Path) -> String {
     let words = command.split(' ').map(|word| match (std::mem::replace(&mut before, word), word) {
         (_, "ADDRESS") => format!("'file://{}'", clone.display()),
         ("--seeds", _) => "4".to_owned(),
+        ("--for", _) => "10s".to_owned(),
         ("--torture", _) => "10".to_owned(),
         _ if word.starts_with("LAB_RUNS=") => "LAB_RUNS=2".to_owned(),
         _ => word.to_owned(),
@@ -182,6 +183,7 @@ mod tests {
             ("LAB_RUNS=500 cargo test 2B", "LAB_RUNS=2 cargo test 2B"),
             ("cargo lab stress 2B", "cargo lab stress 2B --seeds 4"),
             ("cargo lab stress 2B --seeds 2000", "cargo lab stress 2B --seeds 4"),
+            ("cargo lab stress 2B --for 5m", "cargo lab stress 2B --for 10s"),
             ("cargo install --git ADDRESS raft-labs", "cargo install --git 'file:///clone' raft-labs"),
         ] {
             assert_eq!(as_run(written, Path::new("/clone")), run);
