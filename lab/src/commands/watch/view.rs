@@ -185,6 +185,13 @@ fn detail(app: &App, at: At, width: usize) -> Vec<Line> {
     if let Some(remark) = &app.remark {
         add(Style::Strong, remark);
     }
+    if let Some((report, explanation)) = app.report(at).zip(app.explanation_of(at)) {
+        // The command begins with the headline, which is on the screen already.
+        let is_headline = |line: &&str| line.ends_with(&report.first.failure.headline);
+        explanation.lines().skip_while(is_headline).for_each(|line| add(Style::Plain, &format!("{line}\n")));
+        add(Style::Faint, "Press e to go back to the report.");
+        return lines;
+    }
     if let Some(verdict) = &app.counterexample_news {
         add(
             if *verdict == CounterexampleVerdict::Passes { Style::Good } else { Style::Strong },
@@ -218,16 +225,6 @@ fn detail(app: &App, at: At, width: usize) -> Vec<Line> {
         return lines;
     }
     if let Some(report) = app.report(at) {
-        if let Some(explanation) = app.explanation_of(at) {
-            // The command begins with the headline, which is on the screen already.
-            let is_headline = |line: &&str| line.ends_with(&report.first.failure.headline);
-            explanation
-                .lines()
-                .skip_while(is_headline)
-                .for_each(|line| add(Style::Plain, &format!("{line}\n")));
-            add(Style::Faint, "Press e to go back to the report.");
-            return lines;
-        }
         add(Style::Plain, split_headline(report).1);
         for place in report.recorded.iter().flat_map(|recorded| &recorded.located.locations) {
             add(Style::Plain, &format!("- {}: {}", place.at, place.sentence()));
