@@ -34,7 +34,7 @@ bench_stores: ## writes per second of the store of lab 3 beside etcd, in one run
 	$(CARGO) build --quiet --release -p labserve
 	$(CARGO) run --quiet --release --manifest-path staff/stores/Cargo.toml --target-dir target/stores
 
-bench_first_result: ## COMMIT=..: time from `cargo install` to the first result of lab 2A, and of a first `cargo test 2B`, beside an earlier release: 20 minutes
+bench_first_result: ## COMMIT=..: the wait for lab 2A and for `cargo test 2B`, beside an earlier release: 20 minutes
 	$(call compare,first_result) $(COMMIT)
 
 bench_localization: ## HALF=development, held-out or fresh: how often a report's first location is a mutant's code; HALF=correct or correct-services: correct solutions have no wrong action
@@ -52,7 +52,7 @@ bench_wrong_code: ## time to the first location, CPU time and lines of `cargo te
 bench_first_failure: ## OTHER=program: time from the build to the first failure in `run` and `watch`, beside another `cargo-lab`; needs Python 3.11
 	lab/benches/first_failure $(if $(OTHER),"$(OTHER)")
 
-bench_watch: ## OTHER=program: CPU time of `cargo lab watch` while it waits and while tests run, beside another `cargo-lab`; needs Linux
+bench_watch: ## OTHER=program: CPU time of `cargo lab watch` while it waits and while tests run; needs Linux
 	$(CARGO) build --quiet --release --package raft-labs --bin cargo-lab
 	lab/benches/watch_cpu $(if $(WORK),--work "$(WORK)") "$(or $(CARGO_TARGET_DIR),target)/release/cargo-lab" \
 	    $(if $(OTHER),"$(OTHER)")

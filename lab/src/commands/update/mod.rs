@@ -109,7 +109,8 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Plans to undo the last update. The student may have begun a lab or a file of tests that it brought, and that work stays.
+/// Plans to undo the last update. The student may have begun a lab or a file of tests that it brought, and that
+/// work stays.
 fn plan_undo(tree: &Path) -> io::Result<Plan> {
     let mut plan = Plan { changes: change::undoing(tree)?, ..Plan::default() };
     for package in Package::all() {
