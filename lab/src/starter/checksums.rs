@@ -16,6 +16,11 @@ pub(crate) fn write<'a>(files: impl Iterator<Item = (&'a str, &'a [u8])>) -> Str
 /// The CRC-32 of a file without carriage returns, because git changes line ends on some systems.
 pub(crate) fn checksum(contents: &[u8]) -> String {
     let mut sum = crc32fast::Hasher::new();
-    contents.split(|byte| *byte == b'\r').for_each(|part| sum.update(part));
+    // `watch` checks megabytes after each save. `contains` is fast even in this unoptimised crate, and `split` is not.
+    if contents.contains(&b'\r') {
+        contents.split(|byte| *byte == b'\r').for_each(|part| sum.update(part));
+    } else {
+        sum.update(contents);
+    }
     format!("{:08x}", sum.finalize())
 }

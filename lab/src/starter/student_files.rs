@@ -1,11 +1,17 @@
 //! Which files of a tree belong to the student, and which files `cargo lab` embeds to write one.
 
+use std::sync::LazyLock;
+
 use super::allow_list::{self, is_in};
 use crate::course::labs::Package;
 
 /// The directories that belong to the student, such as `raft/src`.
 pub fn student_dirs() -> impl Iterator<Item = &'static str> + Clone {
-    Package::all().filter(|package| !package.is_optional()).map(Package::sources)
+    // Each file of a tree is compared with them, after each save.
+    static DIRECTORIES: LazyLock<Vec<&str>> = LazyLock::new(|| {
+        Package::all().filter(|package| !package.is_optional()).map(Package::sources).collect()
+    });
+    DIRECTORIES.iter().copied()
 }
 
 /// Whether a file belongs to the student.

@@ -61,11 +61,18 @@ pub(crate) fn read_results<T: DeserializeOwned + Default>(path: &Path) -> io::Re
 
 /// The FNV-1a hash of the parts and their lengths. It does not depend on the compiler or the machine.
 pub fn fingerprint<'a>(parts: impl IntoIterator<Item = &'a [u8]>) -> u64 {
-    let mix = |hash: u64, byte: &u8| (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);
-    parts.into_iter().fold(0xcbf2_9ce4_8422_2325, |hash, part| {
-        let hash = (part.len() as u64).to_le_bytes().iter().fold(hash, mix);
-        part.iter().fold(hash, mix)
-    })
+    parts
+        .into_iter()
+        .fold(0xcbf2_9ce4_8422_2325, |hash, part| mix(mix(hash, &(part.len() as u64).to_le_bytes()), part))
+}
+
+/// Adds bytes to an FNV-1a hash. In this unoptimised crate, an iterator would make a call for each byte.
+fn mix(mut hash: u64, mut bytes: &[u8]) -> u64 {
+    while let [byte, rest @ ..] = bytes {
+        hash = (hash ^ *byte as u64).wrapping_mul(0x0100_0000_01b3);
+        bytes = rest;
+    }
+    hash
 }
 
 /// The first half of the SHA-256 hash of the parts and their lengths.
@@ -113,9 +120,10 @@ mod tests {
         assert_eq!(fs::read_dir(path.parent().unwrap()).unwrap().count(), 1);
     }
 
-    /// Stored results contain digests. The expected one comes from another implementation of SHA-256.
+    /// Stored results contain both. The expected values come from other implementations.
     #[test]
-    fn digests_never_change() {
+    fn digests_and_fingerprints_never_change() {
+        assert_eq!(fingerprint([&b"a"[..], b"bc"]), 0xba1e_1f0e_0704_d8ea);
         assert_eq!(digest([&b"a"[..], b"bc"]), "9a8acca1b6c6c0befd3fbc756aed625d");
     }
 }
