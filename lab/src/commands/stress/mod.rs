@@ -105,7 +105,7 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let over = engine.carry_out(until, &mut plan)?;
     // With `--for`, the next session has the whole time again.
     let time_left = plan.time_left().filter(|_| args.time_max.is_none());
-    let StressPlan { state, session, .. } = plan;
+    let (state, session) = plan.finish();
     state.write()?;
     let took = begun.elapsed().as_secs_f64();
     print!("{}{}", state.summary(), state.coverage());

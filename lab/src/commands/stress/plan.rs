@@ -50,11 +50,11 @@ pub(super) struct Session {
 
 pub(super) struct StressPlan<'a> {
     selection: &'a Selection,
-    pub(super) state: State,
+    state: State,
     pace: Pace,
     board: Board,
     tests: Vec<Position>,
-    pub(super) session: Session,
+    session: Session,
     begun: Instant,
     written: Instant,
 }
@@ -81,6 +81,11 @@ impl<'a> StressPlan<'a> {
         let now = Instant::now();
         let session = Session::default();
         StressPlan { selection, state, pace, board, tests, session, begun: now, written: now }
+    }
+
+    /// Removes the progress from the terminal, and returns the results.
+    pub(super) fn finish(self) -> (State, Session) {
+        (self.state, self.session)
     }
 
     /// The next seeds to try with a test.
