@@ -225,9 +225,9 @@ pub fn tests_in(text: &str) -> impl Iterator<Item = &str> {
     })
 }
 
-/// The last part of a filter, without its modules.
+/// The last part of a filter, without the modules above it. That of `log::` is `log`.
 fn last(filter: &str) -> &str {
-    filter.rsplit("::").next().unwrap_or(filter)
+    filter.trim_end_matches(':').rsplit("::").next().unwrap_or(filter)
 }
 
 /// If a filter differs from the name of a lab only in case, returns the filter and the lab's name as it ends the names

@@ -264,10 +264,10 @@ fn a_suite_runs_no_test_for_a_digit_in_its_name() {
 fn a_crate_is_chosen_by_the_names_of_its_tests_and_modules() {
     // Every tree has the crate `raft`.
     let raft = Sources::read(Path::new("../../raft"));
-    for filter in ["2A", "_2B", "basic_agree", "lab_2b::basic_agree_2B", "lab_2b"] {
+    for filter in ["2A", "_2B", "basic_agree", "lab_2b::basic_agree_2B", "lab_2b", "lab_2b::"] {
         assert!(raft.has_test(filter), "{filter}");
     }
-    for filter in ["3A", "no_such", "lab_3a::basic_3A"] {
+    for filter in ["3A", "no_such", "lab_3a::basic_3A", "lab_3a::"] {
         assert!(!raft.has_test(filter), "{filter}");
     }
     assert!(raft.suite_has_test("basic_agree") && !raft.suite_has_test("lab_2b"));
