@@ -142,7 +142,9 @@ impl Config {
         let testbed = Testbed::new(run, setup, make);
         let clerks = Clerks::new(&testbed, name);
         testbed.start_all();
-        Config { testbed, clerks, setting }
+        let cfg = Config { testbed, clerks, setting };
+        cfg.offer_reader(&cfg, |cfg, key| _ = cfg.clerk().get(key));
+        cfg
     }
 
     /// Runs `f` at the same time as the rest of the test.

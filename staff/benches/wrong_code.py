@@ -38,7 +38,7 @@ from planting import (
 DRAWS = {"reference": ("2A", "2B", "2C", "2D"), "services": ("3A",), "plain": ("2A", "2B", "2C", "2D")}
 PASSING_LABS = ("2A", "2B")
 # A line of a report, or of an announcement, that names a location with its function.
-NAMES_PLACE = re.compile(rf" +((caused |perhaps caused |showed )?at )?{PLACE}(: | in )`")
+NAMES_PLACE = re.compile(rf" +((caused |perhaps caused |showed |also found )?at )?{PLACE}(: | in )`")
 OF_RUNNER = re.compile(
     r"test \S+ (\.\.\. |has been running)|running \d+ tests?$|failures:$|    \S+::\S+$|test result: "
     r"| +(Finished|Running) |error: test failed"

@@ -10,6 +10,7 @@
 //!
 //! | layer | what it is |
 //! |---|---|
+//! | `logger` | log lines and prints, for the event log and the terminal |
 //! | `cluster` | servers that can be crashed, disconnected and connected, their disks, and the commands they apply |
 //! | `run` | one run of a test: clock, waits, threads, the first failure |
 //! | `costs` | storms of RPCs on a link, stalemates, stuck handlers, and the stages of a command's latency |
@@ -23,11 +24,15 @@ pub mod cluster;
 mod compat;
 mod costs;
 pub mod events;
+pub mod explainer;
 pub mod limit;
+pub mod logger;
 pub mod name;
 pub mod oracles;
+pub mod out_of_line;
 pub mod rule;
 pub mod run;
+pub mod style;
 pub mod text;
 
 // `Cargo.toml` says why this crate is needed. Without this line, Cargo warns that it is unused.

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use labnode::State;
 use labrpc::Service;
-use labtest::Node;
+use labrunner::Node;
 
 /// A living server, whose type only the suite's adapter knows. Code that uses it does not depend on the solution.
 #[derive(Clone)]

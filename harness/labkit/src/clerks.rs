@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::thread;
 
 use labrpc::Client;
-use labtest::events::Endpoint;
-use labtest::{Node, Rule, Run, Subject, TestName, count, observe, rules, seconds, servers, thousands};
+use labrunner::events::Endpoint;
+use labrunner::{Node, Rule, Run, Subject, TestName, count, observe, rules, seconds, servers, thousands};
 use parking_lot::Mutex;
 use rand::seq::SliceRandom;
 

@@ -8,9 +8,9 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use labtest::events::{Endpoint, Outcome};
-use labtest::rules::{EXECUTED_ONCE, LINEARIZABLE};
-use labtest::{Node, Run, TestName, Violation, is_reviewed, observe, seconds};
+use labrunner::events::{Endpoint, Outcome};
+use labrunner::rules::{EXECUTED_ONCE, LINEARIZABLE};
+use labrunner::{Node, Run, TestName, Violation, is_reviewed, observe, seconds};
 use linearizability::{ClientLog, History, Model, Options, Recorder, Verdict, check, page, report};
 use parking_lot::Mutex;
 
@@ -49,7 +49,7 @@ pub trait Recordable: Model<Input: Clone + Send + 'static> + Default + 'static {
         None
     }
 
-    /// Encodes a history for the grader's review: see [`labtest::run_reviewed`]. `None` if the suite has no
+    /// Encodes a history for the grader's review: see [`labrunner::run_reviewed`]. `None` if the suite has no
     /// review.
     fn evidence(_history: &History<Self::Input, Self::Output>) -> Option<Vec<u8>> {
         None
@@ -210,6 +210,7 @@ impl<M: Recordable> ClerkLog<M> {
     /// Runs `operation`, which executes `input`. Records it in the history and in the run's stream of events.
     pub fn record(&self, input: &M::Input, operation: impl FnOnce() -> Answer<M>) -> Answer<M> {
         let ClerkHistory { run, recording, .. } = &*self.history;
+        run.yield_to_player();
         let clerk = observe(|| Endpoint::Clerk(self.clerk).to_string());
         let replies = run.replies_to(&clerk);
         let (number, call) = observe(|| {
@@ -219,6 +220,7 @@ impl<M: Recordable> ClerkLog<M> {
             (number, self.log.call(input.clone()).note(format!("from {}", seconds(run.elapsed()))))
         });
         let answer = operation();
+        run.yield_to_player();
         observe(|| {
             call.returned_with(|| recording.lock().answers.store(input, &answer));
             run.client_told(number, M::shown(input, &answer).as_deref());

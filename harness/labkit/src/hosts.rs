@@ -7,8 +7,8 @@ use std::thread;
 
 use labcluster::run::ClientHost;
 use labrpc::{Client, Network};
-use labtest::events::Endpoint;
-use labtest::{Run, no_preempt};
+use labrunner::events::Endpoint;
+use labrunner::{Run, no_preempt};
 use parking_lot::Mutex;
 
 use crate::network::SharedNetwork;

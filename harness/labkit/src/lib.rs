@@ -34,11 +34,11 @@
 //! |---|---|
 //! | start, crash and partition servers, find a leader, check the size of logs | [`Testbed`], made from a [`Setup`] |
 //! | hide the student's types, so that an edit does not compile the tests again | [`AnyServer`], [`raft_server!`] |
-//! | name servers and their activities in reports | [`Cast`], [`labtest::Run::begin_activity`] |
+//! | name servers and their activities in reports | [`Cast`], [`labrunner::Run::begin_activity`] |
 //! | give a clerk a machine and connections | [`Host`] |
 //! | record and supervise the operations of clerks | [`Clerks`]; or its parts [`ClerkHistory`], [`Watchdog`] and [`RecentCalls`] |
 //! | drop, delay, hold and release single messages | [`MessageControl`]; or its part [`HeldMessages`] |
-//! | demand a result within a limit that the guide states | [`limits`], [`Testbed::finishes`], [`labtest::Run::must`] |
+//! | demand a result within a limit that the guide states | [`limits`], [`Testbed::finishes`], [`labrunner::Run::must`] |
 //! | keep clerks busy during faults | [`Round`]; or its part [`Workers`] |
 //! | give a store random mixes of faults and operations | [`mixed_faults`] |
 //! | test a store with get, put and append | [`kv`] |
@@ -78,7 +78,7 @@ pub use any_server::AnyServer;
 pub use clerks::{Clerk, Clerks};
 pub use history::{Answer, AnswerStore, ClerkHistory, ClerkLog, Cloned, Recordable, Request};
 pub use hosts::Host;
-pub use labtest::events::{Actor, Cast, Endpoint, Groups, Partitioning, raft_decoder};
+pub use labrunner::events::{Actor, Cast, Endpoint, Groups, Partitioning, raft_decoder};
 pub use load::{Round, Stop, Workers, spawn_with};
 pub use message_control::{End, HeldMessages, MessageControl};
 pub use recent_calls::RecentCalls;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use labtest::Limit;
+use labrunner::Limit;
 
 /// The limit of the [`Watchdog`](crate::Watchdog). It is enough for every network of the kit.
 pub const OPERATION: Limit =

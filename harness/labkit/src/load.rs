@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use labtest::{Node, Run, Task};
+use labrunner::{Node, Run, Task};
 
 use crate::setup::ELECTION;
 use crate::testbed::Testbed;

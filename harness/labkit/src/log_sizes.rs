@@ -1,6 +1,6 @@
 //! The sizes of logs and snapshots on the servers' disks.
 
-use labtest::{Limit, Node, Violation, rules};
+use labrunner::{Limit, Node, Violation, rules};
 
 use crate::limits::RAFT_STATE;
 use crate::testbed::Testbed;

@@ -6,8 +6,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use labrpc::{Fate, Kind, MessageId, MessageRules, Priority};
-use labtest::events::Endpoint;
-use labtest::{Node, Run, no_preempt, rules};
+use labrunner::events::Endpoint;
+use labrunner::{Node, Run, no_preempt, rules};
 use parking_lot::Mutex;
 
 use crate::clerks::Clerks;

@@ -4,7 +4,7 @@ use std::ops::Deref;
 use std::sync::Arc;
 
 use labrpc::Network;
-use labtest::{Cluster, Node};
+use labrunner::{Cluster, Node};
 
 #[derive(Clone)]
 pub(crate) struct SharedNetwork(Arc<dyn HasNetwork>);

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use labrpc::{CallId, Envelope, Event, Kind, MessageId, Method, Network, Observer, Reason, Step};
-use labtest::events::Endpoint;
-use labtest::{Run, observe, seconds};
+use labrunner::events::Endpoint;
+use labrunner::{Run, observe, seconds};
 use parking_lot::Mutex;
 
 /// Number of calls that are remembered for each caller.

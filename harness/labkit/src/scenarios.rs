@@ -8,7 +8,7 @@
 use std::ops::Deref;
 use std::time::Duration;
 
-use labtest::{Node, count, rules, servers};
+use labrunner::{Node, count, rules, servers};
 
 use crate::limits::{AFTER_PARTITION, LATENCY, SERVER_SWITCHES, SNAPSHOT};
 use crate::testbed::Testbed;

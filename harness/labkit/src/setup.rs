@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use labrpc::{AnyMessage, Faults, Method, NetworkOptions};
-use labtest::events::{Content, Groups};
+use labrunner::events::{Content, Groups};
 
 /// Time in which a cluster should elect a leader. It is enough for several elections.
 pub const ELECTION: Duration = Duration::from_secs(1);

@@ -6,8 +6,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use labrpc::{Network, NetworkOptions};
-use labtest::events::{Cast, Endpoint};
-use labtest::{Cluster, Limit, Node, NodeContext, Run, Task, observe, rules, servers};
+use labrunner::events::{Cast, Endpoint};
+use labrunner::{Cluster, Limit, Node, NodeContext, Run, Task, observe, rules, servers};
 use parking_lot::Mutex;
 use rand::RngExt;
 use rand::rngs::StdRng;
@@ -118,7 +118,7 @@ impl<N: Node> Testbed<N> {
 
     // Time.
 
-    /// Demands that `task` ends within `limit`, by the clock of a [`Demand`](labtest::Demand). Returns false if it does
+    /// Demands that `task` ends within `limit`, by the clock of a [`Demand`](labrunner::Demand). Returns false if it does
     /// not. The caller then fails the run.
     #[must_use]
     pub fn finishes<T>(&self, task: &Task<T>, limit: Limit) -> bool {
@@ -356,7 +356,7 @@ impl<N: Node> Testbed<N> {
     /// unknown, and nothing is checked.
     #[track_caller]
     pub fn check_killed_threads_ended(&self) {
-        if !labtest::is_simulated() {
+        if !labrunner::is_simulated() {
             self.check_relaxed(&rules::KILL_ENDS, "in real time the threads of a server are not known");
         }
         let overdue = self.run.overdue_threads();

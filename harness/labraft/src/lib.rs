@@ -30,3 +30,7 @@ pub use runner::{Body, Kind, Setup, run, run_mit, run_own_scenarios, run_scenari
 pub use server::Server;
 pub use solution::{AppendFields, Contract, MaybeInspect, Membership, NoInspect, Peer, Solution, VoteFields};
 pub use testbed::{ELECTION, Net, SNAPSHOT_INTERVAL, Testbed};
+
+// It installs the explainer, which knows the checks that a counterexample may name.
+#[cfg(test)]
+use labtest as _;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use labtest::Limit;
+use labrunner::Limit;
 
 /// MIT's limit for an election, which may take several terms.
 pub const ELECT: Limit = Limit::ELECTION;

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use labrecord::play::{Beginning, Note, OWN_SCENARIOS, Order, read_scenario};
-use labtest::{Violation, observe};
+use labrunner::{Violation, observe};
 
 use crate::scene::language::{Author, Line, Scenario};
 use crate::scene::{NotSo, Scene};
@@ -102,7 +102,7 @@ fn run_file(path: &Path, file: &str) -> Result<(), String> {
     let text = read_scenario(path, file)?;
     let beginning = Beginning::of(file, &text)?;
     let order = Order { file: file.to_owned(), text, notes: None, pauses: false };
-    check_can_run(&order, &beginning, labtest::unsupported())?;
+    check_can_run(&order, &beginning, labrunner::unsupported())?;
     let mut suite = Command::new(std::env::current_exe().map_err(|error| error.to_string())?);
     suite
         .args(["--exact", beginning.test(), "--nocapture"])

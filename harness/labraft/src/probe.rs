@@ -1,9 +1,9 @@
-//! Raft's workload for the check that machines share no state, such as a `static`: see [`Probe`](labtest::Probe).
+//! Raft's workload for the check that machines share no state, such as a `static`: see [`Probe`](labrunner::Probe).
 
 use crossbeam_channel::Sender;
 use labnode::{ApplyMsg, Persister};
 use labrpc::Client;
-use labtest::{NodeContext, ProbeServer};
+use labrunner::{NodeContext, ProbeServer};
 
 use crate::solution::Peer;
 

@@ -2,7 +2,7 @@
 
 use labrecord::counterexample::Exploration;
 use labrecord::play::Order;
-use labtest::{DEFAULT_SEEDS, Probe, Run, TestName};
+use labrunner::{DEFAULT_SEEDS, Probe, Run, TestName};
 
 use crate::scene::Scene;
 use crate::scene::language::{Author, Scenario};
@@ -62,7 +62,7 @@ fn run_with_end(
     end: fn(&Testbed),
 ) {
     solution::install(solution);
-    labtest::retell_with(counterexample::retell);
+    labrunner::retell_with(counterexample::retell);
     let Setup { kind, servers, net, snapshots } = setup;
     let one_run = move |run: &Run| {
         let cfg = Testbed::new(run, servers, net, snapshots);
@@ -81,9 +81,9 @@ fn run_with_end(
         Kind::Story => DEFAULT_SEEDS,
         Kind::Targeted => TARGETED_SEEDS,
         Kind::Advice => 1,
-        Kind::Own => return labtest::run_seeds(name, TARGETED_SEEDS, one_run),
+        Kind::Own => return labrunner::run_seeds(name, TARGETED_SEEDS, one_run),
     };
-    labtest::run_probed(name, seeds, None, probes(name, snapshots), one_run);
+    labrunner::run_probed(name, seeds, None, probes(name, snapshots), one_run);
 }
 
 /// Whether the test expects servers to save their state. Labs 2A and 2B come before persistence.

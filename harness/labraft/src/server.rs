@@ -5,8 +5,8 @@ use std::sync::Arc;
 use crossbeam_channel::Sender;
 use labnode::{ApplyMsg, Inspect, Persister, State};
 use labrpc::{Client, Service};
-use labtest::events::Inspector;
-use labtest::{Applier, Node, NodeContext};
+use labrunner::events::Inspector;
+use labrunner::{Applier, Node, NodeContext};
 
 use crate::solution::Peer;
 

@@ -6,8 +6,8 @@
 //! AppendEntries. So a rejection counts only if a control experiment shows that the missing entry is its cause.
 //! A panic at a changed AppendEntries says nothing about the disk either.
 
-use labtest::events::Promised;
-use labtest::{ServiceSnapshot, Shadow};
+use labrunner::events::Promised;
+use labrunner::{ServiceSnapshot, Shadow};
 
 use crate::server::Server;
 use crate::solution::solution;

@@ -7,7 +7,7 @@ use crossbeam_channel::Sender;
 use labnode::membership::{MemberChange, Members, Refused};
 use labnode::{ApplyMsg, Inspect, NotLeader, Persister, Start, State};
 use labrpc::{AnyMessage, Client, Method, Service};
-use labtest::events::Content;
+use labrunner::events::Content;
 
 /// A handle of the student's `Raft`.
 pub type Peer = Arc<dyn Contract>;

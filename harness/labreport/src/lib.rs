@@ -12,20 +12,25 @@
 //! The first parts of a [`Report`] are made during the run, while the servers can still answer; the rest is made when
 //! the run is over. The short form fits on one screen, and is printed if the full one goes to a file.
 //!
-//! The public items are for `labtest` alone.
+//! The public items are for `labtest` alone. This crate is not optimised, so it takes locks only through
+//! [`labcluster::out_of_line`].
 #![forbid(unsafe_code)]
 
+mod explainer;
 mod facts;
 mod findings;
 pub mod locations;
 mod output;
 mod sort;
 
+pub use explainer::install;
 pub use facts::stuck;
 pub use findings::{explain, is_check};
-// The name of earlier releases.
+// The names of earlier releases.
+#[doc(hidden)]
+pub use labcluster::{logger, style};
 #[doc(hidden)]
 pub use locations as places;
+pub use output::post_run;
 pub use output::report::{Report, failure, summary};
 pub use output::timeline_page::timeline_page;
-pub use output::{logger, post_run, style};

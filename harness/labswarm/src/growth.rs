@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use labtest::{Cluster, Node, Run, rules};
+use labrunner::{Cluster, Node, Run, rules};
 
 /// The operations before each measurement. The first batch fills buffers and caches. Each later one more than
 /// doubles the total, so that a collection which keeps everything has to grow in each.
@@ -21,7 +21,7 @@ const LAST_OPERATION: Duration = Duration::from_secs(75);
 /// Repeats an `operation` that adds nothing to the service's data, and warns if the heap or the snapshots
 /// grow in each of three batches. Only virtual time measures the heap, so real time gets only a note.
 pub fn warn_of_growth<N: Node>(run: &Run, cluster: &Cluster<N>, mut operation: impl FnMut()) {
-    if labtest::heap_bytes().is_none() {
+    if labrunner::heap_bytes().is_none() {
         return run.check_relaxed(&rules::LOG_TRIMMED, "in real time the growth of memory is not measured");
     }
     run.phase("the same operation repeats, and memory and disks must not grow");
@@ -39,7 +39,7 @@ pub fn warn_of_growth<N: Node>(run: &Run, cluster: &Cluster<N>, mut operation: i
         }
         run.sleep(SETTLE);
         let snapshots = (0..cluster.servers()).map(|server| cluster.disk(server).snapshot_size());
-        let sizes = [snapshots.sum(), labtest::heap_bytes().unwrap_or(0)];
+        let sizes = [snapshots.sum(), labrunner::heap_bytes().unwrap_or(0)];
         log::debug!(target: "labtest::growth", "bytes of snapshots and heap after {batch} more: {sizes:?}");
         grows = [0, 1].map(|place| grows[place] && sizes[place] >= before[place] + batch * BYTES_MIN);
         if grows[1] && batch != BATCHES[0] && untrimmed_logs(cluster) > logs {

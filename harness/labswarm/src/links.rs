@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use labrpc::{Envelope, Event, Fate, Kind, MessageRules, Network, Notice, Observer, Priority, RuleId, Step};
-use labtest::events::Endpoint;
-use labtest::{Run, no_preempt};
+use labrunner::events::Endpoint;
+use labrunner::{Run, no_preempt};
 use parking_lot::Mutex;
 use rand::RngExt;
 use rand::rngs::StdRng;

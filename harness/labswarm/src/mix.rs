@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use labtest::{Rule, Run, Subject, observe};
+use labrunner::{Rule, Run, Subject, observe};
 use parking_lot::Mutex;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
@@ -106,7 +106,7 @@ impl Subject for Mix {
 
     fn summary(&self) -> String {
         self.with(|state| {
-            format!("{} of faults and operations", labtest::count(state.meetings.len(), "pair"))
+            format!("{} of faults and operations", labrunner::count(state.meetings.len(), "pair"))
         })
     }
 

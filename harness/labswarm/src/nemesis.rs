@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use labrpc::{Fate, Faults, Priority, RuleId};
-use labtest::{Cluster, Node, Run, servers};
+use labrunner::{Cluster, Node, Run, servers};
 use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom, IteratorRandom, SliceRandom};

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use labrpc::Priority;
-use labtest::{Cluster, Node, Run, rules};
+use labrunner::{Cluster, Node, Run, rules};
 
 use crate::links::{LOST, Message};
 
@@ -29,7 +29,7 @@ const POLL: Duration = Duration::from_millis(50);
 /// the present leader is asked.
 pub fn ask_each_replica<N: Node>(run: &Run, cluster: &Cluster<N>, group: u64, mut ask: impl FnMut()) {
     ask();
-    if !labtest::is_simulated() {
+    if !labrunner::is_simulated() {
         return run
             .check_relaxed(&rules::LINEARIZABLE, "in real time, only the leader is asked for its state");
     }

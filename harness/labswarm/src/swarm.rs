@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use labtest::events::Endpoint;
-use labtest::{Cluster, Node, Run, rules, servers};
+use labrunner::events::Endpoint;
+use labrunner::{Cluster, Node, Run, rules, servers};
 use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
@@ -198,7 +198,7 @@ impl<'a, N: Node> Swarm<'a, N> {
         let run = self.run;
         let not_checked =
             || run.check_relaxed(&rules::NO_AGREEMENT, "no leader was made to lose and regain its lead");
-        let Some(leader) = (0..100).take_while(|_| labtest::is_simulated()).find_map(look) else {
+        let Some(leader) = (0..100).take_while(|_| labrunner::is_simulated()).find_map(look) else {
             return not_checked();
         };
         self.start_clients();

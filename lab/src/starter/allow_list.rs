@@ -79,6 +79,7 @@ const KEPT_BACK: &[&str] = &[
     "harness/labkit/tests/",
     "harness/labraft/tests/",
     "harness/labreport/tests/",
+    "harness/labrunner/tests/",
     "harness/labswarm/tests/",
     "harness/labtest/tests/",
     "linearizability/tests/",

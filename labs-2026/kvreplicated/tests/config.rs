@@ -60,7 +60,9 @@ impl Config {
         let testbed = Testbed::new(run, Setup { decoder: adapter::decode, ..Setup::new(servers, net) }, make);
         let clerks = TestClerks::new(&testbed, name);
         testbed.start_all();
-        Config { testbed, clerks, max_raft_state }
+        let cfg = Config { testbed, clerks, max_raft_state };
+        cfg.offer_reader(&cfg, |cfg, key| _ = cfg.clerk().get(key));
+        cfg
     }
 
     /// Makes a clerk that reaches all servers.

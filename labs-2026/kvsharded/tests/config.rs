@@ -139,13 +139,15 @@ impl Config {
         run.set_cast(|| cast(testbed.all()));
         testbed.start_server(STORE);
         let clerks = TestClerks::new(&testbed, name);
-        Config {
+        let cfg = Config {
             clerks,
             controllers: Controllers::new(&testbed),
             traffic: Traffic::watch(&testbed),
             testbed,
             aliases,
-        }
+        };
+        cfg.offer_reader(&cfg, |cfg, key| _ = cfg.clerk().get(key));
+        cfg
     }
 
     pub(crate) fn sleep_ms(&self, ms: u64) {

@@ -409,6 +409,7 @@ impl<N: Node> Cluster<N> {
             if self.inner.run.does(one_in > 0) {
                 self.inner.uneven.add(server);
                 incarnation.set_stalls(one_in, max);
+                self.inner.run.note_stalls();
             }
         }
     }
@@ -429,6 +430,7 @@ impl<N: Node> Cluster<N> {
         if let Some((_, incarnation)) = self.node(server) {
             self.inner.uneven.add(server);
             incarnation.stall_at_release(nth, duration);
+            self.inner.run.note_stalls();
         }
     }
 

@@ -9,6 +9,7 @@
 //! | [`Configurations`] | the members of a group whose members can change |
 //! | [`Events`] | the recorder: numbers the events, keeps the latest ones, and shows each to the oracles |
 //! | [`Cast`], [`Activity`], [`Payload`] | the lab's own names, activities and messages, for readers |
+//! | [`Circumstances`] | the kinds of fault and of protocol event that the run has had |
 //! | [`Origins`] | the lines of the code under test that made calls and saves |
 //! | [`Inspection`] | the servers' own variables, step by step; for readers |
 //! | [`Transcript`] | all events of a service with whole values, commands and snapshots; for readers |
@@ -17,6 +18,7 @@
 //! Recording only observes: it changes neither the schedule nor the clock of a run.
 
 mod cast;
+mod circumstances;
 pub mod cluster_state;
 mod configurations;
 mod content;
@@ -55,6 +57,7 @@ use crate::text;
 pub use crate::__raft_decoder as raft_decoder;
 pub use crate::compat::events::*;
 pub use cast::{Activity, Actor, Cast, Partitioning};
+pub use circumstances::{Circumstance, Circumstances};
 pub use configurations::Configurations;
 pub use content::{
     AppendEntries, AppendEntriesReply, Command, Content, Entry, InstallSnapshot, RequestVote,

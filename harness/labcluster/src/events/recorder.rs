@@ -9,6 +9,7 @@ use labrpc::{AnyMessage, CallId, Kind, Method, Step};
 use labsim::coverage;
 use rustc_hash::FxHashSet;
 
+use super::circumstances::{Circumstance, Circumstances, Tracker};
 use super::cluster_state::{Changes, ClusterState};
 use super::decode_cache::DecodeCache;
 use super::in_flight::{InFlight, Known};
@@ -60,6 +61,7 @@ pub struct Events {
     /// The state of the servers before the first event that is kept.
     before: ClusterState,
     origins: Origins,
+    circumstances: Tracker,
     pub(crate) inspection: Inspection,
     payloads: Payloads,
     /// `None` unless it was asked for, and if it has grown too large.
@@ -186,6 +188,18 @@ impl Events {
         &self.origins
     }
 
+    /// The circumstances of the run up to its failure or its end.
+    pub fn circumstances(&self) -> Circumstances {
+        self.circumstances.seen
+    }
+
+    /// Records a circumstance that no event shows.
+    pub(crate) fn add_circumstance(&mut self, circumstance: Circumstance) {
+        if !self.closed {
+            self.circumstances.seen.add(circumstance);
+        }
+    }
+
     /// The servers' own variables.
     pub fn inspection(&self) -> &Inspection {
         &self.inspection
@@ -270,6 +284,9 @@ impl Events {
         self.inspection.save(save, snapshot);
         if !self.closed {
             self.origins.save(save, state, snapshot);
+            if !snapshot.is_empty() {
+                self.add_circumstance(Circumstance::Snapshot);
+            }
             if let Some(transcript) = &mut self.transcript {
                 transcript.saved(self.next, at, server, state, snapshot);
             }
@@ -462,6 +479,7 @@ impl Events {
         self.origins.mark(self.next);
         self.next += 1;
         self.kept_entries += entries_in(event);
+        self.circumstances.see(event, self.groups.as_ref());
         if let Some(transcript) = &mut self.transcript {
             transcript.see(event, entries_in(event));
             self.transcript.take_if(|transcript| transcript.is_full());

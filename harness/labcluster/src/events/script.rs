@@ -269,6 +269,7 @@ impl Script {
                 ["role", "follower"] => it.role = Some(labnode::Role::Follower),
                 ["votes", count] => it.votes = Some(number(count)),
                 ["timer", "restarted"] => it.election_due = Some(std::time::Instant::now() + self.now),
+                ["timer", "-"] => it.election_due = None,
                 ["snapshot", last] => (it.snapshot_index, it.snapshot_term) = entry(last),
                 ["log", terms] => it.log_terms = list(terms),
                 ["commit", index] => it.commit_index = number(index),

@@ -3,6 +3,7 @@
 use std::panic::{self, AssertUnwindSafe};
 use std::sync::OnceLock;
 use std::thread::{self, ThreadId};
+use std::time::Duration;
 
 use labsim::node::Node;
 use parking_lot::Mutex;
@@ -31,6 +32,13 @@ impl Run {
     /// Ends the run where it is. No server is shut down, so the event log ends with the present state.
     pub fn stop(&self) {
         self.progress(|progress| self.end(progress));
+    }
+
+    /// Stops a thread of a test that was taken over, until the run ends. It is for work that does not wait.
+    pub fn yield_to_player(&self) {
+        if self.is_replaced() {
+            self.sleep(Duration::ZERO);
+        }
     }
 
     /// Starts the new thread if it is due after the event with this number.

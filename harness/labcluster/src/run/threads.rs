@@ -175,7 +175,7 @@ pub fn current_number() -> Option<u64> {
 /// The lab whose solution contains a frame of a [`ThreadDump`], by the name of its folder: `raft` for `start at
 /// /labs/raft/src/raft.rs:1:2`. `None` for frames of libraries, of suites and of the harness.
 pub fn lab_of(frame: &str) -> Option<&str> {
-    const HARNESS: [&str; 9] = [
+    const HARNESS: [&str; 10] = [
         "/labcodec",
         "/labnode",
         "/labrpc",
@@ -184,6 +184,7 @@ pub fn lab_of(frame: &str) -> Option<&str> {
         "/harness/labkit",
         "/harness/labraft",
         "/harness/labreport",
+        "/harness/labrunner",
         "/harness/labswarm",
     ];
     // The paths of libraries have been shortened.

@@ -1,7 +1,7 @@
 //! Checks a key to which a client has appended texts. Each text names the client and its number. All must be
 //! there, each once and in order.
 
-use labtest::{Rule, rules, show};
+use labrunner::{Rule, rules, show};
 
 /// The text that `client` appends as its `number`th, from 0.
 pub fn text(client: usize, number: usize) -> String {

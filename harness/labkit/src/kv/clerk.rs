@@ -1,6 +1,6 @@
 //! [`TestClerk`]: the operations and checks with which tests use a store.
 
-use labtest::{Rule, observe, rules};
+use labrunner::{Rule, observe, rules};
 use linearizability::models::KvInput;
 
 use super::appends;

@@ -63,7 +63,7 @@ fn stored<'a>(op: &'a Operation<KvInput, Text>, last: &mut HashMap<&'a str, &'a 
     StoredOperation { client: op.client, call: op.call, input, key: key.to_owned(), returned }
 }
 
-/// Checks whether the history in a run's evidence is linearizable, for [`labtest::run_reviewed`]. The error says
+/// Checks whether the history in a run's evidence is linearizable, for [`labrunner::run_reviewed`]. The error says
 /// why not.
 pub fn review(evidence: &[u8]) -> Result<(), String> {
     review::check_again::<KvStore>(decode(evidence))

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use labtest::events::Outcome;
+use labrunner::events::Outcome;
 use linearizability::models::{KvInput, KvStore};
 use linearizability::{History, Operation, Pooled, Text, TextPool};
 

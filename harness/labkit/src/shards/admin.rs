@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::sync::Arc;
 
-use labtest::events::Endpoint;
-use labtest::rules;
+use labrunner::events::Endpoint;
+use labrunner::rules;
 
 use super::configurations::{Configuration, Configurations};
 use crate::watchdog::{Pending, Watchdog};

@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use labtest::events::Suspect;
-use labtest::{Rule, Run, count, no_preempt, rules};
+use labrunner::events::Suspect;
+use labrunner::{Rule, Run, count, no_preempt, rules};
 use parking_lot::Mutex;
 
 /// The fields of a configuration that the controller's contract names.

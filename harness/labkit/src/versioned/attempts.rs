@@ -7,8 +7,8 @@
 use std::collections::BTreeMap;
 
 use labrpc::{CallId, Event, Kind, Method, Observer, Step};
-use labtest::events::Endpoint;
-use labtest::observe;
+use labrunner::events::Endpoint;
+use labrunner::observe;
 use parking_lot::Mutex;
 
 use super::PutError;

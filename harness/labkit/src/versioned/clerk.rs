@@ -5,7 +5,7 @@ use std::ops::Deref;
 use std::sync::Arc;
 
 use labrpc::Client;
-use labtest::{Node, Run, TestName, observe, rules};
+use labrunner::{Node, Run, TestName, observe, rules};
 use linearizability::Model;
 
 use super::attempts::Attempts;

@@ -49,7 +49,7 @@ pub(super) fn encode(history: &History<VersionedInput, VersionedOutput>) -> Vec<
     LIMITS.encode(&Vec::from_iter(stored)).unwrap_or_default()
 }
 
-/// Checks whether the history in a run's evidence is linearizable, for [`labtest::run_reviewed`]. The error says
+/// Checks whether the history in a run's evidence is linearizable, for [`labrunner::run_reviewed`]. The error says
 /// why not.
 pub fn review(evidence: &[u8]) -> Result<(), String> {
     review::check_again::<VersionedStore>(decode(evidence))

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::iter::Sum;
 use std::ops::AddAssign;
 
-use labtest::{count, rules};
+use labrunner::{count, rules};
 use rand::seq::IndexedRandom;
 
 use super::{PutError, TestClerk};

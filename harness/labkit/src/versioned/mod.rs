@@ -11,7 +11,7 @@ use std::borrow::Cow;
 
 pub use clerk::{TestClerk, TestClerks};
 pub use evidence::review;
-use labtest::events::Outcome;
+use labrunner::events::Outcome;
 use linearizability::History;
 pub use linearizability::models::{PutError, VersionedInput, VersionedOutput, VersionedStore};
 pub use load::{Tally, keep_writing};

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use labtest::{observe, seconds};
+use labrunner::{observe, seconds};
 use parking_lot::Mutex;
 
 use super::{VersionedInput, VersionedOutput};

@@ -4,7 +4,7 @@
 //! leader.
 
 use labrpc::{Fate, Kind, Notice, Priority};
-use labtest::Node;
+use labrunner::Node;
 
 use super::{PutError, TestClerk};
 use crate::Endpoint;

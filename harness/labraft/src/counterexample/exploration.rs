@@ -7,7 +7,7 @@ use std::ops::Range;
 use std::path::Path;
 
 use labrecord::counterexample::{Counterexample, Fault, Needs};
-use labtest::count;
+use labrunner::count;
 
 use super::moves::Plan;
 use super::recovery::with_decisive_moves;
@@ -115,7 +115,7 @@ fn fault_of_hang(trial: &Outcome) -> Fault {
     let ending = match &trial.finding {
         Some(finding) => {
             let location = finding.places.first().map(|(_, words)| words.clone());
-            [finding.headline.clone()].into_iter().chain(location).collect()
+            finding.headline.lines().take(1).map(str::to_owned).chain(location).collect()
         }
         None => trial.text.lines().map(str::to_owned).collect(),
     };

@@ -34,7 +34,7 @@ use std::io::{self, Write as _};
 
 use labrecord::counterexample::{self, Exploration, Fault, LABS, Nature, Needs, USUAL_WALKS};
 use labrecord::play::Order;
-use labtest::{RunFinding, variable};
+use labrunner::{RunFinding, variable};
 
 use crate::scene::Scene;
 use crate::testbed::Testbed;

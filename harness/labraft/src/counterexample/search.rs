@@ -2,7 +2,7 @@
 //! scenario.
 
 use labrecord::counterexample::{Counterexample, Fault, Nature, Needs};
-use labtest::{RunFinding, count};
+use labrunner::{RunFinding, count};
 
 use super::moves::{MoveKind, Plan, Recipe};
 use super::recovery::with_decisive_moves;
@@ -204,9 +204,12 @@ fn checked_counterexample(
     let is_same = target.has_location_of(finding)
         || target.is_shown_by(finding, &fault) && !target.has_other_caller_than(finding);
     let moves = format!("{} with {} servers", count(walk.statements().len(), "move"), walk.setting.servers);
-    let heading = match is_same {
-        true => format!("the same bug in {moves}:"),
-        false => format!("another bug, which may be the cause, in {moves}:"),
+    let checks = [target.fault, &fault].map(|fault| fault.wrong_step.as_ref().map(|step| &step.check));
+    let heading = match checks {
+        _ if !is_same => format!("also found, another failure in {moves}:"),
+        [Some(own), Some(other)] if own == other => format!("the same wrong action in {moves}:"),
+        _ if symptom(target.finding) == symptom(finding) => format!("the same failure in {moves}:"),
+        _ => format!("a failure at the same location in {moves}:"),
     };
     Some((walk.statements().len(), Counterexample { is_same, text: text(&heading, fault), scenario }))
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use labrecord::counterexample::{self, Fault, Nature, Needs};
 use labrecord::play::{Order, TEST};
-use labtest::{RunFinding, Trial};
+use labrunner::{RunFinding, Trial};
 
 use super::moves::{Move, MoveKind, Plan, RecordedMove};
 
@@ -108,7 +108,7 @@ pub(super) fn in_process(Job { scenario, seed, plan, finds_locations, notes }: J
     let quiet = [("LAB_SEED", "1"), ("LAB_TIMELINE", "never"), ("LAB_LOG", "off"), ("RUST_BACKTRACE", "0")];
     variables.extend(quiet.map(|(name, value)| (name, value.to_owned())));
     if finds_locations {
-        variables.push((labtest::variable::ATTACH_LOG, "1".to_owned()));
+        variables.push((labrunner::variable::ATTACH_LOG, "1".to_owned()));
     }
     let mut trial = Trial::run(TEST, seed, WALL_MAX, variables);
     if finds_locations {

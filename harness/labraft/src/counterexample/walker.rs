@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use labrecord::counterexample;
 use labrpc::{CallId, MessageId};
-use labtest::events::{Events, Number};
+use labrunner::events::{Events, Number};
 use parking_lot::Mutex;
 
 use super::moves::{Address, Move, MoveKind, RecordedMove};
@@ -40,7 +40,7 @@ pub(super) struct Waiting {
 
 impl<'a> Walker<'a> {
     pub(super) fn new(cfg: &'a Testbed, scene: Scene<'a>, notes: Option<&Path>) -> Walker<'a> {
-        let notes = labtest::observe(|| File::create(notes?).ok());
+        let notes = labrunner::observe(|| File::create(notes?).ok());
         let made: Arc<Mutex<Vec<RecordedMove>>> = Arc::default();
         let (run, result) = (cfg.clone(), made.clone());
         cfg.judge_afterwards(move || {
@@ -54,7 +54,7 @@ impl<'a> Walker<'a> {
 
     /// The number of moves so far.
     pub(super) fn moves(&self) -> usize {
-        labtest::observe(|| self.made.lock().len())
+        labrunner::observe(|| self.made.lock().len())
     }
 
     pub(super) fn is_over(&self) -> bool {
@@ -92,7 +92,7 @@ impl<'a> Walker<'a> {
 
     /// Makes a new move. Returns whether it applied.
     pub(super) fn make(&mut self, move_kind: MoveKind) -> bool {
-        let last = labtest::observe(|| self.made.lock().last().map_or(0, |last| last.what.id));
+        let last = labrunner::observe(|| self.made.lock().last().map_or(0, |last| last.what.id));
         self.replay(Move { id: last + 1, deed: move_kind })
     }
 
@@ -102,7 +102,7 @@ impl<'a> Walker<'a> {
             return false;
         };
         let event = self.cfg.events(Events::next);
-        labtest::observe(|| {
+        labrunner::observe(|| {
             self.made.lock().push(RecordedMove {
                 what: Move { id, deed: move_kind },
                 statement: statement.clone(),
@@ -118,7 +118,7 @@ impl<'a> Walker<'a> {
         }
         self.is_over = self.scene.make(&statement).is_err();
         if self.is_over {
-            labtest::observe(|| drop(self.made.lock().pop()));
+            labrunner::observe(|| drop(self.made.lock().pop()));
         }
         self.note_messages(id);
         !self.is_over

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use labrpc::MessageId;
-use labtest::events::{EventKind, Events, Number, Values};
+use labrunner::events::{EventKind, Events, Number, Values};
 use parking_lot::Mutex;
 
 use super::language::Line;
@@ -73,9 +73,9 @@ impl Chronicler {
     }
 
     pub(super) fn move_begins(&self, number: usize, line: &Line, cfg: &Testbed, stage: &Stage) {
-        let moment = Moment { event: cfg.events(Events::next), at: labtest::now() };
+        let moment = Moment { event: cfg.events(Events::next), at: labrunner::now() };
         let messages = stage.messages(|_| Some(())).len();
-        labtest::observe(|| {
+        labrunner::observe(|| {
             let all = &mut self.0.lock().all;
             let cut_links = all.last().map(|last| last.cut_links.clone()).unwrap_or_default();
             all.push(Mark {
@@ -91,7 +91,7 @@ impl Chronicler {
     }
 
     pub(super) fn cut_links_are(&self, links: &[[usize; 2]]) {
-        labtest::observe(|| {
+        labrunner::observe(|| {
             if let Some(mark) = self.0.lock().all.last_mut() {
                 mark.cut_links = links.to_vec();
             }
@@ -99,15 +99,19 @@ impl Chronicler {
     }
 
     pub(super) fn move_acts_on(&self, message: Option<MessageId>) {
-        labtest::observe(|| self.0.lock().all.last_mut().into_iter().for_each(|mark| mark.message = message));
+        labrunner::observe(|| {
+            self.0.lock().all.last_mut().into_iter().for_each(|mark| mark.message = message)
+        });
     }
 
     pub(super) fn move_is_skipped(&self) {
-        labtest::observe(|| self.0.lock().all.last_mut().into_iter().for_each(|mark| mark.is_skipped = true));
+        labrunner::observe(|| {
+            self.0.lock().all.last_mut().into_iter().for_each(|mark| mark.is_skipped = true)
+        });
     }
 
     pub(super) fn commands_are(&self, names: &Names) {
-        labtest::observe(|| self.0.lock().names = names.clone());
+        labrunner::observe(|| self.0.lock().names = names.clone());
     }
 }
 
@@ -226,7 +230,7 @@ fn last_received(events: &Events, server: usize, event: Number) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
-    use labtest::events::script;
+    use labrunner::events::script;
 
     use super::*;
 

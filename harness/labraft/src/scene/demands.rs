@@ -1,7 +1,7 @@
 //! The facts that a scenario demands with `expect` and `must`, and the premises with which those demands lapse.
 
 use labnode::State;
-use labtest::Limit;
+use labrunner::Limit;
 
 use super::Scene;
 use super::language::{Author, Fact, Line};

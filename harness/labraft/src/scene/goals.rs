@@ -1,9 +1,9 @@
 //! The situations that the exercises ask for. They are recognised in the state that the messages show.
 
 use labrecord::narration::Bilingual;
-use labtest::events::cluster_state::{Changes, ClusterState, Peer, Role};
-use labtest::events::{EventKind, Events, Number};
-use labtest::{count, seconds, servers};
+use labrunner::events::cluster_state::{Changes, ClusterState, Peer, Role};
+use labrunner::events::{EventKind, Events, Number};
+use labrunner::{count, seconds, servers};
 
 use super::milestones;
 
@@ -68,7 +68,7 @@ impl Watcher {
             (Situation::Figure8d, Some((index, term, _))) => figure_8d(all, *index, *term),
             (Situation::Figure8e, Some((index, term, _))) => figure_8e(all, *index, *term),
         };
-        let dated = |text| format!("This was the state at {}. {text}", seconds(labtest::now()));
+        let dated = |text| format!("This was the state at {}. {text}", seconds(labrunner::now()));
         self.reached = self.reached.take().or_else(|| found().map(dated));
         let now = milestones::of(situation, &self.state, &self.accepted);
         self.passed.resize(now.len(), false);

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use labrpc::{CallId, Envelope, Field, FieldValue, MessageId};
-use labtest::events::{Content, Endpoint, is_pre_vote};
+use labrunner::events::{Content, Endpoint, is_pre_vote};
 use serde::{Deserialize, Serialize};
 
 use crate::solution::solution;
@@ -137,7 +137,7 @@ impl Message {
             let commands = asked?.commands.clone();
             Some(Message { kind, term, yes, asked_in, prev, last, commands, commit, ..message })
         };
-        match labtest::no_preempt(|| solution().decode(envelope.method, &*decoded)) {
+        match labrunner::no_preempt(|| solution().decode(envelope.method, &*decoded)) {
             Content::RequestVote(args) => {
                 (message.kind, message.term) = (Kind::Vote, args.term);
                 message.last = (args.last_log_index, args.last_log_term);

@@ -1,7 +1,7 @@
 //! The stages on the way to the goal of an exercise, by which its page shows the progress.
 
 use labrecord::narration::Bilingual;
-use labtest::events::cluster_state::{ClusterState, Peer, Role};
+use labrunner::events::cluster_state::{ClusterState, Peer, Role};
 
 use super::goals::{Situation, term_at};
 use super::sentences::both;

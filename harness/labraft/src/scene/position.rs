@@ -2,8 +2,8 @@
 
 use labrecord::play::{Goal, Position, Waiting};
 use labrpc::MessageId;
-use labtest::events::cluster_state::ClusterState;
-use labtest::events::{Content, EventKind, Events};
+use labrunner::events::cluster_state::ClusterState;
+use labrunner::events::{Content, EventKind, Events};
 use litemap::LiteMap;
 
 use super::Scene;
@@ -24,7 +24,7 @@ impl Scene<'_> {
         let (table, contents) = self.cfg.events(|events| {
             // The table would leave out the columns for which there has been no message yet.
             let state = ClusterState { reads: true, applies: true, ..events.picture() };
-            (labtest::table_with_variables(&state, &[], events.inspection()), contents(events))
+            (labrunner::table_with_variables(&state, &[], events.inspection()), contents(events))
         });
         let messages = held.iter().enumerate().map(|(at, message)| {
             let words = self.numbered(words_for(message, &self.names), &held[..at]);
@@ -33,12 +33,12 @@ impl Scene<'_> {
         });
         if let Some((_, situation)) = self.goal_line() {
             let milestones = || self.goal.milestones(situation);
-            labtest::observe(|| self.cfg.attached(|attached| attached.narration.milestones = milestones()));
+            labrunner::observe(|| self.cfg.attached(|attached| attached.narration.milestones = milestones()));
         }
         let reached = self.goal.reached.clone();
         Position {
             is_paused: self.scenario.is_paused(),
-            servers: format!("at {}\n{table}", labtest::seconds(self.cfg.elapsed())),
+            servers: format!("at {}\n{table}", labrunner::seconds(self.cfg.elapsed())),
             messages: messages.collect(),
             goal: self.goal_line().map(|(line, _)| Goal { task: line.objection.clone(), reached }),
         }

@@ -125,7 +125,7 @@ fn election(beats: &[Beat]) -> Option<Sentence> {
         }
         if is_leader {
             let votes = if voters.len() == 1 { "vote" } else { "votes" };
-            let english = labtest::servers(&voters);
+            let english = labrunner::servers(&voters);
             let chinese = Vec::from_iter(voters.iter().map(ToString::to_string)).join("、");
             let text = both!(
                 "server {candidate} times out, and wins term {term} with the {votes} of {english}",

@@ -5,7 +5,7 @@
 //! service, and may drop the commands that are not committed yet.
 
 use labnode::State;
-use labtest::Violation;
+use labrunner::Violation;
 use litemap::LiteMap;
 
 /// The leaders and terms that servers have reported. A method that finds a broken rule returns the violation.

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use labnode::Start;
 use labrpc::{Fate, Kind, Notice, Priority};
-use labtest::events::Endpoint;
-use labtest::{Violation, rules, servers};
+use labrunner::events::Endpoint;
+use labrunner::{Violation, rules, servers};
 
 use super::{Net, SNAPSHOT_INTERVAL, Testbed};
 use crate::limits::{CATCH_UP, ELECT};

@@ -5,7 +5,7 @@
 
 use crossbeam_channel::Receiver;
 use labnode::{ApplyMsg, State};
-use labtest::{FreshCluster, Node, rules};
+use labrunner::{FreshCluster, Node, rules};
 
 use super::Testbed;
 use crate::limits::{ELECT, RESPONSE};

@@ -11,7 +11,7 @@ use crate::sort;
 /// Source folders of the harness. In a backtrace, everything below the harness function that calls the code under test
 /// belongs to the harness.
 const HARNESS: [&str; 4] =
-    ["labrpc/src/", "harness/labreport/src/", "harness/labtest/src/", "harness/labcluster/src/"];
+    ["labrpc/src/", "harness/labreport/src/", "harness/labrunner/src/", "harness/labcluster/src/"];
 
 /// Takes a frame, or its name or location. This crate is built without line tables, so its frames have only a name.
 fn is_harness(frame: &str) -> bool {
@@ -253,7 +253,7 @@ mod tests {
             &format!("recv at {here}/labrpc/src/job.rs:3:4"),
             &format!("wait at {here}/labrpc/src/call.rs:5:6"),
             &format!("elect at {here}/raft/src/raft.rs:128:45"),
-            &format!("run at {here}/harness/labtest/src/job.rs:32:59"),
+            &format!("run at {here}/harness/labrunner/src/job.rs:32:59"),
         ]));
         let expected = [
             "recv at crossbeam-channel-0.5.15/src/channel.rs:1:2",
@@ -262,7 +262,7 @@ mod tests {
         ];
         assert_eq!(shown, thread(&expected));
         // If only the harness waits, its function is all there is to show.
-        assert_eq!(of_thread(&thread(&["wait at /x/harness/labtest/src/run.rs:1:2"])).stack.len(), 1);
+        assert_eq!(of_thread(&thread(&["wait at /x/harness/labrunner/src/run.rs:1:2"])).stack.len(), 1);
     }
 
     #[test]

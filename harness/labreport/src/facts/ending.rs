@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use labcluster::events::Endpoint;
+use labcluster::out_of_line::Acquire;
 use labcluster::rule::Violation;
 use labcluster::run::{Failure, Run};
 use labsim::ThreadDump;
@@ -20,8 +21,8 @@ pub(crate) fn of_end(ended: &labsim::RunFailure, at: Duration) -> Failure {
 /// recorded an event.
 pub(crate) fn record(run: &Run, report: &labsim::RunReport<String>) -> Option<Violation> {
     let ended = report.result.as_ref().err()?;
-    let progress = run.lock_after_end(&run.shared.progress)?;
-    let events = run.lock_after_end(&run.shared.events)?;
+    let progress = run.shared.progress.after_end(run)?;
+    let events = run.shared.events.after_end(run)?;
     let about = |failure: &Failure| {
         let About { servers, .. } = About::of(failure, &events);
         Violation { servers, text: failure.text(), ..failure.objection.clone() }

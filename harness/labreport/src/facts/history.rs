@@ -245,11 +245,6 @@ impl<'a> History<'a> {
         self.groups.is_some()
     }
 
-    /// Whether two servers belong to the same Raft group.
-    pub(crate) fn are_peers(&self, one: usize, other: usize) -> bool {
-        self.groups.as_ref().is_none_or(|groups| groups.id_of(one) == groups.id_of(other))
-    }
-
     /// The events in which a server starts or restarts, the earliest first.
     pub(crate) fn starts(&self, server: usize) -> impl DoubleEndedIterator<Item = &'a Event> {
         let is_it = move |event: &&Event| matches!(event.what, EventKind::Start { life, .. } if life.server == server);
@@ -303,16 +298,6 @@ impl<'a> History<'a> {
         };
         let end = self.events.iter().find(|event| event.number > election.begun.number && ends_it(event))?;
         Some(Moment { number: end.number, at: end.at })
-    }
-
-    /// The candidate that a server voted for in a term, as far as messages show it.
-    pub(crate) fn vote(&self, server: usize, term: u64) -> Option<usize> {
-        let itself = self.elections.iter().find(|it| (it.server, it.term) == (server, term));
-        let given = |call: &&Call<'_>| {
-            call.to == server
-                && call.asked_vote().is_some_and(|(asked, granted)| asked.term == term && granted)
-        };
-        itself.map(|it| it.server).or_else(|| Some(self.calls.iter().find(given)?.from))
     }
 }
 

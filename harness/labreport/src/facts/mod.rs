@@ -6,6 +6,7 @@ pub(crate) mod action;
 pub(crate) mod backtrace;
 pub(crate) mod basis;
 pub(crate) mod causal_messages;
+pub(crate) mod contrast;
 pub(crate) mod ending;
 pub(crate) mod failure_scope;
 pub(crate) mod history;

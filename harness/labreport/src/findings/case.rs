@@ -9,15 +9,13 @@ use labcluster::run::{Busy, Failure, SlowCall};
 
 use super::finding::{Finding, Origin};
 use super::requests::Inquiry;
-use crate::facts::history::{Call, Election, History};
+use crate::facts::history::{Election, History};
 use crate::facts::stuck::Stuck;
 
 /// How far back a finder looks for the reason why a run makes no progress.
 pub(crate) const RECENT: Duration = Duration::from_secs(10);
 /// How often a pattern must repeat before a finder reports it.
 pub(crate) const OFTEN: usize = 5;
-/// How many elections must show a pattern before a finder reports it.
-pub(crate) const ELECTIONS: usize = 2;
 /// A handler that has not returned for this long hangs, and a loop that has paused for this long has ended.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(2);
 /// How long a server may take to act on a message.
@@ -85,12 +83,6 @@ impl<'a> Case<'a> {
 
     pub(crate) fn since(&self) -> Duration {
         self.at.saturating_sub(RECENT)
-    }
-
-    /// The recent RPCs between servers.
-    pub(crate) fn calls(&self) -> impl DoubleEndedIterator<Item = &'a Call<'a>> + use<'a> {
-        let since = self.since();
-        self.history.calls.iter().filter(move |call| call.sent.at >= since)
     }
 
     /// The recent elections.

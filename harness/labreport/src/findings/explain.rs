@@ -1,5 +1,6 @@
 //! Completes a failure at the moment at which it happens: its cause, and the events that show it.
 
+use labcluster::out_of_line::Acquire;
 use labcluster::run::Run;
 
 use super::case::Case;
@@ -14,12 +15,13 @@ use crate::facts::relevant_events;
 pub fn explain(run: &Run) {
     labsim::observe(|| {
         let busy = run.busiest();
-        let mut progress = run.shared.progress.lock();
+        let mut progress = run.shared.progress.acquire();
         let Some(failure) = &mut progress.failure else { return };
-        let (slow, stalls) =
-            run.lives(|lives| (lives.slow.clone(), lives.all.iter().any(|life| life.stalls())));
-        run.attached(|attached| attached.has_stalls = stalls);
-        let events = run.shared.events.lock();
+        let lives = run.shared.lives.acquire();
+        let (slow, stalls) = (lives.slow.clone(), lives.all.iter().any(|life| life.stalls()));
+        drop(lives);
+        run.shared.attached.acquire().has_stalls = stalls;
+        let events = run.shared.events.acquire();
         unasked_entry::explain(failure, &events);
         let found = History::with(&events, |history| {
             cause(&Case { slow: &slow, busy, stalls, ..Case::of(failure, &events, history) })

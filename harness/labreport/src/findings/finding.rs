@@ -9,6 +9,7 @@ use labcluster::text::seconds;
 
 use crate::facts::action::{Action, Trigger};
 use crate::facts::requests::life::Life;
+use crate::facts::requests::new_reads::NewReads;
 use crate::facts::variable::Variable;
 
 /// For how many events lines are recorded after a message arrives, and before one is sent. Each takes about 0.3 ms.
@@ -31,6 +32,8 @@ pub(crate) struct Finding {
     pub(crate) origin: Origin,
     /// Whether the run shows that the origin's inputs were right. If not, the origin is only where the bug showed.
     pub(crate) has_right_inputs: bool,
+    /// Whether the run shows that the failure follows from it. If not, the report only says that it was also found.
+    pub(crate) is_linked: bool,
     /// The last event in which the server was seen right in this matter. Its later actions are suspects too.
     pub(crate) last_right: Option<Number>,
     /// Those actions in one line, which is in the evidence too.
@@ -42,6 +45,8 @@ pub(crate) struct Finding {
     pub(crate) step: Option<RejectedStep>,
     /// The way of the request, if the finding is about one. Its lines are in the evidence.
     pub(crate) life: Option<Life>,
+    /// Experiments that would give a better finding.
+    pub(crate) experiment: Option<NewReads>,
 }
 
 /// The parts of a wrong step that do not depend on the run in which it was found.
@@ -85,8 +90,6 @@ pub(crate) enum Link {
     Announced,
     Applied,
     Answered,
-    /// The caller of another group must go on after the answer.
-    ActedOn,
 }
 
 /// The code that a fact points to.
@@ -187,7 +190,6 @@ impl Link {
             Link::Announced => "announced",
             Link::Applied => "applied",
             Link::Answered => "answered",
-            Link::ActedOn => "acted on",
         }
     }
 }
@@ -202,7 +204,7 @@ impl Finding {
     ) -> Finding {
         let event = origin.next_event();
         let name = name.to_owned();
-        let (evidence, rule, last_right, suspects, overdue, step, life) = Default::default();
+        let (evidence, rule, last_right, suspects, overdue, step, life, experiment) = Default::default();
         let has_right_inputs = matches!(kind, Kind::WrongStep | Kind::HeldLock | Kind::SharedThread);
         Finding {
             kind,
@@ -214,11 +216,14 @@ impl Finding {
             rule,
             origin,
             has_right_inputs,
+            // The other kinds are found by starting from the failure.
+            is_linked: !has_right_inputs,
             last_right,
             suspects,
             overdue,
             step,
             life,
+            experiment,
         }
     }
 
@@ -258,6 +263,7 @@ impl Finding {
         Finding {
             event: event.number + 1,
             evidence: vec![paper.to_owned()],
+            is_linked: self.is_linked,
             // A counterexample is still recognised by the check that has failed.
             step: self.step.as_ref().map(|step| RejectedStep {
                 check: step.check,

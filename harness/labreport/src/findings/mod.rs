@@ -1,8 +1,8 @@
 //! Finds the mistake behind a failure. A check sees only the final symptom.
 //!
-//! Each [`Finder`](finder::Finder) is a row of one [`table`], and returns a [`Finding`]. It states what the run proves,
-//! and the rule that then applies. It never guesses: the usual causes are on the rule's page. It reads events and
-//! variables, and no code: [`places`](crate::locations) turns the origin of a finding into lines.
+//! Each [`Finder`](finder::Finder) is a row of one [`table`], and returns a [`Finding`]. It states what the run shows,
+//! and infers no hidden state and no motive: the usual causes are on the rule's page. It reads events and variables,
+//! and no code: [`locations`](crate::locations) turns the origin of a finding into lines.
 //!
 //! A failure gets up to three findings. The first two may be the same.
 //!

@@ -18,6 +18,7 @@ use super::{provenance, table};
 use crate::facts::history::History;
 use crate::facts::message_text;
 use crate::facts::requests::Requests;
+use crate::facts::requests::new_reads::NewReads;
 use crate::facts::stuck::Stuck;
 
 /// The best findings of a run.
@@ -49,6 +50,7 @@ impl Findings {
         stuck: &Stuck,
         is_strict: bool,
         demanded: Option<&str>,
+        new_reads: Option<&NewReads>,
     ) -> Findings {
         let (wrong_step, fault) = match wrong_step::first(events, failure, is_strict, demanded) {
             Ok(found) => (found, None),
@@ -57,8 +59,9 @@ impl Findings {
         let suspected = failure.map(|failure| suspected_operations(failure, events));
         let is_followed = !is_strict && suspected.as_ref().is_none_or(|suspected| !suspected.is_empty());
         let requests = is_followed.then(|| Requests::of(events)).flatten();
-        let inquiries =
-            requests.as_ref().map_or_else(Vec::new, |requests| Inquiry::all(requests, suspected.as_deref()));
+        let inquiries = requests
+            .as_ref()
+            .map_or_else(Vec::new, |requests| Inquiry::all(requests, suspected.as_deref(), new_reads));
         let Some(failure) = failure else {
             let lead = lead_of_passed_run(wrong_step, events, &inquiries);
             return Findings { lead, fault, ..Findings::default() };
@@ -133,9 +136,11 @@ impl Findings {
         true
     }
 
-    /// The rule whose step of the guide the report cites, unless it is the failure's own.
+    /// The rule that a wrong action has broken. A stuck link or a repeated behaviour may follow from a mistake in any
+    /// step of the guide, so neither gives one.
     pub(crate) fn rule(&self) -> Option<&'static Rule> {
-        self.first().into_iter().chain(&self.lead).chain(&self.cause).find_map(|finding| finding.rule)
+        let is_action = |finding: &&Finding| !matches!(finding.kind, Kind::StuckLink(_) | Kind::Cause);
+        self.first().into_iter().chain(&self.lead).filter(is_action).find_map(|finding| finding.rule)
     }
 }
 
@@ -189,6 +194,7 @@ mod tests {
     use labcluster::events::script::{self, Script};
 
     use super::*;
+    use crate::facts::requests::new_reads::NewRead;
 
     /// The question is `? RULE [server 1] [index 2] [term 3] [since 9] [until 12]`, where the last two are events that
     /// the failure cites. The answer has the name of the cause's finder, the lead with its origin, and the rule that
@@ -203,11 +209,12 @@ mod tests {
         violation.evidence.extend(value("since").into_iter().chain(value("until")));
         let stored = History::with(events, |history| cause(&Case::of(&failure, events, history)));
         stored.into_iter().for_each(|cause| failure.explain(cause));
-        let findings = Findings::of(events, Some(&failure), &Stuck::default(), false, None);
+        let findings = Findings::of(events, Some(&failure), &Stuck::default(), false, None, None);
         let mut lines = Vec::from_iter(failure.diagnosis.map(|name| format!("cause: {name}")));
         lines.extend(findings.fault.clone());
         if let Some(lead) = &findings.lead {
-            lines.extend(lead.headline());
+            let also = if lead.is_linked { "" } else { "also found: " };
+            lines.extend(lead.headline().map(|headline| format!("{also}{headline}")));
             let part = if lead.has_right_inputs { "caused by" } else { "showed in" };
             let machine = lead.server.map(|server| format!(" on server {server}")).unwrap_or_default();
             lines.push(format!("{part}: {}{machine}", origin(&lead.origin)));
@@ -231,11 +238,26 @@ mod tests {
         }
     }
 
+    /// The results of experiments on a store that lacks the write only at the wrong answer. The question may say that
+    /// it is `whole` there, that it `never` had the write, or that it is `silent`. The last server to reply answers.
+    fn new_reads(mut reads: NewReads, question: &str, script: &Script) -> NewReads {
+        let operations = History::of(script.recorder.before(), script.recorder.kept()).operations;
+        let server =
+            operations.iter().rev().find_map(|operation| operation.answer()).expect("an answer").server;
+        while let Some(event) = reads.next() {
+            let has_write =
+                question.contains("whole") || reads.at_answer().is_some() && !question.contains("never");
+            reads =
+                reads.with((!question.contains("silent")).then_some(NewRead { event, has_write, server }));
+        }
+        reads
+    }
+
     /// The question is `? read`, `? last` or `? hang`: the failure is about the last read, the last operation, or one
     /// that has not returned. After `? passed` nothing has failed. The answer is the lead, with its owner and its step.
     /// With the word `life`, it also has the lead's evidence, and the labels and calls for the timeline.
     fn followed(script: &Script, question: &str) -> String {
-        let (events, kind) = (&script.recorder, question.trim_end_matches(" life"));
+        let (events, kind) = (&script.recorder, question.split(' ').next().expect("a word"));
         let mut failure = Failure::new("it is wrong", script.events.last().expect("an event").at);
         let operations = History::of(events.before(), events.kept()).operations;
         let suspected = operations.iter().rfind(|operation| match kind {
@@ -247,9 +269,21 @@ mod tests {
             Some(operation) => failure.objection.core = vec![operation.asked.number],
             None => failure.objection.rule = Some(&rules::CLERKS_ANSWERED),
         }
-        let findings =
-            Findings::of(events, (kind != "passed").then_some(&failure), &Stuck::default(), false, None);
-        let Some(lead) = findings.lead else { return String::new() };
+        let lead_with = |reads: Option<&NewReads>| {
+            Findings::of(
+                events,
+                (kind != "passed").then_some(&failure),
+                &Stuck::default(),
+                false,
+                None,
+                reads,
+            )
+            .lead
+        };
+        let Some(mut lead) = lead_with(None) else { return String::new() };
+        if let Some(plan) = lead.experiment.clone() {
+            lead = lead_with(Some(&new_reads(plan, question, script))).expect("a lead after the experiments");
+        }
         let Some(life) = &lead.life else {
             return format!("no request is followed: {}; {}", lead.text, origin(&lead.origin));
         };
@@ -265,7 +299,8 @@ mod tests {
             format!("{}: {part} {owner} on {machine}, step {}", lead.name, lead.rule.expect("a rule").id);
         let labels = life.labels.iter().map(|(event, text)| format!("label of event {event}: {text}"));
         let calls = format!("calls: {:?}", Vec::from_iter(life.calls.iter().map(|call| call.0)));
-        let evidence = lead.evidence.into_iter().chain(labels).chain([calls]).filter(|_| kind != question);
+        let evidence =
+            lead.evidence.into_iter().chain(labels).chain([calls]).filter(|_| question.ends_with(" life"));
         Vec::from_iter([lead.text, summary].into_iter().chain(evidence)).join("\n")
     }
 

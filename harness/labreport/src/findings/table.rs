@@ -3,9 +3,9 @@
 use super::case::Case;
 use super::finder::{Finder, Rank};
 use super::finding::Finding;
-use super::raft::{decision, elections, heartbeats, links, log, races, replication, snapshots};
+use super::raft::{decision, elections, heartbeats, links, log, snapshots};
 use super::requests::{answers, lost_write, progress, reads, second_copy};
-use super::services::{calls, clients, shards, suspect};
+use super::services::{calls, clients, suspect};
 use super::steps::wrong_step;
 use super::threads::{blocker, slow_code};
 use crate::sort;
@@ -17,36 +17,19 @@ pub(super) const FINDERS: &[&Finder] = &[
     &slow_code::SLOW_CALL,
     &slow_code::BUSY_LOOP,
     &heartbeats::CUSTOM_CALL,
-    // The leader's reaction to rejections and losses comes before the followers' reaction to the leader.
-    &replication::REFUSED_AGAIN,
-    &replication::SLOW_SEARCH,
-    &replication::SNAPSHOT_NOT_REPEATED,
-    &replication::NOT_REPEATED,
-    &replication::SAME_SNAPSHOT,
-    &elections::STALE_CANDIDATE,
     &elections::ONE_BY_ONE,
     &elections::RIVALS,
-    &elections::KEPT_VOTES,
     &elections::IDLE,
     &links::STUCK_LINK,
     &links::FIRST_MISSING,
     &log::WRONG_COMMAND,
-    &log::EARLY_COMMIT,
     &snapshots::SNAPSHOT_NOT_APPLIED,
-    &snapshots::SNAPSHOT_OVERTAKEN,
     &snapshots::SNAPSHOT_MISLABELLED,
     &snapshots::LOST_BY_SNAPSHOT,
     &log::LOST_AFTER_ANSWER,
-    &races::SHIFTED_ENTRIES,
-    &races::DEPOSED_DURING_CALL,
-    &log::OWN_ENTRY_LOST,
-    &snapshots::WRONG_END_OF_SNAPSHOT,
-    &replication::EARLIER_ANSWER_COUNTED,
-    &replication::UNSENT_ENTRIES_COUNTED,
     &decision::DECISION,
     &slow_code::SLOW_CALL_BEFORE_PANIC,
     &slow_code::SLOW_CALL_OVER_BUDGET,
-    &replication::MANY_HEARTBEATS,
     // The failure of a service may follow from one of Raft.
     &answers::UNCOMMITTED,
     &answers::DOUBT_IGNORED,
@@ -61,12 +44,9 @@ pub(super) const FINDERS: &[&Finder] = &[
     &progress::NOT_REDIRECTED,
     &progress::NO_TIME_LIMIT,
     &progress::NOT_HANDED_OVER,
-    &calls::LEFT_BEHIND,
     &clients::MISSES_LEADER,
     &calls::UNANSWERED,
     &clients::NO_RESULT,
-    &shards::NO_LEADER,
-    &shards::NOT_REPEATED,
     &suspect::WAITING_SUSPECT,
     &calls::WRONG_RESULT,
 ];
@@ -144,6 +124,5 @@ mod tests {
     #[test]
     fn causes_of_wrong_logs_are_named() {
         script::check("log.txt", said);
-        script::check("races.txt", said);
     }
 }

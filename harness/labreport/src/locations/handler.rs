@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use labcluster::events::EventKind;
+use labcluster::out_of_line::Acquire;
 use labcluster::run::Run;
 use labrpc::Step;
 
@@ -13,7 +14,7 @@ use super::sources::Sources;
 /// out if the files directly in the tested lab's `src` do not have it.
 pub fn last_handler(run: &Run, client: &str) -> Option<String> {
     labsim::observe(|| {
-        let method = run.shared.events.lock().kept().rev().find_map(|event| {
+        let method = run.shared.events.acquire().kept().rev().find_map(|event| {
             let EventKind::Message(message) = &event.what else { return None };
             let is_its = message.is_reply && message.stranger.as_deref() == Some(client);
             (is_its && message.step == Step::Delivered).then_some(message.method)

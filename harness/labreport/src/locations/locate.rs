@@ -339,11 +339,16 @@ impl<'a> Execution<'a> {
         }
     }
 
-    /// Only the student's code can read its disk, so either of these may lose a value.
+    /// Only the student's code can read its disk, so the save, the restore or the rest of `new` may lose a value.
     fn save_and_restore(&self, save: labcluster::events::Place) -> Vec<Found> {
         let sources = &self.recording.sources;
         let saved = sources.known_line(&save.to_string()).map(|line| Found::observed(line, "wrote the disk"));
         let decodes = sources.functions.iter().find_map(|it| sources.find(it, "labcodec::decode"));
-        saved.into_iter().chain(decodes.map(|line| Found::guessed(line, "reads the disk"))).collect()
+        let new = sources.contract("new").map(|line| Found::inferred(line, "had returned without the value"));
+        saved
+            .into_iter()
+            .chain(decodes.map(|line| Found::guessed(line, "reads the disk")))
+            .chain(new)
+            .collect()
     }
 }

@@ -6,6 +6,7 @@
 //! |---|---|---|
 //! | first | events | a panic, a thread that hangs, or a finding from the messages |
 //! | second | the variables of servers that show them, or the transcript of a service | the first wrong action |
+//! | further ones | for a read that lacks a write: whether a new clerk lacks it too | whether the store has lost it, and when |
 //! | last | the lines of that one step | the line that wrote the value, or the function that handled the message |
 //!
 //! `recording` works during the run, `sources` reads the code, and `locate` and `stages` join them.
@@ -24,6 +25,7 @@ use std::path::Path;
 
 use labcluster::events::{Events, Number, Saved};
 use labcluster::oracles::rules;
+use labcluster::out_of_line::Acquire;
 use labcluster::run::{Failure, Run};
 use labsim::ThreadDump;
 use labsim::coverage::{self, Line};
@@ -38,6 +40,7 @@ use locate::{Execution, Found, has_timer};
 pub(crate) use location::{Call, CodeLocation};
 pub(crate) use moves::ExecutedCode;
 use recording::Recording;
+pub(crate) use recording::conclusion;
 pub use recording::{attach, begin, finish};
 use request::{Request, Variables};
 use stops::{lines_of, stops};
@@ -77,7 +80,7 @@ pub(crate) struct Locations {
 impl Locations {
     pub(crate) fn of(run: &Run, report: &labsim::RunReport<String>, stuck: &Stuck) -> Locations {
         let (mut locations, mut recording) = (Locations::default(), Recording::take());
-        let (progress, variables) = (run.lock_after_end(&run.shared.progress), recording.request.variables);
+        let (progress, variables) = (run.shared.progress.after_end(run), recording.request.variables);
         let failure = progress.as_ref().and_then(|it| it.failure.as_ref());
         let is_unwritten = failure.is_some_and(|it| it.objection.headline().contains("not yet implemented"));
         let mut stops =
@@ -85,10 +88,11 @@ impl Locations {
         let panicked = failure.and_then(|it| recording.sources.line_at(it.objection.place.as_deref()?));
         let needs_variables = variables == Variables::Read || recording.scenario.check.is_some();
         let is_wanted = !is_unwritten && (failure.is_some() || needs_variables);
-        if let Some(events) = run.lock_after_end(&run.shared.events).filter(|_| is_wanted) {
+        if let Some(events) = run.shared.events.after_end(run).filter(|_| is_wanted) {
             let is_strict = !stops.is_empty() || failure.map_or(recording.setting != "always", is_of_lock);
-            let findings =
-                Findings::of(&events, failure, stuck, is_strict, recording.scenario.check.as_deref());
+            let (check, new_reads) =
+                (recording.scenario.check.as_deref(), recording.request.new_reads.clone());
+            let findings = Findings::of(&events, failure, stuck, is_strict, check, new_reads.as_ref());
             let (lead, fault) = (findings.lead.as_ref(), findings.fault.clone());
             let fault = fault.or((variables == Variables::Disturbing).then(|| DISTURBS.to_owned()));
             locations.fault =
@@ -104,7 +108,10 @@ impl Locations {
                 _ if variables == Variables::Unread && (is_offered || has_requests()) => {
                     Request { variables: Variables::Read, ..Request::default() }
                 }
-                Some(lead) => Request { variables, ..locate::request(lead, &events) },
+                Some(Finding { experiment: Some(plan), .. }) if new_reads.is_none() && run.has_reader() => {
+                    Request { variables, new_reads: Some(plan.clone()), ..Request::default() }
+                }
+                Some(lead) => Request { variables, new_reads, ..locate::request(lead, &events) },
                 None if panicked.is_some() => {
                     Request { variables, lines: events.next()..events.next() + 1, ..Request::default() }
                 }
@@ -135,7 +142,7 @@ impl Locations {
             (locations.findings, locations.is_long) = (findings, events.get(0).is_none());
         }
         if let Some(coverage) = recording.follows_moves().then(coverage::result).and_then(Result::ok) {
-            let attached = run.lock_after_end(&run.shared.attached);
+            let attached = run.shared.attached.after_end(run);
             let made = attached.as_ref().map_or(&[][..], |attached| &attached.narration.moves);
             locations.executed = moves::executed(made, &coverage, &recording.sources);
         }
@@ -239,6 +246,11 @@ impl Locations {
             .filter(|first| matches!(first.kind, Kind::WrongStep | Kind::HeldLock | Kind::SharedThread))
     }
 
+    /// Whether the run shows that the failure follows from the [`root`](Locations::root), if there is one.
+    pub(crate) fn is_linked(&self) -> bool {
+        self.root().is_none_or(|root| root.is_linked)
+    }
+
     /// Whether the first location is the cause of the failure, and not only where it showed.
     pub(crate) fn names_cause(&self) -> bool {
         let finding = self.findings.lead.as_ref().or(self.findings.first());
@@ -266,12 +278,10 @@ impl Locations {
             finding.is_root = self.root().is_some();
         }
         let key = self.key.as_ref().unwrap_or(&finding.symptom);
-        let part = if self.names_cause() {
-            "caused"
-        } else if self.is_restart() {
-            "perhaps caused"
-        } else {
-            "showed"
+        let part = match (self.is_linked(), self.names_cause()) {
+            (false, _) => "also found",
+            (true, true) => "caused",
+            (true, false) => "showed",
         };
         let entry = |location: &CodeLocation| {
             (key.clone(), format!("{part} at {} in `{}`", location.at, location.function))
@@ -280,8 +290,13 @@ impl Locations {
         let Some(next) = &self.next else { return };
         finding.repeat_with = Some(next.to_string());
         let inspects = *next == Request { variables: Variables::Read, ..Request::default() };
-        let without = Request { variables: Variables::Disturbing, ..Request::default() };
-        finding.fallback = inspects.then(|| without.to_string());
+        let without = match &next.new_reads {
+            Some(reads) if reads.next().is_some() => {
+                Some(Request { new_reads: Some(reads.clone().with(None)), ..next.clone() })
+            }
+            _ => inspects.then(|| Request { variables: Variables::Disturbing, ..Request::default() }),
+        };
+        finding.fallback = without.map(|request| request.to_string());
         finding.is_provisional = inspects && !self.is_long;
     }
 }

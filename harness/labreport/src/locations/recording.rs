@@ -1,11 +1,11 @@
 //! Records what a [`Request`] asks for, while a failed run is repeated.
 
-use std::sync::Mutex;
 use std::thread::ThreadId;
 use std::time::Duration;
 use std::{env, thread};
 
 use labcluster::events::Endpoint;
+use labcluster::out_of_line::{Acquire, Slot};
 use labcluster::run::Run;
 use labrecord::play::{Beginning, Order};
 use labsim::ThreadDump;
@@ -25,7 +25,7 @@ const LAST_STEP: Duration = Duration::from_millis(1);
 const MOVES_EVENTS_MAX: u64 = 1000;
 
 /// Only observers lock it during the run.
-static RECORDING: Mutex<Option<Recording>> = Mutex::new(None);
+static RECORDING: Slot = Slot::new(None);
 
 pub(super) struct Recording {
     pub(super) request: Request,
@@ -45,7 +45,7 @@ pub(super) struct Recording {
 }
 
 fn with<T>(f: impl FnOnce(&mut Recording) -> Option<T>) -> Option<T> {
-    labsim::observe(|| f(RECORDING.try_lock().ok()?.as_mut()?))
+    labsim::observe(|| f(RECORDING.try_acquire()?.as_mut()?.downcast_mut()?))
 }
 
 /// Prepares the record. Call it before the run.
@@ -59,9 +59,7 @@ pub fn begin() {
             coverage::follow(&mut wanted, first..request.lines.end, |lines| _ = with(|it| it.look(lines)))
                 .err();
     }
-    if let Ok(mut slot) = RECORDING.lock() {
-        *slot = Some(recording);
-    }
+    *RECORDING.acquire() = Some(Box::new(recording));
 }
 
 /// Call it at the start of the run.
@@ -71,7 +69,10 @@ pub fn attach(run: &Run) {
         let is_read = it.request.variables == Variables::Read;
         // A run in real time cannot be repeated, and its messages are few.
         if is_read || !labsim::is_simulated() {
-            run.shared.events.lock().transcribe();
+            run.shared.events.acquire().transcribe();
+        }
+        if let Some(reads) = &it.request.new_reads {
+            reads.next().into_iter().for_each(|event| run.read_anew(event, reads.write));
         }
         is_read.then(|| run.inspect())
     });
@@ -82,10 +83,18 @@ pub fn finish(run: &Run) {
     thread::sleep(LAST_STEP);
     run.end_inspection();
     with(|it| {
-        let (server, lives) = (it.request.threads?, run.shared.lives.try_lock()?);
+        let (server, lives) = (it.request.threads?, run.shared.lives.try_acquire()?);
         it.threads = lives.all.iter().rfind(|life| life.server() == server)?.node().threads();
         Some(())
     });
+}
+
+/// If the run was an experiment, returns the request for the next one, with its result. Call it when the run is over.
+pub(crate) fn conclusion(run: &Run) -> Option<String> {
+    let request = with(|recording| Some(recording.request.clone()))?;
+    let reads = request.new_reads.clone().filter(|reads| reads.next().is_some())?;
+    let result = run.shared.events.after_end(run).and_then(|events| reads.result_in(&events));
+    Some(Request { new_reads: Some(reads.with(result)), ..request }.to_string())
 }
 
 impl Recording {
@@ -136,7 +145,8 @@ impl Recording {
 
     /// The record, once the run is over.
     pub(super) fn take() -> Recording {
-        RECORDING.try_lock().ok().and_then(|mut it| it.take()).unwrap_or_else(Recording::new)
+        let recording = RECORDING.try_acquire().and_then(|mut slot| slot.take()?.downcast().ok());
+        recording.map_or_else(Recording::new, |recording| *recording)
     }
 
     /// Called before a thread runs these lines. If the variable has its value now, the previous line has written it.
@@ -152,7 +162,7 @@ impl Recording {
             self.saves_before_write = Some(self.saves);
         } else {
             self.path.extend(lines.iter().map(|line| (thread::current().id(), *line)));
-            self.saves = run.shared.events.try_lock()?.inspection().saves_in_step(watch.server);
+            self.saves = run.shared.events.try_acquire()?.inspection().saves_in_step(watch.server);
         }
         Some(())
     }

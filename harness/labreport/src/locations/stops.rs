@@ -45,6 +45,10 @@ pub(super) fn stops(
     let is_safety = failure.and_then(|failure| failure.objection.rule).is_some_and(rules::is_of_safety);
     for thread in ran_last(ended).map(backtrace::of_thread).iter().chain(stuck.iter().filter(|_| !is_safety))
     {
+        if thread.waits_for(thread) {
+            stops.extend(locked_twice(thread, sources));
+            continue;
+        }
         let did = format!("is where thread `{}` stopped", thread.name);
         // The thread of an earlier lab goes on because the tested one has not ended it.
         let outlives = failure.is_some_and(|failure| failure.objection.rule == Some(&rules::KILL_ENDS));
@@ -52,6 +56,28 @@ pub(super) fn stops(
         stops.extend(line.map(|line| CodeLocation::at(sources, Found::observed(line, did))));
     }
     stops
+}
+
+/// The line at which a thread asks for a mutex that it holds, and the nearest line on its stack that locks one before.
+fn locked_twice(thread: &ThreadDump, sources: &mut Sources) -> Vec<CodeLocation> {
+    let stack = lines_of(thread, sources);
+    let Some(&second) = stack.first() else { return Vec::new() };
+    let first = stack.iter().find_map(|call| {
+        let before = sources.function_of(*call).body().filter(|line| line.number < call.number);
+        Some((before.filter(|line| sources.line(*line).code.contains(".lock()")).last()?, call))
+    });
+    let again = "locks a mutex that this thread holds";
+    let found = match first {
+        None => vec![Found::observed(second, again)],
+        Some((first, call)) if *call == second => {
+            vec![Found::observed(second, format!("{again}. It has also locked one at line {}", first.number))]
+        }
+        Some((first, call)) => vec![
+            Found::observed(second, again),
+            Found::inferred(first, format!("locked one here, before its call at line {}", call.number)),
+        ],
+    };
+    found.into_iter().map(|found| CodeLocation::at(sources, found)).collect()
 }
 
 /// The student's lines in a thread's stack, the innermost first.
@@ -164,6 +190,29 @@ mod tests {
     fn a_call_waits_in_its_innermost_function_that_is_no_shared_helper() {
         assert_eq!(named(&[4, 2, 1, 0]), ["poll", "insist", "acquire"]);
         assert_eq!(named(&[4, 0]), ["insist"]);
+    }
+
+    #[test]
+    fn a_mutex_that_is_locked_twice_gets_both_lines() {
+        let found = |stack: &[u32]| {
+            let mut sources = Sources::at("".into());
+            let code = "fn start() {\n m.lock();\n state();\n m.lock();\n}\nfn state() {\n m.lock()\n}";
+            sources.add("labreport/src/a.rs".into(), code);
+            let stack = stack.iter().map(|line| format!("f at labreport/src/a.rs:{line}:1")).collect();
+            let locations = locked_twice(&ThreadDump { stack, ..ThreadDump::default() }, &mut sources);
+            Vec::from_iter(
+                locations.iter().map(|location| format!("{}: {}", location.function, location.did)),
+            )
+        };
+        let in_caller = [
+            "state: locks a mutex that this thread holds",
+            "start: locked one here, before its call at line 3",
+        ];
+        assert_eq!(found(&[7, 3]), in_caller);
+        assert_eq!(
+            found(&[4]),
+            ["start: locks a mutex that this thread holds. It has also locked one at line 2"]
+        );
     }
 
     #[test]

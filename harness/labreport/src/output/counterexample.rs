@@ -5,12 +5,13 @@ use std::path::PathBuf;
 
 use labcluster::events::{EventKind, Events};
 use labcluster::oracles::rules;
+use labcluster::out_of_line::Acquire;
 use labcluster::rule::{Rule, Violation};
 use labcluster::run::Run;
+use labcluster::style::Style;
 use labrecord::SourceLocation;
 use labrecord::counterexample::{self, Chronicle, Counterexample, Fault, Nature, Needs, WrongStep};
 
-use super::style::Style;
 use crate::findings::Kind;
 use crate::locations::Locations;
 
@@ -25,8 +26,7 @@ const OF_THREADS: [&Rule; 5] = [
 
 /// The facts that the search needs. `None` for a service, and for a run that was ended from outside.
 pub(super) fn fault(run: &Run, violation: &Violation, locations: &Locations) -> Option<Fault> {
-    let (events, progress) =
-        (run.lock_after_end(&run.shared.events)?, run.lock_after_end(&run.shared.progress)?);
+    let (events, progress) = (run.shared.events.after_end(run)?, run.shared.progress.after_end(run)?);
     let first = locations.findings.first();
     let wrong_step = first.and_then(|first| Some((first, first.step.as_ref()?)));
     let is_of_threads = violation.rule.is_some_and(|rule| OF_THREADS.contains(&rule))
@@ -42,7 +42,7 @@ pub(super) fn fault(run: &Run, violation: &Violation, locations: &Locations) -> 
         Some(_) => Nature::Stall,
         None => Nature::Unjudged,
     };
-    let stalls = run.lock_after_end(&run.shared.attached)?.has_stalls;
+    let stalls = run.shared.attached.after_end(run)?.has_stalls;
     // A cluster gets stuck during its recovery, which has no moves. So the message at which it sticks is quoted.
     let stuck_at = locations.findings.lead.as_ref().filter(|_| nature == Nature::Stall);
     let message = stuck_at.and_then(|lead| lead.evidence.first()).cloned();
@@ -81,7 +81,7 @@ fn needs(events: &Events) -> Needs {
 }
 
 fn chronicle(run: &Run) -> Chronicle {
-    run.lock_after_end(&run.shared.attached).map(|attached| attached.chronicle.clone()).unwrap_or_default()
+    run.shared.attached.after_end(run).map(|attached| attached.chronicle.clone()).unwrap_or_default()
 }
 
 /// The counterexample that the search has found for the failure of this run. Panics if it arrives damaged.

@@ -1,4 +1,4 @@
-//! [`GuideStep`]: the step of a lab's guide that a test belongs to.
+//! [`GuideStep`]: the step of a lab's guide that a failure leads to.
 //!
 //! It comes from the lab's `steps` folder.
 
@@ -10,27 +10,44 @@ use crate::sort;
 /// A step, in the words of a report.
 #[derive(Default)]
 pub(crate) struct GuideStep {
-    /// The step's number and title, and the guide.
+    /// The step's number and title, and the guide. It may be empty.
     pub(crate) citation: String,
-    /// The test's description, and the step's goal if the step teaches the broken rule.
+    /// The step's goal, and the test's description.
     pub(crate) task: String,
 }
 
+/// The name of a rule, and its part in a failure.
+#[derive(Clone, Copy)]
+pub(crate) enum Selector<'a> {
+    /// The mistake is known to be about this rule.
+    Mistake(&'a str),
+    /// All failing runs have run the code that this rule is about, even if their tests belong to earlier steps.
+    Circumstance(&'a str),
+    /// The rule was broken. In a later lab than its own, the code of that later lab may have broken it.
+    Symptom(&'a str),
+    /// The rule was broken in a run with restarts or snapshots. Their code can break the rule of any earlier step.
+    LateSymptom(&'a str),
+}
+
 impl GuideStep {
-    /// The only step that teaches the rule, or else the test's own. Returns `None` if the test's package, which is
+    /// The only step that teaches the rule. Without one, the citation is empty. Returns `None` if the test's package, which is
     /// the current directory, has no steps for its lab.
-    pub(crate) fn of(test: &str, rule: Option<&str>) -> Option<GuideStep> {
+    pub(crate) fn of(test: &str, selector: Option<Selector<'_>>) -> Option<GuideStep> {
         let own = test.rsplit('_').next()?.to_lowercase();
         let files = fs::read_dir("steps").ok()?.filter_map(|entry| {
             let path = entry.ok()?.path();
             let lab = path.file_name()?.to_str()?.strip_suffix(".toml").filter(|it| **it <= *own)?;
             Some((lab.to_owned(), fs::read_to_string(&path).ok()?))
         });
-        GuideStep::find(files.collect(), test, rule)
+        GuideStep::find(files.collect(), test, selector)
     }
 
     /// `files` has the steps of the test's lab and of those before it.
-    fn find(mut files: Vec<(String, String)>, test: &str, rule: Option<&str>) -> Option<GuideStep> {
+    fn find(
+        mut files: Vec<(String, String)>,
+        test: &str,
+        selector: Option<Selector<'_>>,
+    ) -> Option<GuideStep> {
         sort::by(&mut files, Ord::cmp);
         let own = test.rsplit('_').next()?.to_lowercase();
         let labs = files.iter().map(|(lab, file)| Some((lab.as_str(), steps_file::parse(file)?)));
@@ -44,26 +61,29 @@ impl GuideStep {
         // A test that no step names belongs to the last one.
         let named = steps.iter().position(|(lab, _, step)| *lab == own && step.has("tests", test));
         let reached = &steps[..=named.or(steps.len().checked_sub(1))?];
-        let teaches = |step: &Table| rule.is_some_and(|rule| step.has("rules", rule));
+        let described = tables.iter().find(|table| table.name == "test" && table.has("name", test));
+        let description = described.and_then(|table| table.all("en").next());
+        let description = description.map(|text| format!("this test: {text}\n")).unwrap_or_default();
+        let (rule, candidates, only_lab) = match selector {
+            Some(Selector::Mistake(rule)) => (rule, reached, None),
+            Some(Selector::Circumstance(rule)) => (rule, &steps[..], Some(&*own)),
+            Some(Selector::Symptom(rule)) => (rule, reached, Some(&*own)),
+            Some(Selector::LateSymptom(rule)) => (rule, &reached[reached.len() - 1..], None),
+            None => return Some(GuideStep { citation: String::new(), task: description }),
+        };
         // A rule that several steps teach does not say which of them has the mistake.
-        let is_broad = steps.iter().filter(|(_, _, step)| teaches(step)).count() > 1;
-        let teaching = reached.iter().find(|(_, _, step)| teaches(step) && !is_broad);
-        let (lab, number, step) = teaching.or(reached.last())?;
+        let is_broad = steps.iter().filter(|(_, _, step)| step.has("rules", rule)).count() > 1;
+        let teaching = candidates.iter().find(|(lab, _, step)| {
+            step.has("rules", rule) && !is_broad && only_lab.is_none_or(|only| only == *lab)
+        });
+        let Some((lab, number, step)) = teaching else {
+            return Some(GuideStep { citation: String::new(), task: description });
+        };
         // Lab L0 has the guide `lab-0.md`.
         let guide = lab.strip_prefix('l').filter(|rest| rest.parse::<u32>().is_ok()).unwrap_or(lab);
         let citation = format!("step {number} of docs/lab-{guide}.md: {}\n", step.all("en.title").next()?);
-        let described = tables.iter().find(|table| table.name == "test" && table.has("name", test));
-        let description = described.and_then(|table| table.all("en").next());
-        let description = description.map(|text| format!("  this test: {text}\n")).unwrap_or_default();
-        if teaching.is_none() {
-            // Nothing connects the failure with this step's task: a panic, for example, may come from any code.
-            return Some(GuideStep {
-                citation: format!("the test belongs to {citation}"),
-                task: description,
-            });
-        }
         let goal = goal(step.all("en.task").next()?);
-        Some(GuideStep { citation, task: format!("{description}  your task: {goal}\n") })
+        Some(GuideStep { citation, task: format!("  your task: {goal}\n{description}") })
     }
 }
 
@@ -79,65 +99,71 @@ fn goal(task: &str) -> String {
 mod tests {
     use super::*;
 
-    fn cited(line_end: &str, test: &str, rule: Option<&str>) -> String {
+    fn cited(line_end: &str, test: &str, selector: Option<Selector<'_>>) -> String {
         let read =
             |lab: &str| (lab.to_owned(), fs::read_to_string(format!("../../raft/steps/{lab}.toml")).unwrap());
         let labs = ["2a", "2b"].into_iter().filter(|lab| test.to_lowercase().ends_with("2b") || *lab == "2a");
         let files = labs.map(read).map(|(lab, file)| (lab, file.replace('\n', line_end))).collect();
-        let GuideStep { citation, task } = GuideStep::find(files, test, rule).unwrap();
+        let GuideStep { citation, task } = GuideStep::find(files, test, selector).unwrap();
         citation + &task
     }
 
-    #[test]
-    fn a_test_belongs_to_the_step_that_names_it_or_to_the_last() {
-        let last = fs::read_to_string("../../raft/steps/2a.toml").unwrap().matches("\n[[step]]").count();
-        for end in ["\r\n", "\n"] {
-            let first = "the test belongs to step 1 of docs/lab-2a.md: `state()` answers\n  this test: ";
-            assert!(cited(end, "state_answers_2A", None).starts_with(first));
-            assert!(cited(end, "answers_2A", None).contains(&format!("step {last} of docs/lab-2a.md: ")));
-        }
-        assert!(GuideStep::find(vec![("2a".into(), "title = 1".into())], "state_answers_2A", None).is_none());
+    fn step(test: &str, selector: Selector<'_>) -> Option<String> {
+        Some(cited("\n", test, Some(selector)).strip_prefix("step ")?.split_once(':')?.0.to_owned())
     }
 
     /// A panic has no rule.
     #[test]
-    fn only_the_step_that_teaches_the_broken_rule_gives_a_task() {
-        let has_task = |rule| cited("\n", "backup_2B", rule).contains("your task");
-        assert_eq!([None, Some("no-deadlock"), Some("commit-rule")].map(has_task), [false, false, true]);
+    fn without_a_rule_only_the_test_is_described() {
+        assert!(cited("\r\n", "state_answers_2A", None).starts_with("this test: "));
+        assert_eq!(cited("\n", "unknown_2A", None), "");
+        assert!(GuideStep::find(vec![("2a".into(), "title = 1".into())], "state_answers_2A", None).is_none());
     }
 
     #[test]
-    fn a_rule_that_several_steps_teach_chooses_none() {
-        for rule in ["election-timeout", "start-and-state", "calls-return"] {
-            assert!(cited("\n", "backup_2B", Some(rule)).starts_with("the test belongs to "), "{rule}");
+    fn a_rule_that_no_step_or_several_teach_selects_none() {
+        for rule in ["no-deadlock", "election-timeout", "start-and-state", "calls-return"] {
+            assert_eq!(step("backup_2B", Selector::Mistake(rule)), None, "{rule}");
         }
     }
 
     #[test]
-    fn a_broken_rule_leads_back_to_its_step_but_not_ahead() {
-        let early = |rule| cited("\n", "start_appends_2B", Some(rule));
-        assert!(early("no-wait-with-lock").starts_with("step 2 of docs/lab-2a.md"));
-        assert!(early("one-vote-per-term").contains("docs/lab-2a.md"));
-        assert!(early("commit-rule").starts_with("the test belongs to step 1 of docs/lab-2b.md"));
+    fn a_mistake_leads_back_to_its_step_but_not_ahead() {
+        let early = |rule| step("start_appends_2B", Selector::Mistake(rule));
+        assert_eq!(early("no-wait-with-lock").unwrap(), "2 of docs/lab-2a.md");
+        assert_eq!(early("commit-rule"), None);
+        assert_eq!(
+            step("start_appends_2B", Selector::Circumstance("commit-rule")).unwrap(),
+            "4 of docs/lab-2b.md"
+        );
+    }
+
+    #[test]
+    fn a_symptom_selects_only_a_step_of_the_same_lab() {
+        assert_eq!(step("backup_2B", Selector::Symptom("commit-rule")).unwrap(), "4 of docs/lab-2b.md");
+        assert_eq!(step("backup_2B", Selector::Symptom("one-vote-per-term")), None);
+        assert_eq!(step("backup_2B", Selector::LateSymptom("commit-rule")), None);
+        assert!(step("backup_2B", Selector::LateSymptom("log-matching")).is_some());
     }
 
     /// Regression test: the task was empty, because it is a string of several lines.
     #[test]
     fn the_task_is_the_goal_of_the_step() {
         for end in ["\r\n", "\n"] {
-            let text = cited(end, "backup_2B", Some("commit-rule"));
+            let text = cited(end, "backup_2B", Some(Selector::Mistake("commit-rule")));
             let goal = "  your task: The leader commits an entry as soon as figure 2 allows it, and never while a \
                         later leader could lack it. Clients will be told that a committed command has taken \
                         effect.\n";
             assert!(text.starts_with("step 4 of docs/lab-2b.md: A majority commits\n"), "{text}");
-            assert!(text.ends_with(goal), "{text}");
+            assert!(text.contains(goal), "{text}");
         }
     }
 
     #[test]
     fn a_task_without_a_goal_is_given_whole() {
         let file = "[[step]]\nrules = ['r']\n[step.en]\ntitle = 'T'\ntask = '''\n1. One.\n2. Two.\n'''\n";
-        let step = GuideStep::find(vec![("2a".into(), file.into())], "a_2A", Some("r")).unwrap();
+        let step =
+            GuideStep::find(vec![("2a".into(), file.into())], "a_2A", Some(Selector::Mistake("r"))).unwrap();
         assert_eq!(step.task, "  your task: 1. One.\n    2. Two.\n");
     }
 

@@ -1,8 +1,8 @@
 //! The part of a report that names the locations in the student's code, with the lead and its evidence.
 
-use super::style::Style;
 use crate::facts::basis::Basis;
 use crate::locations::{CodeLocation, Locations};
+use labcluster::style::Style;
 
 /// How much the part says about the run.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -15,9 +15,14 @@ pub(crate) enum Detail {
 }
 
 pub(crate) fn text(locations: &Locations, detail: Detail, style: Style) -> String {
-    let mut lines = Vec::from_iter(locations.headline());
+    let is_linked = locations.findings.lead.as_ref().is_none_or(|lead| lead.is_linked);
+    let also = if is_linked { "" } else { "also found, the " };
+    let mut lines = Vec::from_iter(locations.headline().map(|headline| format!("{also}{headline}")));
     match locations.names_cause() {
         _ if locations.all.is_empty() => {}
+        true if lines.is_empty() && !locations.is_linked() => {
+            lines.push("also found in your code:".to_owned())
+        }
         true if lines.is_empty() => lines.push("the cause in your code:".to_owned()),
         true => {}
         false if locations.is_restart() => {

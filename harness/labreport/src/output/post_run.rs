@@ -1,8 +1,11 @@
 //! The work after a run: the final checks, the event log, and the rest of the report.
 
+use labcluster::explainer::Length;
 use labcluster::oracles::rules;
+pub use labcluster::out_of_line::Acquire;
 use labcluster::rule::Violation;
 use labcluster::run::{Failure, Run};
+use labcluster::style::Style;
 use labrecord::counterexample::{PLAY_LAST, encode, with_log};
 use labsim::{Finding, ThreadDump};
 
@@ -10,18 +13,9 @@ use super::counterexample;
 use super::eventlog::{self, explain_command};
 use super::report::forms::afterwards;
 use super::report::{self, Report};
-use super::style::Style;
 use crate::facts::ending::record;
 use crate::facts::stuck;
 use crate::locations::Locations;
-
-/// The form in which a failure is reported.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Length {
-    /// One screen, if the full report can be written to a file.
-    Short,
-    Full,
-}
 
 /// Completes the result of a run, outside of the run. Returns the facts that distinguish its failure from others.
 pub fn complete(
@@ -51,7 +45,7 @@ pub fn complete(
         (None, Some(log)) => violation.encode_with_log(&log),
         (None, None) => violation.encode(),
     };
-    if let Some(mut notes) = run.lock_after_end(&run.shared.notes) {
+    if let Some(mut notes) = run.shared.notes.after_end(run) {
         notes.taught_rule = locations.findings.rule().map(|rule| rule.id.to_owned());
     }
     // Only the tests of a harness ask for the full length, and they fail on purpose.
@@ -68,15 +62,18 @@ fn finding(run: &Run, violation: &Violation, locations: Locations, log: Option<&
         ..Finding::default()
     };
     locations.complete(&mut finding);
+    // A cause without a report of its own still shows the line that says most beside its headline.
+    let detail = match locations.headline() {
+        Some(_) => Some(violation.headline()),
+        None => violation.text.lines().nth(1).filter(|line| !line.is_empty() && !line.starts_with(' ')),
+    };
+    finding.headline.extend(detail.map(|detail| format!("\n{detail}")));
     finding
 }
 
 /// The warnings and measurements of a run, and the diagnosis of its failure.
 pub fn notes(run: &Run) -> labsim::Notes {
-    let notes = run.lock_after_end(&run.shared.notes).map(|notes| notes.clone()).unwrap_or_default();
-    let diagnosis =
-        run.lock_after_end(&run.shared.progress).and_then(|progress| progress.failure.as_ref()?.diagnosis);
-    labsim::Notes { diagnosis: diagnosis.map(str::to_owned), ..notes }
+    run.notes()
 }
 
 /// The results of [`write_output`], besides the report itself.
@@ -99,7 +96,7 @@ fn write_output(
     report: &mut labsim::RunReport<String>,
 ) -> Output {
     let files = judge(run, &mut made, style, report);
-    let overdue = run.lock_after_end(&run.shared.lives).map_or_else(Vec::new, |lives| lives.overdue.clone());
+    let overdue = run.shared.lives.after_end(run).map_or_else(Vec::new, |lives| lives.overdue.clone());
     let deadlock = if let Err(labsim::RunFailure::Stuck(at_lock, others)) = &report.result {
         let keeps = |thread: &&ThreadDump| at_lock.iter().any(|waits| waits.waits_for(thread));
         report.waiting = others.iter().filter(keeps).cloned().collect();
@@ -179,7 +176,7 @@ fn write_output(
         if counterexample.is_same {
             next = Some(PLAY_LAST.to_owned());
         } else {
-            counterexample_line = format!("the other bug, move by move: {PLAY_LAST}\n");
+            counterexample_line = format!("the other failure, move by move: {PLAY_LAST}\n");
         }
     }
     let mut failure_report = forms.full;
@@ -210,7 +207,7 @@ fn judge(
     if !matches!(report.result, Ok(_) | Err(labsim::RunFailure::Reported(_))) {
         return files;
     }
-    let judges = run.attached(|attached| std::mem::take(&mut attached.judges));
+    let judges = std::mem::take(&mut run.shared.attached.acquire().judges);
     let mut findings: Vec<Violation> = judges.into_iter().filter_map(|judge| judge().err()).collect();
     // The check for shared state fails here only if it could not finish. A failure of the run itself shows why.
     let is_own = |finding: &Violation| finding.rule != Some(&rules::NO_SHARED_STATE);
@@ -223,12 +220,11 @@ fn judge(
     for finding in findings {
         files.extend(finding.file.iter().map(|file| format!("{file}\n")));
         let elapsed = report.elapsed;
-        run.progress(|progress| {
-            let failure = progress.failure.get_or_insert_with(|| Failure::new(Violation::default(), elapsed));
-            let failure_report = made.get_or_insert_with(|| Box::new(Report::when_over(run)));
-            failure_report.add(&finding, failure, run, style);
-            report.result = Err(labsim::RunFailure::Reported(failure_report.to_string()));
-        });
+        let mut progress = run.shared.progress.acquire();
+        let failure = progress.failure.get_or_insert_with(|| Failure::new(Violation::default(), elapsed));
+        let failure_report = made.get_or_insert_with(|| Box::new(Report::when_over(run)));
+        failure_report.add(&finding, failure, run, style);
+        report.result = Err(labsim::RunFailure::Reported(failure_report.to_string()));
     }
     files
 }

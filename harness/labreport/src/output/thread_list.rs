@@ -1,9 +1,8 @@
 //! The part of a report that lists threads with their stacks.
 
+use labcluster::style::Style;
 use labcluster::text::count;
 use labsim::ThreadDump;
-
-use super::style::Style;
 
 /// How many threads are shown, and how many frames of each stack. More would not help.
 const THREADS: usize = 5;

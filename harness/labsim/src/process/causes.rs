@@ -16,6 +16,8 @@ pub(super) struct Cause {
     pub(super) example: Failure,
     /// The number of failed tests.
     pub(super) tests: usize,
+    /// The circumstances of their runs, as far as they are known.
+    pub(super) circumstances: Vec<u64>,
     /// The symptoms of these tests, and those that their diagnoses explain.
     symptoms: Vec<String>,
 }
@@ -68,6 +70,7 @@ fn merge(all: impl Iterator<Item = Cause>, belongs: fn(&Cause, &Cause) -> bool) 
         match merged.iter_mut().find(|earlier| belongs(earlier, &cause)) {
             Some(earlier) => {
                 earlier.tests += cause.tests;
+                earlier.circumstances.extend(cause.circumstances);
                 earlier.symptoms.extend(cause.symptoms);
             }
             None => merged.push(cause),
@@ -78,7 +81,8 @@ fn merge(all: impl Iterator<Item = Cause>, belongs: fn(&Cause, &Cause) -> bool) 
 
 impl Cause {
     fn new(example: Failure) -> Cause {
-        let mut cause = Cause { example, tests: 1, symptoms: Vec::new() };
+        let circumstances = Vec::from_iter(example.circumstances());
+        let mut cause = Cause { example, tests: 1, circumstances, symptoms: Vec::new() };
         cause.note_symptoms();
         cause
     }

@@ -56,6 +56,10 @@ pub(crate) struct Finished {
     pub(crate) is_draft: bool,
     /// The text of [`repetition`](crate::repetition) in the run that gave `text` and `finding`.
     pub(crate) repeated_with: Option<String>,
+    /// The text for the next repetition, if this one was an [experiment](crate::conclude_experiment).
+    pub(crate) conclusion: Option<String>,
+    /// The result of [`Test::circumstances`](crate::Test::circumstances).
+    pub(crate) circumstances: Option<u64>,
 }
 
 impl Finished {
@@ -119,6 +123,8 @@ mod tests {
             finding: Some(Finding { symptom: "late".into(), ..Finding::default() }),
             is_draft: true,
             repeated_with: Some("lines".into()),
+            conclusion: Some("read".into()),
+            circumstances: Some(6),
             evidence: b"seen".to_vec(),
             notes: Notes { diagnosis: Some("idle".into()), ..Notes::default() },
         };

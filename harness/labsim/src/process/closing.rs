@@ -12,6 +12,7 @@ use labsim_protocol::Notes;
 use super::causes::{self, Cause, DETAILED_MAX};
 use super::failure::Failure;
 use super::finding::Finding;
+use super::other_runs::OtherRuns;
 use super::terminal::{interrupts_line_of_test, show};
 use super::unchecked::{Remedy, Unchecked};
 
@@ -118,11 +119,13 @@ fn announce(failure: &Failure) {
 fn outline(failure: &Failure, remark: &str) -> String {
     let finding = failure.finding();
     let place = finding.places.first().map_or_else(String::new, |(_, place)| format!("  {place}{remark}\n"));
-    format!("{} FAILED: {}\n{place}", failure.short_name(), headline(finding))
+    let details =
+        String::from_iter(finding.headline.lines().skip(1).map(|line| format!("  {}\n", cut(line))));
+    format!("{} FAILED: {}\n{details}{place}", failure.short_name(), headline(finding))
 }
 
 pub(super) fn headline(finding: &Finding) -> String {
-    cut(&finding.headline)
+    cut(finding.headline.lines().next().unwrap_or_default())
 }
 
 fn cut(line: &str) -> String {
@@ -152,6 +155,10 @@ extern "C" fn close() {
 
 fn show_reports(failures: Vec<Failure>) {
     let mut causes = causes::of(failures, Failure::examine);
+    let failed = Vec::from_iter(causes.iter().flat_map(|cause| cause.circumstances.iter().copied()));
+    for Cause { example, circumstances, .. } in &mut causes {
+        example.compare_with(&OtherRuns::with_failures(circumstances.clone(), failed.clone()));
+    }
     causes[0].example.retell();
     for position in 1..causes.len().min(DETAILED_MAX) {
         if gets_report(&causes, position) {

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::child_messages::Finished;
 use super::finding::Finding;
+use super::other_runs::{self, OtherRuns};
 use super::seeds::Seeds;
 use super::summary;
 
@@ -75,6 +76,15 @@ impl Failure {
     /// The report without that command.
     pub(super) fn excerpt(&self) -> &str {
         self.finding().excerpt.as_deref().unwrap_or(&self.finished.text)
+    }
+
+    pub(super) fn circumstances(&self) -> Option<u64> {
+        self.finished.circumstances
+    }
+
+    /// Lets later repetitions of the run see these runs.
+    pub(super) fn compare_with(&mut self, runs: &OtherRuns) {
+        self.variables.extend(runs.encode().map(|text| (other_runs::VARIABLE, text)));
     }
 
     /// Repeats the run until its finding is complete.

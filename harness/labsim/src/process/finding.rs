@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 pub struct Finding {
     /// Failures with the same symptom are reported once.
     pub symptom: String,
-    /// The failure in one line.
+    /// The failure in one line. Further lines are shown below it where a cause gets no report.
     pub headline: String,
     /// The locations in the code, the best first, each as a key and in words. Failures are also reported once if they
     /// share the first key.

@@ -6,7 +6,8 @@
 //!
 //! If several tests run, each [`failure`] is only a [`draft`] with a [`finding`]. They are grouped by [`causes`], and
 //! the [`closing`] lines of the process have a report for each. Before that, a harness may look for a shorter
-//! [`retelling`](mod@retelling) of the failure. In real time, the last lines list the [`unchecked`] parts.
+//! [`retelling`](mod@retelling) of the failure, and compare it with the [`other_runs`](mod@other_runs). In real time,
+//! the last lines list the [`unchecked`] parts.
 //!
 //! An endless loop costs its whole limit only once, because the runs have `shared_loops`.
 
@@ -26,6 +27,7 @@ pub(crate) mod draft;
 pub(crate) mod env_vars;
 mod failure;
 pub(crate) mod finding;
+pub(crate) mod other_runs;
 pub(crate) mod preflight;
 #[cfg(target_os = "linux")]
 pub(crate) mod protocol;

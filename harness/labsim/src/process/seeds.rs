@@ -3,7 +3,7 @@
 //! requested seeds (`protocol.rs`).
 
 use std::collections::BTreeSet;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 #[cfg(target_os = "linux")]
 use std::{
@@ -29,8 +29,8 @@ use super::{draft, retelling};
 #[cfg(target_os = "linux")]
 const SLOT_TIME: Duration = Duration::from_millis(100);
 
-/// How often one failed run may be repeated.
-const REPETITIONS_MAX: usize = 4;
+/// How often one failed run may be repeated, with the experiments.
+const REPETITIONS_MAX: usize = 12;
 
 const DIFFERED: &str =
     "\nnote: a second run of this seed differed, so the report lacks what that run was to find\n";
@@ -41,6 +41,15 @@ pub(super) const REPETITION: &str = "LABSIM_REPETITION";
 /// If this process repeats a failed run, the [text](crate::Finding::repeat_with) that the first run has left for it.
 pub fn repetition() -> Option<String> {
     std::env::var(REPETITION).ok()
+}
+
+/// The text for the next repetition, if this process makes an experiment.
+pub(super) static CONCLUSION: OnceLock<String> = OnceLock::new();
+
+/// Declares that this repetition was an experiment: it has departed from the failed run on purpose. Its result and its
+/// report are dropped, and the run is repeated once more, with `next` as its [`repetition`].
+pub fn conclude_experiment(next: String) {
+    CONCLUSION.get_or_init(|| next);
 }
 
 /// Settings for the runs of a test.
@@ -144,12 +153,17 @@ impl Seeds<'_> {
             };
             let Some(asked) = finding.repeat_with.take() else { return };
             let fallback = finding.fallback.take();
-            if self.run_again(seed, first, Some(asked)) {
-                continue;
-            }
-            match first.finding.as_mut().filter(|_| fallback.is_some()) {
-                Some(finding) => finding.repeat_with = fallback,
-                None => first.text += DIFFERED,
+            let again = self.run_again(seed, first, Some(&asked));
+            let (repeat_with, fallback) = match again.conclusion {
+                Some(next) => (next, fallback),
+                None if take_report(first, again, Some(asked)) => continue,
+                None => match fallback {
+                    Some(fallback) => (fallback, None),
+                    None => return first.text += DIFFERED,
+                },
+            };
+            if let Some(finding) = &mut first.finding {
+                (finding.repeat_with, finding.fallback) = (Some(repeat_with), fallback);
             }
         }
     }
@@ -174,29 +188,23 @@ impl Seeds<'_> {
             Vec::from_iter(self.variables.iter().filter(|(name, _)| *name != draft::VARIABLE).cloned());
         variables.extend(retold.map(|text| (retelling::VARIABLE, text)));
         let has_differed = first.text.ends_with(DIFFERED);
-        let is_same =
-            Seeds { variables: &variables, ..*self }.run_again(seed, first, first.repeated_with.clone());
+        let repetition = first.repeated_with.clone();
+        let again = Seeds { variables: &variables, ..*self }.run_again(seed, first, repetition.as_deref());
+        let is_same = take_report(first, again, repetition);
         // The note is still true if the text was replaced, and has become true if it was not.
         if is_same == has_differed {
             first.text += DIFFERED;
         }
     }
 
-    /// Runs the seed of a failed run again. If the run is the same, takes its report and returns `true`.
-    fn run_again(&self, seed: u64, first: &mut Finished, repetition: Option<String>) -> bool {
+    /// Runs the seed of a failed run again.
+    fn run_again(&self, seed: u64, first: &Finished, repetition: Option<&str>) -> Finished {
         let task = Task { test: self.test.to_owned(), seed, record: false, locks: first.locks.clone() };
         let mut variables = self.variables.to_vec();
-        variables.extend(repetition.clone().map(|text| (REPETITION, text)));
+        variables.extend(repetition.map(|text| (REPETITION, text.to_owned())));
         // The run's loop is known now, and would end the second run at an earlier point.
         variables.extend(first.is_out_of_memory.then(|| (KNOWN_LOOPS, String::new())));
-        let again = child::run(&task, self.wall_max, &variables).finished;
-        let is_same = !again.ok && again.trace == first.trace && again.finding.is_some();
-        if is_same {
-            (first.text, first.finding) = (again.text, again.finding);
-            (first.is_draft, first.repeated_with) = (again.is_draft, repetition);
-            first.notes.taught_rule = again.notes.taught_rule;
-        }
-        is_same
+        child::run(&task, self.wall_max, &variables).finished
     }
 
     fn run_one(&self, seed: u64) -> Ended {
@@ -214,6 +222,17 @@ impl Seeds<'_> {
         }
         ended
     }
+}
+
+/// If a repetition was the same run as the `first`, takes its report and returns `true`.
+fn take_report(first: &mut Finished, again: Finished, repetition: Option<String>) -> bool {
+    let is_same = !again.ok && again.trace == first.trace && again.finding.is_some();
+    if is_same {
+        (first.text, first.finding) = (again.text, again.finding);
+        (first.is_draft, first.repeated_with) = (again.is_draft, repetition);
+        first.notes.taught_rule = again.notes.taught_rule;
+    }
+    is_same
 }
 
 /// Describes the first difference between two runs of a seed.

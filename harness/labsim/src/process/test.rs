@@ -19,11 +19,11 @@ use super::finding::Finding;
 #[cfg(target_os = "linux")]
 use super::protocol::{Judge, Review, cpu_max};
 use super::result_file::write_result_file;
-use super::seeds::{Seeds, Sink};
+use super::seeds::{CONCLUSION, Seeds, Sink};
 use super::summary::{failure, shown, success};
 use super::terminal::show;
 use super::unchecked::Remedy;
-use super::{closing, draft, preflight};
+use super::{closing, draft, other_runs, preflight};
 use crate::platform::{self, real_time, runaway};
 use crate::sim::options::{Options, Schedule};
 use crate::sim::report::{RunFailure, RunReport};
@@ -46,6 +46,7 @@ pub struct Test {
     after: Option<After>,
     notes: Option<Box<dyn FnOnce() -> Notes>>,
     finding: Option<Box<dyn FnOnce() -> Option<Finding>>>,
+    circumstances: Option<Box<dyn FnOnce() -> Option<u64>>>,
     variables: Vec<(&'static str, String)>,
     trims: bool,
     notes_variables: bool,
@@ -78,6 +79,7 @@ impl Test {
             after: None,
             notes: None,
             finding: None,
+            circumstances: None,
             variables: Vec::new(),
             trims: false,
             notes_variables: true,
@@ -126,6 +128,13 @@ impl Test {
     /// announced at once. A test that is selected with `--exact` prints its own report.
     pub fn finding(mut self, finding: impl FnOnce() -> Option<Finding> + 'static) -> Test {
         self.finding = Some(Box::new(finding));
+        self
+    }
+
+    /// Calls `circumstances` after each run. Its result is a set of bits with the harness's own meaning. A report at the
+    /// end of the process gets those of all runs, from [`other_runs`](crate::other_runs).
+    pub fn circumstances(mut self, circumstances: impl FnOnce() -> Option<u64> + 'static) -> Test {
+        self.circumstances = Some(Box::new(circumstances));
         self
     }
 
@@ -310,11 +319,16 @@ impl Test {
         }
         let notes = self.notes.map(|notes| notes()).unwrap_or_default();
         let finding = self.finding.filter(|_| report.result.is_err()).and_then(|finding| finding());
-        let finished = finished(report, notes);
-        (
-            Finished { finding, is_draft: draft::is_draft(), is_runaway, is_out_of_memory, ..finished },
-            process_ended,
-        )
+        let finished = Finished {
+            finding,
+            is_draft: draft::is_draft(),
+            is_runaway,
+            is_out_of_memory,
+            conclusion: CONCLUSION.get().cloned(),
+            circumstances: self.circumstances.and_then(|circumstances| circumstances()),
+            ..finished(report, notes)
+        };
+        (finished, process_ended)
     }
 }
 
@@ -410,6 +424,7 @@ fn in_children(test: &Test, vars: &EnvVars, real: bool, reports: Reports) -> Res
     for (_, ended) in results.iter().filter(|_| real && reports == Reports::ByCause) {
         closing::add_unchecked(&test.name, &ended.finished.notes, test.remedy.as_ref());
     }
+    count_passed_runs(&results, first);
     let chosen = results.iter_mut().min_by_key(|(seed, ended)| (ended.finished.ok, seed.wrapping_sub(first)));
     let Some((seed, ended)) = chosen else { return Ok(()) };
     if !ended.finished.ok {
@@ -421,6 +436,14 @@ fn in_children(test: &Test, vars: &EnvVars, real: bool, reports: Reports) -> Res
     let results: Vec<_> = results.iter().map(|(_, ended)| (&ended.finished.notes, &*ended.output)).collect();
     warnings(&test.name, &results).iter().for_each(|line| show(line));
     Ok(())
+}
+
+/// Keeps the circumstances of the seeds before the first that fails. Whether later ones have run depends on the machine.
+fn count_passed_runs(results: &[(u64, Ended)], first: u64) {
+    let failed = results.iter().filter(|(_, ended)| !ended.finished.ok);
+    let end = failed.map(|(seed, _)| seed.wrapping_sub(first)).min().unwrap_or(u64::MAX);
+    let passed = results.iter().filter(|(seed, _)| seed.wrapping_sub(first) < end);
+    passed.filter_map(|(_, ended)| ended.finished.circumstances).for_each(other_runs::add_passed);
 }
 
 fn print_output(output: &str) {

@@ -2,6 +2,7 @@
 //! messages between servers are in `harness/labtest/tests/histories/reports.txt`.
 
 use std::path::PathBuf;
+use std::process::Command;
 use std::time::Duration;
 use std::{env, fs, thread};
 
@@ -59,6 +60,30 @@ fn bad_vote() {
         let _ = voter(cluster, 1).ask(2);
         run.sleep(LONG_ENOUGH);
     });
+}
+
+/// It has no restart and no second candidate, so it passes. The filter `bad_vote` selects it too.
+#[test]
+fn bad_vote_is_not_asked_for() {
+    failing(|_, _| {});
+}
+
+#[test]
+fn the_last_report_says_what_tells_the_failing_runs_from_the_passing_ones() {
+    if time_is_real() {
+        return;
+    }
+    let output = |runs| {
+        let variables = [(INNER, "1"), ("LAB_SEED", "7"), ("LAB_RUNS", runs), ("LAB_TIMELINE", "never")];
+        let output =
+            Command::new(env::current_exe().unwrap()).arg("reports::bad_vote").envs(variables).output();
+        String::from_utf8(output.unwrap().stdout).unwrap()
+    };
+    let contrast =
+        "in the only run that fails, a server restarts. That is so in none of the 60 runs that pass";
+    let [many, few] = ["60", "5"].map(output);
+    assert!(many.contains(contrast), "{many}");
+    assert!(few.contains("voted twice") && !few.contains("runs that pass"), "{few}");
 }
 
 #[test]

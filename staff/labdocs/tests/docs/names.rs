@@ -53,7 +53,7 @@ pub(crate) fn is_path(span: &str) -> bool {
 /// The environment variables that the harness reads.
 fn variables() -> BTreeSet<String> {
     let mut found = BTreeSet::new();
-    for package in ["lab", "harness/labsim", "harness/labtest", "harness/labreport", "harness/labcluster"] {
+    for package in ["lab", "harness/labsim", "harness/labrunner", "harness/labreport", "harness/labcluster"] {
         for file in files(&root().join(package).join("src"), "rs") {
             let text = fs::read_to_string(file).unwrap();
             for (at, _) in text.match_indices("\"LAB_") {
@@ -98,7 +98,7 @@ fn each_rule_that_a_failure_names_has_a_page() {
     let (mut problems, mut count) = (Vec::new(), 0);
     let suites = Package::all().map(|package| format!("{}/tests", package.directory()));
     for dir in suites.chain(
-        ["harness/labtest/src", "harness/labreport/src", "harness/labcluster/src", "harness/labkit/src"]
+        ["harness/labrunner/src", "harness/labreport/src", "harness/labcluster/src", "harness/labkit/src"]
             .map(String::from),
     ) {
         for file in ["rs", "txt"].into_iter().flat_map(|extension| files(&root().join(&dir), extension)) {
@@ -129,7 +129,7 @@ fn rules_are_read() {
 
 /// The sources that contain the texts of failures.
 fn harness() -> String {
-    ["harness/labsim/src", "harness/labtest/src", "harness/labreport/src", "harness/labcluster/src"]
+    ["harness/labsim/src", "harness/labrunner/src", "harness/labreport/src", "harness/labcluster/src"]
         .into_iter()
         .flat_map(|dir| files(&root().join(dir), "rs"))
         .map(|file| fs::read_to_string(file).unwrap())

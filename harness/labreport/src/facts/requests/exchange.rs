@@ -157,14 +157,6 @@ impl<'a> Exchange<'a> {
         self.arrived.is_some_and(|it| self.is_copy || self.was_held || it.at >= self.request.moment.at + LATE)
     }
 
-    /// Whether the same request, from any caller, has got the same reply before this one arrived.
-    pub(crate) fn repeats(&self, earlier: &Exchange<'_>) -> bool {
-        let Some((reply, its)) = self.reply.zip(earlier.reply) else { return false };
-        its.moment.number < self.moment().number
-            && self.request.bytes().is_some_and(|bytes| earlier.request.bytes() == Some(bytes))
-            && (self.request.message.method, reply.bytes()) == (earlier.request.message.method, its.bytes())
-    }
-
     /// When the caller received the reply, if that took long.
     fn slow_reply(&self) -> Option<Duration> {
         self.heard.map(|heard| heard.at).filter(|at| *at >= self.moment().at + LATE)

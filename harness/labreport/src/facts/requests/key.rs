@@ -1,11 +1,10 @@
 //! [`Key`]: all that concerns one key: its operations, their entries in the logs, and the messages that moved it
 //! between groups.
 
-use labcluster::events::{Number, Partitioning};
+use labcluster::events::Number;
 
 use super::exchange::{Exchange, Sent};
 use super::logs::Entry;
-use super::topic::names_part;
 use super::{Operation, Requests, bytes, server_of};
 use crate::facts::history::Moment;
 use crate::sort;
@@ -183,18 +182,6 @@ impl<'r, 'a> Key<'r, 'a> {
             other.receiver().is_none() && has_arrived && other.exchange.caller() == transfer.exchange.caller()
         };
         first(self.transfers.iter().rfind(is_its_input)?.bytes)
-    }
-
-    /// The last call before this event that names the key's shard, and that a server of the group has made or got.
-    pub(crate) fn last_mention(&self, group: u64, before: Number) -> Option<&'r Exchange<'a>> {
-        let Requests { internal, groups, partitioning, .. } = self.requests;
-        let Partitioning { noun, of_key } = (*partitioning)?;
-        internal.iter().rev().find(|exchange| {
-            let servers = [Some(exchange.server), server_of(exchange.request.message.from)];
-            exchange.reply.is_some_and(|reply| reply.moment.number < before)
-                && servers.into_iter().flatten().any(|server| groups.id_of(server) == group)
-                && exchange.request.whole().is_some_and(|whole| names_part(&whole, noun, of_key(self.name)))
-        })
     }
 
     /// Whether some request has been recognised in a log. If none has, the commands may have another encoding.

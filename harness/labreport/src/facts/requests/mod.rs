@@ -13,6 +13,7 @@
 //! | [`messages`] | whether a reply is a result or a refusal |
 //! | [`key`] | all that concerns one key: its operations, their entries, and the messages that moved it |
 //! | [`values`] | the first read whose value lacks a write or has one twice |
+//! | [`new_reads`] | whether a new clerk misses that write too, in repetitions of the run |
 //! | [`life`] | tells the way of one request |
 
 pub(crate) mod bytes;
@@ -22,6 +23,7 @@ pub(crate) mod key;
 pub(crate) mod life;
 pub(crate) mod logs;
 pub(crate) mod messages;
+pub(crate) mod new_reads;
 pub(crate) mod snapshots;
 pub(crate) mod topic;
 pub(crate) mod values;

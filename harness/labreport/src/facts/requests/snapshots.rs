@@ -116,11 +116,6 @@ impl<'a> Snapshots<'a> {
         self.disks[server].iter().rfind(|(its, _)| *its == size)?.1
     }
 
-    pub(crate) fn has_restarted(&self, server: usize, since: Number, until: Number) -> bool {
-        let is_its = |load: &&Load| load.server == server && load.is_restart;
-        self.loads.iter().filter(is_its).any(|load| (since..until).contains(&load.moment.number))
-    }
-
     /// The snapshot from which the state of a server stems at this event, if it stems from one.
     pub(crate) fn behind(&self, server: usize, at: Number) -> Option<(&Load, &Snapshot<'a>)> {
         let load = self.last_load(server, at)?;

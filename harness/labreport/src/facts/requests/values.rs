@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use labcluster::events::{Number, Outcome};
 
-use super::bytes;
 use super::key::{Followed, Key};
+use super::{Operation, bytes};
 use crate::sort;
 
 /// The shortest text that is searched for in bytes without its key. A shorter one may occur by chance.
@@ -44,6 +44,8 @@ struct Write<'a> {
     latest: Order,
     /// The place of its last copy, which may be one that came after it had returned.
     last_copy: Order,
+    /// The number of its committed copies.
+    copies: usize,
     /// The event from which on clerks know of its effect.
     known: Number,
 }
@@ -74,6 +76,7 @@ impl<'a> Write<'a> {
             earliest: in_time().next().unwrap_or((asked, 0)),
             latest: latest.unwrap_or((if is_done { returned } else { Number::MAX }, 0)),
             last_copy: places.last().copied().unwrap_or_default(),
+            copies: places.len(),
             known: if is_done { returned } else { Number::MAX },
         })
     }
@@ -99,6 +102,27 @@ impl<'a> Writes<'a> {
             let (write, flaw) = self.judge(value, asked, returned)?;
             Some(WrongRead { read, write, flaw })
         })
+    }
+
+    /// Whether a read shows the write at this position. `None` if its value decides nothing: a put may have replaced
+    /// the write, or the value is wrong in another way.
+    pub(crate) fn is_read_by(
+        &mut self,
+        position: usize,
+        read: &Operation<'_>,
+        key: &Key<'_, 'a>,
+    ) -> Option<bool> {
+        // The earlier reads tell which writes have taken effect.
+        self.first_wrong_read(key);
+        let write = self.all.iter().find(|write| write.position == position)?;
+        let replaces =
+            |put: &Write<'_>| !put.is_append && put.position != position && put.latest >= write.earliest;
+        let may_be_replaced = self.all.iter().any(replaces);
+        match self.judge(read.result()?, read.asked.number, read.returned?.number) {
+            None => (!may_be_replaced).then_some(true),
+            Some((missing, Flaw::Missing)) if missing == position => Some(false),
+            Some(_) => None,
+        }
     }
 
     /// Returns the flaw of a value, with the position of its write. Otherwise notes the writes that the value shows.
@@ -137,7 +161,7 @@ impl<'a> Writes<'a> {
 
         let mut allowed = BTreeMap::<&str, usize>::new();
         begun.iter().filter(may_remain).for_each(|write| *allowed.entry(write.text).or_default() += 1);
-        for (text, _) in
+        for (text, times) in
             counts.iter().filter(|(text, times)| **times > allowed.get(*text).copied().unwrap_or(0))
         {
             // The text may also be a part of other texts, or consist of them.
@@ -152,10 +176,15 @@ impl<'a> Writes<'a> {
             else {
                 continue;
             };
-            return Some(match finished.filter(|put| write.last_copy < put.earliest) {
-                Some(put) => (put.position, Flaw::Missing),
-                None => (write.position, Flaw::Repeated),
-            });
+            // Tests write the same text again after a put. If that put had no effect, the earlier text is still there.
+            let written = begun.iter().filter(|other| other.text == *text).count();
+            match finished.filter(|_| *times <= written) {
+                Some(put) if write.copies <= 1 || write.last_copy < put.earliest => {
+                    return Some((put.position, Flaw::Missing));
+                }
+                Some(put) if written > 1 && Self::may_have_failed(put, begun, &counts) => continue,
+                _ => return Some((write.position, Flaw::Repeated)),
+            }
         }
 
         let is_shown = |write: &&Write<'_>| {
@@ -169,6 +198,13 @@ impl<'a> Writes<'a> {
             Vec::from_iter(begun.iter().enumerate().filter(|(_, write)| is_shown(write)).map(|(at, _)| at));
         shown.into_iter().for_each(|at| self.all[at].known = self.all[at].known.min(returned));
         None
+    }
+
+    /// Whether a value with these `counts` still has every append from before a put, as if the put had had no effect.
+    fn may_have_failed(put: &Write<'_>, begun: &[Write<'_>], counts: &BTreeMap<&str, usize>) -> bool {
+        let is_earlier =
+            |write: &&Write<'_>| write.is_append && !write.text.is_empty() && write.known < put.asked;
+        begun.iter().filter(is_earlier).all(|write| counts.contains_key(write.text))
     }
 
     /// Whether the value may have begun with this put.

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use labcluster::events::Endpoint;
 use labcluster::oracles::rules;
+use labcluster::out_of_line::Acquire;
 use labcluster::rule::Violation;
 use labcluster::run::Run;
 use labsim::{Awaited, BlockingHold, RunFailure, RunReport, ThreadDump};
@@ -40,7 +41,7 @@ pub fn judge(run: &Run, report: &RunReport<String>) {
     if !matches!(report.result, Ok(_) | Err(RunFailure::Reported(_))) {
         return;
     }
-    let is_forbidden = run.attached(|attached| attached.forbids_waits_with_locks);
+    let is_forbidden = run.shared.attached.acquire().forbids_waits_with_locks;
     match longest_delay(&report.blocking_holds) {
         // The report of the failure names it as a cause.
         Some(_) if report.result.is_err() => {}

@@ -2,7 +2,6 @@
 //! its entries already. That leaves the data of a snapshot, and rejections, which are always safe.
 
 use labcluster::events::{Content, Number};
-use labcluster::oracles::rules;
 use labcluster::text::{count, seconds};
 
 use super::disk;
@@ -88,12 +87,12 @@ pub(super) fn needless_refusal(finding: &Finding, case: &Case<'_>) -> Option<Fin
     let (index, term) = (request.prev_log_index, request.prev_log_term);
     let then = case.history.picture_until(|event| event.number >= arrived.number);
     let (base, base_term) = then.servers.get(follower)?.log.base();
-    let (reason, rule) = if (index, term) == (0, 0) && base == 0 {
-        ("every log matches at index 0".to_owned(), &rules::CONSISTENCY_CHECK)
+    let reason = if (index, term) == (0, 0) && base == 0 {
+        "every log matches at index 0".to_owned()
     } else if index < base || (index, term) == (base, base_term) {
-        (format!("it had been given a snapshot up to index {base}"), &rules::SNAPSHOT_BOUNDARY)
+        format!("it had been given a snapshot up to index {base}")
     } else if cell(&then, follower, index)?.term == term {
-        (format!("earlier messages show entry {index} of term {term} in its log"), &rules::CONSISTENCY_CHECK)
+        format!("earlier messages show entry {index} of term {term} in its log")
     } else {
         return None;
     };
@@ -104,6 +103,6 @@ pub(super) fn needless_refusal(finding: &Finding, case: &Case<'_>) -> Option<Fin
             seconds(arrived.at)
         )],
         last_right: got_snapshot.filter(|_| index == base).map(|event| event.number),
-        ..finding.clone().shown_in(follower, case.origin(Origin::Handler, arrived.number)).taught_by(rule)
+        ..finding.clone().shown_in(follower, case.origin(Origin::Handler, arrived.number))
     })
 }

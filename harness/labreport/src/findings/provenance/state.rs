@@ -4,7 +4,6 @@
 //! right output may have damaged the state.
 
 use labcluster::events::Number;
-use labcluster::oracles::rules;
 use labcluster::text::seconds;
 
 use super::triggers;
@@ -56,9 +55,6 @@ pub(super) fn judge(finding: &mut Finding, case: &Case<'_>) {
         summary(&between)
     ));
     finding.evidence.extend(finding.suspects.clone());
-    if between.iter().any(|action| action.trigger == Trigger::INSTALL_SNAPSHOT) {
-        finding.rule = Some(&rules::SNAPSHOT_BOUNDARY);
-    }
     // Something that the server has failed to do shows in no action.
     if finding.event == Number::MAX && matches!(finding.origin, Origin::Unknown) && is_only(last.trigger) {
         *finding = finding.clone().shown_in(server, (*last).into());

@@ -32,5 +32,5 @@ fn custom_call(case: &Case<'_>) -> Option<Finding> {
     );
     let finding =
         Finding::new(Kind::WrongStep, CUSTOM_CALL.name, Some(leader), text, Origin::Call(event.clone()));
-    Some(finding.taught_by(&rules::HEARTBEATS))
+    Some(Finding { is_linked: true, ..finding }.taught_by(&rules::HEARTBEATS))
 }

@@ -6,8 +6,6 @@ use std::time::Duration;
 
 use labcluster::events::cluster_state::{ClusterState, Role};
 use labcluster::events::{Content, Event, EventKind, Transition, Values};
-use labcluster::oracles::rules;
-use labcluster::rule::Rule;
 use labcluster::text::{count, seconds};
 
 use crate::facts::history::{Call, Election, History, Moment, Reign};
@@ -128,15 +126,8 @@ impl<'a> Chain<'a> {
         event.map_or(Origin::Unknown, |event| kind(event.clone()))
     }
 
-    fn missing(
-        &self,
-        link: Link,
-        rule: &'static Rule,
-        server: usize,
-        origin: Origin,
-        text: String,
-    ) -> Option<Finding> {
-        let mut found = Finding::stuck(link, Some(server), text, origin).taught_by(rule);
+    fn missing(&self, link: Link, server: usize, origin: Origin, text: String) -> Option<Finding> {
+        let mut found = Finding::stuck(link, Some(server), text, origin);
         let last_step = match found.origin {
             Origin::Write(at, ..) => self.steps.get(at),
             _ => self.steps.iter().find(|it| it.life.server == server && it.to.event >= found.event),
@@ -184,9 +175,7 @@ impl<'a> Chain<'a> {
     /// Without a leader no command is appended. Says what a candidate has failed to do.
     fn elected(&self, candidacy: &Candidacy<'_>) -> Option<Finding> {
         let Election { server, term, begun, ref asked } = *candidacy.election;
-        let no_leader = |origin, did: &str| {
-            self.missing(Link::Appended, &rules::ELECTION_MAJORITY, server, origin, candidacy.text(did))
-        };
+        let no_leader = |origin, did: &str| self.missing(Link::Appended, server, origin, candidacy.text(did));
         if self.deciding_vote(candidacy).is_some_and(|vote| candidacy.is_in_time(vote)) {
             let last_vote =
                 candidacy.votes.iter().map(|(_, heard)| *heard).rfind(|vote| candidacy.is_in_time(*vote));
@@ -195,12 +184,13 @@ impl<'a> Chain<'a> {
                 matches!(event.what, EventKind::State { life, term: said, is_leader: true, .. }
                     if (life.server, said) == (server, term))
             };
-            let (did, rule) = match self.history.events.iter().any(says_so) {
-                true => ("led", &rules::HEARTBEATS),
-                false => ("got the votes of a majority in", &rules::ELECTION_MAJORITY),
+            let did = if self.history.events.iter().any(says_so) {
+                "led"
+            } else {
+                "got the votes of a majority in"
             };
             let text = format!("server {server} {did} term {term}, but sent no heartbeat in it");
-            return self.missing(Link::Sent, rule, server, self.origin(Origin::Handler, last_vote), text);
+            return self.missing(Link::Sent, server, self.origin(Origin::Handler, last_vote), text);
         }
         let call_site = self.origin(Origin::Call, Some(begun));
         if let Some(other) = candidacy.voters.iter().find(|voter| asked.iter().all(|(to, _)| to != *voter)) {
@@ -233,7 +223,7 @@ impl<'a> Chain<'a> {
             seconds(end.at - begun.at),
             seconds(vote.at - begun.at)
         ));
-        self.missing(Link::Appended, &rules::ELECTION_TIMEOUT, server, Origin::Unknown, text)
+        self.missing(Link::Appended, server, Origin::Unknown, text)
     }
 
     /// The links "sent" and "accepted".
@@ -255,14 +245,11 @@ impl<'a> Chain<'a> {
                 "server {follower} rejected {refusals} in a row from server {leader}, the last {same} with \
                  prev_log_index {last}"
             );
-            let (rule, origin) = match is_at_snapshot(last) {
-                true => (
-                    &rules::SNAPSHOT_BOUNDARY,
-                    self.origin(Origin::Sender, calls.last().map(|call| call.sent)),
-                ),
-                false => (&rules::NO_AGREEMENT, self.origin(Origin::Handler, refused[0].0)),
+            let origin = match is_at_snapshot(last) {
+                true => self.origin(Origin::Sender, calls.last().map(|call| call.sent)),
+                false => self.origin(Origin::Handler, refused[0].0),
             };
-            return self.missing(Link::Accepted, rule, leader, origin, text);
+            return self.missing(Link::Accepted, leader, origin, text);
         }
         let is_offered = |it: &&Call<'_>| it.sent.at >= self.due && last_index(it) > Some(matched);
         let latest = calls
@@ -282,7 +269,7 @@ impl<'a> Chain<'a> {
             || self.origin(Origin::Sender, Some(latest.sent)),
             |it| self.origin(Origin::Handler, it.heard),
         );
-        self.missing(Link::Sent, &rules::CALLS_RETURN, leader, origin, text)
+        self.missing(Link::Sent, leader, origin, text)
     }
 
     /// The links "counted" and "committed".
@@ -308,13 +295,7 @@ impl<'a> Chain<'a> {
                 "server {} has acknowledged index {index}, but match_index of server {leader} is {matched:?}",
                 it.to
             );
-            return self.missing(
-                Link::Counted,
-                &rules::COMMIT,
-                leader,
-                self.origin(Origin::Handler, it.heard),
-                text,
-            );
+            return self.missing(Link::Counted, leader, self.origin(Origin::Handler, it.heard), text);
         }
         let is_needed = matched.iter().filter(|it| **it >= index).count() <= matched.len() / 2;
         let own =
@@ -325,7 +306,7 @@ impl<'a> Chain<'a> {
              leaders 4){}",
             own.unwrap_or_default()
         );
-        self.missing(Link::Committed, &rules::COMMIT, leader, origin, text)
+        self.missing(Link::Committed, leader, origin, text)
     }
 
     fn announced(&self, leader: usize, follower: usize) -> Option<Finding> {
@@ -341,13 +322,7 @@ impl<'a> Chain<'a> {
             "server {leader} has committed index {commit}, but its messages let server {follower} commit \
              only index {told}"
         );
-        self.missing(
-            Link::Announced,
-            &rules::APPLY,
-            leader,
-            self.origin(Origin::Sender, Some(latest.sent)),
-            text,
-        )
+        self.missing(Link::Announced, leader, self.origin(Origin::Sender, Some(latest.sent)), text)
     }
 
     fn applied(&self, server: usize) -> Option<Finding> {
@@ -366,7 +341,7 @@ impl<'a> Chain<'a> {
             _ => "has been told, by heartbeats too, that its log is committed",
         };
         let snapshot = self.history.pending_snapshot(server, None).map(|(upto, _)| match upto == applied {
-            true => format!(": {}", stopped_after_snapshot(upto)),
+            true => format!(": its service got the snapshot up to index {upto}, and nothing since"),
             false => format!(": it has not handed the snapshot up to index {upto} to its service"),
         });
         let text = format!(
@@ -398,7 +373,7 @@ impl<'a> Chain<'a> {
         };
         let overdue = matches!(origin, Some(Origin::Write(_, Variable::Commit, _))).then_some("ApplyMsg");
         let origin = origin.unwrap_or_else(told);
-        Some(Finding { overdue, ..self.missing(Link::Applied, &rules::APPLY, server, origin, text)? })
+        Some(Finding { overdue, ..self.missing(Link::Applied, server, origin, text)? })
     }
 }
 
@@ -409,13 +384,4 @@ fn last_index(call: &Call<'_>) -> Option<u64> {
         Content::InstallSnapshot(it) => Some(it.last_included_index),
         _ => None,
     }
-}
-
-/// The text for a server that applied the snapshot up to `upto`, but not the committed entry after it.
-pub(crate) fn stopped_after_snapshot(upto: u64) -> String {
-    format!(
-        "the service got the snapshot up to index {upto}, but not entry {}, which is committed. After a \
-         snapshot, last_applied is the snapshot's last index.",
-        upto + 1
-    )
 }

@@ -5,7 +5,5 @@ pub(super) mod elections;
 pub(super) mod heartbeats;
 pub(super) mod links;
 pub(super) mod log;
-pub(super) mod races;
-pub(super) mod replication;
 pub(super) mod snapshots;
 pub(super) mod unasked_entry;

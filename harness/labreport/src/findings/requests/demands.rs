@@ -90,6 +90,12 @@ pub(super) const CONFIRMED_READ: Demand = Demand {
     taught_by: &rules::LINEARIZABLE,
 };
 
+pub(super) const CURRENT_VALUE: Demand = Demand {
+    name: "current value",
+    says: "A read returns the value with all writes that were answered before it began, also if it is repeated.",
+    taught_by: &rules::LINEARIZABLE,
+};
+
 pub(super) const FIRST_COPY: Demand = Demand {
     name: "first copy",
     says: "Every server executes each committed write that it has not executed before.",

@@ -1,12 +1,14 @@
-//! Finds the stage at which the effect of a committed write was lost.
+//! Explains a read that lacks a committed write.
 //!
-//! The search begins at the server that answered the wrong read, and goes back along the snapshots and shards from
-//! which its state stems. The first of them that should have the write, and lacks it, names the stage.
+//! Only an experiment tells a wrong answer from a store that has lost the write: see [`NewReads`]. In the second case,
+//! the search goes back along the snapshots and shards from which the server's state stems, whose bytes show whether
+//! they have the write. If none is in between, further experiments find the moment at which it went.
 
 use labcluster::events::Number;
+use labcluster::text::seconds;
 
 use super::answers::{shared_id, without_result};
-use super::demands::{Demand, FIRST_COPY, OWN_SHARD, WHOLE_SHARD, WHOLE_SNAPSHOT};
+use super::demands::{CURRENT_VALUE, Demand, FIRST_COPY, OWN_SHARD, WHOLE_SHARD, WHOLE_SNAPSHOT};
 use super::owners::Owner;
 use super::reads::{is_logged, unconfirmed_read};
 use super::{Inquiry, earliest, safety};
@@ -16,97 +18,53 @@ use crate::facts::requests::exchange::Exchange;
 use crate::facts::requests::key::{Followed, Key, Transfer};
 use crate::facts::requests::life::Life;
 use crate::facts::requests::logs::Entry;
+use crate::facts::requests::new_reads::{NewRead, NewReads};
 use crate::facts::requests::values::Flaw;
 use crate::findings::finder::Finder;
 use crate::findings::finding::Finding;
 
 pub(crate) const LOST_WRITE: Finder = safety("requests::lost_write", |case| earliest(case, &lost_write));
 
-/// How many of a group's last writes are searched for in a shard that it sends.
-const LAST_WRITES: usize = 32;
+/// How many new clerks may be asked in a search for the moment. Each takes a repetition of the run.
+const READS_MAX: u64 = 7;
 
-/// A write that a read or a shard lacks.
+/// A write that a read lacks.
 struct Lost<'i, 'r, 'a> {
     inquiry: &'i Inquiry<'r, 'a>,
     key: &'i Key<'r, 'a>,
     requests: &'r Requests<'a>,
     write: &'i Followed<'r, 'a>,
-    /// Its position in the key's operations.
-    position: usize,
-    /// The entry at which the write has taken effect, if it has.
+    /// The entry at which the write had to take effect.
     entry: &'r Entry<'a>,
     read: &'i Followed<'r, 'a>,
     answer: &'r Exchange<'a>,
-}
-
-/// A server whose state lacks the write at an event.
-#[derive(Clone, Copy)]
-struct Witness<'i, 'r, 'a> {
-    server: usize,
-    at: Number,
-    /// The shard that shows this. Without one, the wrong read does.
-    transfer: Option<&'i Transfer<'r, 'a>>,
+    answered: Moment,
 }
 
 fn lost_write(inquiry: &Inquiry<'_, '_>) -> Option<Finding> {
-    let ((read, write), requests) = (inquiry.flawed(Flaw::Missing)?, inquiry.key.requests);
-    let answer = read.operation.last_heard()?;
-    let answered = answer.reply?.moment.number;
-    if unconfirmed_read(inquiry).is_some() {
-        return None;
+    let lost = Lost::of(inquiry).filter(|_| unconfirmed_read(inquiry).is_none())?;
+    if let Some(finding) = lost.by_clerk() {
+        return Some(finding);
     }
-    let lost = Lost::of(inquiry, inquiry.wrong_read?.write, read)?;
-    if let Some(accepted) = write.operation.last_heard().filter(|_| write.operation.is_done()) {
-        // A write that a read or a snapshot has shown was not taken for a repetition.
-        let snapshot = requests.snapshots.behind(answer.server, answered);
-        let was_executed = lost.was_read_before(answered)
-            || snapshot.is_some_and(|(_, snapshot)| lost.is_kept(snapshot.bytes) == Some(true));
-        let by_id = || shared_id(write, accepted, requests).filter(|_| !was_executed);
-        if let Some(finding) = without_result(write, requests).or_else(by_id) {
-            return Some(finding);
-        }
+    let write = lost.write.operation.asked.number;
+    let Some(reads) = inquiry.new_reads.filter(|reads| reads.write == write) else {
+        let most =
+            if lost.on_the_way(lost.answer.server, lost.answered.number).is_some() { 1 } else { READS_MAX };
+        let experiment = Some(NewReads::plan(write, [lost.last_told()?, lost.answered.number], most));
+        return Some(Finding { experiment, ..lost.unexplained()? });
+    };
+    match reads.at_answer() {
+        None => lost.unexplained(),
+        Some(read) if read.has_write => lost.wrong_answer(read),
+        Some(read) => lost.on_the_way(read.server, read.event).or_else(|| lost.in_state(reads)),
     }
-    // One lost write may confuse a group so that it loses others, and a shard shows that before any read does.
-    let mut departures = inquiry.key.departures().take_while(|transfer| transfer.sent().number < answered);
-    let earlier = departures.find_map(|transfer| left_behind(inquiry, transfer, read));
-    let own = lost.trace(Witness { server: answer.server, at: answered, transfer: None });
-    earlier.into_iter().chain(own).min_by_key(|finding| finding.event)
-}
-
-/// Traces a write that a group has answered while it had this copy of the shard, or after that had left, and that the
-/// copy lacks.
-fn left_behind<'i, 'r, 'a>(
-    inquiry: &'i Inquiry<'r, 'a>,
-    transfer: &'i Transfer<'r, 'a>,
-    read: &'i Followed<'r, 'a>,
-) -> Option<Finding> {
-    let (key, server, sent) = (&inquiry.key, transfer.sender()?, transfer.sent().number);
-    let group = key.requests.groups.id_of(server);
-    let to_group = key
-        .transfers
-        .iter()
-        .filter(|other| other.receiver().is_some_and(|to| key.requests.groups.id_of(to) == group));
-    let returned =
-        to_group.filter_map(|other| Some(other.arrived?.number)).filter(|arrived| *arrived > sent).min();
-    let writes =
-        (0..key.operations.len()).rev().filter(|position| key.operations[*position].operation.is_done());
-    let its = writes.filter_map(|position| Lost::of(inquiry, position, read)).filter(|lost| {
-        lost.entry.group == group && lost.entry.is_committed_before(returned.unwrap_or(Number::MAX))
-    });
-    let lacking = its.take(LAST_WRITES).filter(|lost| lost.is_kept(transfer.bytes) == Some(false));
-    lacking.last()?.trace(Witness { server, at: sent, transfer: Some(transfer) })
 }
 
 impl<'i, 'r, 'a> Lost<'i, 'r, 'a> {
-    /// Returns `None` if the write at this position was not committed.
-    fn of(
-        inquiry: &'i Inquiry<'r, 'a>,
-        position: usize,
-        read: &'i Followed<'r, 'a>,
-    ) -> Option<Lost<'i, 'r, 'a>> {
-        let key = &inquiry.key;
-        let (requests, write, answer) =
-            (key.requests, &key.operations[position], read.operation.last_heard()?);
+    /// Returns `None` unless the first wrong read lacks a write that was committed.
+    fn of(inquiry: &'i Inquiry<'r, 'a>) -> Option<Lost<'i, 'r, 'a>> {
+        let ((read, write), key) = (inquiry.flawed(Flaw::Missing)?, &inquiry.key);
+        let (requests, answer) = (key.requests, read.operation.last_heard()?);
         // A group that lacked the shard has refused the earlier copies.
         let accepted = write
             .operation
@@ -115,126 +73,139 @@ impl<'i, 'r, 'a> Lost<'i, 'r, 'a> {
         let own =
             accepted.and_then(|accepted| write.entry_of(accepted)).filter(|entry| entry.committed.is_some());
         let entry = own.or_else(|| Some(write.committed().first()?.entry))?;
-        Some(Lost { inquiry, key, requests, write, position, entry, read, answer })
+        Some(Lost { inquiry, key, requests, write, entry, read, answer, answered: answer.reply?.moment })
     }
 
-    /// Whether a snapshot or a shard has the write.
-    fn is_kept(&self, state: &[u8]) -> Option<bool> {
-        self.inquiry.writes.is_kept(self.position, self.key.name, state)
+    /// The write's clerk has returned without a result, or has sent it with the id of another write.
+    fn by_clerk(&self) -> Option<Finding> {
+        let accepted = self.write.operation.last_heard().filter(|_| self.write.operation.is_done())?;
+        // A write that a read or a snapshot has shown was not taken for a repetition.
+        let snapshot = self.requests.snapshots.behind(self.answer.server, self.answered.number);
+        let was_executed = self.last_read_before(self.answered.number).is_some()
+            || snapshot.is_some_and(|(_, snapshot)| self.inquiry.is_kept(snapshot.bytes) == Some(true));
+        let by_id = || shared_id(self.write, accepted, self.requests).filter(|_| !was_executed);
+        without_result(self.write, self.requests).or_else(by_id)
     }
 
-    fn trace(&self, witness: Witness<'i, 'r, 'a>) -> Option<Finding> {
-        let group = self.requests.groups.id_of(witness.server);
-        let mut installs = self.key.installs(group);
-        installs.retain(|(entry, _)| entry.is_committed_before(witness.at));
-        // A correct group ignores a shard that is in its log a second time.
-        let is_first =
-            |at: &usize| installs[..*at].iter().all(|(_, earlier)| earlier.bytes != installs[*at].1.bytes);
-        let arrival = (0..installs.len()).rfind(is_first).map(|at| installs[at]);
-        let is_home = self.entry.group == group;
-        match arrival.filter(|(install, _)| !is_home || install.order() > self.entry.order()) {
-            None if is_home => self.after_execution(witness, arrival.map(|(install, _)| install)),
-            None => self.without_key(witness),
-            Some((install, transfer)) if self.is_kept(transfer.bytes)? => {
-                self.after_install(witness, install, transfer)
-            }
-            Some((install, transfer)) => self.before_transfer(witness, install, transfer),
-        }
-    }
-
-    /// The witness's group has executed the write, and has got no new shard since. Its last one came at `arrival`.
-    fn after_execution(&self, witness: Witness<'i, 'r, 'a>, arrival: Option<&Entry<'_>>) -> Option<Finding> {
-        let (operation, index) = (self.write.operation, self.entry.index);
-        let departure = self.departure(self.entry.group, arrival);
-        if let Some(departure) =
-            departure.filter(|transfer| !self.entry.is_committed_before(transfer.sent().number))
-        {
-            return self.after_departure(departure);
-        }
-        if let Some(finding) = self.in_group(witness, self.entry, departure) {
-            return Some(finding);
-        }
-        if let Some(transfer) = witness.transfer {
-            if !self.was_read_before(transfer.sent().number) {
-                return self.after_departure(transfer);
-            }
-            let text =
-                format!("group {} sent a shard without {operation}, which it had executed", self.entry.group);
-            let owner = Owner::builder(&transfer.message, transfer.sender());
-            return self.finding(&WHOLE_SHARD, text, owner, self.row_of(transfer));
-        }
-        // A read that skips the log may also have come before its server applied the write.
-        let has_answered_it = operation.last_heard().is_some_and(|accepted| {
-            let since = accepted.request.moment.number;
-            accepted.server == witness.server
-                && !self.requests.snapshots.has_restarted(witness.server, since, witness.at)
-        });
-        let server = self.requests.name(witness.server);
-        let is_applied = has_answered_it || is_logged(self.read, self.answer);
-        if is_applied && self.requests.snapshots.is_known(witness.server, witness.at) {
-            let text = format!("{operation} was committed at {index}, and a later read on {server} lacks it");
-            // If only other servers have answered it, this one may have skipped the command before executing it.
-            let owner = match has_answered_it {
-                true => Owner::executor(self.entry, operation),
-                false => Owner::applier(self.entry, Vec::new()),
-            };
-            return self.finding(&FIRST_COPY, text, owner, None);
-        }
+    /// No experiment has given a result.
+    fn unexplained(&self) -> Option<Finding> {
+        let (server, read, write) =
+            (self.requests.name(self.answer.server), self.read.operation, self.write.operation);
         let text =
-            format!("{operation} was committed at {index}, and {server} lacked it when it answered a read");
-        self.finding(&FIRST_COPY, text, Owner::unknown(witness.server), None)
+            format!("{server} answered {read} without {write}, which was committed at {}", self.entry.index);
+        self.finding(
+            &CURRENT_VALUE,
+            text,
+            self.reader(),
+            self.load_row(self.answer.server, self.answered.number),
+        )
     }
 
-    /// The witness's group has got the shard with the write.
+    /// The store is whole, so the report follows the read.
+    fn wrong_answer(&self, new: NewRead) -> Option<Finding> {
+        let (read, write, copies) = (self.read.operation, self.write.operation, self.read.committed().len());
+        let (server, other) = (self.requests.name(self.answer.server), self.requests.name(new.server));
+        let again = if copies > 1 { format!(", which is in the log {copies} times,") } else { String::new() };
+        let departure = self.departure(self.answer.server, self.answered.number);
+        let late = if departure.is_some() { " after its group had sent the shard away," } else { "" };
+        let text = format!(
+            "{server} answered {read}{again}{late} without {write}. The store has it: a new clerk gets it from {other}"
+        );
+        let mut life = Life::of(self.read, self.requests);
+        let rows = [
+            self.load_row(self.answer.server, self.answered.number),
+            departure.and_then(|transfer| self.transfer_row(transfer)),
+            Some(self.new_read_row(new)),
+        ];
+        rows.into_iter().flatten().for_each(|(moment, text)| life.add(moment, text));
+        Some(CURRENT_VALUE.broken(self.answered.number, text, self.reader(), life))
+    }
+
+    /// The snapshot or the shard from which a server's state stems at this event, if it came after the write.
+    fn on_the_way(&self, server: usize, at: Number) -> Option<Finding> {
+        let group = self.requests.groups.id_of(server);
+        let mut installs = self.key.installs(group);
+        installs.retain(|(install, _)| install.is_committed_before(at));
+        // Another group may have got its last shard before the write, if the write's group went on serving it.
+        let earlier = installs.partition_point(|(install, _)| install.order() < self.entry.order());
+        let keeps_last = group != self.entry.group && earlier == installs.len();
+        installs.drain(..earlier.saturating_sub(usize::from(keeps_last)));
+        let Some(&(last, _)) = installs.last() else {
+            return self.in_snapshot(server, at, self.entry).filter(|_| group == self.entry.group);
+        };
+        // A correct group ignores a shard that is in its log a second time, so the first one with the write comes first.
+        let with_write =
+            installs.iter().rfind(|(_, transfer)| self.inquiry.is_kept(transfer.bytes) == Some(true));
+        match with_write {
+            Some((install, transfer)) => {
+                self.in_snapshot(server, at, install).or_else(|| self.after_install(install, transfer, last))
+            }
+            None => self.in_shard(installs[0].0, installs[0].1),
+        }
+    }
+
+    /// The group has committed a shard with the write. `last` is its last entry with that shard, in any version.
     fn after_install(
         &self,
-        witness: Witness<'i, 'r, 'a>,
         install: &Entry<'_>,
         transfer: &Transfer<'_, '_>,
+        last: &Entry<'_>,
     ) -> Option<Finding> {
-        self.in_group(witness, install, self.departure(install.group, Some(install))).or_else(|| {
-            let (group, operation) = (install.group, self.write.operation);
-            let text = format!(
-                "group {group} committed a shard with {operation} at {}, and did not keep it",
-                install.index
-            );
-            self.finding(&WHOLE_SHARD, text, Owner::installer(install, transfer), self.row_of(transfer))
-        })
+        let (group, write, index) = (install.group, self.write.operation, install.index);
+        let other = match last.index {
+            other if other == index => String::new(),
+            other => format!(" and an older copy without it at {other}"),
+        };
+        let text = format!(
+            "group {group} committed a shard with {write} at {index}{other}, and later lacks that write"
+        );
+        self.finding(&WHOLE_SHARD, text, Owner::installer(last, transfer), self.transfer_row(transfer))
     }
 
-    /// The stages that can lose a write within a group, after the entry that has brought it there.
-    fn in_group(
-        &self,
-        witness: Witness<'i, 'r, 'a>,
-        entry: &Entry<'_>,
-        departure: Option<&Transfer<'_, '_>>,
-    ) -> Option<Finding> {
-        let departure =
-            departure.filter(|transfer| transfer.sent().number < witness.at && witness.transfer.is_none());
-        if let Some(departure) = departure.filter(|transfer| self.is_kept(transfer.bytes) == Some(true)) {
-            return self.read_without_shard("after the shard had left", self.row_of(departure));
-        }
-        let is_old = |(install, transfer): &(&Entry<'_>, &Transfer<'_, '_>)| {
-            let is_between = install.order() > entry.order() && install.is_committed_before(witness.at);
-            is_between && self.is_kept(transfer.bytes) == Some(false)
-        };
-        let Some((install, transfer)) = self.key.installs(entry.group).into_iter().find(is_old) else {
-            return self.in_snapshot(witness.server, witness.at, entry);
-        };
-        let (group, operation) = (entry.group, self.write.operation);
-        let text = format!(
-            "group {group} committed an old copy of a shard again at {}, and then lacked {operation}",
-            install.index
-        );
-        let method = transfer.message.message.method;
-        let row = (
-            install.committed?,
-            format!(
-                "group {group} commits the `{method}` of a shard that it had before, at {}",
+    /// The group has committed a shard that lacks the write.
+    fn in_shard(&self, install: &Entry<'_>, transfer: &'i Transfer<'r, 'a>) -> Option<Finding> {
+        let (write, Entry { group: home, index, .. }) = (self.write.operation, self.entry);
+        let source = self.key.source_of_transfer(transfer)?;
+        let (sender, sent, row) = (source.sender()?, source.sent().number, self.transfer_row(source));
+        let (demand, text, owner) = if self.inquiry.is_kept(source.bytes)? {
+            let text = format!("the controller got a shard with {write}, and passed it on without");
+            (&WHOLE_SHARD, text, Owner::builder(&transfer.message, None))
+        } else if let Some(earlier) = self.on_the_way(sender, sent) {
+            return Some(earlier);
+        } else if install.group == *home && self.requests.groups.id_of(sender) != *home {
+            let text = format!(
+                "group {home} committed {write} at {index}, and a shard without it at {}",
                 install.index
-            ),
-        );
-        self.finding(&WHOLE_SHARD, text, Owner::installer(install, transfer), Some(row))
+            );
+            let is_same = |(other, its): &(&Entry<'_>, &Transfer<'_, '_>)| {
+                other.index < *index && its.bytes == transfer.bytes
+            };
+            match self.key.installs(*home).iter().any(is_same) {
+                true => (
+                    &WHOLE_SHARD,
+                    format!("{text}, for the second time"),
+                    Owner::installer(install, transfer),
+                ),
+                false => (&OWN_SHARD, text, Owner::executor(self.entry, write)),
+            }
+        } else if self.last_read_before(sent).is_some() {
+            let text = format!(
+                "{} sent a shard without {write}, which a clerk had read",
+                self.requests.name(sender)
+            );
+            (&WHOLE_SHARD, text, Owner::builder(&source.message, Some(sender)))
+        } else {
+            let text = match self.entry.is_committed_before(sent) {
+                true => {
+                    format!("group {home} accepted {write} at {index}, but then sent the shard without it")
+                }
+                false => {
+                    format!("group {home} accepted {write} at {index}, after it had sent the shard away")
+                }
+            };
+            (&OWN_SHARD, text, Owner::executor(self.entry, write))
+        };
+        self.finding(demand, text, owner, row)
     }
 
     /// A server's state stems from a snapshot that covers the entry.
@@ -243,7 +214,7 @@ impl<'i, 'r, 'a> Lost<'i, 'r, 'a> {
         let (load, snapshot) =
             requests.snapshots.behind(server, at).filter(|(_, snapshot)| snapshot.index >= entry.index)?;
         let row = Some(load.row(snapshot, requests));
-        if self.is_kept(snapshot.bytes)? {
+        if self.inquiry.is_kept(snapshot.bytes)? {
             let source = if load.is_restart { "on its disk" } else { "of its leader" };
             let text =
                 format!("{} lacks {operation}, although the snapshot {source} has it", requests.name(server));
@@ -254,149 +225,121 @@ impl<'i, 'r, 'a> Lost<'i, 'r, 'a> {
         self.in_snapshot(snapshot.maker, snapshot.saved.number.min(load.moment.number), entry).or_else(|| {
             let (maker, index) = (requests.name(snapshot.maker), entry.index);
             let text = format!("a snapshot of {maker} replaced entry {index}, but lacks {operation}");
-            let was_in_state = requests.groups.is_single() && self.was_read_before(snapshot.saved.number);
+            let was_in_state =
+                requests.groups.is_single() && self.last_read_before(snapshot.saved.number).is_some();
             self.finding(&WHOLE_SNAPSHOT, text, Owner::maker(snapshot).cause_if(was_in_state), row)
         })
     }
 
-    /// The last shard that the witness's group has got lacks the write.
-    fn before_transfer(
-        &self,
-        witness: Witness<'i, 'r, 'a>,
-        install: &Entry<'_>,
-        transfer: &'i Transfer<'r, 'a>,
-    ) -> Option<Finding> {
-        let (group, operation) = (install.group, self.write.operation);
-        if let Some(departure) = self.departure(group, Some(install)).filter(|_| witness.transfer.is_none()) {
-            if departure.sent().number < witness.at {
-                return self.read_without_shard("after the shard had left", self.row_of(departure));
-            }
-        }
-        let has_left_since = self
-            .departure(group, Some(self.entry))
-            .is_some_and(|left| left.sent().number < install.appended.number);
-        if group == self.entry.group && !has_left_since {
-            let (index, arrival) = (self.entry.index, install.index);
-            let text = format!(
-                "group {group} executed {operation} at {index}, before its shard arrived at {arrival}"
-            );
-            return self.finding(
-                &OWN_SHARD,
-                text,
-                Owner::executor(self.entry, operation),
-                self.row_of(transfer),
-            );
-        }
-        let source = self.key.source_of_transfer(transfer)?;
-        if self.is_kept(source.bytes)? {
-            let text = format!("the controller got a shard with {operation}, and passed it on without");
-            return self.finding(
-                &WHOLE_SHARD,
-                text,
-                Owner::builder(&transfer.message, None),
-                self.row_of(transfer),
-            );
-        }
-        let (server, at) = (source.sender()?, source.sent().number);
-        if self.requests.groups.id_of(server) != self.entry.group && at < operation.asked.number {
-            // This copy of the shard is older than the write, and has never been at the write's group since.
-            let row = self.row_of(transfer);
-            return self
-                .read_without_shard("from an old copy of the shard", row)
-                .filter(|_| witness.transfer.is_none());
-        }
-        self.trace(Witness { server, at: at.min(witness.at - 1), transfer: Some(source) })
-    }
-
-    /// No shard with the key has reached the witness's group.
-    fn without_key(&self, witness: Witness<'i, 'r, 'a>) -> Option<Finding> {
-        let group = self.requests.groups.id_of(witness.server);
-        if let Some(departure) = self.departure(group, None).filter(|_| witness.transfer.is_none()) {
-            return self.read_without_shard("after the shard had left", self.row_of(departure));
-        }
-        let has_left_whole =
-            self.key.transfers.iter().any(|transfer| self.is_kept(transfer.bytes) == Some(true));
-        match self.key.last_mention(group, witness.at).filter(|_| !has_left_whole) {
-            // The shard was empty when it moved, so its message does not show which group lacked it.
-            Some(handover) => {
-                let (home, operation) = (self.entry.group, self.write.operation);
-                let text = format!(
-                    "groups {home} and {group} both served a shard, and {operation} did not move with it"
-                );
-                let row = format!("the last call that names the shard: {}", handover.text(None));
-                self.finding(&OWN_SHARD, text, Owner::unknown(witness.server), Some((handover.moment(), row)))
-            }
-            None if witness.transfer.is_none() => {
-                self.read_without_shard("before the shard had arrived", None)
-            }
-            None => None,
-        }
-    }
-
-    fn after_departure(&self, departure: &Transfer<'_, '_>) -> Option<Finding> {
-        let (operation, Entry { group, index, .. }) = (self.write.operation, self.entry);
-        // A group may set a shard aside long before it sends it. No message shows that moment.
-        let answered = operation.last_heard().and_then(|accepted| accepted.reply);
-        let text = match answered.is_some_and(|reply| departure.sent().number < reply.moment.number) {
-            true => format!("group {group} executed {operation} at {index}, after its shard had left"),
-            false => format!("group {group} executed {operation} at {index}, but its shard left without it"),
+    /// No snapshot and no shard explains the loss, so the new clerks' reads are all that is known.
+    fn in_state(&self, reads: &NewReads) -> Option<Finding> {
+        let (write, index, without) = (self.write.operation, self.entry.index, reads.first_without()?);
+        let rows = reads.last_with_write().into_iter().chain([without]).map(|read| self.new_read_row(read));
+        let Some(with) = reads.last_with_write() else {
+            let when = if reads.was_never_there() { "even directly afterwards" } else { "later" };
+            let text =
+                format!("{write} was committed at {index}, but a new clerk does not see its effect {when}");
+            return self.finding(&FIRST_COPY, text, Owner::executor(self.entry, write), rows);
         };
-        self.finding(&OWN_SHARD, text, Owner::executor(self.entry, operation), self.row_of(departure))
-    }
-
-    fn read_without_shard(&self, when: &str, row: Option<(Moment, String)>) -> Option<Finding> {
-        let text =
-            format!("{} answered {} {when}", self.requests.name(self.answer.server), self.read.operation);
-        let owner = match self.read.entry_of(self.answer).filter(|_| is_logged(self.read, self.answer)) {
-            Some(entry) => Owner::executor(entry, self.read.operation),
-            None => Owner::handler(self.answer, self.requests),
+        let read_at = |read: NewRead| {
+            format!(
+                "from {} at {}",
+                self.requests.name(read.server),
+                seconds(self.requests.event(read.event).at)
+            )
         };
-        self.finding(&OWN_SHARD, text, owner, row)
-    }
-
-    /// The first new copy of the shard that a group has sent after an entry.
-    fn departure(&self, group: u64, after: Option<&Entry<'_>>) -> Option<&'i Transfer<'r, 'a>> {
-        self.key.departures().find(|transfer| {
-            transfer.sender().is_some_and(|server| self.requests.groups.id_of(server) == group)
-                && after.is_none_or(|entry| entry.is_committed_before(transfer.sent().number))
-        })
-    }
-
-    /// Whether a read has shown the write before this event.
-    fn was_read_before(&self, event: Number) -> bool {
-        let (Some(text), asked) = (self.write.operation.value, self.write.operation.asked.number) else {
-            return false;
+        let mut text = format!("a new clerk gets {write} {}, but not {}", read_at(with), read_at(without));
+        let group = self.requests.groups.id_of(without.server);
+        let has_shard =
+            self.key.installs(group).iter().any(|(install, _)| install.is_committed_before(without.event));
+        if group != self.entry.group && !has_shard {
+            text += ", whose group has committed no shard with that key";
+        }
+        let is_between = |entry: &&Entry<'_>| entry.group == group && entry.appended.number <= without.event;
+        let owner = match self.requests.logs.entries.iter().rfind(is_between) {
+            Some(last) if with.server == without.server => Owner::applier(last, Vec::new()),
+            // Two servers have different states, although they have the same log.
+            _ if group == self.entry.group => Owner::applier(self.entry, Vec::new()),
+            _ => self.reader(),
         };
-        self.key.operations.iter().map(|followed| followed.operation).any(|read| {
-            let is_between = read.returned.is_some_and(|returned| (asked..event).contains(&returned.number));
-            is_between && read.result().is_some_and(|value| value.contains(text))
-        })
+        self.finding(if group == self.entry.group { &FIRST_COPY } else { &WHOLE_SHARD }, text, owner, rows)
     }
 
-    fn row_of(&self, transfer: &Transfer<'_, '_>) -> Option<(Moment, String)> {
+    /// The code that has computed the wrong answer.
+    fn reader(&self) -> Owner {
+        let logged = self.read.entry_of(self.answer).filter(|_| is_logged(self.read, self.answer));
+        logged.map_or_else(
+            || Owner::handler(self.answer, self.requests),
+            |entry| Owner::executor(entry, self.read.operation),
+        )
+    }
+
+    /// The last message in which a server's group has sent the shard before this event, unless the shard came back.
+    fn departure(&self, server: usize, at: Number) -> Option<&'i Transfer<'r, 'a>> {
+        let group = self.requests.groups.id_of(server);
+        let is_its = |transfer: &&Transfer<'_, '_>| {
+            transfer.sent().number < at
+                && transfer.sender().is_some_and(|sender| self.requests.groups.id_of(sender) == group)
+        };
+        let last = self.key.departures().filter(is_its).last()?;
+        let is_return = |(install, _): &(&Entry<'_>, _)| {
+            install.is_committed_before(at) && !install.is_committed_before(last.sent().number)
+        };
+        (!self.key.installs(group).iter().any(is_return)).then_some(last)
+    }
+
+    /// The last event before the wrong read in which a clerk learned of the write's effect.
+    fn last_told(&self) -> Option<Number> {
+        let asked = self.read.operation.asked.number;
+        let returned =
+            self.write.operation.returned.map(|returned| returned.number).filter(|number| *number < asked);
+        returned.max(self.last_read_before(asked))
+    }
+
+    /// The return of the last read before this event that has shown the write.
+    fn last_read_before(&self, event: Number) -> Option<Number> {
+        let (text, asked) =
+            (self.write.operation.value.filter(|text| !text.is_empty())?, self.write.operation.asked);
+        let operations = self.key.operations.iter().map(|followed| followed.operation);
+        let showing = operations.filter(|read| read.result().is_some_and(|value| value.contains(text)));
+        let returns = showing.filter_map(|read| Some(read.returned?.number));
+        returns.filter(|returned| (asked.number..event).contains(returned)).max()
+    }
+
+    fn transfer_row(&self, transfer: &Transfer<'_, '_>) -> Option<(Moment, String)> {
         let sender =
             transfer.sender().map_or("the controller".to_owned(), |server| self.requests.name(server));
-        let with = if self.is_kept(transfer.bytes)? { "with" } else { "without" };
+        let with = if self.inquiry.is_kept(transfer.bytes)? { "with" } else { "without" };
         Some((transfer.sent(), format!("{sender} sends the shard {with} this write")))
     }
 
+    fn load_row(&self, server: usize, at: Number) -> Option<(Moment, String)> {
+        let (load, snapshot) = self.requests.snapshots.behind(server, at)?;
+        Some(load.row(snapshot, self.requests))
+    }
+
+    fn new_read_row(&self, read: NewRead) -> (Moment, String) {
+        let (server, has) =
+            (self.requests.name(read.server), if read.has_write { "with" } else { "without" });
+        let text = format!("(in a repetition, a new clerk asks now, and {server} answers {has} that write)");
+        (Moment::of(self.requests.event(read.event)), text)
+    }
+
+    /// A finding that follows the write. `rows` are added to its life.
     fn finding(
         &self,
         demand: &Demand,
         text: String,
         owner: Owner,
-        row: Option<(Moment, String)>,
+        rows: impl IntoIterator<Item = (Moment, String)>,
     ) -> Option<Finding> {
-        let mut life = Life::of(self.write, self.requests);
-        if self.inquiry.wrong_read?.write == self.position {
-            life.add_read(self.read, self.requests);
-        }
-        let event =
-            row.iter().map(|(moment, _)| moment.number).chain([self.entry.committed?.number]).max()?;
-        if let Some((moment, text)) = row {
+        let (mut life, mut event) = (Life::of(self.write, self.requests), self.entry.committed?.number);
+        life.add_read(self.read, self.requests);
+        for (moment, text) in rows {
             let transfers = self.key.transfers.iter().filter(|transfer| transfer.has_event(moment.number));
             life.calls.extend(transfers.map(|transfer| transfer.exchange.call()));
             life.add(moment, text);
+            event = event.max(moment.number);
         }
         Some(demand.broken(event, text, owner, life))
     }

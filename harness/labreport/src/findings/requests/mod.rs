@@ -9,7 +9,7 @@
 //! | `answers` | Did a write return only after it was committed, and with the right result? |
 //! | `reads` | Did the server have the right to answer a read that was wrong? |
 //! | `second_copy` | Why did a write take effect twice? |
-//! | `lost_write` | Where did the effect of a write get lost? |
+//! | `lost_write` | Has the store lost a write that a read lacks, and where? |
 //! | `progress` | At which stage does an operation hang? |
 //! | `owners` | Which code owns a stage? |
 
@@ -30,6 +30,8 @@ use super::finding::Finding;
 use crate::facts::history::History;
 use crate::facts::requests::Requests;
 use crate::facts::requests::key::{Followed, Key};
+use crate::facts::requests::life::Life;
+use crate::facts::requests::new_reads::NewReads;
 use crate::facts::requests::topic::Topic;
 use crate::facts::requests::values::{Flaw, Writes, WrongRead};
 
@@ -40,11 +42,17 @@ pub(crate) struct Inquiry<'r, 'a> {
     wrong_read: Option<WrongRead>,
     /// The operations that the failure is about, as positions in the key's operations.
     suspected: Vec<usize>,
+    /// The experiments that earlier repetitions of the run have made.
+    new_reads: Option<&'r NewReads>,
 }
 
 impl<'r, 'a> Inquiry<'r, 'a> {
     /// One for each key of these operations, or for all keys.
-    pub(super) fn all(requests: &'r Requests<'a>, suspected: Option<&[Number]>) -> Vec<Inquiry<'r, 'a>> {
+    pub(super) fn all(
+        requests: &'r Requests<'a>,
+        suspected: Option<&[Number]>,
+        new_reads: Option<&'r NewReads>,
+    ) -> Vec<Inquiry<'r, 'a>> {
         let is_suspected = |asked: Number| suspected.is_some_and(|suspected| suspected.contains(&asked));
         let keys = match suspected {
             Some(suspected) => {
@@ -58,13 +66,19 @@ impl<'r, 'a> Inquiry<'r, 'a> {
             let suspected = (0..key.operations.len())
                 .filter(|at| is_suspected(key.operations[*at].operation.asked.number))
                 .collect();
-            Inquiry { wrong_read: writes.first_wrong_read(&key), key, writes, suspected }
+            Inquiry { wrong_read: writes.first_wrong_read(&key), key, writes, suspected, new_reads }
         };
         keys.into_iter().map(inquiry).collect()
     }
 
     fn suspected(&self) -> impl Iterator<Item = &Followed<'r, 'a>> {
         self.suspected.iter().map(|position| &self.key.operations[*position])
+    }
+
+    /// Whether the life of a request has a call of an operation that the failure is about.
+    fn is_failure_in(&self, life: &Life) -> bool {
+        let mut attempts = self.suspected().flat_map(|followed| &followed.operation.attempts);
+        attempts.any(|attempt| life.calls.contains(&attempt.call()))
     }
 
     /// The first wrong read and the write that it is wrong about, if it has this flaw.
@@ -102,5 +116,10 @@ const fn liveness(name: &'static str, find: fn(&Case<'_>) -> Option<Finding>) ->
 
 /// The earliest finding for any key of the case.
 fn earliest(case: &Case<'_>, find: &dyn Fn(&Inquiry<'_, '_>) -> Option<Finding>) -> Option<Finding> {
-    case.inquiries.iter().filter_map(find).min_by_key(|finding| finding.event)
+    let found = case.inquiries.iter().filter_map(|inquiry| {
+        let finding = find(inquiry)?;
+        let is_linked = finding.life.as_ref().is_some_and(|life| inquiry.is_failure_in(life));
+        Some(Finding { is_linked, ..finding })
+    });
+    found.min_by_key(|finding| finding.event)
 }

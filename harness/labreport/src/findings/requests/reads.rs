@@ -44,7 +44,10 @@ pub(super) fn unconfirmed_read(inquiry: &Inquiry<'_, '_>) -> Option<Finding> {
         return answered_early(read, accepted, requests);
     }
     life.marks.push(reply.moment.number);
-    let text = format!("{} answered {operation} from its own state, {lack}", requests.name(accepted.server));
+    let text = format!(
+        "{} answered {operation} without an entry in its log, {lack}",
+        requests.name(accepted.server)
+    );
     // A handler that has waited may have got a wrong confirmation from Raft, which no event shows.
     let has_waited = reply.moment.number > accepted.arrived?.number + 1;
     Some(CONFIRMED_READ.broken(

@@ -1,9 +1,8 @@
 //! Finds, from a service's calls alone, the one that is stuck, or the one that gave a wrong result.
 
+use labcluster::events::Number;
 use labcluster::events::cluster_state::Role;
-use labcluster::events::{Endpoint, Number};
-use labcluster::oracles::rules;
-use labcluster::text::{count, seconds};
+use labcluster::text::seconds;
 
 use super::suspect::suspicion;
 use crate::facts::history::Operation;
@@ -12,9 +11,6 @@ use crate::findings::case::{Case, PATIENCE};
 use crate::findings::finder::{Finder, Layer, Needs, Rank, Seeks, When};
 use crate::findings::finding::{Finding, Link, Origin};
 use crate::findings::requests::suspected_operations;
-
-/// A call that repeats this often is a loop.
-const LOOP: usize = 8;
 
 /// The operations that the failure is about.
 fn suspected<'a>(case: &Case<'a>) -> impl Iterator<Item = &'a Operation<'a>> {
@@ -75,51 +71,6 @@ fn hangs(call: &Exchange<'_>, is_awaited: bool, case: &Case<'_>) -> bool {
         && server.life.is_some()
         && (is_awaited || server.is.role == Role::Leader || !history.now.actor(call.server).has_raft)
         && !history.starts_between(call.server, call.request.moment.number, Number::MAX)
-}
-
-pub(crate) const LEFT_BEHIND: Finder = Finder {
-    name: "calls::left_behind",
-    seeks: Seeks::Lead,
-    layer: Layer::Service,
-    when: When::NoProgress,
-    needs: Needs::Events,
-    rank: Rank::Missing,
-    find: left_behind,
-};
-
-/// A server that still repeats a call, although another group got the same answer and soon stopped asking.
-fn left_behind(case: &Case<'_>) -> Option<Finding> {
-    let Case { failure, events, history, .. } = *case;
-    let (groups, mut calls) = (events.groups()?, exchanges(events));
-    let server = |exchange: &Exchange<'_>| Endpoint::of(&exchange.caller()).server();
-    calls.retain(|exchange| exchange.reply.is_some() && server(exchange).is_some());
-    let group = |exchange: &Exchange<'_>| server(exchange).map(|server| groups.id_of(server));
-    let recent = Vec::from_iter(
-        calls.iter().rev().take_while(|exchange| exchange.moment().at + PATIENCE > failure.at),
-    );
-    recent.iter().find_map(|call| {
-        let same = Vec::from_iter(calls.iter().filter(|exchange| call.repeats(exchange)));
-        let times = 1 + same.iter().filter(|exchange| exchange.asks_as(call)).count();
-        let goes_on = |other: &&&Exchange<'_>| {
-            let is_its = |exchange: &Exchange<'_>| group(exchange) == group(other);
-            same.iter().filter(|exchange| is_its(exchange)).nth(LOOP).is_none()
-                && server(other).is_some_and(|server| history.now.servers[server].is.role != Role::Dead)
-                && !recent
-                    .iter()
-                    .any(|exchange| is_its(exchange) && exchange.request.bytes() == call.request.bytes())
-        };
-        let other = same.iter().take(LOOP * LOOP).find(goes_on).filter(|_| times >= LOOP)?;
-        let text = format!(
-            "group {} is stuck: its {} got the same answer {}, after which group {} went on: {}",
-            group(call)?,
-            call.caller(),
-            count(times, "time"),
-            group(other)?,
-            call.text(None)
-        );
-        let origin = case.origin(Origin::Call, call.request.moment.number);
-        Some(Finding::stuck(Link::ActedOn, server(call), text, origin).taught_by(&rules::ONE_OWNER))
-    })
 }
 
 pub(crate) const WRONG_RESULT: Finder = Finder {

@@ -2,5 +2,4 @@
 
 pub(super) mod calls;
 pub(super) mod clients;
-pub(super) mod shards;
 pub(super) mod suspect;

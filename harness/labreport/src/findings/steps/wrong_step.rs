@@ -95,6 +95,9 @@ pub(crate) fn first(
     }
     let Some(mut found) = certain.or_else(|| suspects.best()) else { return Ok(None) };
     found.evidence.extend(omissions.note());
+    found.is_linked = failure.is_none_or(|failure| {
+        found.rule == broken && found.server.is_some_and(|server| failure.objection.servers.contains(&server))
+    });
     found.has_right_inputs &= !found.rule.is_some_and(|rule| omissions.hide_input_of(rule));
     Ok(Some(found))
 }

@@ -48,13 +48,10 @@ pub(crate) const SLOW_CALL_OVER_BUDGET: Finder = Finder {
 fn slow_call(case: &Case<'_>) -> Option<Finding> {
     let recent = case.slow.iter().filter(|call| call.since + call.took >= case.since());
     let SlowCall { what, server, took, .. } = recent.max_by_key(|call| call.took)?;
-    Some(
-        Finding::cause(format!(
-            "{what} of server {server} took {}: it must return at once and never wait for other servers",
-            seconds(*took)
-        ))
-        .taught_by(&rules::CALLS_RETURN),
-    )
+    Some(Finding::cause(format!(
+        "{what} of server {server} took {}: it must return at once and never wait for other servers",
+        seconds(*took)
+    )))
 }
 
 pub(crate) const BUSY_LOOP: Finder = Finder {

@@ -30,6 +30,7 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 use std::{fs, io};
 
+use labcluster::out_of_line::Acquire;
 use labcluster::run::{Run, TimelineSetting};
 use labrecord::page::{self, FailedTest};
 use labrecord::play::Order;
@@ -184,11 +185,11 @@ fn render(
     locations: &Locations,
     page_directory: Option<&Path>,
 ) -> Option<Rendered> {
-    let progress = run.lock_after_end(&run.shared.progress)?;
-    let mut events = run.lock_after_end(&run.shared.events)?;
+    let progress = run.shared.progress.after_end(run)?;
+    let mut events = run.shared.events.after_end(run)?;
     // Recording is still open if the run was ended from outside.
     events.close();
-    let lines = run.lock_after_end(&run.shared.lines)?;
+    let lines = run.shared.lines.after_end(run)?;
     // A run that was ended from outside has not recorded a failure.
     let ended = report.result.as_ref().err().map(|why| of_end(why, report.elapsed));
     let failure = progress.failure.as_ref().or(ended.as_ref());
@@ -226,10 +227,8 @@ fn render(
         header.play =
             (simulated && Path::new("tests/play.rs").is_file()).then(|| labsim::with_settings(&play));
     }
-    let narration = &run
-        .lock_after_end(&run.shared.attached)
-        .map(|attached| attached.narration.clone())
-        .unwrap_or_default();
+    let narration =
+        &run.shared.attached.after_end(run).map(|attached| attached.narration.clone()).unwrap_or_default();
     Some(Rendered {
         text: writer::render(&header, &events, &lines, failure, stuck, locations, narration),
         stops: stops::render(&events, failure),

@@ -2,20 +2,23 @@
 
 use std::time::Duration;
 
+use labcluster::events::{Circumstance, Circumstances};
 use labcluster::oracles::rules;
+use labcluster::out_of_line::Acquire;
 use labcluster::rule::{Rule, Violation};
 use labcluster::run::{Failure, Run};
+use labcluster::style::Style;
 use labrecord::counterexample::Counterexample;
 use labsim::Preemption;
 
 use super::{Report, in_full};
+use crate::facts::contrast::Contrast;
 use crate::facts::stuck::Stuck;
 use crate::facts::trail::{self, Trail};
 use crate::findings::is_of_raft;
 use crate::locations::Locations;
-use crate::output::guide_step::GuideStep;
+use crate::output::guide_step::{GuideStep, Selector};
 use crate::output::location_list::{self, Detail};
-use crate::output::style::Style;
 use crate::output::thread_list::threads;
 use crate::output::{counterexample, eventlog, lesson, required_faults};
 
@@ -41,11 +44,11 @@ pub(crate) fn afterwards(
     counterexample: Option<&Counterexample>,
     style: Style,
 ) -> Forms {
-    if let (Some(trim), Some(events)) = (run.trim(), run.lock_after_end(&run.shared.events)) {
+    if let (Some(trim), Some(events)) = (run.trim(), run.shared.events.after_end(run)) {
         let needed = required_faults::needed(trim, events.kept(), preempted);
         report.needed = format!("\n{}", style.wrap_prose(&needed));
     }
-    let (rule, is_safety) = run.lock_after_end(&run.shared.progress).map_or((None, false), |mut progress| {
+    let (rule, is_safety) = run.shared.progress.after_end(run).map_or((None, false), |mut progress| {
         let Some(failure) = &mut progress.failure else { return (None, false) };
         let rule = failure.objection.rule;
         let is_safety = rule.is_some_and(rules::is_of_safety);
@@ -81,7 +84,9 @@ pub(crate) fn afterwards(
 impl Report {
     fn add_locations(&mut self, locations: &Locations, detail: Detail, style: Style) {
         match location_list::text(locations, detail, style) {
-            text if locations.headline().is_some() => self.title += &format!("{text}\n"),
+            text if locations.headline().is_some() && locations.is_linked() => {
+                self.title += &format!("{text}\n")
+            }
             text if !text.is_empty() => self.locations = format!("\n{text}"),
             _ => {}
         }
@@ -104,8 +109,7 @@ fn forms(
     counterexample: Option<&Counterexample>,
     style: Style,
 ) -> Forms {
-    let (progress, events) =
-        (run.lock_after_end(&run.shared.progress), run.lock_after_end(&run.shared.events));
+    let (progress, events) = (run.shared.progress.after_end(run), run.shared.events.after_end(run));
     // A run that was ended from outside has not recorded a failure.
     let ended = Failure::new(Violation::default(), Duration::ZERO);
     let recorded = progress.as_ref().and_then(|progress| progress.failure.as_ref());
@@ -152,19 +156,30 @@ fn forms(
         lesson.map(|name| format!("why the rule exists: docs/lessons/{name}.md")),
     ];
     let pages = String::from_iter(pages.into_iter().flatten());
-    let taught = rules::to_teach(locations.findings.rule().map(|rule| rule.id), rule.map(|rule| rule.id));
-    // A busy loop or an exceeded limit has nothing to do with the step of its test.
-    let step = recorded.and_then(|_| GuideStep::of(run.shared.name.short(), taught));
+    let contrast = labsim::other_runs().and_then(|runs| Contrast::of(&runs));
+    if let Some(contrast) = &contrast {
+        full.contrast = part(&contrast.text(), 2);
+        short.contrast = full.contrast.clone();
+    }
+    let circumstances = events.as_ref().map(|events| events.circumstances()).unwrap_or_default();
+    let selector = selector(locations, contrast.as_ref(), rule, circumstances);
+    // A busy loop or an exceeded limit has nothing to do with a step.
+    let step = recorded.and_then(|_| GuideStep::of(run.shared.name.short(), selector));
     let GuideStep { citation, task } = step.unwrap_or_default();
     [short.step, full.step] = ["", &task].map(|task| part(&format!("{citation}{task}{pages}"), 4));
     short.shorten(of_raft);
     let mut excerpt = Report { step: part(&citation, 4), ..short.clone() };
     excerpt.reduce(of_raft);
     if let Some(root) = locations.root().filter(|root| !excerpt.head.is_empty() || root.life.is_some()) {
-        // The mistake comes first. The failure, its events and the threads that wait are only its consequences.
-        let is_in_title = root.headline() == locations.headline();
-        let mistake = if is_in_title { String::new() } else { format!("{}\n", root.text) };
-        let head = format!("{mistake}so the test failed: {}", failure.objection.headline());
+        // The mistake says most. The events of the failure and the threads that wait are in the full report.
+        let is_listed = root.headline() == locations.headline();
+        let failed = failure.objection.headline();
+        let head = match (root.is_linked, is_listed) {
+            (true, true) => format!("so the test failed: {failed}"),
+            (true, false) => format!("{}\nso the test failed: {failed}", root.text),
+            (false, true) => failed.to_owned(),
+            (false, false) => format!("{failed}\nalso found: {}", root.text),
+        };
         excerpt.head = format!("{}\n", style.wrap(&head, 2));
         excerpt.led_there.clear();
         excerpt.rest.clear();
@@ -174,4 +189,22 @@ fn forms(
     }
     let [excerpt, short, painted] = [&excerpt, &short, &full].map(|form| form.painted(rule, style));
     Forms { excerpt, short, full: painted, for_file: full.to_string() }
+}
+
+/// The rule that selects a step of the guide: that of an action whose inputs were right, or else that of a circumstance
+/// which all failing runs share, or else a rule that was broken.
+fn selector(
+    locations: &Locations,
+    contrast: Option<&Contrast>,
+    broken: Option<&Rule>,
+    circumstances: Circumstances,
+) -> Option<Selector<'static>> {
+    let of_finding = locations.findings.rule();
+    let is_mistake = locations.root().is_some_and(|root| root.has_right_inputs);
+    let mistake = of_finding.filter(|_| is_mistake).map(|rule| Selector::Mistake(rule.id));
+    let circumstance = contrast.and_then(Contrast::rule).map(|rule| Selector::Circumstance(rule.id));
+    let is_late = circumstances.has(Circumstance::Restart) || circumstances.has(Circumstance::Snapshot);
+    let symptom = rules::to_teach(None, of_finding.or(broken).map(|rule| rule.id));
+    let symptom = symptom.map(if is_late { Selector::LateSymptom } else { Selector::Symptom });
+    mistake.or(circumstance).or(symptom)
 }

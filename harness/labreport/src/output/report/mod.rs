@@ -11,13 +11,14 @@ use std::time::Duration;
 use labcluster::cluster::table;
 use labcluster::events::Events;
 use labcluster::oracles::rules;
+use labcluster::out_of_line::Acquire;
 use labcluster::rule::{Rule, Violation};
 use labcluster::run::{Call, Failure, Phase, Run};
+use labcluster::style::Style;
 use labcluster::text::seconds;
 
 use super::eventlog;
 use super::short_form::{Room, clip, drop_picture};
-use super::style::Style;
 use crate::facts::ending::of_end;
 use crate::facts::failure_scope::About;
 use crate::facts::history::History;
@@ -38,7 +39,7 @@ const EXCERPT_EVENTS: usize = 4;
 
 /// The summary of a run that passed: `3 peers, 84 RPCs, 9,120 bytes, index 3`.
 pub fn summary(run: &Run) -> String {
-    run.attached(|attached| attached.summary.join(", "))
+    run.summary()
 }
 
 /// The parts of a report, in the order in which they are shown. Each part ends with a line feed unless it is empty.
@@ -56,6 +57,8 @@ pub struct Report {
     found: String,
     /// The locations in the student's code.
     locations: String,
+    /// The circumstances that tell the failing runs from the passing ones.
+    contrast: String,
     /// The state of the servers, and of anything else attached to the run.
     about: String,
     /// Threads that make others wait, if that may be the cause.
@@ -88,7 +91,7 @@ enum Role {
 }
 
 impl Report {
-    fn parts(&self) -> [(Role, &str); 13] {
+    fn parts(&self) -> [(Role, &str); 14] {
         let Report {
             title,
             head,
@@ -97,6 +100,7 @@ impl Report {
             needed,
             found,
             locations,
+            contrast,
             about,
             blocking_threads,
             trail,
@@ -112,6 +116,7 @@ impl Report {
             (Role::Detail, needed),
             (if head.is_empty() { Role::Failure } else { Role::Detail }, found),
             (Role::Detail, locations),
+            (Role::Detail, contrast),
             (Role::Detail, about),
             (Role::Detail, blocking_threads),
             (Role::Detail, trail),
@@ -141,6 +146,7 @@ impl Report {
             needed,
             found,
             locations,
+            contrast,
             about,
             blocking_threads,
             trail,
@@ -170,6 +176,7 @@ impl Report {
             needed,
             found,
             locations,
+            contrast,
             blocking_threads,
             trail,
             counterexample,
@@ -211,7 +218,7 @@ impl Report {
 
     /// Adds the violation found by a check made after the run, also to `failure`, which is the run's failure.
     pub(crate) fn add(&mut self, found: &Violation, failure: &mut Failure, run: &Run, style: Style) {
-        let events = run.shared.events.lock();
+        let events = run.shared.events.acquire();
         let mut found = Failure::new(found.clone(), failure.at);
         let causes = History::with(&events, |history| cause(&Case::of(&found, &events, history)));
         // The cause and the rule are shown below the first line. If a check during the run has already noticed the same
@@ -245,14 +252,16 @@ impl Report {
 fn is_same(one: Option<&Rule>, other: Option<&Rule>) -> bool {
     const OF_CLIENTS: [&Rule; 2] = [&rules::LINEARIZABLE, &rules::EXECUTED_ONCE];
     one.is_some() && one == other
-        || [one, other].iter().all(|it| it.is_some_and(|rule| OF_CLIENTS.contains(&rule)))
+        || [one, other].iter().all(|broken| broken.is_some_and(|rule| OF_CLIENTS.contains(&rule)))
 }
 
 /// Makes the report of a failed run during the run: the failure, the state of the servers, and the events that led to
 /// it.
 pub fn failure(run: &Run, style: Style) -> Box<Report> {
-    let rule = run.progress(|progress| progress.failure.as_ref().and_then(|failure| failure.objection.rule));
-    let subjects = run.attached(|attached| attached.subjects.clone());
+    let (rule, subjects) = labsim::no_preempt(|| {
+        let rule = run.shared.progress.acquire().failure.as_ref().and_then(|failure| failure.objection.rule);
+        (rule, run.shared.attached.acquire().subjects.clone())
+    });
     // No lock is held while the subjects are asked, because a subject may use the run.
     let about: Vec<String> = subjects.iter().map(|subject| subject.report(rule)).collect();
     failure_with(run, &about, style)
@@ -261,9 +270,9 @@ pub fn failure(run: &Run, style: Style) -> Box<Report> {
 /// Makes the report of a run that ended in a deadlock. The run is over, so the servers cannot be asked. Returns `None`
 /// if a thread was stopped while it recorded an event.
 pub(crate) fn deadlock(run: &Run, why: &Violation, at: Duration, style: Style) -> Option<Box<Report>> {
-    drop((run.lock_after_end(&run.shared.phases)?, run.lock_after_end(&run.shared.lives)?));
-    let picture = run.lock_after_end(&run.shared.events)?.picture();
-    run.lock_after_end(&run.shared.progress)?.failure = Some(Failure::new(why.clone(), at));
+    drop((run.shared.phases.after_end(run)?, run.shared.lives.after_end(run)?));
+    let picture = run.shared.events.after_end(run)?.picture();
+    run.shared.progress.after_end(run)?.failure = Some(Failure::new(why.clone(), at));
     let about = if picture.servers.is_empty() { String::new() } else { table::table(&picture, &[]) };
     Some(failure_with(run, &[about], style))
 }
@@ -272,12 +281,12 @@ pub(crate) fn deadlock(run: &Run, why: &Violation, at: Duration, style: Style) -
 fn failure_with(run: &Run, about: &[String], style: Style) -> Box<Report> {
     // This runs as an observer: the report is longer if it has a backtrace, and that must not change the run.
     labsim::observe(|| {
-        let progress = run.shared.progress.lock();
-        let events = run.shared.events.lock();
+        let progress = run.shared.progress.acquire();
+        let events = run.shared.events.acquire();
         let mut out = Box::<Report>::default();
         let failure = progress.failure.as_ref();
         let at = failure.map_or_else(|| run.elapsed(), |failure| failure.at);
-        let entered = run.shared.phases.lock();
+        let entered = run.shared.phases.acquire();
         // The test may have entered further phases between the failure and the end of the run.
         let entered: Vec<&Phase> = entered.iter().filter(|phase| phase.at <= at).collect();
         out.title = title(run, at, entered.last().copied(), style);
@@ -289,7 +298,7 @@ fn failure_with(run: &Run, about: &[String], style: Style) -> Box<Report> {
             what_led_there(&mut out, failure, &events, style);
         }
         phases(&mut out.phases, &entered, style);
-        calls(&mut out.rest, &run.shared.lives.lock().calls);
+        calls(&mut out.rest, &run.shared.lives.acquire().calls);
         if let Some(backtrace) = failure.and_then(|failure| failure.backtrace.as_ref()) {
             out.rest += &format!("\nbacktrace:\n{}", backtrace::trimmed(&backtrace.to_string()));
         }
@@ -301,10 +310,10 @@ fn failure_with(run: &Run, about: &[String], style: Style) -> Box<Report> {
 pub(crate) fn of_ended(run: &Run, why: &labsim::RunReport<String>, style: Style) -> Option<Report> {
     let labsim::RunReport { result: Err(ended), panics, elapsed, .. } = why else { return None };
     // A thread that held a lock was stopped for good. In that case we cannot make a report.
-    let entered = run.lock_after_end(&run.shared.phases)?;
+    let entered = run.shared.phases.after_end(run)?;
     let entered: Vec<&Phase> = entered.iter().collect();
-    let lives = run.lock_after_end(&run.shared.lives)?;
-    let events = run.lock_after_end(&run.shared.events)?;
+    let lives = run.shared.lives.after_end(run)?;
+    let events = run.shared.events.after_end(run)?;
     let mut title = format!("{} failed after {}", eventlog::title(run), seconds(*elapsed));
     if let Some(phase) = entered.last() {
         title += &format!(", in phase \"{}\"", phase.title);

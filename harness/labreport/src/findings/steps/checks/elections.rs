@@ -390,14 +390,20 @@ fn leads_without_majority(step: &Step<'_>) -> Option<Wrong> {
     if step.trace.is_majority(votes) {
         return None;
     }
-    let last_reply =
-        step.known.arrived.iter().rfind(|message| matches!(message.content, Content::RequestVoteReply(_)));
+    let is_reply = |message: &&Message<'_>| matches!(message.content, Content::RequestVoteReply(_));
+    let last_reply = step.known.arrived.iter().rfind(is_reply);
     let origin = match last_reply {
         _ if step.before.role != step.after.role => step.write(Variable::Role, WriteFault::Handler),
-        Some(reply) if step.before.current_term == term => reply.handler(),
+        Some(reply) if step.before.current_term == term && step.known.stood == term => reply.handler(),
         _ => step.write(Variable::Term, WriteFault::Value),
     };
-    let action = format!("leads term {term} with {} of {servers}, counting its own", count(votes, "vote"));
+    let earlier = step.known.arrived.iter().rfind(|message| message.is_vote() && message.asked_in() < term);
+    let earlier = earlier.map(|vote| format!(". Earlier, it got votes for term {}", vote.asked_in()));
+    let action = format!(
+        "leads term {term} with {} of {servers}, counting its own{}",
+        count(votes, "vote"),
+        earlier.unwrap_or_default()
+    );
     Some(Wrong { origin, action })
 }
 

@@ -104,7 +104,11 @@ fn next_out_of_range(step: &Step<'_>) -> Option<Wrong> {
         let origin = if step.takes_lead || step.before.next_index != step.after.next_index {
             progress_write(step, Variable::Next)
         } else {
-            step.write(Variable::Match, WriteFault::Handler)
+            // No line has written next_index, so the mistake is an omission in the handler of the reply.
+            step.arrived
+                .iter()
+                .rfind(|reply| reply.peer == peer)
+                .map_or(Origin::Unknown, |reply| reply.handler())
         };
         let and_match =
             shown_match.map(|matched| format!("match_index[{peer}] = {matched} and ")).unwrap_or_default();

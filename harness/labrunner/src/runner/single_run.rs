@@ -4,8 +4,8 @@ use std::mem::take;
 use std::panic::{self, AssertUnwindSafe};
 use std::time::{Duration, Instant};
 
-use labreport::Report;
-use labreport::style::Style;
+use labcluster::explainer::explainer;
+use labcluster::style::Style;
 
 use crate::oracles::rules;
 use crate::rule::Violation;
@@ -22,17 +22,15 @@ pub(super) fn run_once(
     run: &Run,
     style: Style,
     body: impl FnOnce(&Run) + Send + 'static,
-) -> Result<String, Box<Report>> {
+) -> Result<String, String> {
     set_active(Some(run.clone()));
     let the_run = run.clone();
     threads::spawn("test".to_string(), run.clone(), None, move || run_body(&the_run, body));
     let outcome = if wait_for_end(run) {
-        Ok(labreport::summary(run))
+        Ok(run.summary())
     } else {
         // Collect the state of the servers and their threads before anything is ended.
-        labreport::explain(run);
-        labreport::locations::finish(run);
-        let report = labreport::failure(run, style);
+        let report = explainer().report(run, style);
         if labsim::is_draft() && !may_hang_elsewhere(run) {
             labsim::diagnose_locks();
         } else {
@@ -77,7 +75,7 @@ fn run_body(run: &Run, body: impl FnOnce(&Run)) {
         run.warn_of_stuck_handlers();
         let overdue = run.overdue_threads();
         if !overdue.is_empty() {
-            log::warn!("{}", overdue.join("; "));
+            log::warn!(target: "labtest::runner::single_run", "{}", overdue.join("; "));
             run.warn("servers killed 10 s ago, or longer, still have threads: does kill() end them all?");
         }
         let subjects = run.attached(|attached| attached.subjects.clone());

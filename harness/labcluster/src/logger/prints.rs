@@ -5,8 +5,8 @@
 
 use std::cell::Cell;
 
-use labcluster::run::log_buffer::{self, Line};
-use labcluster::run::{self, Run, threads};
+use crate::run::log_buffer::{self, Line};
+use crate::run::{self, Run, threads};
 use labsim::Stream;
 use log::Level;
 

@@ -58,7 +58,7 @@ impl Style {
 
     /// Colours a part of a report: its headings, the headers of its tables, times, and the names of servers. Headings
     /// and headers are not indented. A heading ends with a colon, and a header begins a paragraph and has columns.
-    pub(crate) fn paint(self, text: &str) -> String {
+    pub fn paint(self, text: &str) -> String {
         let mut begins_paragraph = true;
         self.paint_lines(text, |line| {
             let is_header = std::mem::replace(&mut begins_paragraph, line.is_empty()) && line.contains("  ");
@@ -72,7 +72,7 @@ impl Style {
 
     /// Colours the description of a failure. Its first paragraph stands out, except for indented lines and the
     /// `citation` of the rule, which may be wrapped.
-    pub(crate) fn paint_failure(self, text: &str, citation: &str) -> String {
+    pub fn paint_failure(self, text: &str, citation: &str) -> String {
         let (first, rest) = text.split_at(text.find("\n\n").map_or(text.len(), |end| end + 1));
         let first = self.paint_lines(first, |line| {
             if line.starts_with(' ') || citation.starts_with(line) {
@@ -93,7 +93,7 @@ impl Style {
     }
 
     /// Breaks long lines. Continuation lines are indented by `indent`.
-    pub(crate) fn wrap(self, text: &str, indent: usize) -> String {
+    pub fn wrap(self, text: &str, indent: usize) -> String {
         let Some(width) = self.width else { return text.to_string() };
         let wrapped: Vec<String> = text.lines().map(|line| wrap_line(line, width, indent)).collect();
         wrapped.join("\n")
@@ -101,7 +101,7 @@ impl Style {
 
     /// Breaks long lines of prose that contains indented tables and pictures. A table's last column that does not fit
     /// continues below itself, so that the other columns stay intact.
-    pub(crate) fn wrap_prose(self, text: &str) -> String {
+    pub fn wrap_prose(self, text: &str) -> String {
         let line = |line: &str| match self.width {
             Some(width) if line.starts_with(' ') => wrap_row(line, width),
             _ => self.wrap(line, 2),

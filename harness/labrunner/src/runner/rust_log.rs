@@ -5,7 +5,7 @@ use std::env;
 use std::io::{self, Write as _};
 use std::sync::Once;
 
-use labreport::logger;
+use labcluster::logger;
 
 /// Prints a note if the user seems to expect log lines from `RUST_LOG`: once, before the first run begins.
 pub(super) fn note_if_set() {

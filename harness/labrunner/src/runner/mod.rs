@@ -14,13 +14,11 @@ use std::rc::Rc;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use labcluster::explainer::{Length, explainer};
+use labcluster::logger;
+use labcluster::style::{self, Style};
 use labrecord::{Part, Trim, counterexample};
-use labreport::post_run::{self, Length};
-use labreport::stuck::blocking_holds;
-use labreport::style::{self, Style};
-use labreport::{Report, logger};
 use labsim::Schedule;
-use parking_lot::Mutex;
 
 use crate::Limit;
 use crate::name::TestName;
@@ -79,6 +77,7 @@ const VARIABLES: [&str; 6] = [
 /// # #![allow(non_snake_case)]
 /// // #[test]
 /// fn clocks_go_forward_2A() {
+///     # use labrunner as labtest;
 ///     labtest::run(|run| {
 ///         run.phase("wait a little");
 ///         let before = run.elapsed();
@@ -194,7 +193,7 @@ fn prepare(
         _ => None,
     };
     install_hook();
-    labreport::locations::begin();
+    explainer().begin();
     let options = labsim::Options {
         wall_max: WALL_MAX,
         // A killed server may have threads that hang. The harness itself notices when a living server hangs.
@@ -211,10 +210,7 @@ fn prepare(
         ..labsim::Options::new(0)
     };
     let the_run: Arc<OnceLock<Run>> = Arc::default();
-    let (begun, ended) = (the_run.clone(), the_run.clone());
-    // The part of a failed run's report that was made during the run.
-    let within: Arc<Mutex<Option<Box<Report>>>> = Arc::default();
-    let made = within.clone();
+    let (begun, ended, compared) = (the_run.clone(), the_run.clone(), the_run.clone());
     let finding = Rc::new(Cell::new(None));
     let found = finding.clone();
     let mut test = labsim::Test::new(name.full()).known(&VARIABLES).runs(seeds).options(options).trims();
@@ -224,35 +220,23 @@ fn prepare(
     let test =
         test.env(style::VARIABLE, style.encode()).after(move |report: &mut labsim::RunReport<String>| {
             if let Some(run) = the_run.get() {
-                let made = labsim::observe(|| made.lock().take());
-                blocking_holds::judge(run, report);
-                finding.set(post_run::complete(run, made, style, length, report));
+                finding.set(explainer().complete(run, style, length, report));
             }
         });
     let test =
         test.finding(move || found.take()).notes(move || ended.get().map(notes_of).unwrap_or_default());
+    let test = test.circumstances(move || Some(compared.get()?.circumstances()?.0));
     let body = move |run: labsim::RunInfo| {
         let run = begun.get_or_init(|| Run::new(name, run.seed, LIMITS, files));
-        labreport::locations::attach(run);
+        explainer().attach(run);
         trim.into_iter().for_each(|trim| run.leave_out(trim));
-        match run_once(run, style, body) {
-            Ok(summary) => summary,
-            Err(failure_report) => {
-                // This runs as an observer, because the report was made by one.
-                let text = labsim::observe(|| {
-                    let text = failure_report.to_string();
-                    *within.lock() = Some(failure_report);
-                    text
-                });
-                labsim::fail(text)
-            }
-        }
+        run_once(run, style, body).unwrap_or_else(|report| labsim::fail(report))
     };
     (test, body)
 }
 
 fn notes_of(run: &Run) -> labsim::Notes {
-    let mut notes = post_run::notes(run);
+    let mut notes = run.notes();
     if run.may_blame_machine() {
         let labsim::Warning { kind, text } = labsim::Warning::busy_machine();
         notes.warn(kind, &text);
@@ -266,6 +250,7 @@ pub(crate) mod tests {
     use std::thread;
     use std::time::Instant;
 
+    use parking_lot::Mutex;
     use rand::RngExt;
 
     use super::*;
@@ -316,7 +301,7 @@ pub(crate) mod tests {
             body,
         );
         assert!(begun.elapsed() < SOON, "took {:?}", begun.elapsed());
-        outcome.map_err(|failed| failed.to_string())
+        outcome
     }
 
     /// The outcome of a run in virtual time, which must be [alone](alone) in its process.
@@ -331,7 +316,7 @@ pub(crate) mod tests {
                 body,
             )
         });
-        report.result.expect("the run ends").map_err(|failed| failed.to_string())
+        report.result.expect("the run ends")
     }
 
     /// The outcomes in virtual and in real time. The test must be [alone](alone) in its process.

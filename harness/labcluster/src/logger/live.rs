@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use labcluster::text::seconds;
+use crate::text::seconds;
 use log::Level;
 
-use crate::output::style::{PLAIN, Style, colour_of};
+use crate::style::{PLAIN, Style, colour_of};
 
 /// Minimum width of a server's column, in characters.
 const COLUMN_MIN: usize = 24;

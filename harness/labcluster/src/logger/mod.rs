@@ -11,11 +11,11 @@ mod prints;
 use std::env;
 use std::sync::OnceLock;
 
-use labcluster::run::log_buffer::{self, Line};
-use labcluster::run::{self, threads};
+use crate::run::log_buffer::{self, Line};
+use crate::run::{self, threads};
 use log::{LevelFilter, Log, Metadata, Record};
 
-use super::style::Style;
+use crate::style::Style;
 use filter::Filter;
 pub use filter::VARIABLE;
 use live::Live;

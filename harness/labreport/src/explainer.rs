@@ -1,0 +1,63 @@
+//! This crate as the [`Explainer`] of a test program.
+
+use labcluster::explainer::{Explainer, Length};
+use labcluster::out_of_line::{Acquire, Slot};
+use labcluster::run::Run;
+use labcluster::style::Style;
+use labsim::{Finding, RunReport};
+
+use crate::facts::stuck::blocking_holds;
+use crate::output::{post_run, report};
+use crate::{findings, locations};
+
+/// The part of a failed run's report that was made during the run. Only observers lock it.
+static BEGUN: Slot = Slot::new(None);
+
+struct Reports;
+
+/// Lets this crate explain the failures of this process.
+pub fn install() {
+    labcluster::explainer::install(&Reports);
+}
+
+impl Explainer for Reports {
+    fn is_check(&self, name: &str) -> bool {
+        findings::is_check(name)
+    }
+
+    fn begin(&self) {
+        locations::begin();
+    }
+
+    fn attach(&self, run: &Run) {
+        locations::attach(run);
+    }
+
+    fn report(&self, run: &Run, style: Style) -> String {
+        findings::explain(run);
+        locations::finish(run);
+        let begun = report::failure(run, style);
+        // The length of a report must not change the run.
+        labsim::observe(|| {
+            let text = begun.to_string();
+            *BEGUN.acquire() = Some(begun);
+            text
+        })
+    }
+
+    fn complete(
+        &self,
+        run: &Run,
+        style: Style,
+        length: Length,
+        report: &mut RunReport<String>,
+    ) -> Option<Finding> {
+        if let Some(next) = locations::conclusion(run) {
+            labsim::conclude_experiment(next);
+            return None;
+        }
+        let begun = BEGUN.acquire().take().and_then(|begun| begun.downcast().ok());
+        blocking_holds::judge(run, report);
+        post_run::complete(run, begun, style, length, report)
+    }
+}

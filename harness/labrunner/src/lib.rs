@@ -1,0 +1,72 @@
+//! The entry point of a test. Suites use it through `labtest`, whose documentation has an example.
+//!
+//! | layer | what it is |
+//! |---|---|
+//! | `runner` | runs the body of a test for each seed, and hands a failure to the [explainer](labcluster::explainer) |
+//! | `probe` | experiments that find state outside messages and disks |
+//!
+//! The layers below these are the crate `labcluster`. This crate re-exports the items of it that suites need.
+#![forbid(unsafe_code)]
+#![warn(missing_docs)]
+
+#[cfg(test)]
+#[path = "../tests/unit/clusters.rs"]
+mod clusters;
+mod compat;
+mod probe;
+#[cfg(test)]
+#[path = "../tests/unit/reports.rs"]
+mod reports;
+mod runner;
+
+#[cfg(test)]
+labsim::before_main!(labreport::install);
+
+pub use labcluster::events;
+use labcluster::{cluster, name, oracles, rule, run, text};
+
+pub use cluster::table::{table, table_with_variables};
+pub use cluster::{
+    Applied, Applier, Cluster, FreshCluster, Node, NodeContext, Question, ServiceSnapshot, Shadow,
+};
+pub use compat::*;
+#[doc(hidden)]
+pub use labcluster::explainer::explainer;
+pub use labcluster::limit::{Limit, LimitTable};
+pub use labrecord::is_in_harness;
+/// The allocator that a suite installs, so that in virtual time addresses are the same in every run of a seed.
+pub use labsim::Alloc;
+/// The reason why [`what_if`] has no answer.
+pub use labsim::NoAnswer;
+/// The number of bytes that the run has allocated and not freed; `None` in real time.
+pub use labsim::heap_bytes;
+/// Whether a run that passes should leave evidence: see [`run_reviewed`].
+pub use labsim::is_reviewed;
+/// Whether the calling thread runs in virtual time.
+pub use labsim::is_simulated;
+/// Runs a closure without preemption, and without being stopped by a crash. Use it on a server's thread while it holds
+/// a lock of the test.
+pub use labsim::no_preempt;
+/// The time since the start of the run, by the run's own clock. The clocks of servers may differ.
+pub use labsim::now;
+/// Runs a closure that only observes the run, such as a recorder. It does not affect the run.
+pub use labsim::observe;
+/// Defines the test that shows whether threads stall after unlocks in this build. Each suite calls it at its root.
+pub use labsim::self_test;
+/// The reason why virtual time is not available on this system; `None` if it is available.
+pub use labsim::unsupported;
+/// Runs a closure in a copy of the run, which is then discarded; `None` in real time.
+pub use labsim::what_if;
+/// Runs that a harness makes by itself, to find a shorter way to a failure.
+pub use labsim::{Finding as RunFinding, Trial, retell_with, variable};
+pub use name::TestName;
+pub use oracles::evidence::Review;
+pub use oracles::{RULES, rules};
+pub use probe::{Probe, ProbeCluster, ProbeServer};
+pub use rule::{Judged, Rule, Violation};
+pub use run::threads::shielded;
+pub use run::{ClientHost, Demand, Incarnation, RepliesSoFar, Run, Speed, Subject, Task, panic_message};
+pub use runner::{
+    DEFAULT_SEEDS, objection, run, run_named, run_probed, run_reviewed, run_seeds, skips_optional,
+};
+pub use text::{count, seconds, servers, show, thousands};
