@@ -64,7 +64,7 @@ fn take(
             messages = never();
             continue;
         };
-        log::debug!(target: "labtest::cluster", "applies {message:?}");
+        log::trace!(target: "labtest::cluster", "applies {message:?}");
         // The record's lock also decides whether this life still counts.
         let result = labsim::no_preempt(|| {
             let mut record = record.lock();
