@@ -118,8 +118,8 @@ impl<N: Node> Testbed<N> {
 
     // Time.
 
-    /// Demands that `task` ends within `limit`, by the clock of a [`Demand`](labrunner::Demand). Returns false if it does
-    /// not. The caller then fails the run.
+    /// Demands that `task` ends within `limit`, by the clock of a [`Demand`](labrunner::Demand). Returns false if it
+    /// does not. The caller then fails the run.
     #[must_use]
     pub fn finishes<T>(&self, task: &Task<T>, limit: Limit) -> bool {
         let demand = self.demand(limit);

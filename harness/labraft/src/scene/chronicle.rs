@@ -1,5 +1,5 @@
-//! [`Chronicler`]: notes where each move of a student's scenario begins, and reads from the run's events what the move has
-//! done.
+//! [`Chronicler`]: notes where each move of a student's scenario begins, and reads from the run's events what the move
+//! has done.
 
 use std::sync::Arc;
 use std::time::Duration;

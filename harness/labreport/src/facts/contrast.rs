@@ -1,7 +1,7 @@
 //! [`Contrast`]: the circumstances that all failing runs of a test program share, and most passing runs lack.
 //!
-//! A long run has nearly every circumstance, so sharing one proves nothing. A circumstance is named only if chance would
-//! rarely put it into all failing runs, by Fisher's exact test.
+//! A long run has nearly every circumstance, so sharing one proves nothing. A circumstance is named only if chance
+//! would rarely put it into all failing runs, by Fisher's exact test.
 
 use labcluster::events::{Circumstance, Circumstances};
 use labcluster::oracles::rules;

@@ -96,7 +96,7 @@ impl Locations {
             let (lead, fault) = (findings.lead.as_ref(), findings.fault.clone());
             let fault = fault.or((variables == Variables::Disturbing).then(|| DISTURBS.to_owned()));
             locations.fault =
-                fault.map(|it| format!("your variables were not used, because `inspect()` {it}"));
+                fault.map(|fault| format!("your variables were not used, because `inspect()` {fault}"));
             let is_offered = events.inspection().is_offered && recording.setting != "never";
             locations.violation =
                 violation(&recording, lead.is_some(), is_offered, locations.fault.is_some());
@@ -123,13 +123,14 @@ impl Locations {
             if !is_offered && is_of_raft && is_unexplained {
                 locations.lack = Some(HOW_TO_INSPECT.to_owned());
             }
-            locations.next = Some(needed).filter(|it| *it != recording.request && report.simulated);
+            locations.next = Some(needed).filter(|request| *request != recording.request && report.simulated);
             if let Some(lead) = lead.filter(|_| locations.next.is_none()) {
                 locations.locate(lead, &mut recording, &events);
             }
             if let (None, Some(line), Ok(coverage)) = (lead, panicked, coverage::result()) {
-                let last =
-                    Vec::from_iter(recording.requested(&coverage).rfind(|it| it.lines.contains(&line)));
+                let last = Vec::from_iter(
+                    recording.requested(&coverage).rfind(|action| action.lines.contains(&line)),
+                );
                 let at_panic = |it: Call| Call { stop: (it.stop.0, line.number, it.stop.2), ..it };
                 stops[0].call = Call::of(&last, &recording.sources, line, &events).map(at_panic);
                 let sources = &recording.sources;
@@ -148,9 +149,9 @@ impl Locations {
         }
         locations.is_unwritten = is_unwritten;
         if locations.findings.lead.is_none() {
-            locations.key = stops.first().map(|it| it.at.clone());
+            locations.key = stops.first().map(|stop| stop.at.clone());
         }
-        stops.into_iter().for_each(|it| locations.add(it));
+        stops.into_iter().for_each(|stop| locations.add(stop));
         locations
     }
 
@@ -215,7 +216,7 @@ impl Locations {
 
     /// Each function gets one location.
     fn add(&mut self, location: CodeLocation) {
-        if self.all.len() < LOCATIONS && self.all.iter().all(|it| it.function != location.function) {
+        if self.all.len() < LOCATIONS && self.all.iter().all(|known| known.function != location.function) {
             self.all.push(location);
         }
     }

@@ -55,9 +55,10 @@ pub fn begin() {
     let Recording { request, sources, lack, .. } = &mut recording;
     if !request.lines.is_empty() {
         let mut wanted = |path: &_| sources.open(path).map(|file| (file, sources.statements(file)));
-        *lack =
-            coverage::follow(&mut wanted, first..request.lines.end, |lines| _ = with(|it| it.look(lines)))
-                .err();
+        *lack = coverage::follow(&mut wanted, first..request.lines.end, |lines| {
+            _ = with(|recording| recording.look(lines))
+        })
+        .err();
     }
     *RECORDING.acquire() = Some(Box::new(recording));
 }

@@ -30,8 +30,8 @@ pub(crate) enum Selector<'a> {
 }
 
 impl GuideStep {
-    /// The only step that teaches the rule. Without one, the citation is empty. Returns `None` if the test's package, which is
-    /// the current directory, has no steps for its lab.
+    /// The only step that teaches the rule. Without one, the citation is empty. Returns `None` if the test's package,
+    /// which is the current directory, has no steps for its lab.
     pub(crate) fn of(test: &str, selector: Option<Selector<'_>>) -> Option<GuideStep> {
         let own = test.rsplit('_').next()?.to_lowercase();
         let files = fs::read_dir("steps").ok()?.filter_map(|entry| {

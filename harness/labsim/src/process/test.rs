@@ -131,8 +131,8 @@ impl Test {
         self
     }
 
-    /// Calls `circumstances` after each run. Its result is a set of bits with the harness's own meaning. A report at the
-    /// end of the process gets those of all runs, from [`other_runs`](crate::other_runs).
+    /// Calls `circumstances` after each run. Its result is a set of bits with the harness's own meaning. A report at
+    /// the end of the process gets those of all runs, from [`other_runs`](crate::other_runs).
     pub fn circumstances(mut self, circumstances: impl FnOnce() -> Option<u64> + 'static) -> Test {
         self.circumstances = Some(Box::new(circumstances));
         self
@@ -438,7 +438,8 @@ fn in_children(test: &Test, vars: &EnvVars, real: bool, reports: Reports) -> Res
     Ok(())
 }
 
-/// Keeps the circumstances of the seeds before the first that fails. Whether later ones have run depends on the machine.
+/// Keeps the circumstances of the seeds before the first that fails. Whether later ones have run depends on the
+/// machine.
 fn count_passed_runs(results: &[(u64, Ended)], first: u64) {
     let failed = results.iter().filter(|(_, ended)| !ended.finished.ok);
     let end = failed.map(|(seed, _)| seed.wrapping_sub(first)).min().unwrap_or(u64::MAX);

@@ -45,7 +45,7 @@ impl Listing {
                 listing.values = Some(Values { file, function: location.function.clone(), stop, lines });
             }
         }
-        if located.locations.iter().any(|it| it.call.is_some()) {
+        if located.locations.iter().any(|location| location.call.is_some()) {
             listing.text += "\n=> the location   + ran in this call   (no mark: not known)\n";
         }
         listing.text += &disk(&located.saves);
@@ -86,7 +86,7 @@ fn disk(saves: &[Save]) -> String {
         let Save { t, at, state, state_bytes, snapshot_bytes, .. } = save;
         let sizes = format!("{} of state, {snapshot_bytes} of snapshot", counted(state_bytes, "byte"));
         let _ = writeln!(out, "  {:.3} s, {at}: {sizes}", *t as f64 / 1e6);
-        let before = position.checked_sub(1).map(|it| &saves[it].state);
+        let before = position.checked_sub(1).map(|previous| &saves[previous].state);
         let byte = |(at, byte): (usize, &u8)| {
             let gap = if at == state.len() / 2 && state.len() < *state_bytes { ".. " } else { "" };
             let is_new = before.is_some_and(|before| before.get(at) != Some(byte));

@@ -31,7 +31,7 @@ impl Runs {
 /// The runs of a correct solution. Tests that failed are left out, because they did not get all seeds.
 pub(super) fn of_trial(trial: &CorrectTrial) -> RunsByTest {
     let tests = trial.labs.iter().flat_map(|lab| lab.tests.iter().map(|test| (test, u64::from(lab.seeds))));
-    let passed = tests.filter(|(test, _)| trial.false_positives.iter().all(|it| it.test != **test));
+    let passed = tests.filter(|(test, _)| trial.false_positives.iter().all(|failed| failed.test != **test));
     let runs = |(test, all): (&String, u64)| {
         let untested = trial.untested.get(test).copied().unwrap_or(0);
         (test.clone(), Runs { exercised: all.saturating_sub(untested), all })

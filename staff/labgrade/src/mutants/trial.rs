@@ -389,7 +389,8 @@ pub(crate) fn try_correct(
         trial.labs = labs.iter().map(|&lab| Control { lab, tests: tests(lab), seeds: 0 }).collect();
     }
     // Further seeds would give the same result for these tests.
-    let mut settled: BTreeSet<String> = trial.false_positives.iter().map(|it| it.test.clone()).collect();
+    let mut settled: BTreeSet<String> =
+        trial.false_positives.iter().map(|failed| failed.test.clone()).collect();
     let left = |lab: &Control| seeds(lab.lab.package()).saturating_sub(lab.seeds);
     let behind = |labs: &[Control]| {
         let unfinished = (0..labs.len()).filter(|&place| left(&labs[place]) > 0);
@@ -585,7 +586,7 @@ mod tests {
         let tried: Vec<_> = trial.labs.iter().map(|it| (it.lab.name(), it.tests.len(), it.seeds)).collect();
         assert_eq!((tried, trial.cpu_s), (vec![("2A", 1, 9), ("2B", 1, 9), ("3B", 1, 8)], 3.0));
         let false_positives: Vec<_> =
-            trial.false_positives.iter().map(|it| (it.test.as_str(), it.failure.seed)).collect();
+            trial.false_positives.iter().map(|failed| (failed.test.as_str(), failed.failure.seed)).collect();
         assert_eq!(false_positives, [("b_3B", 7)]);
         assert_eq!(trial.troubles, ["silent_2B, seeds 1 to 9: it hangs"]);
     }

@@ -278,7 +278,12 @@ impl Results {
         let capped = self.caps.iter().filter(|cap| cap.lab == lab).map(|cap| -cap.lost);
         total(
             earned
-                .chain(self.deductions.iter().filter(|it| it.lab == lab).map(|it| -it.points))
+                .chain(
+                    self.deductions
+                        .iter()
+                        .filter(|deduction| deduction.lab == lab)
+                        .map(|deduction| -deduction.points),
+                )
                 .chain(capped),
         )
     }

@@ -43,10 +43,13 @@ impl Topic {
                 None => checked.or(hanging),
             });
         }
-        let key = suspected.last().map(|it| it.key).filter(|key| !key.is_empty() && !is_shortened(key));
+        let key = suspected
+            .last()
+            .map(|operation| operation.key)
+            .filter(|key| !key.is_empty() && !is_shortened(key));
         Topic {
-            operations: suspected.iter().map(|it| it.asked.number).collect(),
-            until: suspected.iter().filter_map(|it| Some(it.returned?.number)).max(),
+            operations: suspected.iter().map(|operation| operation.asked.number).collect(),
+            until: suspected.iter().filter_map(|operation| Some(operation.returned?.number)).max(),
             key: key.map(|key| format!("{key:?}")),
             part: key.zip(cast.partitioning).map(|(key, parts)| (parts.noun, (parts.of_key)(key))),
         }

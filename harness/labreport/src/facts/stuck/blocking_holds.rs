@@ -54,7 +54,7 @@ pub fn judge(run: &Run, report: &RunReport<String>) {
 pub(super) fn longest_delay(holds: &[BlockingHold]) -> Option<Delay> {
     let is_too_long = |hold: &&BlockingHold| hold.delay >= CALL_DELAY_MAX && is_within_a_call(&hold.waiter);
     let (hold, (holder, waiter)) =
-        holds.iter().filter(is_too_long).find_map(|it| Some((it, locations(it)?)))?;
+        holds.iter().filter(is_too_long).find_map(|hold| Some((hold, locations(hold)?)))?;
     let text = format!(
         "thread `{}` of {} {} while it holds a lock: {holder}. A call that must return at once has waited {} ms \
          for that lock: {waiter}",

@@ -92,8 +92,8 @@ pub(crate) const IDLE: Finder = Finder {
 /// A server that has not heard from a leader for a long time and does not start an election.
 fn idle(case: &Case<'_>) -> Option<Finding> {
     const LONG: Duration = Duration::from_secs(3);
-    const HEARD: &str = "has got no message from a leader and granted no vote since TIME, but has not started an election: a follower must \
-         start one when its timeout expires";
+    const HEARD: &str = "has got no message from a leader and granted no vote since TIME, but has not started an \
+         election: a follower must start one when its timeout expires";
     const STOOD: &str = "started an election at TIME, did not win, and never tried again: a candidate must start a new \
          election when its timeout expires";
     const LED: &str = "sent its last message as leader at TIME, and has neither heard from a leader nor started an \

@@ -133,7 +133,8 @@ impl<'i, 'r, 'a> Lost<'i, 'r, 'a> {
         let Some(&(last, _)) = installs.last() else {
             return self.in_snapshot(server, at, self.entry).filter(|_| group == self.entry.group);
         };
-        // A correct group ignores a shard that is in its log a second time, so the first one with the write comes first.
+        // A correct group ignores a shard that is in its log a second time, so the first one with the write comes
+        // first.
         let with_write =
             installs.iter().rfind(|(_, transfer)| self.inquiry.is_kept(transfer.bytes) == Some(true));
         match with_write {

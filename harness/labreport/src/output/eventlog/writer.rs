@@ -112,8 +112,11 @@ pub(crate) fn render(
             break;
         }
     };
-    let steps =
-        events.inspection().steps.iter().filter(|it| locations.fault.is_none() && it.to.event >= left_out);
+    let steps = events
+        .inspection()
+        .steps
+        .iter()
+        .filter(|step| locations.fault.is_none() && step.to.event >= left_out);
     let (mut steps_left, mut lives) = (steps.peekable(), Vec::new());
     let mut write_steps = |writer: &mut Writer<'_>, number: Number, until: Duration| {
         while let Some(step) = steps_left.next_if(|step| step.to.event <= number && step.to.at <= until) {
@@ -125,7 +128,8 @@ pub(crate) fn render(
         }
     };
     let mut moves_left = narration.moves.iter().filter(|made| made.event >= left_out).peekable();
-    // Writes all that is no event and came before this one. A move may cause no event, so its time decides its position.
+    // Writes all that is no event and came before this one. A move may cause no event, so its time decides its
+    // position.
     let mut write_before = |writer: &mut Writer<'_>, number: Number| {
         while let Some(made) = moves_left.next_if(|made| made.event <= number) {
             catch_up(writer, made.event, made.at);
