@@ -63,8 +63,8 @@ fn locked_twice(thread: &ThreadDump, sources: &mut Sources) -> Vec<CodeLocation>
     let stack = lines_of(thread, sources);
     let Some(&second) = stack.first() else { return Vec::new() };
     let first = stack.iter().find_map(|call| {
-        let before = sources.function_of(*call).body().filter(|line| line.number < call.number);
-        Some((before.filter(|line| sources.line(*line).code.contains(".lock()")).last()?, call))
+        let mut before = sources.function_of(*call).body().filter(|line| line.number < call.number);
+        Some((before.rfind(|line| sources.line(*line).code.contains(".lock()"))?, call))
     });
     let again = "locks a mutex that this thread holds";
     let found = match first {

@@ -1,5 +1,5 @@
 //! Reports of runs in which threads wait, of processes that end early, and of runs in real time. Reports about the
-//! messages between servers are in `harness/labtest/tests/histories/reports.txt`.
+//! messages between servers are in `harness/labrunner/tests/histories/reports.txt`.
 
 use std::path::PathBuf;
 use std::process::Command;
