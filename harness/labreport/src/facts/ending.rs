@@ -10,11 +10,18 @@ use labsim::ThreadDump;
 
 use super::backtrace;
 use super::failure_scope::About;
+use super::stuck::hanging;
 
 /// The failure of a run that was ended from outside, with the server whose thread ran last.
 pub(crate) fn of_end(ended: &labsim::RunFailure, at: Duration) -> Failure {
     let server = ran_last(ended).and_then(|thread| Endpoint::of(&thread.node).server());
-    Failure { server, ..Failure::new(backtrace::of_failure(ended).to_string(), at) }
+    // The simulation lists all threads, but the one that blocks the others says more.
+    let blocker = match ended {
+        labsim::RunFailure::Stuck(at_lock, others) => hanging(at_lock, others).blocker(),
+        _ => None,
+    };
+    let text = blocker.unwrap_or_else(|| backtrace::of_failure(ended).to_string());
+    Failure { server, ..Failure::new(text, at) }
 }
 
 /// The reason why a run failed, for the program that started the test. Returns `None` if the run was ended while it

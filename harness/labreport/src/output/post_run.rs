@@ -1,8 +1,8 @@
 //! The work after a run: the final checks, the event log, and the rest of the report.
 
-use labcluster::explainer::Length;
+pub use labcluster::explainer::Length;
 use labcluster::oracles::rules;
-pub use labcluster::out_of_line::Acquire;
+use labcluster::out_of_line::Acquire;
 use labcluster::rule::Violation;
 use labcluster::run::{Failure, Run};
 use labcluster::style::Style;

@@ -309,6 +309,15 @@ fn threads_that_wait_with_a_lock_held_are_shown() {
         "\nthreads that have waited long for a lock:\n  thread 'twice' of node 'server 1': waits for a lock or a signal since 0.",
         "; it holds that lock itself\n",
     ]);
+    // The line that announces a failure, and its record for `cargo lab`, name the same thread as the report.
+    let variables = [(INNER, "1"), ("LAB_SEED", "7"), ("LAB_TIMELINE", "never")];
+    let twice = Command::new(env::current_exe().unwrap()).arg("reports::bad_twice").envs(variables).output();
+    let printed =
+        twice.map(|output| String::from_utf8([output.stdout, output.stderr].concat()).unwrap()).unwrap();
+    assert!(
+        printed.contains("bad_twice FAILED: thread `twice` of server 1 waits for a lock that it"),
+        "{printed}"
+    );
     Failed::new("bad_naps", &[]).in_full().says(&[
         "\nthreads that wait while they hold a lock that other threads need:",
         "  thread 'sleeper' of node 'server 0': sleeps since ",

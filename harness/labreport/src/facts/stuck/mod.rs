@@ -43,7 +43,7 @@ pub fn stuck(report: &labsim::RunReport<String>, overdue: &[(String, String)]) -
 
 /// Selects the threads that hang from those that have waited long for a lock (`at_lock`) or for something else
 /// (`waiting`).
-fn hanging(at_lock: &[ThreadDump], waiting: &[ThreadDump]) -> Stuck {
+pub(super) fn hanging(at_lock: &[ThreadDump], waiting: &[ThreadDump]) -> Stuck {
     let [at_lock, waiting] = [at_lock, waiting].map(|all| all.iter().filter(|thread| runs_own_code(thread)));
     // The harness's own threads, which make the report, only wait because others hang.
     let (own, others): (Vec<_>, Vec<_>) = at_lock.partition(|thread| thread.name == OWN);
