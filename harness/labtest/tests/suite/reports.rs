@@ -512,8 +512,13 @@ fn code_that_ends_the_process_in_real_time_is_reported() {
         failed.says(&["bad_end_in_thread: FAILED with seed 7\n", "to see it again"]);
         failed.says(&[says]);
         let has_page = failed.output.contains("the timeline, for a browser: ");
-        assert!(has_page != is_lost || end == "panic", "{end}: {}", failed.output);
-        assert_eq!(failed.directory.exists(), has_page, "{end}");
+        let has_files = failed.directory.exists();
+        if end == "panic" {
+            // The process may end after it has begun to write the files, and before it names them.
+            assert!(has_files || !has_page, "the named page does not exist: {}", failed.output);
+        } else {
+            assert_eq!((has_page, has_files), (!is_lost, !is_lost), "{end}: {}", failed.output);
+        }
     }
 }
 
