@@ -143,7 +143,11 @@ fn without_variables_the_location_comes_from_the_messages_and_its_values_from_gd
     let (shown, _) = run(&tree(), lab(&["explain", TEST, "1"]).env("LABREPORT_INSPECT", "never"), "");
     assert_says(
         &shown,
-        &["does not show the cause", "`count_vote` handled the message", "the values in `count_vote`"],
+        &[
+            "does not show the cause",
+            "`handle_append_reply` handled the last reply",
+            "the values in `handle_append_reply`",
+        ],
     );
 }
 
