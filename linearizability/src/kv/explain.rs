@@ -50,8 +50,13 @@ pub(super) fn sentence(part: &KvPart<'_>, ops: &[Op<'_>], flaw: &Flaw) -> (&'sta
             ("split brain", sentence)
         }
         Flaw::TwoBases { reads: [a, b], write } => (
-            "an append seen after two different puts",
-            format!("{} and {} saw {} after different puts", name(a), name(b), name(write)),
+            "an append seen on two different values",
+            format!(
+                "{} and {} both saw {}, in values that do not begin with the same put",
+                name(a),
+                name(b),
+                name(write)
+            ),
         ),
         Flaw::NoBase { read } => (
             "stale read",

@@ -127,7 +127,7 @@ fn every_write_has_a_text_of_its_own() {
         "read a value that was never written",
         "the same append applied twice",
         "split brain",
-        "an append seen after two different puts",
+        "an append seen on two different values",
         "stale read",
         "read from the future",
         "writes in the wrong order",

@@ -305,8 +305,8 @@ impl Server {
             }
             Some(tip) => RESTRICTION
                 .broken(format!(
-                    "server {} voted for server {} in term {term}, although its own log was more up-to-date: \
-                     it had entry {} of term {}, and the candidate's log {}{}",
+                    "server {} voted for server {} in term {term}, although its own log had reached entry {} of \
+                     term {} before, and the candidate's log {}{}",
                     voter.server,
                     candidate.server,
                     tip.index,
