@@ -71,7 +71,7 @@ fn snapshots_while(cfg: &Config, trouble: Trouble) {
         }
         // When this command is applied, all earlier ones are applied too.
         cfg.one_retry(cfg.random_command(), others);
-        cfg.check_state_size();
+        cfg.check_saved_state_is_trimmed();
 
         if trouble != Trouble::None {
             cfg.phase(format!("round {round}: server {victim} is back"));

@@ -725,7 +725,7 @@ fn snapshot_budget_2D() {
         let leader = cfg.check_one_leader();
         (0..200).for_each(|_| _ = cfg.start(leader, cfg.random_command()));
         cfg.one_retry("missed", 2);
-        cfg.check_state_size();
+        cfg.check_saved_state_is_trimmed();
         cfg.connect(away);
         cfg.one_retry("all", 3);
         cfg.sleep(Duration::from_secs(2));

@@ -19,7 +19,7 @@ pub(crate) fn check_leader_stays(cfg: &Config) {
 impl Config {
     /// Fails if a server's Raft state on disk stays too large. `snapshot` need not wait for the disk.
     #[track_caller]
-    pub(crate) fn check_state_size(&self) {
+    pub(crate) fn check_saved_state_is_trimmed(&self) {
         let limit = limits::STATE_BYTES;
         for server in self.all() {
             let size = || self.disk(server).state_size() as u64;
