@@ -160,7 +160,8 @@ impl<'i, 'r, 'a> Lost<'i, 'r, 'a> {
         let text = format!(
             "group {group} committed a shard with {write} at {index}{other}, and later lacks that write"
         );
-        self.finding(&WHOLE_SHARD, text, Owner::installer(last, transfer), self.transfer_row(transfer))
+        let rows = self.transfer_row(transfer).into_iter().chain(install_row(last));
+        self.finding(&WHOLE_SHARD, text, Owner::installer(last, transfer), rows)
     }
 
     /// The group has committed a shard that lacks the write.
@@ -174,21 +175,17 @@ impl<'i, 'r, 'a> Lost<'i, 'r, 'a> {
         } else if let Some(earlier) = self.on_the_way(sender, sent) {
             return Some(earlier);
         } else if install.group == *home && self.requests.groups.id_of(sender) != *home {
-            let text = format!(
-                "group {home} committed {write} at {index}, and a shard without it at {}",
-                install.index
-            );
+            let (committed, later) = (format!("group {home} committed {write} at {index}"), install.index);
             let is_same = |(other, its): &(&Entry<'_>, &Transfer<'_, '_>)| {
                 other.index < *index && its.bytes == transfer.bytes
             };
-            match self.key.installs(*home).iter().any(is_same) {
-                true => (
-                    &WHOLE_SHARD,
-                    format!("{text}, for the second time"),
-                    Owner::installer(install, transfer),
-                ),
-                false => (&OWN_SHARD, text, Owner::executor(self.entry, write)),
+            if self.key.installs(*home).iter().any(is_same) {
+                let text = format!("{committed}, and then an old copy of the shard again at {later}");
+                let rows = row.into_iter().chain(install_row(install));
+                return self.finding(&WHOLE_SHARD, text, Owner::installer(install, transfer), rows);
             }
+            let text = format!("{committed}, and a shard without it at {later}");
+            (&OWN_SHARD, text, Owner::executor(self.entry, write))
         } else if self.last_read_before(sent).is_some() {
             let text = format!(
                 "{} sent a shard without {write}, which a clerk had read",
@@ -344,4 +341,12 @@ impl<'i, 'r, 'a> Lost<'i, 'r, 'a> {
         }
         Some(demand.broken(event, text, owner, life))
     }
+}
+
+/// The moment at which a group commits an entry with a shard.
+fn install_row(install: &Entry<'_>) -> Option<(Moment, String)> {
+    Some((
+        install.committed?,
+        format!("group {} commits a copy of the shard at {}", install.group, install.index),
+    ))
 }
