@@ -12,7 +12,8 @@ margins: ## SOLUTIONS="plain+copies-log" DRAW=30 N=3 LABS="2A 3A" TESTS=count TI
 	    $(addprefix --lab ,$(LABS)) $(addprefix --test ,$(TESTS)) $(addprefix --tightest ,$(TIGHTEST))
 
 measure_page: ## CHROMIUM=program PAGES="/a.html /b.html": measures how long pages take to open and to move
-	cd harness/timeline-page && npm ci --silent --prefer-offline && node build.mjs --tests && node build/measure.mjs $(PAGES)
+	cd harness/timeline-page && npm ci --silent --prefer-offline && node build.mjs --tests && \
+	    CHROMIUM="$$(command -v "$(CHROMIUM)")" node build/measure.mjs $(PAGES)
 
 calibrate: ## LABS="2A 2B": scores mutants, pairs of them, partial solutions and lazy submissions in both scorings: takes hours
 	$(CARGO) build --quiet --profile tools --package labgrade

@@ -36,7 +36,8 @@ check_pictures: ## LOGS="passed": checks that the last commit still prints the s
 	staff/mutants/picture_logs check $(LOGS)
 
 screenshots: cargo_lab ## CHROMIUM=program: takes the pictures for the documentation, and makes the README's animation
-	cd harness/timeline-page && npm ci --silent --prefer-offline && node build.mjs --tests && node build/pictures.mjs ../../docs/images
+	cd harness/timeline-page && npm ci --silent --prefer-offline && node build.mjs --tests && \
+	    CHROMIUM="$$(command -v "$(CHROMIUM)")" node build/pictures.mjs ../../docs/images
 
 lessons: ## LESSONS="one-vote" CHROMIUM=program: records the lessons again from the last commit, with their pages and pictures
 	staff/mutants/lesson_runs record $(LESSONS)
