@@ -35,7 +35,7 @@ picture_logs: ## LOGS="passed": records the logs in docs/runs again, from the la
 check_pictures: ## LOGS="passed": checks that the last commit still prints the sentences of the logs in docs/runs
 	staff/mutants/picture_logs check $(LOGS)
 
-screenshots: cargo_lab ## CHROMIUM=program: takes the pictures for the documentation, and makes the README's animation
+screenshots: cargo_lab ## CHROMIUM=program: takes the pictures for the documentation, and makes the README's animation; needs a Chinese font
 	cd harness/timeline-page && npm ci --silent --prefer-offline && node build.mjs --tests && \
 	    CHROMIUM="$$(command -v "$(CHROMIUM)")" node build/pictures.mjs ../../docs/images
 
