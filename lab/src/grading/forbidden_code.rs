@@ -56,15 +56,26 @@ const PATH: &str = "a module lies where its name says; move the file instead of 
 const VIOLATIONS_MAX: usize = 20;
 
 /// Words that are forbidden everywhere, because no submission needs them, after the reasons.
-const WORDS: [(&str, &str); 4] = [
-    (UNSAFE, "unsafe global_asm naked_asm"),
-    (SYMBOL, "no_mangle export_name link_section link_name global_allocator panic_handler no_main"),
-    (INCLUDE, "include_str include_bytes"),
-    (ENVIRONMENT, "option_env CARGO_MANIFEST_DIR RUSTC_BOOTSTRAP"),
+const WORDS: [(&str, &[&str]); 4] = [
+    (UNSAFE, &["unsafe", "global_asm", "naked_asm"]),
+    (
+        SYMBOL,
+        &[
+            "no_mangle",
+            "export_name",
+            "link_section",
+            "link_name",
+            "global_allocator",
+            "panic_handler",
+            "no_main",
+        ],
+    ),
+    (INCLUDE, &["include_str", "include_bytes"]),
+    (ENVIRONMENT, &["option_env", "CARGO_MANIFEST_DIR", "RUSTC_BOOTSTRAP"]),
 ];
 
 /// Words that are only forbidden before `!`, or before `as`, which could give the macro another name.
-const MACROS: [(&str, &str); 3] = [(INCLUDE, "include"), (ENVIRONMENT, "env"), (UNSAFE, "asm")];
+const MACROS: [(&str, &[&str]); 3] = [(INCLUDE, &["include"]), (ENVIRONMENT, &["env"]), (UNSAFE, &["asm"])];
 
 /// Returns all forbidden code in the files, in order, including text that is not valid Rust.
 ///
@@ -167,8 +178,8 @@ impl Search<'_> {
         if let ("mod", Some(TokenTree::Ident(module))) = (text.as_str(), next) {
             self.modules.insert(module.to_string().trim_start_matches("r#").to_owned());
         }
-        let known = |words: &[(&'static str, &str)]| {
-            words.iter().find(|(_, words)| words.split(' ').any(|it| it == text)).map(|(why, _)| *why)
+        let known = |table: &[(&'static str, &[&str])]| {
+            table.iter().find(|(_, words)| words.contains(&text.as_str())).map(|(why, _)| *why)
         };
         let renamed = matches!(next, Some(TokenTree::Ident(word)) if word == "as");
         let named_path = text == "path"
