@@ -134,8 +134,9 @@ pub(crate) fn ending(command: &str, in_clone: bool) -> Ending {
         ["cargo", "lab", "watch"] => Ending::Interrupted("all steps are done"),
         // It skips the labs before the chosen one, so not all steps get done.
         ["cargo", "lab", "watch", ..] => Ending::Interrupted("\ndone    "),
-        // Without a terminal, a file is only run.
+        // Without a terminal, a file or a lesson is only run.
         ["cargo", "lab", "play", file] if file.ends_with(".txt") => Ending::Succeeds,
+        ["cargo", "lab", "play", "--lesson", _name] => Ending::Succeeds,
         ["cargo", "lab", "simplify", _test, _seed, "--save", _name] => Ending::Fails("Saved as "),
         ["cargo", "lab", "play", ..] => Ending::Interrupted("Play in a browser"),
         ["cargo", "lab", "serve"] => Ending::Interrupted(" leads term "),
