@@ -90,6 +90,58 @@ fn a_second_run_that_differs_is_not_shown() {
     }
 }
 
+/// Only its first repetition calls `departure`. The report names the repetition that it comes from.
+fn bad_with_fallback(name: &str, departure: fn()) {
+    if !is_inner() {
+        return;
+    }
+    let finding = || {
+        let is_first = labsim::repetition().is_none();
+        let text = |text: &str| is_first.then(|| text.to_owned());
+        Some(Finding { repeat_with: text("departure"), fallback: text("fallback"), ..Finding::default() })
+    };
+    Test::new(name).finding(finding).run(move |_| {
+        let repetition = labsim::repetition().unwrap_or_else(|| "first run".to_owned());
+        if repetition == "departure" {
+            departure();
+        }
+        labsim::fail(format!("report of the {repetition}"))
+    });
+}
+
+#[test]
+fn bad_repetition_differs() {
+    bad_with_fallback("bad_repetition_differs", || thread::spawn(|| {}).join().unwrap());
+}
+
+#[test]
+fn bad_repetition_is_late() {
+    bad_with_fallback("bad_repetition_is_late", || {
+        loop {
+            black_box(());
+        }
+    });
+}
+
+#[test]
+fn bad_repetition_is_killed() {
+    bad_with_fallback("bad_repetition_is_killed", || {
+        // SAFETY: ends the process of this run.
+        unsafe { libc::raise(libc::SIGKILL) };
+    });
+}
+
+/// Regression test: on a very slow machine, the fallback blamed a correct `inspect()` for the difference.
+#[test]
+fn the_fallback_follows_a_run_that_differs_but_none_that_was_cut_off() {
+    if labsim::unsupported().is_none() {
+        fails_saying("bad_repetition_differs", &[], &["report of the fallback"]);
+        let says = ["report of the first run", "was cut off"];
+        fails_saying("bad_repetition_is_killed", &[], &says);
+        fails_saying("bad_repetition_is_late", &[("LAB_TIMEOUT", "2")], &says);
+    }
+}
+
 /// The standard output and the standard error of the failing tests that these arguments select.
 fn output_of(arguments: &[&str]) -> [String; 2] {
     let mut command = Command::new(std::env::current_exe().unwrap());

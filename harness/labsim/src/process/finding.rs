@@ -24,7 +24,8 @@ pub struct Finding {
     /// If this is set and the failure will be shown, the seed is run again, and [`repetition`](crate::repetition)
     /// returns this text there. If that run is the same, its report and its finding are shown.
     pub repeat_with: Option<String>,
-    /// The text for another attempt, if that run differs.
+    /// The text for another attempt, if that run differs. It is not used if a run was killed or reached its limit of
+    /// real time.
     pub fallback: Option<String>,
     /// Whether that run may give another symptom, so that it is needed even if this one is known. A root does not need
     /// it.

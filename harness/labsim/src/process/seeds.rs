@@ -32,8 +32,7 @@ const SLOT_TIME: Duration = Duration::from_millis(100);
 /// How often one failed run may be repeated, with the experiments.
 const REPETITIONS_MAX: usize = 12;
 
-const DIFFERED: &str =
-    "\nnote: a second run of this seed differed, so the report lacks what that run was to find\n";
+const DIFFERED: &str = "\nnote: a second run of this seed differed or was cut off, so the report lacks what that run was to find\n";
 
 /// Passes [`Finding::repeat_with`] to the second run.
 pub(super) const REPETITION: &str = "LABSIM_REPETITION";
@@ -153,11 +152,14 @@ impl Seeds<'_> {
             };
             let Some(asked) = finding.repeat_with.take() else { return };
             let fallback = finding.fallback.take();
-            let again = self.run_again(seed, first, Some(&asked));
+            let ended = self.run_again(seed, first, Some(&asked));
+            // A slow or full machine can end a run anywhere, so that is no evidence of a difference.
+            let is_cut_off = !ended.has_exited() || ended.finished.starved || first.starved;
+            let again = ended.finished;
             let (repeat_with, fallback) = match again.conclusion {
                 Some(next) => (next, fallback),
                 None if take_report(first, again, Some(asked)) => continue,
-                None => match fallback {
+                None => match fallback.filter(|_| !is_cut_off) {
                     Some(fallback) => (fallback, None),
                     None => return first.text += DIFFERED,
                 },
@@ -190,7 +192,7 @@ impl Seeds<'_> {
         let has_differed = first.text.ends_with(DIFFERED);
         let repetition = first.repeated_with.clone();
         let again = Seeds { variables: &variables, ..*self }.run_again(seed, first, repetition.as_deref());
-        let is_same = take_report(first, again, repetition);
+        let is_same = take_report(first, again.finished, repetition);
         // The note is still true if the text was replaced, and has become true if it was not.
         if is_same == has_differed {
             first.text += DIFFERED;
@@ -198,13 +200,13 @@ impl Seeds<'_> {
     }
 
     /// Runs the seed of a failed run again.
-    fn run_again(&self, seed: u64, first: &Finished, repetition: Option<&str>) -> Finished {
+    fn run_again(&self, seed: u64, first: &Finished, repetition: Option<&str>) -> Ended {
         let task = Task { test: self.test.to_owned(), seed, record: false, locks: first.locks.clone() };
         let mut variables = self.variables.to_vec();
         variables.extend(repetition.map(|text| (REPETITION, text.to_owned())));
         // The run's loop is known now, and would end the second run at an earlier point.
         variables.extend(first.is_out_of_memory.then(|| (KNOWN_LOOPS, String::new())));
-        child::run(&task, self.wall_max, &variables).finished
+        child::run(&task, self.wall_max, &variables)
     }
 
     fn run_one(&self, seed: u64) -> Ended {
@@ -226,7 +228,9 @@ impl Seeds<'_> {
 
 /// If a repetition was the same run as the `first`, takes its report and returns `true`.
 fn take_report(first: &mut Finished, again: Finished, repetition: Option<String>) -> bool {
-    let is_same = !again.ok && again.trace == first.trace && again.finding.is_some();
+    // A run that is cut off after its last switch has the same trace.
+    let ends_alike = again.trace == first.trace && again.starved == first.starved;
+    let is_same = !again.ok && ends_alike && again.finding.is_some();
     if is_same {
         (first.text, first.finding) = (again.text, again.finding);
         (first.is_draft, first.repeated_with) = (again.is_draft, repetition);
