@@ -279,7 +279,9 @@ mod tests {
         fs::write(place.path().join("Cargo.toml"), "[package]\nrust-version = \"1.9999\"\n").unwrap();
         let finding = rust(place.path());
         assert_eq!(finding.state, Missing(OLD_RUST));
-        assert!(finding.found.ends_with("; 1.9999 or later is needed"), "{}", finding.found);
+        // A compiler newer than the tested one gets a second line.
+        let first_line = finding.found.lines().next().unwrap();
+        assert!(first_line.ends_with("; 1.9999 or later is needed"), "{}", finding.found);
         assert_eq!(said_by(&mut Command::new("/nowhere/cc")), None);
     }
 }
