@@ -7,7 +7,7 @@ use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use labsim::{Options, RunInfo, Test};
+use labsim::{Options, RunFailure, RunInfo, Test};
 
 #[global_allocator]
 static ALLOC: labsim::Alloc = labsim::Alloc;
@@ -306,6 +306,28 @@ fn a_run_that_uses_up_its_cpu_time_has_failed_and_one_that_does_not_get_it_is_un
     assert!(told[0].1 == 5 && told[0].2.contains("did not end within 500ms of real time"), "{told:?}");
     let (told, _) = judged_with(&hurried[1..], "computes", &[1]);
     assert_eq!(told[0].1, 1, "without a limit of CPU time: {told:?}");
+}
+
+/// Like [`computes`], with a harness that writes its own report.
+#[test]
+fn late_in_harness() {
+    if std::env::var_os("LABSIM_JUDGE").is_none() {
+        return;
+    }
+    let test = Test::new("late_in_harness")
+        .after(|report| report.result = Err(RunFailure::Reported("the harness's report".to_owned())));
+    test.run(|_| {
+        loop {
+            std::thread::sleep(std::time::Duration::from_millis(1));
+        }
+    });
+}
+
+/// Regression test: the report hid the limit, so a correct solution failed on a machine that was too slow.
+#[test]
+fn a_late_run_is_unknown_even_if_the_harness_replaces_its_result() {
+    let (told, _) = judged_with(&[("LABSIM_CPU", "1000"), ("LAB_TIMEOUT", "0.5")], "late_in_harness", &[1]);
+    assert!(told[0].1 == 5 && told[0].2.contains("the harness's report"), "{told:?}");
 }
 
 /// Waits for another process.

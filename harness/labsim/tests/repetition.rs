@@ -90,7 +90,8 @@ fn a_second_run_that_differs_is_not_shown() {
     }
 }
 
-/// Only its first repetition calls `departure`. The report names the repetition that it comes from.
+/// Only its first repetition calls `departure`. Like a harness, it replaces each result with a report, which names
+/// the run that it comes from.
 fn bad_with_fallback(name: &str, departure: fn()) {
     if !is_inner() {
         return;
@@ -100,12 +101,15 @@ fn bad_with_fallback(name: &str, departure: fn()) {
         let text = |text: &str| is_first.then(|| text.to_owned());
         Some(Finding { repeat_with: text("departure"), fallback: text("fallback"), ..Finding::default() })
     };
-    Test::new(name).finding(finding).run(move |_| {
-        let repetition = labsim::repetition().unwrap_or_else(|| "first run".to_owned());
-        if repetition == "departure" {
+    let run = || labsim::repetition().unwrap_or_else(|| "first run".to_owned());
+    let test = Test::new(name).finding(finding).after(move |report| {
+        report.result = Err(RunFailure::Reported(format!("report of the {}\n", run())));
+    });
+    test.run(move |_| {
+        if run() == "departure" {
             departure();
         }
-        labsim::fail(format!("report of the {repetition}"))
+        labsim::fail(String::new())
     });
 }
 

@@ -309,6 +309,8 @@ impl Test {
         } else {
             platform::run(&options, locks, move || body(run))
         };
+        // Read how the run has ended now, because `after` may replace its result with a report.
+        let is_late = matches!(report.result, Err(RunFailure::WallLimit(..)));
         let process_ended = matches!(report.result, Err(RunFailure::ProcessEnded(..)));
         let is_out_of_memory = matches!(report.result, Err(RunFailure::MemoryLimit(..)))
             || runaway::HAS_TOO_MANY_THREADS.load(Ordering::Relaxed);
@@ -326,7 +328,7 @@ impl Test {
             is_out_of_memory,
             conclusion: CONCLUSION.get().cloned(),
             circumstances: self.circumstances.and_then(|circumstances| circumstances()),
-            ..finished(report, notes)
+            ..finished(report, notes, is_late)
         };
         (finished, process_ended)
     }
@@ -529,8 +531,8 @@ fn only_once(name: &str) {
     assert!(new, "labsim::Test::run was called twice under the name {name:?}");
 }
 
-fn finished(report: RunReport<String>, mut notes: Notes) -> Finished {
-    if !report.simulated && matches!(report.result, Err(RunFailure::WallLimit(..))) {
+fn finished(report: RunReport<String>, mut notes: Notes, is_late: bool) -> Finished {
+    if !report.simulated && is_late {
         let Warning { kind, text } = Warning::busy_machine();
         notes.warn(kind, &text);
     }
@@ -558,7 +560,7 @@ fn finished(report: RunReport<String>, mut notes: Notes) -> Finished {
         text,
         simulated: report.simulated,
         // In real time, a run that waits for ever looks the same as one that computes.
-        starved: report.simulated && matches!(report.result, Err(RunFailure::WallLimit(..))),
+        starved: report.simulated && is_late,
         has_runaway_copy: runaway::HAS_RUNAWAY_COPY.load(Ordering::Relaxed),
         known_loops: runaway::known_loops().encode(),
         elapsed_ns: report.elapsed.as_nanos() as u64,
