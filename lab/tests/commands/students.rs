@@ -273,10 +273,11 @@ fn stress_ends_with_the_first_failure_if_asked() {
 }
 
 /// The command must kill suites that sleep, and must keep their earlier results.
+/// Only one seed ends, because the command announces whichever failure of a kind comes first.
 #[test]
 fn ctrl_c_ends_stress_with_a_summary() {
     let slow = "pub fn behave(_: &str, seed: u64) -> (u64, String) {
-        if seed > 3 { std::thread::sleep(std::time::Duration::from_secs(1000)) }
+        if seed > 1 { std::thread::sleep(std::time::Duration::from_secs(1000)) }
         (1, format!(\"index {seed} is lost\"))
     }\n";
     let place = tree(slow);
