@@ -28,6 +28,11 @@ fn choose(is_odd: bool) {
     }
 }
 
+fn kill_this_process() {
+    // SAFETY: ends the process of this run.
+    unsafe { libc::raise(libc::SIGKILL) };
+}
+
 /// Says whether each branch of [`choose`] was recorded.
 fn branches() -> String {
     coverage::result().map_or_else(str::to_owned, |record| {
@@ -129,10 +134,7 @@ fn bad_repetition_is_late() {
 
 #[test]
 fn bad_repetition_is_killed() {
-    bad_with_fallback("bad_repetition_is_killed", || {
-        // SAFETY: ends the process of this run.
-        unsafe { libc::raise(libc::SIGKILL) };
-    });
+    bad_with_fallback("bad_repetition_is_killed", kill_this_process);
 }
 
 /// Regression test: on a very slow machine, the fallback blamed a correct `inspect()` for the difference.
@@ -140,7 +142,7 @@ fn bad_repetition_is_killed() {
 fn the_fallback_follows_a_run_that_differs_but_none_that_was_cut_off() {
     if labsim::unsupported().is_none() {
         fails_saying("bad_repetition_differs", &[], &["report of the fallback"]);
-        let says = ["report of the first run", "was cut off"];
+        let says = ["report of the first run", "or was cut off, so the report lacks"];
         fails_saying("bad_repetition_is_killed", &[], &says);
         fails_saying("bad_repetition_is_late", &[("LAB_TIMEOUT", "2")], &says);
     }
@@ -171,10 +173,7 @@ fn the_first_failure_is_announced_and_the_shortest_run_is_reported_last() {
 
 #[test]
 fn bad_lost_process() {
-    bad("bad_lost_process", || {
-        // SAFETY: ends the process of this run.
-        unsafe { libc::raise(libc::SIGKILL) };
-    });
+    bad("bad_lost_process", kill_this_process);
 }
 
 #[test]

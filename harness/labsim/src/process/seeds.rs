@@ -32,7 +32,8 @@ const SLOT_TIME: Duration = Duration::from_millis(100);
 /// How often one failed run may be repeated, with the experiments.
 const REPETITIONS_MAX: usize = 12;
 
-const DIFFERED: &str = "\nnote: a second run of this seed differed or was cut off, so the report lacks what that run was to find\n";
+const DIFFERED: &str = "\nnote: a second run of this seed differed or was cut off, \
+                        so the report lacks what that run was to find\n";
 
 /// Passes [`Finding::repeat_with`] to the second run.
 pub(super) const REPETITION: &str = "LABSIM_REPETITION";
