@@ -160,8 +160,10 @@ fn round(jobs: &[Mutex<Job<'_>>], share: u64, deadline: Option<Instant>, threads
         return work();
     }
     std::thread::scope(|scope| {
-        let workers: Vec<_> = (0..threads).map(|_| scope.spawn(work)).collect();
-        workers.into_iter().fold((0, false), |(used, late), worker| {
+        // If the system refuses a thread, the others take its jobs.
+        let spawn = |_| std::thread::Builder::new().spawn_scoped(scope, work).ok();
+        let workers: Vec<_> = (1..threads).filter_map(spawn).collect();
+        workers.into_iter().fold(work(), |(used, late), worker| {
             let (u, l) = worker.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
             (used + u, late | l)
         })

@@ -32,6 +32,9 @@
 //! not derive its format: three lengths come before their three parts, and one number holds version, status and flags.
 #![warn(missing_docs)]
 
+/// Internal: may change in any release.
+#[doc(hidden)]
+pub mod limits;
 mod platform;
 mod relaxed_check;
 mod runaways;
@@ -167,7 +170,7 @@ pub enum Status {
     Passed = 0,
     /// A check failed, or the process ended by itself before the test did.
     Failed = 1,
-    /// The process was killed from outside: out of memory, or by the user.
+    /// The process was killed from outside, or the system refused it a resource, such as a thread or memory.
     Killed = 2,
     /// The system refused to create the process.
     NotStarted = 3,

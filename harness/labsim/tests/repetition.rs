@@ -173,7 +173,27 @@ fn the_first_failure_is_announced_and_the_shortest_run_is_reported_last() {
 
 #[test]
 fn bad_lost_process() {
-    bad("bad_lost_process", kill_this_process);
+    // SAFETY: ends the process of this run, as a faulty instruction would.
+    bad("bad_lost_process", || _ = unsafe { libc::raise(libc::SIGFPE) });
+}
+
+/// Its name puts it after `bad_odd`.
+#[test]
+fn bad_terminated() {
+    bad("bad_terminated", kill_this_process);
+}
+
+#[test]
+fn failures_are_reported_although_a_later_test_is_not_judged() {
+    if labsim::unsupported().is_none() {
+        let mut command = Command::new(std::env::current_exe().unwrap());
+        command.args(["bad_odd", "bad_terminated", "--test-threads=1"]).env("LABSIM_INNER", "1");
+        let ended = command.output().unwrap();
+        let [out, errors] = [ended.stdout, ended.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
+        assert_eq!(ended.status.code(), Some(3));
+        assert!(out.contains("2 tests failed, with 1 cause"), "{out}");
+        assert!(errors.contains("bad_terminated: NOT JUDGED: killed"), "{errors}");
+    }
 }
 
 #[test]

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use hmac_sha256::HMAC;
-use labsim_protocol::variable;
+use labsim_protocol::{limits, variable};
 use serde::{Deserialize, Serialize};
 use toml::value::Datetime;
 
@@ -203,7 +203,7 @@ impl Default for SeedPolicy {
 
 impl Default for LimitPolicy {
     fn default() -> LimitPolicy {
-        LimitPolicy { run_s: 60, test_s: 600, build_s: 300, memory_mib: 512, processes: 2048 }
+        LimitPolicy { run_s: 60, test_s: 600, build_s: 300, memory_mib: 512, processes: limits::THREADS_MAX }
     }
 }
 
@@ -601,7 +601,7 @@ impl Policy {
         self.limits
             .variables()
             .into_iter()
-            .chain([(variable::REVIEW, "1".to_owned())])
+            .chain([(variable::REVIEW, "1".to_owned()), (limits::THREADS, self.limits.processes.to_string())])
             .chain(without)
             .collect()
     }

@@ -26,7 +26,10 @@ pub(super) fn stops(
     sources: &mut Sources,
     is_unwritten: bool,
 ) -> Vec<CodeLocation> {
-    let (Err(ended), mut stops) = (&report.result, Vec::new()) else { return Vec::new() };
+    let mut stops = Vec::new();
+    if report.result.is_ok() {
+        return stops;
+    }
     let panic = failure.map_or(report.panics.first().map(|panic| &*panic.location), |failure| {
         failure.objection.place.as_deref()
     });
@@ -43,13 +46,16 @@ pub(super) fn stops(
     }
     // Threads that wait do not explain a wrong message.
     let is_safety = failure.and_then(|failure| failure.objection.rule).is_some_and(rules::is_of_safety);
-    for thread in ran_last(ended).map(backtrace::of_thread).iter().chain(stuck.iter().filter(|_| !is_safety))
-    {
+    let last = Vec::from_iter(ran_last(report).iter().map(backtrace::of_thread));
+    for thread in last.iter().chain(stuck.iter().filter(|_| !is_safety)) {
         if thread.waits_for(thread) {
             stops.extend(locked_twice(thread, sources));
             continue;
         }
-        let did = format!("is where thread `{}` stopped", thread.name);
+        let did = match report.excess() {
+            Some(_) => format!("is where thread `{}` was, on the way to the limit", thread.name),
+            None => format!("is where thread `{}` stopped", thread.name),
+        };
         // The thread of an earlier lab goes on because the tested one has not ended it.
         let outlives = failure.is_some_and(|failure| failure.objection.rule == Some(&rules::KILL_ENDS));
         let line = lines_of(thread, sources).into_iter().find(|line| !outlives || sources.is_tested(*line));

@@ -13,7 +13,7 @@ use super::counterexample;
 use super::eventlog::{self, explain_command};
 use super::report::forms::afterwards;
 use super::report::{self, Report};
-use crate::facts::ending::record;
+use crate::facts::ending::{is_from_outside, record};
 use crate::facts::stuck;
 use crate::locations::Locations;
 
@@ -26,7 +26,7 @@ pub fn complete(
     report: &mut labsim::RunReport<String>,
 ) -> Option<Finding> {
     // Read the cause of a run that was ended from outside now, because the report will replace it.
-    let ended = !matches!(report.result, Ok(_) | Err(labsim::RunFailure::Reported(_)));
+    let ended = is_from_outside(report);
     let cause = ended.then(|| record(run, report)).flatten();
     // Such a run may have left the harness's locks held.
     if !ended {
@@ -127,6 +127,7 @@ fn write_output(
         Some(Err(error)) => format!("{files}the log of events was not written: {error}\n"),
         None => files,
     };
+    let is_ended = is_from_outside(report);
     let failure_report = match &mut report.result {
         Ok(_) => {
             // Use labsim's function: a thread of the run may have been stopped for good while it was printing.
@@ -136,7 +137,7 @@ fn write_output(
             }
             return Output { locations, log, excerpt: None, next: None };
         }
-        Err(labsim::RunFailure::Reported(text)) => {
+        Err(labsim::RunFailure::Reported(text)) if !is_ended => {
             made.map_or_else(|| Report::of_text(std::mem::take(text)), |boxed| *boxed)
         }
         Err(_) => {
@@ -204,7 +205,7 @@ fn judge(
     report: &mut labsim::RunReport<String>,
 ) -> String {
     let mut files = String::new();
-    if !matches!(report.result, Ok(_) | Err(labsim::RunFailure::Reported(_))) {
+    if is_from_outside(report) {
         return files;
     }
     let judges = std::mem::take(&mut run.shared.attached.acquire().judges);

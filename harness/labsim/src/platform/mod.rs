@@ -8,7 +8,6 @@
 //! 3. `interpose`: the replaced allocator and functions of libc, through which a program enters the runtime.
 //! 4. `run` starts a run and reports its result, and `what_if` asks a copy of it.
 
-#[cfg(target_os = "linux")]
 pub(crate) mod give_up;
 pub(crate) mod print_listener;
 pub(crate) mod real_time;
@@ -36,6 +35,7 @@ pub use interpose::alloc::Alloc;
 pub(crate) use {
     interpose::syscalls::end_rather_than_wait,
     os::arena::populate,
+    os::raw::cpu_with_children,
     run::{debugged, run, unsupported},
     runtime::coverage,
     runtime::debugger::mark,

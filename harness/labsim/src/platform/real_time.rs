@@ -76,6 +76,7 @@ where
         locks: Vec::new(),
         unfinished: false,
         evidence: Vec::new(),
+        excess: None,
     }
 }
 

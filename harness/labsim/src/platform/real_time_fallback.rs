@@ -56,6 +56,10 @@ where
 #[cfg(target_os = "linux")]
 pub(crate) fn end_rather_than_wait() {}
 
+pub(crate) fn cpu_with_children() -> Duration {
+    Duration::ZERO
+}
+
 pub(crate) fn debugged() -> bool {
     false
 }

@@ -13,17 +13,18 @@ use super::os::handover::Kind;
 use super::os::lock_layout::{self, Lock};
 use super::os::unlock_points::UnlockPoints;
 use super::os::{backtrace, heap};
+use super::runtime::resources::Exceeded;
 use super::runtime::runtime_ops::Inside;
 use super::runtime::scope::Scope;
 use super::runtime::state::{Ending, HAS_BEGUN, Runtime, Waits};
 use super::runtime::thread::Thread;
-use super::runtime::watchdog::{Watch, Watchdog};
+use super::runtime::watchdog::{Interrupted, Limit, Watchdog};
 use super::runtime::{coverage, diagnosis};
 use crate::sim::ids::{FIRST, ThreadId};
 use crate::sim::options::{Handover, Options};
 use crate::sim::per_thread_schedule::PastPreemption;
 use crate::sim::report::{
-    Limitation, PanicNote, Preemption, ProcessEnd, RecordedStep, RunFailure, RunReport, ThreadDump,
+    Excess, Limitation, PanicNote, Preemption, ProcessEnd, RecordedStep, RunFailure, RunReport, ThreadDump,
     reported_failure,
 };
 use crate::sim::scheduler::State;
@@ -79,23 +80,24 @@ where
     if let Err(error) = first {
         panic!("labsim: no thread for the run: {error}");
     }
-    let watch = watchdog.watch(options);
+    let interrupted = watchdog.watch(options.wall_max, options.cpu_max);
     drop(environment);
     UnlockPoints::end();
     coverage::stop(runtime);
     let unfinished = matches!(*runtime.ending.borrow(), Some(Ending::Unfinished));
-    let value = match watch {
-        Watch::Over => returned.lock().unwrap_or_else(PoisonError::into_inner).take(),
-        _ => None,
+    let value = match interrupted {
+        None => returned.lock().unwrap_or_else(PoisonError::into_inner).take(),
+        Some(_) => None,
     };
+    let excess = excess(runtime);
     let result = match value {
         Some(Ok(value)) => Ok(value),
         Some(Err(payload)) => {
-            Err(reported_failure(&*payload).unwrap_or_else(|| failure(runtime, options, watch)))
+            Err(reported_failure(&*payload).unwrap_or_else(|| failure(runtime, interrupted)))
         }
-        None => Err(failure(runtime, options, watch)),
+        None => Err(failure(runtime, interrupted)),
     };
-    report(runtime, options, result, unfinished)
+    RunReport { excess, ..report(runtime, options, result, unfinished) }
 }
 
 fn choose(wanted: Handover, debugged: bool) -> Kind {
@@ -148,27 +150,44 @@ pub(crate) fn debugged() -> bool {
     status.lines().any(|line| line.strip_prefix("TracerPid:").is_some_and(|pid| pid.trim() != "0"))
 }
 
-fn failure(runtime: &Runtime, options: &Options, watch: Watch) -> RunFailure {
-    match watch {
-        Watch::Busy(id, stack) => return RunFailure::BusyLoop(running(runtime, id, stack)),
-        Watch::InKnownLoop(id, stack) => {
-            let state = "runs in a loop that did not end in an earlier run, so it was stopped early".into();
-            return RunFailure::BusyLoop(ThreadDump { state, ..running(runtime, id, stack) });
+/// The failure of a run that the watchdog has interrupted, or else has ended by itself without a result.
+pub(crate) fn failure(runtime: &Runtime, interrupted: Option<Interrupted>) -> RunFailure {
+    let Some(Interrupted { limit, thread, stack }) = interrupted else {
+        return ended(runtime, runtime.ending.take().unwrap_or(Ending::Panicked));
+    };
+    let dump =
+        |state: &str| ThreadDump { state: state.into(), ..diagnosis::dump(runtime, thread, stack.as_ref()) };
+    let early = |state: &str| dump(&format!("{state} in an earlier run, so it was stopped early"));
+    match limit {
+        Limit::Busy => RunFailure::BusyLoop(dump("runs")),
+        Limit::KnownLoop => RunFailure::BusyLoop(early("runs in a loop that did not end")),
+        Limit::KnownAllocatingLoop => {
+            let state = format!("runs in a loop that reached the limit of {} MiB", heap::limit() >> 20);
+            RunFailure::MemoryLimit(heap::peak(), early(&state))
         }
-        Watch::OutOfTime(after, id, stack) => {
-            return RunFailure::WallLimit(after, running(runtime, id, stack));
+        Limit::RealTime(after) => RunFailure::WallLimit(after, dump("runs")),
+        Limit::Cpu(limit) => RunFailure::CpuLimit(limit, dump("runs")),
+        Limit::OutsideWait => RunFailure::OutsideWait(dump("runs")),
+        Limit::KnownOutsideWait => {
+            RunFailure::OutsideWait(early("waits, and such waits reached their limit"))
         }
-        Watch::OutOfCpu(id, stack) => {
-            return RunFailure::CpuLimit(options.cpu_max, running(runtime, id, stack));
-        }
-        Watch::Still(id, stack) => return RunFailure::OutsideWait(running(runtime, id, stack)),
-        Watch::Over => {}
     }
-    ended(runtime, runtime.ending.take().unwrap_or(Ending::Panicked))
 }
 
-fn running(runtime: &Runtime, id: ThreadId, stack: Option<Backtrace>) -> ThreadDump {
-    ThreadDump { state: "runs".into(), ..diagnosis::dump(runtime, id, stack.as_ref()) }
+/// The excess that has ended the run, if any.
+fn excess(runtime: &Runtime) -> Option<Excess> {
+    match &*runtime.ending.borrow() {
+        Some(Ending::Exceeded(exceeded)) => Some(describe(runtime, exceeded)),
+        _ => None,
+    }
+}
+
+fn describe(runtime: &Runtime, Exceeded { headline, threads }: &Exceeded) -> Excess {
+    let dump = |(id, state, stack): &(ThreadId, String, Option<Backtrace>)| ThreadDump {
+        state: state.clone(),
+        ..diagnosis::dump(runtime, *id, stack.as_ref())
+    };
+    Excess { headline: headline.clone(), threads: threads.iter().map(dump).collect() }
 }
 
 /// The failure that corresponds to an ending.
@@ -185,6 +204,7 @@ pub(crate) fn ended(runtime: &Runtime, ending: Ending) -> RunFailure {
         // This failure is never shown.
         Ending::Unfinished => RunFailure::Stuck(Vec::new(), Vec::new()),
         Ending::Memory => RunFailure::MemoryLimit(heap::limit(), ended_here(runtime).0),
+        Ending::Exceeded(exceeded) => RunFailure::Reported(describe(runtime, &exceeded).to_string()),
         Ending::Exit(code) => RunFailure::ProcessEnded(ProcessEnd::Exit(code), ended_here(runtime).0),
         Ending::Abort => {
             let (thread, stack) = ended_here(runtime);
@@ -296,6 +316,7 @@ fn report<R>(
         locks,
         unfinished,
         evidence: Vec::new(),
+        excess: None,
     }
 }
 

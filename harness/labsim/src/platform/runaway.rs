@@ -12,12 +12,14 @@ use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 use labsim_protocol::KnownLoops;
 use labsim_protocol::variable::KNOWN_LOOPS;
 
+/// Stands among the known loops if a run has reached its limit for outside waits. Later runs then get as little time for
+/// such waits as for a known loop.
+pub(crate) const KNOWN_WAIT: u64 = 1;
+/// Stands among them if a run has reached its limit of threads. The hash of the location that started them does too.
+pub(crate) const KNOWN_EXCESS: u64 = 2;
+
 /// Whether a [copy](crate::what_if) of this process's run has reached a limit.
 pub(crate) static HAS_RUNAWAY_COPY: AtomicBool = AtomicBool::new(false);
-/// Whether the run has had so many threads that the system has refused it another.
-pub(crate) static HAS_TOO_MANY_THREADS: AtomicBool = AtomicBool::new(false);
-/// Whether the run has no use for further copies after that.
-pub(crate) static ENDS_COPYING: AtomicBool = AtomicBool::new(false);
 
 /// The loops that this process has found, and those that it was told of when it started.
 pub(crate) fn known_loops() -> MutexGuard<'static, KnownLoops> {

@@ -4,26 +4,30 @@
 //! the run are stopped for good, as by a crash. New threads can be started. The original run is paused in the
 //! meantime: its virtual time and schedule do not change.
 
-use std::io;
+use std::fs::File;
+use std::io::{self, Read as _};
 use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
+use std::os::unix::process::ExitStatusExt as _;
 use std::panic::{self, AssertUnwindSafe};
+use std::process::ExitStatus;
 use std::sync::atomic::{AtomicI32, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use labsim_protocol::KnownLoops;
 
+use super::give_up::{self, give_up};
 use super::os::carrier;
 use super::os::raw;
-use super::run::{ended, last_panic};
-use super::runaway::{ENDS_COPYING, HAS_RUNAWAY_COPY, known_loops};
+use super::run::{ended, failure, last_panic};
+use super::runaway::{HAS_RUNAWAY_COPY, known_loops};
 use super::runtime::runtime_ops::Inside;
 use super::runtime::state::{Ending, Runtime};
 use super::runtime::watchdog::Watchdog;
 use crate::sim::ids::OUTSIDE;
 use crate::sim::report::{NoAnswer, RunFailure};
 
-/// Limit of real time for the answer of a copy.
-const TIMEOUT: Duration = Duration::from_secs(20);
+/// The limit of CPU time for a copy, which normally takes milliseconds. Its real time counts for the original run.
+const CPU_MAX: Duration = Duration::from_secs(20);
 
 /// The first byte of a copy's message: an answer, or the reason why there is none.
 const ANSWER: u8 = 1;
@@ -47,11 +51,14 @@ fn ask_copy(f: &mut dyn FnMut() -> Vec<u8>) -> Option<Result<Vec<u8>, NoAnswer>>
     if inside.runtime().end_of_copy.get().is_some() {
         return Some(Err(NoAnswer::Died("a copy cannot be copied".into())));
     }
-    if HAS_RUNAWAY_COPY.load(Ordering::Relaxed) && ENDS_COPYING.load(Ordering::Relaxed) {
-        return Some(Err(NoAnswer::Died("an earlier copy has reached a limit".into())));
-    }
-    let no_copy = |error| Err(NoAnswer::Died(format!("the process cannot be copied: {error}")));
+    let no_copy = |error| Err(refused(format!("the system gave the run no copy of its process: {error}")));
     Some(fork(inside, f).unwrap_or_else(no_copy))
+}
+
+/// Ends the run without a verdict. No caller gets the chance to blame the code under test for the machine.
+fn refused(why: String) -> NoAnswer {
+    give_up(&why);
+    NoAnswer::Died(why)
 }
 
 fn fork(inside: Inside, f: impl FnOnce() -> Vec<u8>) -> io::Result<Result<Vec<u8>, NoAnswer>> {
@@ -70,23 +77,35 @@ fn fork(inside: Inside, f: impl FnOnce() -> Vec<u8>) -> io::Result<Result<Vec<u8
         }
         _ => {
             drop(answer_of_copy);
-            let bytes = read_all(&answer, Instant::now() + TIMEOUT);
-            // SAFETY: our child. No other code waits for it.
+            let waits = &inside.runtime().waits_for_copy;
+            waits.store(true, Ordering::Relaxed);
+            let mut bytes = Vec::new();
+            let read = File::from(answer).read_to_end(&mut bytes);
+            let mut status = 0;
+            // SAFETY: our child. No other code waits for it. A process that is already ending keeps its status.
             unsafe {
                 libc::kill(pid, libc::SIGKILL);
-                libc::waitpid(pid, std::ptr::null_mut(), 0);
+                libc::waitpid(pid, &mut status, 0);
             }
-            Ok(match bytes?.split_first() {
-                Some((&ANSWER, answer)) => Ok(answer.to_vec()),
-                Some((&PANICKED, why)) => Err(NoAnswer::Panicked(text(why))),
-                Some((&FAILED, why)) => Err(NoAnswer::Failed(text(why))),
-                Some((&RAN_AWAY, message)) => Err(learn_from_runaway(&text(message))),
-                _ => {
-                    let why = format!("the copy died, or gave no answer within {TIMEOUT:?} of real time");
-                    Err(NoAnswer::Died(why))
-                }
-            })
+            waits.store(false, Ordering::Relaxed);
+            read?;
+            Ok(answer_in(&bytes, ExitStatus::from_raw(status)))
         }
+    }
+}
+
+/// The meaning of the message and the end of a copy.
+fn answer_in(message: &[u8], status: ExitStatus) -> Result<Vec<u8>, NoAnswer> {
+    match (message.split_first(), status.signal()) {
+        (_, Some(signal)) if give_up::is_from_outside(signal) => {
+            let killed = || format!("a copy of the run was ended from outside, by signal {signal}");
+            Err(refused(give_up::reason(&text(message)).map_or_else(killed, str::to_owned)))
+        }
+        (Some((&ANSWER, answer)), _) => Ok(answer.to_vec()),
+        (Some((&PANICKED, why)), _) => Err(NoAnswer::Panicked(text(why))),
+        (Some((&FAILED, why)), _) => Err(NoAnswer::Failed(text(why))),
+        (Some((&RAN_AWAY, message)), _) => Err(learn_from_runaway(&text(message))),
+        _ => Err(NoAnswer::Died(format!("the copy died ({status})"))),
     }
 }
 
@@ -101,6 +120,7 @@ fn learn_from_runaway(message: &str) -> NoAnswer {
 fn in_copy(inside: Inside, answer: OwnedFd, f: impl FnOnce() -> Vec<u8>) -> ! {
     let (runtime, thread) = (inside.runtime(), inside.thread);
     ANSWER_TO.store(answer.as_raw_fd(), Ordering::Relaxed);
+    give_up::allow(answer.as_raw_fd());
     runtime.end_of_copy.set(Some(end_copy));
     // The kernel threads of idle carriers do not exist in the copy.
     runtime.idle.take();
@@ -114,7 +134,7 @@ fn in_copy(inside: Inside, answer: OwnedFd, f: impl FnOnce() -> Vec<u8>) -> ! {
     runtime.runner.store(raw::thread_id(), Ordering::Relaxed);
     let watchdog = Watchdog::of_copy(runtime);
     if carrier::spawn_outside(Box::new(move || watch_copy(runtime, watchdog))).is_err() {
-        answer_and_exit(answer.as_raw_fd(), 0, &[]);
+        give_up(give_up::NO_THREAD);
     }
     drop(inside);
     let answered = panic::catch_unwind(AssertUnwindSafe(f));
@@ -126,10 +146,9 @@ fn in_copy(inside: Inside, answer: OwnedFd, f: impl FnOnce() -> Vec<u8>) -> ! {
 
 /// Ends a copy that reaches a limit.
 fn watch_copy(runtime: &Runtime, watchdog: Watchdog) {
-    let why = match watchdog.watch_copy().then(|| runtime.ending.take()) {
-        None => "busy loop: a thread computes without ever waiting or yielding".to_owned(),
-        Some(None) => "it has started more threads than the system allows".to_owned(),
-        Some(Some(ending)) => ended(runtime, ending).to_string(),
+    let why = match failure(runtime, watchdog.watch(Duration::MAX, CPU_MAX)) {
+        RunFailure::WallLimit(..) => return give_up("the system gave a copy of the run no CPU time"),
+        failure => failure,
     };
     let message = format!("{}\n{why}", known_loops().encode());
     answer_and_exit(ANSWER_TO.load(Ordering::Relaxed), RAN_AWAY, message.as_bytes())
@@ -137,7 +156,7 @@ fn watch_copy(runtime: &Runtime, watchdog: Watchdog) {
 
 /// Ends a copy whose run ended before there was an answer.
 fn end_copy(runtime: &Runtime, ending: Ending) -> ! {
-    if matches!(ending, Ending::Memory | Ending::Livelock) {
+    if matches!(ending, Ending::Memory | Ending::Exceeded(_) | Ending::Livelock) {
         // Only the watchdog has the samples of the loop.
         *runtime.ending.borrow_mut() = Some(ending);
         raw::futex_post(&runtime.over);
@@ -202,33 +221,5 @@ fn pipe() -> io::Result<(OwnedFd, OwnedFd)> {
             return Err(io::Error::last_os_error());
         }
         Ok((OwnedFd::from_raw_fd(fds[0]), OwnedFd::from_raw_fd(fds[1])))
-    }
-}
-
-/// Reads everything up to the end of the stream. Returns nothing if the end does not come in time.
-fn read_all(from: &OwnedFd, deadline: Instant) -> io::Result<Vec<u8>> {
-    let mut bytes = Vec::new();
-    let mut buffer = [0; 4096];
-    loop {
-        let left = deadline.saturating_duration_since(Instant::now()).as_millis() as i32;
-        let mut polled = libc::pollfd { fd: from.as_raw_fd(), events: libc::POLLIN, revents: 0 };
-        // SAFETY: one entry; then the buffer's own length.
-        let read = unsafe {
-            match libc::poll(&mut polled, 1, left) {
-                0 => return Ok(Vec::new()),
-                1 => libc::read(from.as_raw_fd(), buffer.as_mut_ptr().cast(), buffer.len()),
-                _ => -1,
-            }
-        };
-        match read {
-            0 => return Ok(bytes),
-            1.. => bytes.extend_from_slice(&buffer[..read as usize]),
-            _ => {
-                let error = io::Error::last_os_error();
-                if error.kind() != io::ErrorKind::Interrupted {
-                    return Err(error);
-                }
-            }
-        }
     }
 }

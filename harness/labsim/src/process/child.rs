@@ -19,6 +19,7 @@ use super::child_messages::{Finished, Task};
 use super::debugger::leave_script;
 use super::result_file::{hide_memory_if_judged, standard_input};
 use super::shared_loops;
+use super::verdict::{self, Obstacle, Verdict};
 use crate::platform::{self, give_up};
 
 /// Passes the task to the child process, and the id of its parent.
@@ -39,36 +40,16 @@ const LONGEST: Duration = Duration::from_secs(365 * 24 * 3600);
 /// After its time limit, a child has this long to report the failure itself, with the stack of the running
 /// thread.
 const GRACE: Duration = Duration::from_secs(10);
+/// A child sends this before its run, and the result after it.
+const BEGUN: &[u8] = b"\n";
 
 /// The result of a child process.
 #[derive(Debug)]
 pub(crate) struct Ended {
-    /// The result of the run. If the child sent none, the run has failed, and the text says why.
+    /// The result of the run. If the child sent none, the text says why.
     pub(crate) finished: Finished,
-    pub(crate) exit: ExitKind,
     /// All output of the child on standard output and standard error, in order.
     pub(crate) output: String,
-}
-
-impl Ended {
-    /// Whether the child has ended by itself.
-    pub(crate) fn has_exited(&self) -> bool {
-        self.exit == ExitKind::Exited
-    }
-}
-
-/// How its process ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum ExitKind {
-    /// The child exited by itself, with or without a result.
-    Exited,
-    /// The child was killed by a SIGKILL that this process did not send.
-    Killed,
-    /// This process killed the child because it exceeded its time limit. The value is the CPU time it had
-    /// used.
-    Late(Duration),
-    /// The child did not start: the system refused to create the process.
-    NotStarted,
 }
 
 /// The socket on which this process answers, if it is a child.
@@ -118,12 +99,15 @@ impl Assignment {
             std::process::exit(1);
         };
         hide_memory_if_judged();
-        give_up::allow();
+        give_up::allow(libc::STDERR_FILENO);
         Some(Assignment { task, result })
     }
 
-    /// Sends standard output to the parent too. Earlier output of the test harness stays out.
-    pub(crate) fn take_output(&self) {
+    /// Call this just before the run. Sends standard output to the parent too. Earlier output of the test harness stays
+    /// out.
+    pub(crate) fn begin(&self) {
+        // If this fails, so does the answer.
+        let _ = { self.result }.write_all(BEGUN);
         let _ = io::stdout().flush();
         // SAFETY: every process starts with both descriptors.
         unsafe { libc::dup2(libc::STDERR_FILENO, libc::STDOUT_FILENO) };
@@ -158,8 +142,7 @@ impl Assignment {
 pub(crate) fn run(task: &Task, wall_max: Duration, variables: &[(&'static str, String)]) -> Ended {
     let variables = [&[shared_loops::variable()], variables].concat();
     let ended = run_watched(task, wall_max, &variables).unwrap_or_else(|error| Ended {
-        finished: Finished::failed(format!("no process for the run: {error}")),
-        exit: ExitKind::NotStarted,
+        finished: Finished::undecided(Obstacle::NoProcess, format!("no process for the run: {error}")),
         output: String::new(),
     });
     shared_loops::learn(&ended.finished.known_loops);
@@ -177,7 +160,7 @@ fn run_watched(task: &Task, wall_max: Duration, variables: &[(&'static str, Stri
     if locks.iter().any(|lock| !task.locks.contains(lock)) {
         task.locks.extend(locks);
         if let Ok(again) = run_once(&task, wall_max, variables) {
-            if again.finished.trace == ended.finished.trace {
+            if again.finished.has_failed() && again.finished.trace == ended.finished.trace {
                 ended.finished = again.finished;
             }
         }
@@ -206,17 +189,14 @@ fn run_once(task: &Task, wall_max: Duration, variables: &[(&'static str, String)
     kill_group(&child);
     let status = child.wait()?;
     let Collected { output, result, late } = collected?;
-    let exit = match (late, status.signal()) {
-        (Some(cpu), _) => ExitKind::Late(cpu),
-        (None, Some(libc::SIGKILL)) => ExitKind::Killed,
-        _ => ExitKind::Exited,
-    };
     let output = output.into_text();
-    let finished = match Finished::decode(&result.head) {
-        Some(finished) if late.is_none() => finished,
-        _ => Finished::failed(why(status, late.is_some(), &output, wall_max)),
+    let sent = result.head.strip_prefix(BEGUN);
+    let finished = match (late, sent.and_then(Finished::decode)) {
+        (Some(cpu), _) => without_answer_in_time(cpu, wall_max),
+        (None, Some(finished)) => finished,
+        (None, None) => without_answer(status, sent.is_some(), &output),
     };
-    Ok(Ended { finished, exit, output })
+    Ok(Ended { finished, output })
 }
 
 /// The command line of a child.
@@ -424,39 +404,59 @@ fn collect(child: &Child, mut output: File, mut result: File, deadline: Instant)
     }
 }
 
-/// The reason why a child gave no result.
-fn why(status: ExitStatus, late: bool, output: &str, wall_max: Duration) -> String {
-    let why = if late {
-        format!("the run did not end within {wall_max:?} of real time, and did not answer")
-    } else if let Some(signal) = status.signal() {
-        match signal {
-            libc::SIGABRT if output.contains("has overflowed its stack") => "stack overflow (SIGABRT)".into(),
-            libc::SIGABRT if output.contains("memory allocation of") => "out of memory (SIGABRT)".into(),
-            libc::SIGABRT => "the process aborted (SIGABRT)".into(),
-            libc::SIGSEGV => "invalid memory access (SIGSEGV)".into(),
-            libc::SIGBUS => "invalid memory access (SIGBUS)".into(),
-            libc::SIGILL => "invalid instruction (SIGILL)".into(),
-            libc::SIGFPE => "arithmetic fault (SIGFPE)".into(),
-            libc::SIGXCPU => "CPU limit: the process used more CPU time than it may (SIGXCPU)".into(),
-            libc::SIGKILL => give_up::reason(output)
-                .unwrap_or("killed (SIGKILL): by the system for want of memory, or by hand")
-                .to_owned(),
-            other => format!("the process was ended by signal {other}"),
+/// The result of a child that has used `cpu`, and was killed at its deadline.
+fn without_answer_in_time(cpu: Duration, wall_max: Duration) -> Finished {
+    match Verdict::of_late_run(cpu, wall_max, verdict::cpu_max()) {
+        Verdict::Undecided(obstacle) => Finished::undecided(obstacle, verdict::lack_of_time(cpu, wall_max)),
+        _ => {
+            let why = format!("the run did not end within {wall_max:?} of real time, and did not answer");
+            Finished { is_late: true, ..lost(&why) }
         }
-    } else {
-        match status.code().unwrap_or_default() {
-            0 => "the test's process ended before the test: something called `exit(0)`, or the test binary has no \
-                  test of this name"
-                .into(),
-            101 => "a panic outside the run ended the test's process: see the output above".into(),
-            code => format!(
-                "the test's process ended before the test, with exit code {code}: something called `exit`"
-            ),
+    }
+}
+
+/// The result of a child that has ended without one. `has_begun` says whether it had come to its run.
+fn without_answer(status: ExitStatus, has_begun: bool, output: &str) -> Finished {
+    let refused = |why: &str| Finished::undecided(Obstacle::Refusal, why.to_owned());
+    match (status.signal(), status.code().unwrap_or_default()) {
+        (Some(libc::SIGKILL), _) => refused(
+            give_up::reason(output)
+                .unwrap_or("killed (SIGKILL): by the system for want of memory, or by hand"),
+        ),
+        (None, 0) => lost(
+            "the test's process ended before the test: something called `exit(0)`, or the test binary has no test \
+             of this name",
+        ),
+        _ if !has_begun => {
+            let said = output.trim().lines().next().map(|line| format!(": {line}")).unwrap_or_default();
+            let why = format!("the run's process ended before the run began ({status}){said}");
+            Finished::undecided(Obstacle::NoProcess, why)
         }
-    };
-    format!(
+        (Some(signal), _) if give_up::is_from_outside(signal) => {
+            refused(&format!("the run's process was ended from outside ({status})"))
+        }
+        (Some(signal), _) => lost(match signal {
+            libc::SIGABRT if output.contains("has overflowed its stack") => "stack overflow (SIGABRT)",
+            libc::SIGABRT if output.contains("memory allocation of") => "out of memory (SIGABRT)",
+            libc::SIGABRT => "the process aborted (SIGABRT)",
+            libc::SIGSEGV => "invalid memory access (SIGSEGV)",
+            libc::SIGBUS => "invalid memory access (SIGBUS)",
+            libc::SIGFPE => "arithmetic fault (SIGFPE)",
+            libc::SIGILL => "invalid instruction (SIGILL)",
+            _ => "unexpected breakpoint (SIGTRAP)",
+        }),
+        (None, 101) => lost("a panic outside the run ended the test's process: see the output above"),
+        (None, code) => lost(&format!(
+            "the test's process ended before the test, with exit code {code}: something called `exit`"
+        )),
+    }
+}
+
+/// A run that has failed by ending its process.
+fn lost(why: &str) -> Finished {
+    Finished::failed(format!(
         "{why}\nWhat was recorded of the run was lost with its process: there is no report, and no timeline."
-    )
+    ))
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@ use labsim_protocol::Notes;
 use serde::{Deserialize, Serialize};
 
 use super::finding::Finding;
+use super::verdict::{Obstacle, Verdict};
 
 /// The task of a child process.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -19,18 +20,16 @@ pub(crate) struct Task {
 /// The result of a run, as the parent receives it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Finished {
-    pub(crate) ok: bool,
-    /// The summary returned by the test, or the description of the failure.
+    pub(crate) verdict: Verdict,
+    /// The summary returned by the test, the description of the failure, or the reason why there is no verdict.
     pub(crate) text: String,
     pub(crate) simulated: bool,
-    /// The run reached its limit of real time before its limit of CPU time, so its result is unknown.
-    pub(crate) starved: bool,
+    /// The run failed at its limit of real time, and so at a point that depends on the machine.
+    pub(crate) is_late: bool,
     /// The run failed in a way that costs much time: see [`Runaways`](labsim_protocol::Runaways).
     pub(crate) is_runaway: bool,
-    /// The run got no more memory, or no further thread.
-    pub(crate) is_out_of_memory: bool,
-    /// A copy of the run has reached a limit.
-    pub(crate) has_runaway_copy: bool,
+    /// The run failed at its limit of memory, threads or files.
+    pub(crate) is_at_resource_limit: bool,
     /// The [`KnownLoops`](labsim_protocol::KnownLoops) at the end of the run.
     pub(crate) known_loops: String,
     /// The run must be repeated with `locks`.
@@ -68,6 +67,19 @@ impl Finished {
         Finished { text, ..Finished::default() }
     }
 
+    /// A run without a verdict.
+    pub(crate) fn undecided(obstacle: Obstacle, reason: String) -> Finished {
+        Finished { verdict: Verdict::Undecided(obstacle), text: reason, ..Finished::default() }
+    }
+
+    pub(crate) fn has_passed(&self) -> bool {
+        self.verdict == Verdict::Passed
+    }
+
+    pub(crate) fn has_failed(&self) -> bool {
+        self.verdict == Verdict::Failed
+    }
+
     /// The finding of a failed run. A run that has lost its process has only the first line of its report.
     pub(crate) fn finding_or_first_line(&self) -> Finding {
         self.finding.clone().unwrap_or_else(|| {
@@ -78,7 +90,7 @@ impl Finished {
 
     /// The record of its failure, or its trace if it has passed.
     pub(crate) fn record(&self) -> Vec<u8> {
-        if self.ok { self.trace.to_le_bytes().into() } else { self.evidence.clone() }
+        if self.has_passed() { self.trace.to_le_bytes().into() } else { self.evidence.clone() }
     }
 
     /// A line for the user about each limitation.
@@ -98,18 +110,17 @@ impl Finished {
 
 #[cfg(test)]
 mod tests {
-    use super::{Finding, Finished, Notes};
+    use super::{Finding, Finished, Notes, Obstacle, Verdict};
 
     #[test]
     fn a_complete_message_is_read_and_an_incomplete_one_is_refused() {
         let finished = Finished {
-            ok: true,
+            verdict: Verdict::Undecided(Obstacle::NoTime),
             text: "läuft".into(),
             simulated: true,
-            starved: true,
+            is_late: true,
             is_runaway: true,
-            is_out_of_memory: true,
-            has_runaway_copy: true,
+            is_at_resource_limit: true,
             known_loops: "1f".into(),
             unfinished: true,
             elapsed_ns: 5,

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use super::child_messages::{Finished, Task};
 use super::result_file::standard_input;
+use super::verdict::Obstacle;
 
 /// Passes the seed and the test to the child process.
 const VARIABLE: &str = "LABSIM_CHILD";
@@ -24,14 +25,6 @@ pub(crate) struct Ended {
     pub(crate) finished: Finished,
     /// All output of the child on standard output and standard error, in order.
     pub(crate) output: String,
-}
-
-impl Ended {
-    /// Whether the child has ended by itself. Here the parent never ends it.
-    #[cfg_attr(target_os = "linux", expect(dead_code, reason = "Linux has this module only for its test"))]
-    pub(crate) fn has_exited(&self) -> bool {
-        true
-    }
 }
 
 /// The task of this process, if it is a child.
@@ -57,7 +50,7 @@ impl Assignment {
 
     /// The output already goes to the parent. This function ends the run if the parent was killed, so that it
     /// does not disturb later runs. On Windows, such a run continues to its own end.
-    pub(crate) fn take_output(&self) {
+    pub(crate) fn begin(&self) {
         #[cfg(unix)]
         std::thread::spawn(|| {
             let parent = std::os::unix::process::parent_id();
@@ -78,7 +71,7 @@ impl Assignment {
 /// Runs `task` in a child and waits for it. `variables` are added to the child's environment.
 pub(crate) fn run(task: &Task, _wall_max: Duration, variables: &[(&'static str, String)]) -> Ended {
     try_run(task, variables).unwrap_or_else(|error| Ended {
-        finished: Finished::failed(format!("no process for the run: {error}")),
+        finished: Finished::undecided(Obstacle::NoProcess, format!("no process for the run: {error}")),
         output: String::new(),
     })
 }
@@ -130,6 +123,7 @@ fn nameless_file() -> io::Result<File> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::process::verdict::Verdict;
 
     fn task(seed: u64) -> Task {
         let test = "process::child_portable::tests::a_child_answers_and_its_output_is_its_own";
@@ -140,7 +134,7 @@ mod tests {
     fn a_child_with_a_damaged_order_runs_nothing() {
         for order in ["5", "five a_test"] {
             let ended = run(&task(5), Duration::MAX, &[(VARIABLE, order.to_owned())]);
-            assert!(!ended.finished.ok, "{ended:?}");
+            assert!(ended.finished.has_failed(), "{ended:?}");
             assert!(ended.output.contains("the order in LABSIM_CHILD is damaged"), "{ended:?}");
         }
     }
@@ -148,19 +142,23 @@ mod tests {
     #[test]
     fn a_child_answers_and_its_output_is_its_own() {
         if let Some(assignment) = Assignment::received() {
-            assignment.take_output();
+            assignment.begin();
             println!("to standard output");
             eprintln!("and to standard error");
             if assignment.task.seed == 1 {
                 process::exit(7);
             }
-            assignment.answer(&Finished { ok: true, text: "it passed".into(), ..Finished::default() });
+            assignment.answer(&Finished {
+                verdict: Verdict::Passed,
+                text: "it passed".into(),
+                ..Finished::default()
+            });
         }
         let run = |seed| run(&task(seed), Duration::MAX, &[]);
         let ended = run(5);
-        assert_eq!((ended.finished.ok, ended.finished.text.as_str()), (true, "it passed"));
+        assert_eq!((ended.finished.has_passed(), ended.finished.text.as_str()), (true, "it passed"));
         assert_eq!(ended.output, "to standard output\nand to standard error\n");
         let ended = run(1);
-        assert!(!ended.finished.ok && ended.finished.text.contains("7"), "{ended:?}");
+        assert!(ended.finished.has_failed() && ended.finished.text.contains("7"), "{ended:?}");
     }
 }

@@ -20,6 +20,9 @@ use super::unchecked::{Remedy, Unchecked};
 /// have passed: after a failure, the harness ends it without calling back.
 pub(super) const IS_POSSIBLE: bool = cfg!(unix);
 
+/// The exit code of a test program that could not judge a test. The grader has the same.
+const NOT_JUDGED: i32 = 3;
+
 /// How many further causes get a line of their own. The smaller ones share one line.
 const LISTED_MAX: usize = 8;
 /// How many lines are shown from the end of a run's own output.
@@ -37,6 +40,8 @@ struct Collected {
     /// The symptoms that were considered for an announcement.
     symptoms: Vec<String>,
     announced: Announced,
+    /// The text of the test that has ended the process because it could not be judged.
+    undecided: Option<String>,
 }
 
 /// The best failure that was announced while the tests ran.
@@ -53,6 +58,7 @@ static COLLECTED: Mutex<Collected> = Mutex::new(Collected {
     unchecked: None,
     symptoms: Vec::new(),
     announced: Announced::None,
+    undecided: None,
 });
 
 fn collected() -> MutexGuard<'static, Collected> {
@@ -71,6 +77,17 @@ pub(super) fn add_note(note: String) {
 /// Keeps the checks that a run in real time has left out. They are listed at the end, where that is possible.
 pub(super) fn add_unchecked(test: &str, notes: &Notes, remedy: Option<&Remedy>) {
     collected().unchecked.get_or_insert_default().add(test, notes, remedy);
+}
+
+/// Ends the process because a test could not be judged. The test harness knows only "ok" and "FAILED", and both would be
+/// false. The failures of other tests are reported first, and `text` last.
+pub(super) fn end_undecided(text: &str) -> ! {
+    if IS_POSSIBLE {
+        collected().undecided.get_or_insert_with(|| text.to_owned());
+    } else {
+        show(text);
+    }
+    std::process::exit(NOT_JUDGED)
 }
 
 /// Whether a test of this process has failed, and has left its report to the end.
@@ -139,11 +156,16 @@ extern "C" fn close() {
     // A thread that is ending the process may hold the lock.
     let Ok(mut collected) = COLLECTED.try_lock() else { return };
     let (failures, notes) = (mem::take(&mut collected.failures), mem::take(&mut collected.notes));
-    let unchecked = collected.unchecked.take();
+    let (unchecked, undecided) = (collected.unchecked.take(), collected.undecided.take());
     drop(collected);
     let has_failures = !failures.is_empty();
     if has_failures {
         show_reports(failures);
+    }
+    if let Some(text) = undecided {
+        return show(&format!(
+            "\n{text}The tests end here: those without a result above were not judged either."
+        ));
     }
     match unchecked {
         // This names the rules of the notes too.

@@ -1,8 +1,8 @@
 //! Runs tests in processes: one child for each seed, as many at a time as the machine allows.
 //!
 //! [`test`](mod@test) is the entry point. It reads the [`env_vars`] and hands the [`seeds`] to [`child`] processes,
-//! which wait for `cpu_slots` or [`real_time_slots`] and answer with [`child_messages`]. The results go to the
-//! [`terminal`] as a [`summary`], or to another program through the `protocol` or a [`result_file`].
+//! which wait for `cpu_slots` or [`real_time_slots`] and answer with [`child_messages`]. Each [`verdict`] goes to
+//! the [`terminal`] as a [`summary`], or to another program through the `protocol` or a [`result_file`].
 //!
 //! If several tests run, each [`failure`] is only a [`draft`] with a [`finding`]. They are grouped by [`causes`], and
 //! the [`closing`] lines of the process have a report for each. Before that, a harness may look for a shorter
@@ -41,6 +41,7 @@ pub(crate) mod summary;
 pub(crate) mod terminal;
 pub(crate) mod test;
 mod unchecked;
+mod verdict;
 
 /// Has the system call a function before `main`, for a test program whose `main` belongs to libtest.
 #[macro_export]

@@ -4,12 +4,13 @@ use std::env;
 use std::fs::{self, File};
 use std::io::Write;
 use std::sync::{Mutex, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use labsim_protocol::variable::{PREFLIGHT_CACHE, PREFLIGHT_RESULT};
 
 use super::child;
-use super::child_messages::Task;
+use super::child_messages::{Finished, Task};
+use super::verdict::Verdict;
 
 /// Tells a child process to make the preflight.
 const REQUEST: &str = "LABSIM_PREFLIGHT";
@@ -18,14 +19,9 @@ const CRASHED: &str = "LABSIM_PREFLIGHT_CRASHED";
 /// Maximum length of a result, in characters. The system limits the length of a variable.
 const RESULT_MAX: usize = 2000;
 
-/// A record of a preflight is `BEGIN key END`, followed by `result END`, by [`CRASHED`], or by nothing if it
-/// was stopped.
+/// A record of a preflight is `BEGIN key END`, followed by `result END` or by [`CRASHED`].
 const BEGIN: char = '\x01';
 const END: char = '\0';
-
-/// Limit of real time. All runs wait for the preflight, which normally takes milliseconds. With half a processor,
-/// a busy loop must still reach its limit of CPU time first, or every test would wait for it again.
-pub(super) const WALL_MAX: Duration = Duration::from_secs(20);
 
 /// Whether this process was started to make the preflight.
 pub(super) fn is_requested() -> bool {
@@ -34,20 +30,35 @@ pub(super) fn is_requested() -> bool {
 
 /// Makes the preflight `key` in a child process of `test`, unless its result is known. Returns the variable that the
 /// runs need in order to see the result.
-pub(super) fn variable(key: &str, test: &str) -> Option<(&'static str, String)> {
+///
+/// If the machine keeps the preflight from a verdict, the error is its result. No run may pass then: code that strains
+/// the machine on purpose would otherwise escape the check.
+pub(super) fn variable(
+    key: &str,
+    test: &str,
+    wall_max: Duration,
+) -> Result<Option<(&'static str, String)>, Box<Finished>> {
     static RECORDS: Mutex<String> = Mutex::new(String::new());
     if preflight_result().is_some() {
-        return None;
+        return Ok(None);
     }
     let mut records = RECORDS.lock().unwrap_or_else(PoisonError::into_inner);
     records.push_str(&read_cache());
     let head = format!("{BEGIN}{key}{END}");
-    if !records.contains(&head) {
-        let record = format!("{head}{}", run(key, test));
-        append_to_cache(&record);
-        records.push_str(&record);
+    // A full disk may have cut a record of the cache short.
+    let known = records.split(&head).skip(1).find_map(variable_of_record);
+    if known.is_some() {
+        return Ok(known);
     }
-    match records.split_once(&head)?.1.split(BEGIN).next()? {
+    let rest = run(key, test, wall_max)?;
+    append_to_cache(&format!("{head}{rest}"));
+    *records += &format!("{head}{rest}");
+    Ok(variable_of_record(&rest))
+}
+
+/// Reads the part of a record that follows its key. Other records may follow it.
+fn variable_of_record(rest: &str) -> Option<(&'static str, String)> {
+    match rest.split(BEGIN).next()? {
         CRASHED => Some((CRASHED, "1".to_owned())),
         rest => Some((PREFLIGHT_RESULT, rest.strip_suffix(END)?.to_owned())),
     }
@@ -78,27 +89,22 @@ fn append_to_cache(record: &str) {
 }
 
 /// Returns the part of the record that follows its key.
-fn run(key: &str, test: &str) -> String {
+fn run(key: &str, test: &str, wall_max: Duration) -> Result<String, Box<Finished>> {
     // The seed is fixed, so that the replay of a run gets the same result.
     let task = Task { test: test.to_owned(), seed: 0, record: false, locks: Vec::new() };
     // The output is never shown, and one backtrace takes longer than the whole preflight.
     let variables = [(REQUEST, key.to_owned()), ("RUST_BACKTRACE", "0".to_owned())];
-    let begun = Instant::now();
-    let ended = child::run(&task, WALL_MAX, &variables);
-    // Which limit a loop reaches first depends on the machine, so each of them counts as that of real time.
-    if ended.finished.has_runaway_copy {
-        return String::new();
+    let finished = child::run(&task, wall_max, &variables).finished;
+    match finished.verdict {
+        Verdict::Passed => {
+            Ok(finished.text.replace([BEGIN, END], "").chars().take(RESULT_MAX).chain([END]).collect())
+        }
+        Verdict::Failed => Ok(CRASHED.to_owned()),
+        Verdict::Undecided(_) => Err(Box::new(finished)),
     }
-    if ended.finished.ok {
-        return ended.finished.text.replace([BEGIN, END], "").chars().take(RESULT_MAX).chain([END]).collect();
-    }
-    // A slow or full machine may be the reason for any other end.
-    let has_crashed = ended.has_exited() && begun.elapsed() < WALL_MAX;
-    if has_crashed { CRASHED.to_owned() } else { String::new() }
 }
 
-/// Whether this run's preflight has failed by itself, and not for lack of time or memory on this machine. Call it as an
-/// [observer](crate::observe).
+/// Whether this run's preflight has failed. Call it as an [observer](crate::observe).
 pub fn preflight_has_crashed() -> bool {
     env::var_os(CRASHED).is_some()
 }

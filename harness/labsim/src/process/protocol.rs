@@ -23,16 +23,16 @@ use std::mem::ManuallyDrop;
 use std::os::fd::FromRawFd;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Mutex, PoisonError};
-use std::time::Duration;
 
-use labsim_protocol::variable::{CPU, EXCERPT, JUDGE, KNOWN_LOOPS, REVIEW, SHOWS};
-use labsim_protocol::{MISMATCH, Message, Nonce, Request, Runaways, SeedResult, Status, VERSION};
+use labsim_protocol::variable::{EXCERPT, JUDGE, KNOWN_LOOPS, REVIEW, SHOWS};
+use labsim_protocol::{MISMATCH, Message, Nonce, Request, Runaways, SeedResult, VERSION};
 
-use super::child::{Ended, ExitKind};
+use super::child::Ended;
 use super::child_messages::Finished;
 use super::result_file::{hide_memory_if_judged, result};
 use super::seeds::{Seeds, Sink};
 use super::summary::shown;
+use super::verdict::Verdict;
 use crate::platform::runaway::known_loops;
 
 /// A request from a program.
@@ -45,8 +45,6 @@ pub(crate) type Review = Box<dyn Fn(&[u8]) -> Result<(), String> + Send + Sync>;
 struct Socket<'a> {
     nonce: Nonce,
     seeds: &'a Seeds<'a>,
-    /// The CPU time limit, if the grader has set one.
-    cpu_max: Option<Duration>,
     review: Option<&'a Review>,
     /// The value of [`SHOWS`].
     shows: Option<String>,
@@ -59,11 +57,6 @@ struct Socket<'a> {
 /// Whether passing runs should leave evidence for a review.
 pub(crate) fn is_reviewed() -> bool {
     std::env::var_os(JUDGE).is_some() && std::env::var_os(REVIEW).is_some()
-}
-
-/// The CPU time limit, if a grader has set one.
-pub(crate) fn cpu_max() -> Option<Duration> {
-    std::env::var(CPU).ok()?.parse().ok().map(Duration::from_secs)
 }
 
 impl Judge {
@@ -82,11 +75,23 @@ impl Judge {
 
     /// Runs every seed, whatever the results of the others, and sends the results. With [`KNOWN_LOOPS`], it starts no
     /// seed after a runaway run. Returns an error if the program no longer receives the results.
-    pub(crate) fn run(self, seeds: &Seeds<'_>, review: Option<&Review>) -> io::Result<()> {
+    ///
+    /// If the preflight is `undecided`, so is each seed, without a run.
+    pub(crate) fn run(
+        self,
+        seeds: &Seeds<'_>,
+        review: Option<&Review>,
+        undecided: Option<&Finished>,
+    ) -> io::Result<()> {
         let shows = std::env::var(SHOWS).ok();
         let (nonce, ended, written) = (self.0.nonce, Mutex::default(), Mutex::new(Ok(())));
-        let socket = Socket { nonce, seeds, cpu_max: cpu_max(), review, shows, ended, written };
-        seeds.run(self.0.seeds.iter().copied(), &socket);
+        let socket = Socket { nonce, seeds, review, shows, ended, written };
+        match undecided {
+            None => seeds.run(self.0.seeds.iter().copied(), &socket),
+            Some(finished) => self.0.seeds.iter().for_each(|seed| {
+                socket.take(*seed, Ended { finished: finished.clone(), output: String::new() });
+            }),
+        }
         let ended = std::mem::take(&mut *socket.ended.lock().unwrap_or_else(PoisonError::into_inner));
         if ends_at_runaway() {
             let mut runaways = Runaways::default();
@@ -127,26 +132,15 @@ impl Socket<'_> {
     }
 
     fn result(&self, seed: u64, ended: Ended) -> SeedResult {
-        let Ended { mut finished, exit, mut output } = ended;
+        let Ended { mut finished, mut output } = ended;
         if self.shows.as_deref() == Some("all") {
             self.seeds.repeat(seed, &mut finished, &|_| true);
             self.seeds.retell(seed, &mut finished);
         }
         finished.limitation_notes().for_each(|note| output.insert_str(0, &(note + "\n")));
-        let status = match exit {
-            ExitKind::Killed => Status::Killed,
-            ExitKind::NotStarted => Status::NotStarted,
-            ExitKind::Late(cpu) if self.cpu_max.is_some_and(|max| cpu < max) => Status::Starved,
-            _ if finished.starved && self.cpu_max.is_some() => Status::Starved,
-            _ if !finished.ok => Status::Failed,
-            _ => match self.contradiction(&finished) {
-                None => Status::Passed,
-                Some(why) => {
-                    finished.text = why;
-                    Status::Failed
-                }
-            },
-        };
+        if let Some(why) = self.contradiction(&finished) {
+            (finished.verdict, finished.text, finished.evidence) = (Verdict::Failed, why, Vec::new());
+        }
         let excerpt = finished.finding.take().and_then(|finding| finding.excerpt);
         if let Some(excerpt) = excerpt.filter(|_| std::env::var_os(EXCERPT).is_some()) {
             output = format!("{}\n\n{excerpt}", output.trim_end());
@@ -154,12 +148,12 @@ impl Socket<'_> {
         } else if self.shows.as_deref() == Some("all") {
             output += &shown(self.seeds, seed, 1, &finished);
         }
-        SeedResult { status, output, ..result(seed, &finished) }
+        SeedResult { output, ..result(seed, &finished) }
     }
 
     /// The contradiction between a run's evidence and its claim to have passed, if there is one.
     fn contradiction(&self, finished: &Finished) -> Option<String> {
-        let review = self.review.filter(|_| is_reviewed())?;
+        let review = self.review.filter(|_| finished.has_passed() && is_reviewed())?;
         // If the review panics, the run does not pass.
         let reviewed = catch_unwind(AssertUnwindSafe(|| review(&finished.evidence)));
         let why = reviewed.unwrap_or_else(|_| Err("it cannot be read".to_owned())).err()?;
@@ -175,40 +169,26 @@ fn channel() -> ManuallyDrop<File> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use std::time::Duration;
 
-    const NONCE: [u8; 16] = [7; 16];
+    use super::*;
+    use crate::process::verdict::Obstacle;
 
     #[test]
     fn a_message_contains_the_result_of_a_seed() {
         let seeds = Seeds { test: "a", wall_max: Duration::MAX, real: false, check: false, variables: &[] };
-        let result = |ended, cpu_max| {
-            let (nonce, seeds, written) = (NONCE, &seeds, Mutex::new(Ok(())));
-            let socket =
-                Socket { nonce, seeds, cpu_max, review: None, shows: None, ended: Mutex::default(), written };
-            socket.result(9, ended)
+        let (ended, written) = (Mutex::default(), Mutex::new(Ok(())));
+        let socket = Socket { nonce: [7; 16], seeds: &seeds, review: None, shows: None, ended, written };
+        let result = |verdict| {
+            let (text, evidence) = ("told".into(), b"why".to_vec());
+            let finished = Finished { verdict, text, evidence, elapsed_ns: 3, ..Finished::default() };
+            socket.result(9, Ended { finished, output: "printed".into() })
         };
-        let limit = Some(Duration::from_secs(60));
-        let ended = |ok, exit| {
-            let finished = Finished { ok, text: "told".into(), elapsed_ns: 3, ..Finished::default() };
-            Ended { finished, exit, output: "printed".into() }
-        };
-        let verdict = |ok, exit| result(ended(ok, exit), limit).status as u8;
-        assert_eq!([verdict(true, ExitKind::Exited), verdict(false, ExitKind::Exited)], [0, 1]);
-        assert_eq!([verdict(false, ExitKind::Killed), verdict(false, ExitKind::NotStarted)], [2, 3]);
-        // Late with its CPU time used up, and late without.
-        assert_eq!(verdict(false, ExitKind::Late(Duration::from_secs(60))), 1);
-        assert_eq!(verdict(false, ExitKind::Late(Duration::from_secs(9))), 5);
-        let starved = || {
-            let ended = ended(false, ExitKind::Exited);
-            Ended { finished: Finished { starved: true, ..ended.finished }, ..ended }
-        };
-        assert_eq!(result(starved(), limit).status, Status::Starved);
-        // Without a limit of CPU time, a late run has failed.
-        assert_eq!(result(starved(), None).status, Status::Failed);
-        let mut failed = ended(false, ExitKind::Exited);
-        failed.finished.evidence = b"why".to_vec();
-        let SeedResult { seed, elapsed, text, record, output, .. } = result(failed, limit);
+        let code = |verdict| result(verdict).status as u8;
+        assert_eq!([Verdict::Passed, Verdict::Failed].map(code), [0, 1]);
+        let obstacles = [Obstacle::Refusal, Obstacle::NoProcess, Obstacle::NoTime];
+        assert_eq!(obstacles.map(Verdict::Undecided).map(code), [2, 3, 5]);
+        let SeedResult { seed, elapsed, text, record, output, .. } = result(Verdict::Failed);
         assert_eq!(
             (seed, elapsed.as_nanos(), &*text, &*record, &*output),
             (9, 3, "told", &b"why"[..], "printed")

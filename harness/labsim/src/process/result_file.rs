@@ -7,7 +7,7 @@ use std::io::{self, Write as _};
 use std::time::Duration;
 
 use labsim_protocol::variable::WITNESS;
-use labsim_protocol::{Message, Notes, RelaxedCheck, SeedResult, Status};
+use labsim_protocol::{Message, Notes, RelaxedCheck, SeedResult};
 
 use super::child_messages::Finished;
 
@@ -48,7 +48,7 @@ pub(crate) fn standard_input() -> io::Result<File> {
 pub(crate) fn result(seed: u64, finished: &Finished) -> SeedResult {
     SeedResult {
         seed,
-        status: if finished.ok { Status::Passed } else { Status::Failed },
+        status: finished.verdict.status(),
         elapsed: Duration::from_nanos(finished.elapsed_ns),
         text: finished.text.clone(),
         record: finished.record(),

@@ -30,7 +30,7 @@ pub fn retelling() -> Option<String> {
 
 /// Asks the reteller about a run.
 pub(super) fn ask(test: &str, finished: &Finished) -> Option<String> {
-    let finding = finished.finding.as_ref().filter(|_| finished.simulated && !finished.ok)?;
+    let finding = finished.finding.as_ref().filter(|_| finished.simulated && finished.has_failed())?;
     RETELLER.get()?(test, finding)
 }
 
@@ -72,7 +72,7 @@ impl Trial {
 
     /// Whether the run has passed.
     pub fn has_passed(&self) -> bool {
-        self.finished.ok
+        self.finished.has_passed()
     }
 
     /// The summary of the run, or the report of its failure.
@@ -80,7 +80,7 @@ impl Trial {
         &self.finished.text
     }
 
-    /// The finding of a failed run. It has none if it has lost its process.
+    /// The finding of a failed run. It has none if it has lost its process, or has no verdict.
     pub fn finding(&self) -> Option<&Finding> {
         self.finished.finding.as_ref()
     }

@@ -112,7 +112,11 @@ impl Seeds<'_> {
                 }
             }
         };
-        thread::scope(|scope| (0..workers).for_each(|_| drop(scope.spawn(work))));
+        thread::scope(|scope| {
+            // If the system refuses a thread, the others take its seeds.
+            (1..workers).for_each(|_| drop(thread::Builder::new().spawn_scoped(scope, work)));
+            work();
+        });
     }
 
     /// Repeats a failed run alone if other runs [may have delayed it](Warning::busy_machine).
@@ -122,7 +126,7 @@ impl Seeds<'_> {
         static CONFIRMED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
         let (first, was_concurrent) = together(|| self.run_one(seed));
         let is_doubtful = was_concurrent && first.finished.notes.warnings.contains(&Warning::busy_machine());
-        if first.finished.ok || !is_doubtful {
+        if !first.finished.has_failed() || !is_doubtful {
             return first;
         }
         let Finding { symptom, headline, .. } = first.finished.finding_or_first_line();
@@ -132,10 +136,10 @@ impl Seeds<'_> {
                 return first;
             }
             let again = self.run_one(seed);
-            if again.finished.ok {
+            if again.finished.has_passed() {
                 let text = format!("seed {seed} passed alone, but failed beside other tests: {headline}");
                 show(&Warning::line(self.test, &text));
-            } else {
+            } else if again.finished.has_failed() {
                 confirmed.insert(again.finished.finding_or_first_line().symptom);
             }
             again
@@ -146,17 +150,16 @@ impl Seeds<'_> {
     /// verdict.
     pub(crate) fn repeat(&self, seed: u64, first: &mut Finished, is_wanted: &dyn Fn(&Finding) -> bool) {
         for _ in 0..REPETITIONS_MAX {
-            let is_repeatable = !first.ok && first.simulated;
+            let is_repeatable = first.has_failed() && first.simulated;
             let Some(finding) = first.finding.as_mut().filter(|finding| is_repeatable && is_wanted(finding))
             else {
                 return;
             };
             let Some(asked) = finding.repeat_with.take() else { return };
             let fallback = finding.fallback.take();
-            let ended = self.run_again(seed, first, Some(&asked));
+            let again = self.run_again(seed, first, Some(&asked)).finished;
             // A slow or full machine can end a run anywhere, so that is no evidence of a difference.
-            let is_cut_off = !ended.has_exited() || ended.finished.starved || first.starved;
-            let again = ended.finished;
+            let is_cut_off = again.verdict.is_undecided() || again.is_late || first.is_late;
             let (repeat_with, fallback) = match again.conclusion {
                 Some(next) => (next, fallback),
                 None if take_report(first, again, Some(asked)) => continue,
@@ -206,7 +209,7 @@ impl Seeds<'_> {
         let mut variables = self.variables.to_vec();
         variables.extend(repetition.map(|text| (REPETITION, text.to_owned())));
         // The run's loop is known now, and would end the second run at an earlier point.
-        variables.extend(first.is_out_of_memory.then(|| (KNOWN_LOOPS, String::new())));
+        variables.extend(first.is_at_resource_limit.then(|| (KNOWN_LOOPS, String::new())));
         child::run(&task, self.wall_max, &variables)
     }
 
@@ -214,9 +217,11 @@ impl Seeds<'_> {
         let task = Task { test: self.test.to_owned(), seed, record: self.check, locks: Vec::new() };
         let run = || child::run(&task, self.wall_max, self.variables);
         let mut ended = run();
-        if self.check && ended.finished.ok {
+        if self.check && ended.finished.has_passed() {
             let again = run().finished;
-            if !again.ok {
+            if again.verdict.is_undecided() {
+                ended.finished = again;
+            } else if again.has_failed() {
                 let text = format!("the same seed passed, and then failed:\n{}", again.text);
                 ended.finished = Finished { text, ..again };
             } else if ended.finished.trace != again.trace {
@@ -230,8 +235,10 @@ impl Seeds<'_> {
 /// If a repetition was the same run as the `first`, takes its report and returns `true`.
 fn take_report(first: &mut Finished, again: Finished, repetition: Option<String>) -> bool {
     // A run that is cut off after its last switch has the same trace.
-    let ends_alike = again.trace == first.trace && again.starved == first.starved;
-    let is_same = !again.ok && ends_alike && again.finding.is_some();
+    let ends_alike = again.trace == first.trace && again.is_late == first.is_late;
+    // The first run may have been stopped early on its way to the limit, and the second has gone on.
+    let ends_alike = ends_alike || (first.is_at_resource_limit && again.is_at_resource_limit);
+    let is_same = again.has_failed() && ends_alike && again.finding.is_some();
     if is_same {
         (first.text, first.finding) = (again.text, again.finding);
         (first.is_draft, first.repeated_with) = (again.is_draft, repetition);

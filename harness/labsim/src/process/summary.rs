@@ -8,15 +8,23 @@ use super::build_id::seed_origin;
 use super::child_messages::Finished;
 use super::env_vars::trim;
 use super::seeds::Seeds;
+use super::verdict::Verdict;
 use crate::sim::options::Schedule;
 
 /// A result as shown on the terminal.
 pub(crate) fn shown(seeds: &Seeds<'_>, seed: u64, runs: u32, finished: &Finished) -> String {
-    if finished.ok {
-        success(seeds.test, seed, runs, finished)
-    } else {
-        failure(seeds.test, seed, seeds.real, &finished.text)
+    match finished.verdict {
+        Verdict::Passed => success(seeds.test, seed, runs, finished),
+        Verdict::Failed => failure(seeds.test, seed, seeds.real, &finished.text),
+        Verdict::Undecided(_) => undecided(seeds.test, &finished.text),
     }
+}
+
+pub(crate) fn undecided(name: &str, reason: &str) -> String {
+    format!(
+        "{name}: NOT JUDGED: {}\nThis says nothing about your code. Run the test again when the machine has more to spare.\n",
+        reason.trim_end()
+    )
 }
 
 pub(crate) fn success(name: &str, seed: u64, runs: u32, finished: &Finished) -> String {

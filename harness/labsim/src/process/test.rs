@@ -4,7 +4,6 @@ use std::any::type_name;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::panic::resume_unwind;
-use std::sync::atomic::Ordering;
 use std::sync::{Mutex, Once, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -17,14 +16,15 @@ use super::env_vars::EnvVars;
 use super::failure::Failure;
 use super::finding::Finding;
 #[cfg(target_os = "linux")]
-use super::protocol::{Judge, Review, cpu_max};
+use super::protocol::{Judge, Review};
 use super::result_file::write_result_file;
 use super::seeds::{CONCLUSION, Seeds, Sink};
-use super::summary::{failure, shown, success};
+use super::summary::{failure, shown, success, undecided};
 use super::terminal::show;
 use super::unchecked::Remedy;
+use super::verdict::{self, Obstacle, Verdict};
 use super::{closing, draft, other_runs, preflight};
-use crate::platform::{self, real_time, runaway};
+use crate::platform::{self, give_up, real_time, runaway};
 use crate::sim::options::{Options, Schedule};
 use crate::sim::report::{RunFailure, RunReport};
 
@@ -109,7 +109,7 @@ impl Test {
         self
     }
 
-    /// Calls `after` after the run, outside of it but in the same process, whatever the result. Use it to
+    /// Calls `after` after the run, outside of it but in the same process, whether it has passed or failed. Use it to
     /// write files or to check data from the run without taking virtual time. It may change the result.
     pub fn after(mut self, after: impl FnOnce(&mut RunReport<String>) + 'static) -> Test {
         self.after = Some(Box::new(after));
@@ -147,7 +147,7 @@ impl Test {
 
     /// Runs `check` before the first seed, in virtual time and in a process of its own. Every run can read the
     /// [result](crate::preflight_result). Tests of one process with the same `key` share one such run. There is none in
-    /// real time, or without child processes.
+    /// real time, or without child processes. If the machine keeps it from a verdict, the test has none either.
     pub fn preflight(mut self, key: String, check: impl FnOnce() -> String + Send + 'static) -> Test {
         self.preflight = Some((key, Box::new(|_| check())));
         self
@@ -188,23 +188,32 @@ impl Test {
     /// Runs the test. Returns if all seeds passed. Otherwise prints the failure and the command that
     /// reproduces it, and unwinds without a further message. `body` returns a one-line summary.
     ///
+    /// If no seed fails, but [the machine](crate#limits) keeps one from a verdict, this says so and ends the process with
+    /// the exit code 3.
+    ///
     /// Call this only once, directly in a test function: in the child process it does not return.
     pub fn run(self, body: impl FnOnce(RunInfo) -> String + Send + 'static) {
         let reports = if self.finding.is_none() || is_read_alone() { Reports::All } else { Reports::ByCause };
-        if let Err(text) = self.try_run_boxed(Box::new(body), reports) {
-            // The test harness ends the line of a captured output itself.
-            print!("{text}{}", if is_captured() && !text.ends_with('\n') { "" } else { "\n" });
-            fail("");
+        match self.try_run_boxed(Box::new(body), reports) {
+            Ok(()) => {}
+            Err(NotPassed::Failed(text)) => {
+                // The test harness ends the line of a captured output itself.
+                print!("{text}{}", if is_captured() && !text.ends_with('\n') { "" } else { "\n" });
+                fail("");
+            }
+            Err(NotPassed::Undecided(text)) => closing::end_undecided(&text),
         }
     }
 
-    /// As [`run`](Self::run), but returns the failure text, to test that a test fails.
+    /// As [`run`](Self::run), but returns the failure text, to test that a test fails. A test without a verdict
+    /// returns its reason in the same way.
     pub fn try_run(self, body: impl FnOnce(RunInfo) -> String + Send + 'static) -> Result<(), String> {
-        self.try_run_boxed(Box::new(body), Reports::All)
+        let result = self.try_run_boxed(Box::new(body), Reports::All);
+        result.map_err(|(NotPassed::Failed(text) | NotPassed::Undecided(text))| text)
     }
 
     /// This function is not generic, so it is compiled once and not again for each test.
-    fn try_run_boxed(mut self, mut body: Body, reports: Reports) -> Result<(), String> {
+    fn try_run_boxed(mut self, mut body: Body, reports: Reports) -> Result<(), NotPassed> {
         let (vars, mut notes) = match EnvVars::read(self.known) {
             Ok(read) => read,
             Err(error) => fail(&error.to_string()),
@@ -222,10 +231,7 @@ impl Test {
             self.options.wall_max = Duration::MAX;
         }
         self.options.memory_max = vars.memory_max.unwrap_or(self.options.memory_max);
-        #[cfg(target_os = "linux")]
-        {
-            self.options.cpu_max = cpu_max().unwrap_or(self.options.cpu_max);
-        }
+        self.options.cpu_max = verdict::cpu_max().unwrap_or(self.options.cpu_max);
         let mut real = vars.real_time;
         if let (false, Some(reason)) = (real, platform::unsupported()) {
             notes.push(format!("note: runs take real time: {reason}"));
@@ -235,13 +241,12 @@ impl Test {
         if let Some(assignment) =
             Assignment::received().filter(|assignment| assignment.task.test == self.name)
         {
-            assignment.take_output();
+            assignment.begin();
             if let Some((_, check)) = self.preflight.take().filter(|_| preflight::is_requested()) {
                 // The options of this test must not affect a result that other tests share.
-                let Options { handover, memory_max, isolated, .. } = self.options;
-                let wall_max = preflight::WALL_MAX;
-                runaway::ENDS_COPYING.store(true, Ordering::Relaxed);
-                let options = Options { handover, memory_max, isolated, wall_max, ..Options::new(0) };
+                let Options { handover, memory_max, isolated, wall_max, cpu_max, .. } = self.options;
+                let options =
+                    Options { handover, memory_max, isolated, wall_max, cpu_max, ..Options::new(0) };
                 (self, body) = (Test::new(&self.name).options(options), check);
             }
             self.options.seed = assignment.task.seed;
@@ -252,10 +257,12 @@ impl Test {
         }
         #[cfg(target_os = "linux")]
         if let Some(judge) = Judge::asked() {
-            self.make_preflight(real);
+            let undecided = self.make_preflight(real).err();
             let seeds = self.seeds(real, false);
-            let judged = judge.and_then(|judge| judge.run(&seeds, self.review.as_ref()));
-            return judged.map_err(|error| format!("{}: no word with the grader: {error}", self.name));
+            let judged =
+                judge.and_then(|judge| judge.run(&seeds, self.review.as_ref(), undecided.as_deref()));
+            let broken = |error| format!("{}: no word with the grader: {error}", self.name);
+            return judged.map_err(broken).map_err(NotPassed::Failed);
         }
         // Only the original process prints these, and only once.
         static ONCE: Once = Once::new();
@@ -263,7 +270,9 @@ impl Test {
             ONCE.call_once(|| notes.iter().for_each(|note| show(note)));
         }
         if !vars.in_process && !platform::debugged() {
-            self.make_preflight(real);
+            if let Err(finished) = self.make_preflight(real) {
+                return Err(not_judged(&self.name, vars.seed.map_or(0, |(seed, _)| seed), &finished));
+            }
             if reports == Reports::ByCause {
                 self.variables.push((draft::VARIABLE, "1".to_owned()));
             }
@@ -273,9 +282,12 @@ impl Test {
         let seed = self.options.seed;
         let name = self.name.clone();
         let (finished, process_ended) = self.run_here(real, None, body);
+        if finished.verdict.is_undecided() {
+            return Err(not_judged(&name, seed, &finished));
+        }
         write_result_file(seed, &finished);
         show_limitations(&finished, Reports::All);
-        if !finished.ok {
+        if finished.has_failed() {
             let text = failure(&name, seed, real, &finished.text);
             if process_ended {
                 // The standard library considers the process as ending: other threads that end or call `exit`
@@ -283,16 +295,18 @@ impl Test {
                 show(&text);
                 std::process::abort();
             }
-            return Err(text);
+            return Err(NotPassed::Failed(text));
         }
         println!("{}", success(&name, seed, 1, &finished));
         Ok(())
     }
 
-    fn make_preflight(&mut self, real: bool) {
+    /// The error is the result of a preflight without a verdict.
+    fn make_preflight(&mut self, real: bool) -> Result<(), Box<Finished>> {
         if let Some((key, _)) = self.preflight.take().filter(|_| !real) {
-            self.variables.extend(preflight::variable(&key, &self.name));
+            self.variables.extend(preflight::variable(&key, &self.name, self.options.wall_max)?);
         }
+        Ok(())
     }
 
     fn seeds(&self, real: bool, check: bool) -> Seeds<'_> {
@@ -309,11 +323,14 @@ impl Test {
         } else {
             platform::run(&options, locks, move || body(run))
         };
+        if let Some(undecided) = obstacle(&report, &options) {
+            return (undecided, false);
+        }
         // Read how the run has ended now, because `after` may replace its result with a report.
         let is_late = matches!(report.result, Err(RunFailure::WallLimit(..)));
         let process_ended = matches!(report.result, Err(RunFailure::ProcessEnded(..)));
-        let is_out_of_memory = matches!(report.result, Err(RunFailure::MemoryLimit(..)))
-            || runaway::HAS_TOO_MANY_THREADS.load(Ordering::Relaxed);
+        let is_at_resource_limit =
+            matches!(report.result, Err(RunFailure::MemoryLimit(..))) || report.excess().is_some();
         let is_runaway = is_runaway(&report);
         draft::end(&report);
         if let Some(after) = self.after.filter(|_| !report.unfinished) {
@@ -325,13 +342,39 @@ impl Test {
             finding,
             is_draft: draft::is_draft(),
             is_runaway,
-            is_out_of_memory,
+            is_at_resource_limit,
             conclusion: CONCLUSION.get().cloned(),
             circumstances: self.circumstances.and_then(|circumstances| circumstances()),
             ..finished(report, notes, is_late)
         };
         (finished, process_ended)
     }
+}
+
+/// The result of a run that has not passed, if the machine is the reason or may be.
+fn obstacle(report: &RunReport<String>, options: &Options) -> Option<Finished> {
+    match &report.result {
+        Ok(_) => None,
+        // In real time, a run that waits for ever looks the same as one that gets no processor.
+        Err(RunFailure::WallLimit(wall, _)) if report.simulated => {
+            let cpu = platform::cpu_with_children();
+            let is_undecided = Verdict::of_late_run(cpu, options.wall_max, verdict::cpu_max()).is_undecided();
+            is_undecided.then(|| Finished::undecided(Obstacle::NoTime, verdict::lack_of_time(cpu, *wall)))
+        }
+        Err(_) if report.excess().is_some() => None,
+        Err(_) => give_up::noted_refusal().map(|why| Finished::undecided(Obstacle::Refusal, why.to_owned())),
+    }
+}
+
+/// A test that has not passed, with the text that it prints.
+enum NotPassed {
+    Failed(String),
+    Undecided(String),
+}
+
+fn not_judged(test: &str, seed: u64, finished: &Finished) -> NotPassed {
+    write_result_file(seed, finished);
+    NotPassed::Undecided(undecided(test, &finished.text))
 }
 
 /// Whether a run has failed at a limit or with threads that hang. Its report then needs stacks, which take longer to
@@ -341,7 +384,7 @@ fn is_runaway(report: &RunReport<String>) -> bool {
         // A busy machine can cause this limit.
         Ok(_) | Err(RunFailure::WallLimit(..)) => false,
         Err(RunFailure::Reported(_) | RunFailure::Panicked(_)) => {
-            !report.stuck.is_empty() || runaway::HAS_TOO_MANY_THREADS.load(Ordering::Relaxed)
+            !report.stuck.is_empty() || report.excess().is_some()
         }
         Err(_) => true,
     }
@@ -382,14 +425,18 @@ struct Terminal {
 
 impl Terminal {
     fn have_all_passed(&self) -> bool {
-        self.results.lock().unwrap_or_else(PoisonError::into_inner).iter().all(|(_, ended)| ended.finished.ok)
+        self.results
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .iter()
+            .all(|(_, ended)| ended.finished.has_passed())
     }
 }
 
 impl Sink for Terminal {
     /// Every seed before the first failing one is run, so the failure shown has the smallest seed.
     fn take(&self, seed: u64, ended: Ended) -> bool {
-        let passed = ended.finished.ok;
+        let passed = ended.finished.has_passed();
         show_limitations(&ended.finished, self.reports);
         self.results.lock().unwrap_or_else(PoisonError::into_inner).push((seed, ended));
         passed
@@ -402,7 +449,7 @@ impl Sink for Terminal {
 }
 
 /// Runs every seed in its own process. Shows the output of the first one, or of the smallest that failed.
-fn in_children(test: &Test, vars: &EnvVars, real: bool, reports: Reports) -> Result<(), String> {
+fn in_children(test: &Test, vars: &EnvVars, real: bool, reports: Reports) -> Result<(), NotPassed> {
     only_once(&test.name);
     let (first, runs) = match &vars.seed {
         Some((seed, build)) => {
@@ -427,10 +474,15 @@ fn in_children(test: &Test, vars: &EnvVars, real: bool, reports: Reports) -> Res
         closing::add_unchecked(&test.name, &ended.finished.notes, test.remedy.as_ref());
     }
     count_passed_runs(&results, first);
-    let chosen = results.iter_mut().min_by_key(|(seed, ended)| (ended.finished.ok, seed.wrapping_sub(first)));
+    // A failure stands, whatever became of other seeds.
+    let chosen = results.iter_mut().min_by_key(|(seed, Ended { finished, .. })| {
+        (!finished.has_failed(), finished.has_passed(), seed.wrapping_sub(first))
+    });
     let Some((seed, ended)) = chosen else { return Ok(()) };
-    if !ended.finished.ok {
-        return Err(report_failure(&seeds, *seed, ended, reports));
+    match ended.finished.verdict {
+        Verdict::Passed => {}
+        Verdict::Failed => return Err(NotPassed::Failed(report_failure(&seeds, *seed, ended, reports))),
+        Verdict::Undecided(_) => return Err(not_judged(&test.name, *seed, &ended.finished)),
     }
     write_result_file(*seed, &ended.finished);
     print_output(&ended.output);
@@ -443,7 +495,7 @@ fn in_children(test: &Test, vars: &EnvVars, real: bool, reports: Reports) -> Res
 /// Keeps the circumstances of the seeds before the first that fails. Whether later ones have run depends on the
 /// machine.
 fn count_passed_runs(results: &[(u64, Ended)], first: u64) {
-    let failed = results.iter().filter(|(_, ended)| !ended.finished.ok);
+    let failed = results.iter().filter(|(_, ended)| !ended.finished.has_passed());
     let end = failed.map(|(seed, _)| seed.wrapping_sub(first)).min().unwrap_or(u64::MAX);
     let passed = results.iter().filter(|(seed, _)| seed.wrapping_sub(first) < end);
     passed.filter_map(|(_, ended)| ended.finished.circumstances).for_each(other_runs::add_passed);
@@ -537,7 +589,7 @@ fn finished(report: RunReport<String>, mut notes: Notes, is_late: bool) -> Finis
         notes.warn(kind, &text);
     }
     let mut text = String::new();
-    let ok = report.result.is_ok();
+    let verdict = if report.result.is_ok() { Verdict::Passed } else { Verdict::Failed };
     match &report.result {
         Ok(summary) => text += summary,
         Err(failure) => {
@@ -556,12 +608,10 @@ fn finished(report: RunReport<String>, mut notes: Notes, is_late: bool) -> Finis
         }
     }
     Finished {
-        ok,
+        verdict,
         text,
         simulated: report.simulated,
-        // In real time, a run that waits for ever looks the same as one that computes.
-        starved: report.simulated && is_late,
-        has_runaway_copy: runaway::HAS_RUNAWAY_COPY.load(Ordering::Relaxed),
+        is_late,
         known_loops: runaway::known_loops().encode(),
         elapsed_ns: report.elapsed.as_nanos() as u64,
         trace: report.trace,

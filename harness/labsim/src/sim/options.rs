@@ -13,9 +13,9 @@ pub struct Options {
     pub schedule: Schedule,
     /// How threads take turns. This does not affect the schedule.
     pub handover: Handover,
-    /// The run fails if it uses this much real time.
+    /// The run ends if it uses this much real time. It has failed, unless [the machine](crate#limits) is the reason.
     pub wall_max: Duration,
-    /// The run fails if its process uses this much CPU time. Only in virtual time.
+    /// The run fails if its process and its copies use this much CPU time. Only in virtual time.
     pub cpu_max: Duration,
     /// The run fails if its heap exceeds this number of bytes (rounded up as the allocator does). Needs
     /// [`Alloc`](crate::Alloc) as the global allocator.
@@ -25,7 +25,7 @@ pub struct Options {
     /// second in that loop.
     pub busy_max: Duration,
     /// The run fails if it makes no progress and uses no CPU time for this long, although it could run: a
-    /// thread waits for something outside virtual time.
+    /// thread waits for something outside virtual time. Waits for processes and file locks add up.
     pub still_max: Duration,
     /// The run fails after this many consecutive switches without a timer firing: a livelock. Preemptions do
     /// not count.

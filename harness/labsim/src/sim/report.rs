@@ -62,9 +62,19 @@ pub struct RunReport<R> {
     pub(crate) locks: Vec<u64>,
     /// The run stopped only to request a second one in which these locks are watched.
     pub(crate) unfinished: bool,
+    pub(crate) excess: Option<Excess>,
 }
 
 impl<R> RunReport<R> {
+    /// The limit of threads or files that has ended the run. Its result is then [`RunFailure::Reported`], because that
+    /// enum can get no further variant.
+    ///
+    /// Internal: may change in any release.
+    #[doc(hidden)]
+    pub fn excess(&self) -> Option<&Excess> {
+        self.excess.as_ref()
+    }
+
     /// Converts the result of the report.
     pub fn map<S>(self, f: impl FnOnce(R) -> S) -> RunReport<S> {
         let RunReport {
@@ -103,7 +113,27 @@ impl<R> RunReport<R> {
             locks: self.locks,
             unfinished: self.unfinished,
             evidence: self.evidence,
+            excess: self.excess,
         }
+    }
+}
+
+/// A run has wanted more threads or files than its limit allows.
+///
+/// Internal: may change in any release.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Excess {
+    /// Names the resource and the limit.
+    pub headline: String,
+    /// The threads whose stacks show where the run has asked for it, the most telling one first.
+    pub threads: Vec<ThreadDump>,
+}
+
+impl fmt::Display for Excess {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(f, "{}", self.headline)?;
+        self.threads.iter().try_for_each(|thread| write!(f, "{thread}"))
     }
 }
 
@@ -172,7 +202,8 @@ pub(crate) fn reported_failure(payload: &(dyn Any + Send)) -> Option<RunFailure>
 /// Why a run ended before its closure returned.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RunFailure {
-    /// The first thread called [`fail`](crate::fail) with this text.
+    /// The first thread called [`fail`](crate::fail) with this text. Or the run has exceeded its
+    /// [limit](crate#limits) of threads or files, and the text says where.
     Reported(String),
     /// The first thread panicked, or, with `end_on_panic`, any thread.
     Panicked(PanicNote),
@@ -187,10 +218,10 @@ pub enum RunFailure {
     BusyLoop(ThreadDump),
     /// The run used `wall_max` of real time. The thread is the one that ran last.
     WallLimit(Duration, ThreadDump),
-    /// The run's process used `cpu_max` of CPU time. The thread is the one that ran last.
+    /// The run's process and its copies used `cpu_max` of CPU time. The thread is the one that ran last.
     CpuLimit(Duration, ThreadDump),
     /// A thread waits for something outside virtual time, such as another process: for `still_max`, the run
-    /// has made no progress and used no CPU time.
+    /// has waited and used no CPU time.
     OutsideWait(ThreadDump),
     /// The run's heap reached `memory_max`. The thread is the one that requested more.
     MemoryLimit(usize, ThreadDump),
@@ -319,7 +350,8 @@ pub enum NoAnswer {
     Panicked(String),
     /// The copy ended with a [`RunFailure`], such as a deadlock. The text describes it.
     Failed(String),
-    /// The copy could not be created, ended early, or took more than 20 s of real time.
+    /// The copy could not be created, or its process ended early. If the machine is at fault and the run has a process
+    /// of its own, the run ends without a verdict instead.
     Died(String),
 }
 

@@ -100,7 +100,7 @@ fn each_kind_of_loop_is_stopped_early_the_second_time() {
         let limit = if kind == "hoards" { "memory limit" } else { "busy loop" };
         let first = fails_saying(TEST, &cache.told_first(kind, "endless"), &[limit]);
         assert!(!first.text.contains(EARLY), "{kind}");
-        fails_saying(TEST, &cache.told(kind, "endless"), &["busy loop", EARLY, "loops.rs:"]);
+        fails_saying(TEST, &cache.told(kind, "endless"), &[limit, EARLY, "loops.rs:"]);
     }
 }
 
@@ -135,17 +135,19 @@ fn a_loop_in_a_copy_ends_the_copy_and_becomes_known() {
     }
 }
 
-/// Which limit such a copy reaches first depends on the machine, and a verdict must not.
+/// Otherwise the code under test could void its preflight by a loop.
 #[test]
-fn a_preflight_whose_copy_runs_away_has_no_result_and_has_not_crashed() {
+fn a_preflight_whose_copy_runs_away_keeps_its_result() {
     let preflight = || {
-        let _ = labsim::what_if(|| vec![1; 32 << 20]);
-        "done".to_owned()
+        let runaway = labsim::what_if(|| vec![1; 32 << 20]).unwrap().unwrap_err();
+        let later = labsim::what_if(|| vec![7]).unwrap();
+        format!("{}, {later:?}", &runaway.to_string()[.."memory limit".len()])
     };
     let options = Options { memory_max: 16 << 20, ..Options::new(0) };
-    let test = Test::new("loops::a_preflight_whose_copy_runs_away_has_no_result_and_has_not_crashed");
+    let test = Test::new("loops::a_preflight_whose_copy_runs_away_keeps_its_result");
     test.options(options).preflight("runs away".to_owned(), preflight).run(|_| {
-        assert_eq!(observe(|| (preflight_result(), preflight_has_crashed())), (None, false));
+        let seen = observe(|| (preflight_result(), preflight_has_crashed()));
+        assert_eq!(seen, (Some("memory limit, Ok([7])".to_owned()), false));
         String::new()
     });
 }

@@ -17,6 +17,7 @@ mod loops;
 mod nested_reads;
 mod nodes;
 mod preflight;
+mod resources;
 mod sampling;
 mod traps;
 mod waits;

@@ -1,8 +1,8 @@
-//! A run learns whether its preflight has failed by itself, or was stopped from outside.
+//! A run learns whether its preflight has failed. If that was stopped from outside, there is no run.
 
 use labsim::{Test, observe, preflight_has_crashed, preflight_result};
 
-use crate::common::again;
+use crate::common::{again, fails_saying};
 
 #[test]
 fn ends_as_told() {
@@ -22,7 +22,14 @@ fn ends_as_told() {
 
 #[test]
 fn only_a_preflight_that_fails_by_itself_has_crashed() {
-    for (end, seen) in [("return", "done,false"), ("panic", ",true"), ("kill", ",false")] {
+    for (end, seen) in [("return", "done,false"), ("panic", ",true")] {
         assert_eq!(again("preflight::ends_as_told", &[("END", end)]).value("seen"), seen, "{end}");
     }
+}
+
+/// Otherwise code that strains the machine could escape its preflight.
+#[test]
+fn a_test_whose_preflight_is_killed_is_not_judged() {
+    let again = fails_saying("preflight::ends_as_told", &[("END", "kill")], &["NOT JUDGED: killed"]);
+    assert!(!again.text.contains("seen="), "{}", again.text);
 }

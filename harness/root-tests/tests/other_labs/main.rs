@@ -27,6 +27,8 @@ use labindex::{Request, Sources, UnbuiltFile};
 const DONE: &str = "raft";
 /// The exit code of a test program if a test has failed. Cargo adds a long explanation to any other code.
 const FAILED: u8 = 101;
+/// The exit code of a suite if the machine has kept a test from its verdict.
+const NOT_JUDGED: i32 = 3;
 
 fn main() -> ExitCode {
     let arguments: Vec<String> = env::args().skip(1).collect();
@@ -173,9 +175,11 @@ impl Cargo<'_> {
     /// Runs the tests of `packages`. Does nothing if the list is empty.
     fn test(&self, packages: &[&Package], arguments: &[String]) -> Result<(), Option<String>> {
         for mut command in self.commands(packages) {
-            if !command.args(arguments).status().map_err(no_cargo)?.success() {
-                // Cargo or the tests have already printed the reason.
-                return Err(None);
+            // Cargo or the tests have already printed the reason of any other code.
+            match command.args(arguments).status().map_err(no_cargo)?.code() {
+                Some(0) => {}
+                Some(NOT_JUDGED) => std::process::exit(NOT_JUDGED),
+                _ => return Err(None),
             }
         }
         Ok(())

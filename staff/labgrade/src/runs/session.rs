@@ -17,6 +17,7 @@ use lab::grading::added_tests::is_added;
 use lab::starter::tokio;
 use lab::system::files::digest;
 use labsim_protocol::Runaways;
+use labsim_protocol::limits::WRITTEN_MAX;
 use labsim_protocol::variable::KNOWN_LOOPS;
 use rustix::fs::{FlockOperation, flock};
 use rustix::io::Errno;
@@ -54,6 +55,12 @@ struct Builds {
 
 /// Additional time after a run's limit, in which the suite's own process can end the run.
 const GRACE: Duration = Duration::from_secs(15);
+
+/// The sandbox has this many times the threads and the disk space of a run. A copy of the run needs threads of its own,
+/// those of crashed servers still exist, and the files of earlier runs stay.
+const ROOM: u64 = 3;
+/// The processes and threads that start and watch a run.
+const HARNESS_THREADS: u64 = 16;
 
 /// With this variable, a run sees all that its sandbox lets it see. The tests of the sandbox set it, because hostile
 /// code may get past the isolation of its run.
@@ -609,8 +616,12 @@ impl Session {
         // The limit for each process. A run ends itself earlier. The suite's own process needs time to read
         // the records of all runs.
         sandbox.limits.cpu_s = limits.run_s.saturating_mul(2).saturating_add(60);
-        // Parallel runs share this limit, so multiply it by their number.
-        sandbox.limits.processes = limits.processes.saturating_mul(sandboxed_build::at_once() as u64);
+        // A run must reach its own limits before those of the sandbox, which parallel runs share.
+        let runs = sandboxed_build::at_once() as u64;
+        sandbox.limits.processes =
+            limits.processes.saturating_mul(ROOM * runs).saturating_add(HARNESS_THREADS * runs);
+        sandbox.limits.scratch = WRITTEN_MAX * ROOM * runs;
+        sandbox.limits.file_size = sandbox.limits.scratch;
         let nonce = protocol::nonce()?;
         let (mut ours, theirs) = UnixStream::pair()?;
         let running = sandbox.start(Stdio::from(OwnedFd::from(theirs)))?;

@@ -11,10 +11,10 @@ use labcluster::oracles::rules;
 use labcluster::out_of_line::Acquire;
 use labcluster::rule::Violation;
 use labcluster::run::Run;
-use labsim::{Awaited, BlockingHold, RunFailure, RunReport, ThreadDump};
+use labsim::{Awaited, BlockingHold, RunReport, ThreadDump};
 
 use super::is_within_a_call;
-use crate::facts::backtrace;
+use crate::facts::{backtrace, ending};
 
 /// The rule is broken if a call of the harness is delayed for this long: half of the usual time between two
 /// heartbeats.
@@ -38,7 +38,7 @@ pub(super) struct Delay {
 /// before the run's checks are made.
 pub fn judge(run: &Run, report: &RunReport<String>) {
     // A run that was ended from outside may have left the harness's locks held.
-    if !matches!(report.result, Ok(_) | Err(RunFailure::Reported(_))) {
+    if ending::is_from_outside(report) {
         return;
     }
     let is_forbidden = run.shared.attached.acquire().forbids_waits_with_locks;

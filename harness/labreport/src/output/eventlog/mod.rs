@@ -191,7 +191,7 @@ fn render(
     events.close();
     let lines = run.shared.lines.after_end(run)?;
     // A run that was ended from outside has not recorded a failure.
-    let ended = report.result.as_ref().err().map(|why| of_end(why, report.elapsed));
+    let ended = of_end(report);
     let failure = progress.failure.as_ref().or(ended.as_ref());
     let (name, seed, simulated) = (run.shared.name.full(), run.seed(), report.simulated);
     let written = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).map_or(0, |time| time.as_secs());

@@ -308,7 +308,7 @@ fn failure_with(run: &Run, about: &[String], style: Style) -> Box<Report> {
 
 /// Makes the report of a run that was ended from outside.
 pub(crate) fn of_ended(run: &Run, why: &labsim::RunReport<String>, style: Style) -> Option<Report> {
-    let labsim::RunReport { result: Err(ended), panics, elapsed, .. } = why else { return None };
+    let (labsim::RunReport { panics, elapsed, .. }, failure) = (why, of_end(why)?);
     // A thread that held a lock was stopped for good. In that case we cannot make a report.
     let entered = run.shared.phases.after_end(run)?;
     let entered: Vec<&Phase> = entered.iter().collect();
@@ -319,7 +319,6 @@ pub(crate) fn of_ended(run: &Run, why: &labsim::RunReport<String>, style: Style)
         title += &format!(", in phase \"{}\"", phase.title);
     }
     let title = style.wrap_prose(&(title + ":\n\n"));
-    let failure = of_end(ended, *elapsed);
     let ended = &failure.objection.text;
     let mut out = String::new();
     // A panic that came first is the likelier cause.

@@ -3,6 +3,7 @@
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::ptr;
 
+use crate::platform::give_up::{NO_MEMORY, give_up};
 use crate::platform::os::arena::{self, Arena, Full};
 use crate::platform::os::{heap, signal_heap};
 use crate::platform::runtime::runtime_ops::Inside;
@@ -39,7 +40,7 @@ unsafe impl GlobalAlloc for Alloc {
         match in_run() {
             Some(thread) => allocate(thread, layout),
             // SAFETY: the caller's layout.
-            None if !signal_heap::is_open() => unsafe { System.alloc(layout) },
+            None if !signal_heap::is_open() => granted(unsafe { System.alloc(layout) }, layout.size()),
             None => signal_heap::allocate(layout),
         }
     }
@@ -66,7 +67,7 @@ unsafe impl GlobalAlloc for Alloc {
             }
             let is_from_system = !in_arena && !signal_heap::contains(block as usize);
             if is_from_system && in_run().is_none() && !signal_heap::is_open() {
-                return System.realloc(block, layout, size);
+                return granted(System.realloc(block, layout, size), size);
             }
             let new = self.alloc(Layout::from_size_align_unchecked(size, layout.align()));
             if !new.is_null() {
@@ -99,12 +100,23 @@ fn allocate(thread: &'static Thread, layout: Layout) -> *mut u8 {
     }
 }
 
+/// Passes on the system's answer to a request for `size` bytes. A refusal ends the run without a verdict, unless the
+/// request is so large that it comes from a wrong computation.
+#[inline]
+fn granted(block: *mut u8, size: usize) -> *mut u8 {
+    const PLAUSIBLE_MAX: usize = 4 << 30;
+    if block.is_null() && size <= PLAUSIBLE_MAX {
+        give_up(NO_MEMORY);
+    }
+    block
+}
+
 #[cold]
 fn exhausted(full: Full) -> *mut u8 {
-    if full == Full::Limit {
-        if let Some(inside) = Inside::enter() {
-            inside.end_here(Ending::Memory);
-        }
+    match (full, Inside::enter()) {
+        (Full::Limit, Some(inside)) => inside.end_here(Ending::Memory),
+        (Full::Region, _) => give_up(NO_MEMORY),
+        _ => {}
     }
     // The standard library reports this and aborts.
     ptr::null_mut()

@@ -12,8 +12,10 @@ use std::sync::atomic::{AtomicPtr, Ordering};
 use labsim_protocol::variable::SHOWN;
 
 use crate::platform::os::raw::{self, real, with_errno};
+use crate::platform::runtime::resources::note_if_refused;
 use crate::platform::runtime::runtime_ops::Inside;
 use crate::platform::runtime::scope::eprint_raw;
+use crate::platform::runtime::state::Host;
 use crate::platform::runtime::thread::Thread;
 
 /// The process id that every run sees.
@@ -109,9 +111,9 @@ pub(crate) unsafe extern "C" fn open64(path: *const c_char, flags: c_int, mode: 
     let open = |path: *const c_char, flags: c_int| {
         let args = [libc::AT_FDCWD as usize, path as usize, flags as usize, mode as usize, 0, 0];
         // SAFETY: the caller's arguments, or another C string in place of the path.
-        with_errno(unsafe { raw::syscall(libc::SYS_openat, args) }) as c_int
+        unsafe { raw::syscall(libc::SYS_openat, args) }
     };
-    let Some(inside) = isolated() else { return open(path, flags) };
+    let Some(inside) = isolated() else { return with_errno(open(path, flags)) as c_int };
     // SAFETY: the caller's C string.
     let name = unsafe { CStr::from_ptr(path) };
     let is_random = [c"/dev/urandom", c"/dev/random"].contains(&name);
@@ -127,15 +129,32 @@ pub(crate) unsafe extern "C" fn open64(path: *const c_char, flags: c_int, mode: 
         return with_errno(-libc::ENOENT as isize) as c_int;
     }
     let flags = if is_of_host { flags & !libc::O_ACCMODE | libc::O_WRONLY } else { flags };
-    let file = open(if is_random { c"/dev/null".as_ptr() } else { path }, flags);
+    let result = open(if is_random { c"/dev/null".as_ptr() } else { path }, flags);
+    inside.count_file(result);
+    let file = with_errno(result) as c_int;
     if file >= 0 && !is_readable && !is_of_host {
         host.borrow_mut().written.insert(name.to_owned());
     }
     // The number may have belonged to a file that was closed since.
-    let random_files = &mut host.borrow_mut().random_files;
-    random_files.retain(|known| *known != file);
-    random_files.extend(is_random.then_some(file));
+    let Host { random_files, disk_files, .. } = &mut *host.borrow_mut();
+    for (files, belongs) in [(random_files, is_random), (disk_files, !name.to_bytes().starts_with(b"/dev/"))]
+    {
+        files.retain(|known| *known != file);
+        files.extend(belongs.then_some(file));
+    }
     file
+}
+
+/// Calls `write`, which returns the kernel's result. If that writes to a file of an isolated run, the bytes count.
+pub(super) fn count_write(file: c_int, bytes: usize, write: impl FnOnce() -> isize) -> isize {
+    let is_on_disk = |inside: &Inside| inside.runtime().host.borrow().disk_files.contains(&file);
+    let Some(inside) = (file > libc::STDERR_FILENO).then(isolated).flatten().filter(is_on_disk) else {
+        return write();
+    };
+    inside.claim_disk(bytes);
+    let result = write();
+    note_if_refused(result);
+    result
 }
 
 /// A file stays readable, or hidden, under its new name.

@@ -4,6 +4,7 @@
 
 use std::ffi::{c_int, c_void};
 
+use super::host::count_write;
 use crate::platform::os::raw::{self, with_errno};
 use crate::platform::print_listener::{LISTENER, Stream};
 use crate::platform::runtime::runtime_ops::Inside;
@@ -17,8 +18,9 @@ const LISTENER_STACK: usize = 16 << 10;
 /// As in libc.
 #[unsafe(no_mangle)]
 pub(crate) unsafe extern "C" fn write(file: c_int, buffer: *const c_void, count: usize) -> isize {
+    let args = [file as usize, buffer as usize, count, 0, 0, 0];
     // SAFETY: the caller's arguments, passed on.
-    let written = unsafe { raw::syscall(libc::SYS_write, [file as usize, buffer as usize, count, 0, 0, 0]) };
+    let written = count_write(file, count, || unsafe { raw::syscall(libc::SYS_write, args) });
     let stream = match file {
         libc::STDOUT_FILENO => Some(Stream::Stdout),
         libc::STDERR_FILENO => Some(Stream::Stderr),

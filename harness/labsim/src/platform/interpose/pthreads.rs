@@ -11,13 +11,13 @@ use std::ffi::{c_int, c_void};
 use parking_lot_core::DEFAULT_PARK_TOKEN;
 
 use super::thread_locals;
+use crate::platform::give_up::{NO_THREAD, give_up};
 use crate::platform::os::carrier::{Carrier, Create, Start};
 use crate::platform::os::raw::{self, PAGE, real};
 use crate::platform::runtime::runtime_ops::Inside;
 use crate::platform::runtime::scope::Scope;
 use crate::platform::runtime::state::Runtime;
 use crate::platform::runtime::thread::Thread;
-use crate::platform::runtime::watchdog;
 use crate::sim::ids::{FIRST, ThreadId};
 use crate::sim::scheduler::{State, Waiting};
 
@@ -48,14 +48,18 @@ pub(crate) unsafe extern "C" fn pthread_create(
         // SAFETY: the caller's attributes.
         let size = unsafe { stack_size(attributes) };
         let idle = runtime.idle.borrow_mut().take(size);
-        match idle.map_or_else(|| Carrier::create(runtime.kind, false, size), Ok) {
-            // SAFETY: the caller's place for the handle.
-            Ok(carrier) => unsafe { *out = runtime.begin(inside.spawn(), carrier, start, argument) },
-            Err(error) => {
-                watchdog::note_refused_thread(runtime);
-                return error;
-            }
-        }
+        let create = || {
+            inside.claim_carrier(size);
+            Carrier::create(runtime.kind, false, size)
+        };
+        let carrier = match idle.map_or_else(create, Ok) {
+            Ok(carrier) => carrier,
+            Err(error) => return error,
+        };
+        let id = inside.spawn();
+        // SAFETY: the caller's place for the handle.
+        unsafe { *out = runtime.begin(id, carrier, start, argument) };
+        inside.note_start(id);
         inside.offer();
         return 0;
     }
@@ -73,7 +77,11 @@ pub(crate) unsafe extern "C" fn pthread_create(
     }
     let real = real!(pthread_create: Create);
     // SAFETY: the caller's arguments, passed on.
-    unsafe { real(out, attributes, start, argument) }
+    let error = unsafe { real(out, attributes, start, argument) };
+    if error == libc::EAGAIN {
+        give_up(NO_THREAD);
+    }
+    error
 }
 
 /// # Safety

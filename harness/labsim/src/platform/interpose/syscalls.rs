@@ -12,6 +12,7 @@ use std::ffi::{CStr, c_char, c_int, c_long, c_void};
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use super::host;
+use super::waits::may_wait;
 use crate::platform::os::backtrace;
 use crate::platform::os::handover::Kind;
 use crate::platform::os::raw::{self, real, with_errno};
@@ -363,7 +364,7 @@ pub(crate) unsafe extern "C" fn read(file: c_int, buffer: *mut c_void, count: us
     }
     let args = [file as usize, buffer as usize, count, 0, 0, 0];
     // SAFETY: the caller's arguments, passed on.
-    with_errno(unsafe { raw::syscall(libc::SYS_read, args) }) as isize
+    with_errno(may_wait(|| unsafe { raw::syscall(libc::SYS_read, args) })) as isize
 }
 
 /// Ends the run instead of the process, because the process must still report the result.

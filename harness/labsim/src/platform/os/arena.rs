@@ -52,7 +52,9 @@ struct Free {
 pub(crate) enum Full {
     /// The allocation exceeds the limit of the run.
     Limit,
-    /// The allocation exceeds the region.
+    /// The allocation is larger than any region.
+    Size,
+    /// The system has given the run no region, or a smaller one than it needs.
     Region,
 }
 
@@ -105,7 +107,7 @@ impl Arena {
     }
 
     pub(crate) fn allocate(&mut self, layout: Layout) -> Result<*mut u8, Full> {
-        let (class, size, align) = class(layout).ok_or(Full::Region)?;
+        let (class, size, align) = class(layout).ok_or(Full::Size)?;
         if self.in_use + size > self.limit {
             return Err(Full::Limit);
         }

@@ -3,6 +3,8 @@
 
 use std::backtrace::Backtrace;
 
+use rustc_hash::FxHashMap;
+
 use super::lock_layout::SlowPath;
 use crate::sim::frames::Frame;
 use crate::sim::report::ProcessEnd;
@@ -45,8 +47,8 @@ fn trim(frames: &[Frame]) -> Vec<String> {
     let mut users = users.peekable();
     let called = below.last().filter(|frame| !frame.is_ours() && !frame.is_signal_frame());
     let called = called.filter(|_| users.peek().is_some());
-    let mut shown: Vec<(String, usize)> = Vec::new();
-    for frame in called.into_iter().chain(users).map(Frame::show) {
+    let mut shown: Vec<(&Frame, usize)> = Vec::new();
+    for frame in called.into_iter().chain(users) {
         let is_full = shown.len() == FRAMES_MAX;
         match shown.last_mut() {
             // Show a recursive call once, with the number of repetitions.
@@ -55,15 +57,22 @@ fn trim(frames: &[Frame]) -> Vec<String> {
             _ => shown.push((frame, 1)),
         }
     }
-    let show = |(frame, times)| if times == 1 { frame } else { format!("{frame} ({times} times)") };
+    let show = |(frame, times): (&Frame, usize)| match times {
+        1 => frame.show(),
+        _ => format!("{} ({times} times)", frame.show()),
+    };
     shown.into_iter().map(show).collect()
 }
 
 /// Splits a stack into the library frames below the user's innermost frame, and the user's frames.
-fn split(frames: &[Frame]) -> (&[Frame], impl Iterator<Item = &Frame>) {
+fn split<'a>(frames: &'a [Frame]) -> (&'a [Frame], impl Iterator<Item = &'a Frame>) {
     let has_lines = frames.iter().any(|frame| !frame.place.is_empty());
-    let is_users =
-        move |frame: &&Frame| if has_lines { frame.is_in_users_source() } else { !frame.has_library_name() };
+    // Each answer looks at the disk, and a stack that has overflowed repeats a few lines many thousand times.
+    let mut known = FxHashMap::default();
+    let mut is_users = move |frame: &&'a Frame| match has_lines {
+        true => *known.entry(&frame.place).or_insert_with(|| frame.is_in_users_source()),
+        false => !frame.has_library_name(),
+    };
     let first = frames.iter().position(|frame| is_users(&frame)).unwrap_or(frames.len());
     (&frames[..first], frames[first..].iter().filter(is_users))
 }

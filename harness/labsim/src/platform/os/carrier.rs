@@ -21,7 +21,7 @@ use std::sync::atomic::{AtomicI32, AtomicUsize, Ordering};
 use super::handover::{Baton, Kind};
 use super::raw::{self, PAGE, real};
 use super::stack_top::call_below_reserve;
-use crate::platform::give_up::give_up;
+use crate::platform::give_up::{NO_MEMORY, NO_THREAD, give_up};
 
 /// Far from the addresses where the kernel puts executables (0x55..), libraries and stacks (0x7f..) on
 /// x86_64. Some kernels for aarch64 give a process only 39 bits of address space, with executables from
@@ -31,12 +31,6 @@ const BASE: usize = if cfg!(target_arch = "aarch64") { 0x20_0000_0000 } else { 0
 pub(crate) type Start = extern "C" fn(*mut c_void) -> *mut c_void;
 pub(crate) type Create =
     unsafe extern "C" fn(*mut libc::pthread_t, *const libc::pthread_attr_t, Start, *mut c_void) -> c_int;
-
-/// The number of kernel threads created for runs of this process.
-static CREATED: AtomicUsize = AtomicUsize::new(0);
-/// If the system refuses another thread to a run with this many, the run itself is at fault. With fewer, the
-/// machine or other processes are.
-const THREADS_EXCESSIVE: usize = 1000;
 
 /// Executes one thread from start to end. It returns when its carrier gets its next turn and can execute
 /// another thread.
@@ -62,7 +56,7 @@ unsafe impl Sync for Carrier {}
 impl Carrier {
     /// Creates a kernel thread that waits for its first turn. The error is an `errno`.
     pub(crate) fn create(kind: Kind, is_first: bool, stack_size: usize) -> Result<&'static Carrier, c_int> {
-        let stack = Stack::map(stack_size).map_err(|_| libc::EAGAIN)?;
+        let stack = Stack::map(stack_size).inspect_err(|_| give_up(NO_MEMORY)).map_err(|_| libc::EAGAIN)?;
         let carrier: &'static Carrier = Box::leak(Box::new(Carrier {
             baton: Baton::default(),
             stack,
@@ -85,14 +79,11 @@ impl Carrier {
             error
         };
         if error != 0 {
-            if error == libc::EAGAIN && CREATED.load(Ordering::Relaxed) < THREADS_EXCESSIVE {
-                give_up("the system gave the run no further thread");
-            }
+            give_up(NO_THREAD);
             // SAFETY: the stack is not in use.
             unsafe { libc::munmap(stack.start as *mut c_void, stack.size) };
             return Err(error);
         }
-        CREATED.fetch_add(1, Ordering::Relaxed);
         carrier.pthread.set(pthread);
         Ok(carrier)
     }
@@ -177,7 +168,7 @@ fn give_alternate_stack() {
     unsafe {
         let start = libc::mmap(ptr::null_mut(), PAGE + SIZE, libc::PROT_NONE, flags, -1, 0);
         if start == libc::MAP_FAILED {
-            return;
+            return give_up(NO_MEMORY);
         }
         let start = start.add(PAGE);
         libc::mprotect(start, SIZE, libc::PROT_READ | libc::PROT_WRITE);

@@ -144,9 +144,16 @@ pub(crate) fn cpu_of(thread: i32) -> Duration {
     if thread == 0 { Duration::ZERO } else { clock((!thread << 3) | OF_THREAD) }
 }
 
-/// CPU time of all threads of this process.
-pub(crate) fn cpu_of_process() -> Duration {
-    clock(libc::CLOCK_PROCESS_CPUTIME_ID)
+/// CPU time of all threads of this process, and of its children that were waited for.
+pub(crate) fn cpu_with_children() -> Duration {
+    // SAFETY: a zeroed record is valid, and is written to.
+    let children = unsafe {
+        let mut usage: libc::rusage = std::mem::zeroed();
+        libc::getrusage(libc::RUSAGE_CHILDREN, &mut usage);
+        [usage.ru_utime, usage.ru_stime]
+    };
+    let duration = |time: libc::timeval| Duration::new(time.tv_sec as u64, time.tv_usec as u32 * 1000);
+    clock(libc::CLOCK_PROCESS_CPUTIME_ID) + children.map(duration).iter().sum::<Duration>()
 }
 
 fn clock(clock: i32) -> Duration {

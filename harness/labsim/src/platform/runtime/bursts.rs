@@ -21,6 +21,8 @@ use crate::platform::os::heap;
 const THREADS: usize = 64;
 /// The number of samples that are kept. Older ones are dropped.
 const SAMPLES_MAX: usize = 512;
+/// Changes the hashes of a loop that has filled the memory, so that later runs can name that limit.
+const ALLOCATES: u64 = u64::MAX;
 
 /// Whether the running thread should leave a sample in `TAKEN`.
 static ASKED: AtomicBool = AtomicBool::new(false);
@@ -43,6 +45,8 @@ pub(super) struct Burst {
     pub(super) cpu: Duration,
     /// The part of that time which it has spent in known loops.
     pub(super) in_known_loop: Duration,
+    /// Whether the last of these loops is known for filling the memory.
+    pub(super) allocates: bool,
     /// The value of `cpu` at its last sample.
     sampled_at: Duration,
     /// The kernel thread that executed it when it was last seen, and the CPU clock of that thread.
@@ -122,7 +126,12 @@ impl Bursts {
             return;
         }
         let since_last = burst.cpu - std::mem::replace(&mut burst.sampled_at, burst.cpu);
-        if loop_hashes::of_each_call(sample.stack.positions()).any(|hash| self.known.contains(hash)) {
+        let is_known = |mark: u64| {
+            loop_hashes::of_each_call(sample.stack.positions()).any(|hash| self.known.contains(hash ^ mark))
+        };
+        let allocates = is_known(ALLOCATES);
+        if allocates || is_known(0) {
+            burst.allocates = allocates;
             // A machine that keeps the watchdog waiting must not let a single sample decide.
             burst.in_known_loop += since_last.min(2 * self.period);
         }
@@ -144,7 +153,8 @@ impl Bursts {
         let last = self.samples_of(id).last().map_or(0, |sample| sample.heap_bytes);
         let while_growing =
             self.samples_of(id).filter(|sample| (limit / 16..last).contains(&sample.heap_bytes));
-        loop_hashes::of_loop(&Vec::from_iter(while_growing.map(|sample| sample.stack.positions())))
+        let stacks = Vec::from_iter(while_growing.map(|sample| sample.stack.positions()));
+        loop_hashes::of_loop(&stacks).into_iter().map(|hash| hash ^ ALLOCATES).collect()
     }
 
     fn samples_of(&self, id: BurstId) -> impl Iterator<Item = &Sample> {

@@ -6,17 +6,17 @@
 //! [`diagnosis`]. [`blocking_holds`] finds threads that wait while they hold a lock, and [`foreign_wakes`]
 //! threads that several nodes share. [`nested_reads`] finds read locks that a thread takes twice. [`coverage`] records
 //! the lines that threads run, and [`sampling`] reads the state of nodes. The watchdog follows long [`bursts`] of
-//! computing, and recognises endless loops by their [`loop_hashes`].
+//! computing, and recognises endless loops by their [`loop_hashes`]. [`resources`] limits threads and files.
 //!
-//! # Why eight of these files import each other
+//! # Why nine of these files import each other
 //!
-//! [`state`], [`thread`], [`runtime_ops`], [`scope`], [`coverage`], [`sampling`], [`watchdog`] and [`diagnosis`] are
-//! one unit. They share one invariant, the *baton* of [`state`]: only the thread that executes uses the state of the
-//! run. Read the first four in this order. The cycle has two causes:
+//! [`state`], [`thread`], [`runtime_ops`], [`scope`], [`coverage`], [`sampling`], [`watchdog`], [`diagnosis`] and
+//! [`resources`] are one unit. They share one invariant, the *baton* of [`state`]: only the thread that executes uses
+//! the state of the run. Read the first four in this order. The cycle has two causes:
 //!
 //! - A run lists its threads, and each thread points to its run. A replaced function of libc gets no argument from us,
 //!   so it finds the run through the calling thread.
-//! - [`runtime_ops`] calls the last four files at fixed points, such as the end of a turn, and they use the same run.
+//! - [`runtime_ops`] calls the other files at fixed points, such as the end of a turn, and they use the same run.
 //!   [`coverage`] and [`sampling`] also call observers, under a [`scope`] that keeps them from changing the run.
 //!
 //! Callbacks would remove the second cause from the imports, but hide which code runs during a switch of threads. The
@@ -32,6 +32,7 @@ mod foreign_wakes;
 mod lock_holders;
 mod loop_hashes;
 mod nested_reads;
+pub(super) mod resources;
 pub(super) mod runtime_ops;
 pub(crate) mod sampling;
 pub(super) mod scope;

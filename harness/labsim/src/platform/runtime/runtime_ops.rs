@@ -379,15 +379,11 @@ impl Inside {
         raw::park_forever()
     }
 
-    /// As `end`, and the report shows the stack of the calling thread. A copy of the run only names the thread: each
-    /// copy would read the line tables again, which takes far longer than its work.
+    /// As `end`, and the report shows the stack of the calling thread.
     #[cold]
     pub(crate) fn end_here(&self, ending: Ending) -> ! {
-        if self.runtime().end_of_copy.get().is_some() {
-            self.runtime().stacks_shown.borrow_mut().push((self.thread.id, Backtrace::disabled()));
-        } else {
-            self.show_stack();
-        }
+        let stack = self.runtime().stack_of_caller();
+        self.runtime().stacks_shown.borrow_mut().push((self.thread.id, stack));
         self.end(ending)
     }
 

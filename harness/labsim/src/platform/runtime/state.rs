@@ -19,6 +19,7 @@ use super::deadlock::DeadlockSearch;
 use super::foreign_wakes::ForeignWakes;
 use super::lock_holders::LockHolders;
 use super::nested_reads::NestedReads;
+use super::resources::{Exceeded, Resources};
 use super::sampling::Sampler;
 use super::thread::Thread;
 use crate::platform::os::carrier::Idle;
@@ -53,6 +54,8 @@ pub(crate) struct Host {
     pub(crate) written: BTreeSet<CString>,
     /// The descriptors that stand for a device of random bytes.
     pub(crate) random_files: Vec<c_int>,
+    /// The descriptors whose bytes go to a disk.
+    pub(crate) disk_files: Vec<c_int>,
     /// The hidden variables and files that the user was warned of.
     pub(crate) warned: BTreeSet<String>,
 }
@@ -69,6 +72,8 @@ pub(crate) enum Ending {
     /// The run must be repeated to find the holders of contended locks.
     Unfinished,
     Memory,
+    /// Any other limit of a resource.
+    Exceeded(Exceeded),
     /// A thread called `exit`, with this code.
     Exit(i32),
     /// A thread called `abort`, or the standard library did so for it.
@@ -102,6 +107,7 @@ pub(crate) struct Runtime {
     pub(crate) foreign_wakes: ForeignWakes,
     pub(crate) nested_reads: NestedReads,
     pub(crate) sampler: Sampler,
+    pub(crate) resources: Resources,
     /// Whether the holders of any locks are tracked.
     pub(crate) watches: bool,
     pub(crate) unlock_points: UnlockPoints,
@@ -117,6 +123,7 @@ pub(crate) struct Runtime {
     pub(crate) ends_by_panic: Cell<bool>,
     pub(crate) stuck_max: Nanos,
     pub(crate) busy_max: Duration,
+    pub(crate) still_max: Duration,
     /// Set only in a copy of the run: called instead of ending the run. See `what_if`.
     pub(crate) end_of_copy: Cell<Option<EndOfCopy>>,
     pub(crate) over: AtomicU32,
@@ -124,6 +131,10 @@ pub(crate) struct Runtime {
     pub(crate) progress: AtomicU64,
     pub(crate) running: AtomicU32,
     pub(crate) runner: AtomicI32,
+    /// For the watchdog: whether the program is in a call that may wait outside the run, and whether the run waits for
+    /// the answer of a copy.
+    pub(crate) waits_outside: AtomicBool,
+    pub(crate) waits_for_copy: AtomicBool,
 }
 
 // SAFETY: only the holder of the baton uses the cells; see the top of this file.
@@ -161,6 +172,7 @@ impl Runtime {
             foreign_wakes: ForeignWakes::default(),
             nested_reads: NestedReads::default(),
             sampler: Sampler::default(),
+            resources: Resources::new(options),
             watches: locks.is_some_and(|locks| !locks.is_empty()),
             unlock_points: UnlockPoints::new(debugged),
             deadlock_search: locks.filter(|_| options.deadlocks).map(|_| DeadlockSearch::new()),
@@ -172,11 +184,14 @@ impl Runtime {
             ends_by_panic: Cell::new(false),
             stuck_max: options.stuck_max.as_nanos().try_into().unwrap_or(Nanos::MAX),
             busy_max: options.busy_max,
+            still_max: options.still_max,
             end_of_copy: Cell::new(None),
             over: AtomicU32::new(0),
             progress: AtomicU64::new(0),
             running: AtomicU32::new(0),
             runner: AtomicI32::new(0),
+            waits_outside: AtomicBool::new(false),
+            waits_for_copy: AtomicBool::new(false),
         }))
     }
 
@@ -196,6 +211,12 @@ impl Runtime {
         let id = scheduler.spawn(OUTSIDE);
         scheduler.set_name(id, "main".into());
         id
+    }
+
+    /// The stack of the calling thread, for a report. It is empty in a copy of the run: each copy would read the line
+    /// tables again, which takes far longer than its work.
+    pub(crate) fn stack_of_caller(&self) -> Backtrace {
+        if self.end_of_copy.get().is_some() { Backtrace::disabled() } else { Backtrace::force_capture() }
     }
 
     /// The name of a thread in reports.

@@ -8,16 +8,15 @@ use std::ffi::c_int;
 use std::mem::MaybeUninit;
 use std::ptr;
 use std::sync::Mutex;
-use std::sync::atomic::{AtomicBool, AtomicPtr, AtomicU32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicPtr, AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use super::bursts::{self, Burst, BurstId, Bursts};
 use super::state::{Ending, Runtime};
 use super::thread::Thread;
 use crate::platform::os::{heap, raw, signal_heap, slowness};
-use crate::platform::runaway::{HAS_TOO_MANY_THREADS, known_loops};
+use crate::platform::runaway::{KNOWN_WAIT, known_loops};
 use crate::sim::ids::ThreadId;
-use crate::sim::options::Options;
 
 /// The time between two checks. The end of the run is noticed immediately.
 const PERIOD: Duration = Duration::from_millis(10);
@@ -33,19 +32,32 @@ const STACK_TIMEOUT: Duration = Duration::from_secs(2);
 /// This signal is ignored by default, and few programs use it.
 const SIGNAL: c_int = libc::SIGURG;
 
-/// The result of watching a run.
+/// A run that the watchdog has ended.
 #[derive(Debug)]
-pub(crate) enum Watch {
-    Over,
+pub(crate) struct Interrupted {
+    pub(crate) limit: Limit,
+    /// The thread that ran last, and its stack.
+    pub(crate) thread: ThreadId,
+    pub(crate) stack: Option<Backtrace>,
+}
+
+/// The limit at which the watchdog has ended a run.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Limit {
     /// A thread computes without ever waiting.
-    Busy(ThreadId, Option<Backtrace>),
+    Busy,
     /// A thread does that in a loop which has not ended in an earlier run.
-    InKnownLoop(ThreadId, Option<Backtrace>),
+    KnownLoop,
+    /// A thread does that in a loop which has filled the memory of an earlier run.
+    KnownAllocatingLoop,
     /// The run took this much real time.
-    OutOfTime(Duration, ThreadId, Option<Backtrace>),
-    OutOfCpu(ThreadId, Option<Backtrace>),
+    RealTime(Duration),
+    /// The run and its copies used this much CPU time.
+    Cpu(Duration),
     /// A thread waits for something outside the run.
-    Still(ThreadId, Option<Backtrace>),
+    OutsideWait,
+    /// A thread does that, and an earlier run has reached the limit for it.
+    KnownOutsideWait,
 }
 
 /// The run whose running thread must stop; usually null. The signal alone is not sufficient, because other
@@ -56,8 +68,6 @@ static EVEN_IN_OBSERVER: AtomicBool = AtomicBool::new(false);
 /// Set when the stopped thread has stored its stack in `STACK`.
 static SHOWN: AtomicU32 = AtomicU32::new(0);
 static STACK: Mutex<Option<Backtrace>> = Mutex::new(None);
-/// With [`HAS_TOO_MANY_THREADS`], the burst that got no further thread.
-static REFUSED: AtomicU64 = AtomicU64::new(0);
 
 /// Create this before the run starts, because that allocates.
 pub(crate) struct Watchdog {
@@ -65,6 +75,19 @@ pub(crate) struct Watchdog {
     bursts: Bursts,
     period: Duration,
     known_loop_max: Duration,
+    is_wait_known: bool,
+    idle: Idle,
+}
+
+/// The real time in which the running thread has used no CPU time.
+#[derive(Default)]
+struct Idle {
+    /// The thread's CPU clock at the last check.
+    clock: Duration,
+    /// The time since that clock has last moved.
+    in_a_row: Duration,
+    /// The time that the program has spent in [calls that wait](Runtime::waits_outside), in the whole run.
+    in_calls: Duration,
 }
 
 /// The burst that executes now, its kernel thread, and the CPU clock of that thread. Other threads in the process do
@@ -83,16 +106,9 @@ impl Running {
     }
 }
 
-/// The limit that a burst has exceeded.
-enum Excess {
-    Busy,
-    InKnownLoop,
-}
-
 impl Watchdog {
     pub(crate) fn of_run(runtime: &'static Runtime) -> Watchdog {
         install();
-        HAS_TOO_MANY_THREADS.store(false, Ordering::Relaxed);
         Watchdog::new(runtime, PERIOD, KNOWN_LOOP_MAX)
     }
 
@@ -102,57 +118,36 @@ impl Watchdog {
     }
 
     fn new(runtime: &'static Runtime, period: Duration, known_loop_max: Duration) -> Watchdog {
-        Watchdog { runtime, bursts: Bursts::new(known_loops().clone(), period), period, known_loop_max }
+        let known = known_loops().clone();
+        let is_wait_known = known.contains(KNOWN_WAIT);
+        let bursts = Bursts::new(known, period);
+        Watchdog { runtime, bursts, period, known_loop_max, is_wait_known, idle: Idle::default() }
     }
 
-    /// Waits for the end of the run.
-    pub(crate) fn watch(mut self, options: &Options) -> Watch {
-        let Options { wall_max, cpu_max, still_max, .. } = *options;
+    /// Waits for the end of the run. Returns `None` if it has ended by itself.
+    pub(crate) fn watch(mut self, wall_max: Duration, cpu_max: Duration) -> Option<Interrupted> {
         let (runtime, start) = (self.runtime, Instant::now());
-        let mut last_cpu = Duration::ZERO;
-        let mut still = 0;
         while !self.wait_for_end() {
-            let running @ Running { runner, clock: cpu, .. } = Running::in_run(runtime);
-            if let Some(excess) = self.check_burst(running) {
-                let (thread, stack) = interrupt(runtime);
-                return match excess {
-                    Excess::Busy => Watch::Busy(thread, stack),
-                    Excess::InKnownLoop => Watch::InKnownLoop(thread, stack),
-                };
-            }
-            // Counts checks instead of time, because no checks happen while the machine or a debugger stops the
-            // process.
-            still = if cpu == last_cpu { still + 1 } else { 0 };
-            last_cpu = cpu;
-            if PERIOD * still > still_max && !is_held_by_debugger(runner, cpu) {
-                let (thread, stack) = interrupt(runtime);
+            let running = Running::in_run(runtime);
+            let of_time = || match (raw::cpu_with_children() > cpu_max, start.elapsed() > wall_max) {
+                (true, _) => Some(Limit::Cpu(cpu_max)),
+                (false, true) => Some(Limit::RealTime(wall_max)),
+                (false, false) => None,
+            };
+            let limit = self.check_burst(running).or_else(|| self.check_waits(running)).or_else(of_time);
+            let Some(limit) = limit else { continue };
+            let (thread, stack) = interrupt(runtime);
+            let limit = match (limit, &stack) {
                 // A waiting thread handles a signal at once. If it does not, the machine keeps it from running.
-                return match stack {
-                    Some(_) => Watch::Still(thread, stack),
-                    None => Watch::OutOfTime(start.elapsed(), thread, stack),
-                };
+                (Limit::OutsideWait, None) => Limit::RealTime(start.elapsed()),
+                _ => limit,
+            };
+            if matches!(limit, Limit::OutsideWait) {
+                known_loops().extend([KNOWN_WAIT]);
             }
-            if raw::cpu_of_process() > cpu_max {
-                let (thread, stack) = interrupt(runtime);
-                return Watch::OutOfCpu(thread, stack);
-            }
-            if start.elapsed() > wall_max {
-                let (thread, stack) = interrupt(runtime);
-                return Watch::OutOfTime(wall_max, thread, stack);
-            }
+            return Some(Interrupted { limit, thread, stack });
         }
-        Watch::Over
-    }
-
-    /// Waits until a copy of the run is over, or one of its threads is in a busy loop. Returns whether it is over. The
-    /// original run keeps the limit of real time.
-    pub(crate) fn watch_copy(mut self) -> bool {
-        while !self.wait_for_end() {
-            if self.check_burst(Running::in_run(self.runtime)).is_some() {
-                return false;
-            }
-        }
-        true
+        None
     }
 
     /// Waits until the next check is due. Returns whether the run is over.
@@ -164,39 +159,47 @@ impl Watchdog {
         if matches!(*self.runtime.ending.borrow(), Some(Ending::Memory)) {
             let burst = self.runtime.progress.load(Ordering::Relaxed);
             known_loops().extend(self.bursts.allocating_loop(burst, heap::limit()));
-        } else if HAS_TOO_MANY_THREADS.load(Ordering::Relaxed) {
-            known_loops().extend(self.bursts.busy_loop(REFUSED.load(Ordering::Relaxed)));
         }
         true
     }
 
     /// Both limits are CPU time, so a thread is not reported if the machine gives it none.
-    fn check_burst(&mut self, Running { id, runner, clock }: Running) -> Option<Excess> {
-        let burst @ Burst { cpu, in_known_loop, .. } = self.bursts.observe(id, runner, clock);
+    fn check_burst(&mut self, Running { id, runner, clock }: Running) -> Option<Limit> {
+        let burst @ Burst { cpu, in_known_loop, allocates, .. } = self.bursts.observe(id, runner, clock);
         // The first comparison saves nearly all runs the measurement.
         let exceeds = |used: Duration, limit: Duration| used > limit && used > slowness::allow_for(limit);
         if exceeds(cpu, self.runtime.busy_max) {
             known_loops().extend(self.bursts.busy_loop(id));
-            return Some(Excess::Busy);
+            return Some(Limit::Busy);
         }
         if exceeds(in_known_loop, self.known_loop_max) {
-            return Some(Excess::InKnownLoop);
+            return Some(if allocates { Limit::KnownAllocatingLoop } else { Limit::KnownLoop });
         }
         if self.bursts.ask_for_sample(&burst) {
             raw::signal_thread(runner, SIGNAL);
         }
         None
     }
-}
 
-/// Called inside the runtime. A loop that starts threads ends at this limit before any other. The program gets the
-/// error, but a copy of the run ends here, as at any limit.
-pub(crate) fn note_refused_thread(runtime: &Runtime) {
-    REFUSED.store(runtime.progress.load(Ordering::Relaxed), Ordering::Relaxed);
-    HAS_TOO_MANY_THREADS.store(true, Ordering::Relaxed);
-    if runtime.end_of_copy.get().is_some() {
-        raw::futex_post(&runtime.over);
-        raw::park_forever();
+    /// A busy machine also keeps a thread from using CPU time. So short times add up only while the program is in a call
+    /// that waits. Any other wait must reach the limit in one piece.
+    fn check_waits(&mut self, Running { runner, clock, .. }: Running) -> Option<Limit> {
+        let Watchdog { runtime, idle, period, .. } = self;
+        let has_computed = std::mem::replace(&mut idle.clock, clock) != clock;
+        if has_computed || runtime.waits_for_copy.load(Ordering::Relaxed) {
+            idle.in_a_row = Duration::ZERO;
+            return None;
+        }
+        // Counts checks instead of time, because no checks happen while the machine or a debugger stops the process.
+        idle.in_a_row += *period;
+        if runtime.waits_outside.load(Ordering::Relaxed) {
+            idle.in_calls += *period;
+        }
+        if self.is_wait_known && idle.in_calls > self.known_loop_max {
+            return Some(Limit::KnownOutsideWait);
+        }
+        let is_over_limit = idle.in_a_row.max(idle.in_calls) > runtime.still_max;
+        (is_over_limit && !is_held_by_debugger(runner, clock)).then_some(Limit::OutsideWait)
     }
 }
 
@@ -306,7 +309,7 @@ pub(crate) fn stop_is_asked(thread: &Thread) -> bool {
 #[cold]
 pub(crate) fn stop_here(thread: &Thread) -> ! {
     thread.inside.set(true);
-    let stack = Backtrace::force_capture();
+    let stack = thread.runtime.stack_of_caller();
     if let Ok(mut slot) = STACK.try_lock() {
         *slot = Some(stack);
     }

@@ -1,0 +1,8 @@
+//! The limits of a run that a grader must know, because its sandbox must allow more.
+
+/// The variable that sets another limit than [`THREADS_MAX`].
+pub const THREADS: &str = "LABSIM_THREADS";
+/// The number of threads that an isolated run may have at once.
+pub const THREADS_MAX: u64 = 2048;
+/// The bytes that an isolated run may write to files.
+pub const WRITTEN_MAX: u64 = 64 << 20;
