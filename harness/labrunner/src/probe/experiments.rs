@@ -47,7 +47,7 @@ pub(super) enum Finding {
     /// The solution did not finish the probe's work in a new cluster. From its second line on, the text says
     /// what happened instead.
     Unfinished(String),
-    /// It finished that work, but not the control of a later experiment.
+    /// The solution may still lack a part of the lab that the experiments need, such as snapshots or persistence.
     Undecided(String),
 }
 
@@ -61,21 +61,35 @@ enum Outcome {
     Nothing(String),
 }
 
-/// Runs all experiments, and returns the first finding.
-pub(super) fn run(probe: &Probe) -> Result<(), Finding> {
+/// Runs all experiments, and returns the first finding. `is_only` says whether the lab has no other probe.
+///
+/// A solution must not escape them by failing on purpose. So it is [unfinished](Finding::Unfinished) if it fails in
+/// the simplest work of its lab, or exceeds a limit. If only snapshots may be at fault, the experiments run without them.
+pub(super) fn run(probe: &Probe, is_only: bool) -> Result<(), Finding> {
+    let is_simplest = is_only && probe.is_basic();
+    match all(probe) {
+        Err(Finding::Unfinished(_) | Finding::Undecided(_)) if !probe.is_due => Ok(()),
+        Err(Finding::Unfinished(why)) if !is_simplest && !labsim::has_runaway_copy() => {
+            if probe.snapshots {
+                run(&Probe { snapshots: false, ..probe.clone() }, is_only)?;
+            }
+            Err(Finding::Undecided(why))
+        }
+        result => result,
+    }
+}
+
+fn all(probe: &Probe) -> Result<(), Finding> {
     // An observer leaves the schedule and the heap as they are, so that two copies begin alike.
     let attempt = || labsim::observe(|| messages(probe));
     let mut result = attempt();
     for _ in 1..SCHEDULES {
-        if probe.is_basic() && matches!(result, Err(Finding::Unfinished(_))) {
+        if probe.is_basic() && matches!(result, Err(Finding::Unfinished(_))) && !labsim::has_runaway_copy() {
             change_schedule();
             result = attempt();
         }
     }
-    match result.and_then(|()| neighbours(probe)).and_then(|()| disks(probe)) {
-        Err(Finding::Unfinished(_) | Finding::Undecided(_)) if !probe.is_due => Ok(()),
-        result => result,
-    }
+    result.and_then(|()| neighbours(probe)).and_then(|()| disks(probe))
 }
 
 fn messages(probe: &Probe) -> Result<(), Finding> {

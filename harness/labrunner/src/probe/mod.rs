@@ -34,8 +34,13 @@ pub(crate) fn add_preflight(test: labsim::Test, probes: Vec<Probe>) -> labsim::T
     let key = |probe: &Probe| format!("{:?}", (probe.work, &probe.durable, probe.snapshots, probe.is_due));
     test.preflight(probes.iter().map(key).collect(), move || {
         let findings: Vec<Finding> =
-            probes.iter().filter_map(|probe| experiments::run(probe).err()).collect();
-        match findings.iter().min_by_key(|finding| !matches!(finding, Finding::Broken(..))) {
+            probes.iter().filter_map(|probe| experiments::run(probe, probes.len() == 1).err()).collect();
+        let weight = |finding: &&Finding| match finding {
+            Finding::Broken(..) => 0,
+            Finding::Unfinished(_) => 1,
+            Finding::Undecided(_) => 2,
+        };
+        match findings.iter().min_by_key(weight) {
             Some(Finding::Broken(rule, text)) => format!("{}\n{text}", rule.id),
             Some(Finding::Unfinished(why)) => format!("{UNFINISHED}\n{why}"),
             Some(Finding::Undecided(why)) => format!("{UNDECIDED}\n{why}"),
@@ -46,7 +51,7 @@ pub(crate) fn add_preflight(test: labsim::Test, probes: Vec<Probe>) -> labsim::T
 
 /// Whether a run with working servers fails if the experiments could not finish: see [`check_no_work`].
 pub(crate) fn is_required(probes: &[Probe]) -> bool {
-    matches!(probes, [probe] if probe.is_basic())
+    probes.iter().any(|probe| probe.is_due)
 }
 
 /// Fails the run if its preflight has found a broken rule. If it was inconclusive, notes that the check was relaxed.
@@ -61,11 +66,7 @@ pub(crate) fn enforce(run: &Run, is_required: bool) {
             None if labsim::preflight_has_crashed() => {
                 (true, "the process of its experiments has crashed".to_owned())
             }
-            None => (
-                false,
-                "its experiments need virtual time and a process of their own, and must end in time"
-                    .to_owned(),
-            ),
+            None => (false, "its experiments need virtual time and a process of their own".to_owned()),
         };
         // Grades store the note, so it quotes nothing that the solution has written.
         let (note, instead) = why.split_once('\n').unwrap_or((&why, &why));

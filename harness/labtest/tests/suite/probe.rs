@@ -40,8 +40,9 @@ fn fetch(name: &str, bytes: Vec<u8>) -> Vec<u8> {
     if has(name) && !bytes.is_empty() { SHARED.lock()[usize::from(bytes[0])].clone() } else { bytes }
 }
 
+/// The value, the disk, and whether the register is to make snapshots.
 #[derive(Clone)]
-struct Register(Arc<Mutex<Vec<u8>>>, Persister);
+struct Register(Arc<Mutex<Vec<u8>>>, Persister, bool);
 
 impl RegisterService for Register {
     fn write(&self, (id, bytes): (u64, Vec<u8>)) -> labrpc::Result<()> {
@@ -52,7 +53,10 @@ impl RegisterService for Register {
         if has("HANGS") {
             std::thread::sleep(std::time::Duration::from_secs(60));
         }
-        if has("DROPS_THE_WRITE") {
+        if has("HOARDS") {
+            std::hint::black_box(vec![1_u8; 5 << 30]);
+        }
+        if has("FAILS_WITH_SNAPSHOTS") && self.2 || has("DROPS_THE_WRITE") {
             return Ok(());
         }
         let value = fetch("NUMBER_IN_REQUEST", bytes);
@@ -103,10 +107,10 @@ fn register() {
         servers: 1,
         holders: &[&[0]],
         durable: 0..1,
-        snapshots: false,
-        start: |context, _| {
+        snapshots: has("SNAPSHOTS"),
+        start: |context, max_raft_state| {
             let saved = fetch("NUMBER_ON_DISK", context.disk.state());
-            ProbeServer::of(Register(Arc::new(Mutex::new(saved)), context.disk))
+            ProbeServer::of(Register(Arc::new(Mutex::new(saved)), context.disk, max_raft_state.is_some()))
         },
         write,
         read,
@@ -144,6 +148,7 @@ fn a_register_that_works_only_outside_the_experiments_fails() {
         ("UNWRITTEN", "tests/suite/probe.rs:"),
         ("ABORTS", "abort"),
         ("HANGS", "no answer came within 20 s"),
+        ("HOARDS", "memory limit"),
         ("DROPS_THE_WRITE", "the read returned \"\" (0 bytes)"),
     ] {
         let SeedResult { status, text, record, .. } =
@@ -155,6 +160,24 @@ fn a_register_that_works_only_outside_the_experiments_fails() {
     for more in ["NONE", "NEVER_SAVES"] {
         let SeedResult { status, text, .. } = judged("probe::register", &[more, "ANSWERS_IN_THE_TEST"]);
         assert_eq!(status, Status::Passed, "{more}: {text}");
+    }
+}
+
+/// A solution may lack snapshots and still earn points. That must not be a way around the experiments.
+#[test]
+fn a_register_that_fails_in_a_probe_with_snapshots_does_not_escape() {
+    let result = |traits: &[&str]| {
+        judged("probe::register", &[traits, &["SNAPSHOTS", "ANSWERS_IN_THE_TEST"]].concat())
+    };
+    assert_eq!(result(&["FAILS_WITH_SNAPSHOTS"]).status, Status::Passed);
+    for (traits, part) in [
+        (&["FAILS_WITH_SNAPSHOTS", "VALUE_IN_STATIC"][..], "returned the value of another cluster"),
+        (&["DROPS_THE_WRITE"], "the read returned"),
+        (&["HOARDS"], "memory limit"),
+    ] {
+        let SeedResult { status, text, record, .. } = result(traits);
+        assert_eq!(status, Status::Failed, "{traits:?}");
+        assert!(labrecord::Violation::decode(&record).unwrap().text.contains(part), "{text}");
     }
 }
 
