@@ -5,7 +5,7 @@ use std::time::Duration;
 use labcluster::events::cluster_state::ClusterState;
 use labcluster::events::{Event, Events, Number, Transition};
 use labcluster::rule::Violation;
-use labcluster::run::{Busy, Failure, SlowCall};
+use labcluster::run::{Failure, SlowCall};
 
 use super::finding::{Finding, Origin};
 use super::requests::Inquiry;
@@ -29,7 +29,6 @@ pub(crate) struct Case<'a> {
     pub(crate) events: &'a Events,
     pub(crate) history: &'a History<'a>,
     pub(crate) slow: &'a [SlowCall],
-    pub(crate) busy: Option<Busy>,
     /// Whether the test makes threads stall. Requests that belong together may then be sent far apart.
     pub(crate) stalls: bool,
     /// `None` during the run, and if the variables cannot be trusted.
@@ -57,7 +56,6 @@ impl<'a> Case<'a> {
             events,
             history,
             slow: &[],
-            busy: None,
             stalls: false,
             variables: None,
             stuck: None,

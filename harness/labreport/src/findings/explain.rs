@@ -6,6 +6,7 @@ use labcluster::run::Run;
 use super::case::Case;
 use super::raft::unasked_entry;
 use super::search::cause;
+use super::threads::busy_loop::Spinner;
 use crate::facts::causal_messages::{carriers, damage};
 use crate::facts::failure_scope::About;
 use crate::facts::history::History;
@@ -14,9 +15,12 @@ use crate::facts::relevant_events;
 /// Adds the cause to the run's failure, if the history shows it.
 pub fn explain(run: &Run) {
     labsim::observe(|| {
-        let busy = run.busiest();
+        let spinner = Spinner::of(run);
         let mut progress = run.shared.progress.acquire();
         let Some(failure) = &mut progress.failure else { return };
+        if spinner.is_some_and(|spinner| spinner.take_over(failure)) {
+            return;
+        }
         let lives = run.shared.lives.acquire();
         let (slow, stalls) = (lives.slow.clone(), lives.all.iter().any(|life| life.stalls()));
         drop(lives);
@@ -24,7 +28,7 @@ pub fn explain(run: &Run) {
         let events = run.shared.events.acquire();
         unasked_entry::explain(failure, &events);
         let found = History::with(&events, |history| {
-            cause(&Case { slow: &slow, busy, stalls, ..Case::of(failure, &events, history) })
+            cause(&Case { slow: &slow, stalls, ..Case::of(failure, &events, history) })
         });
         found.into_iter().for_each(|cause| failure.explain(cause));
         let evidence = &mut failure.objection.evidence;

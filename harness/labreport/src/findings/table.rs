@@ -15,7 +15,6 @@ pub(super) const FINDERS: &[&Finder] = &[
     &wrong_step::FIRST_WRONG_STEP,
     &blocker::BLOCKER,
     &slow_code::SLOW_CALL,
-    &slow_code::BUSY_LOOP,
     &heartbeats::CUSTOM_CALL,
     &elections::ONE_BY_ONE,
     &elections::RIVALS,

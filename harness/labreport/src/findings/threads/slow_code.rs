@@ -1,17 +1,12 @@
-//! Finders for slow functions and threads of the solution, which make others wait.
-
-use std::time::Duration;
+//! Finders for slow functions of the solution, which make others wait.
 
 use labcluster::oracles::rules;
-use labcluster::run::{Busy, SlowCall};
+use labcluster::run::SlowCall;
 use labcluster::text::seconds;
 
 use crate::findings::case::Case;
 use crate::findings::finder::{Finder, Layer, Needs, Rank, Seeks, When};
 use crate::findings::finding::Finding;
-
-/// How long a thread may look at the clock without waiting. Libraries do so for a moment before they wait.
-const BUSY: Duration = Duration::from_millis(500);
 
 pub(crate) const SLOW_CALL: Finder = Finder {
     name: "slow_code::slow_call",
@@ -54,27 +49,10 @@ fn slow_call(case: &Case<'_>) -> Option<Finding> {
     )))
 }
 
-pub(crate) const BUSY_LOOP: Finder = Finder {
-    name: "slow_code::busy_loop",
-    seeks: Seeks::Cause,
-    layer: Layer::Any,
-    when: When::Waiting,
-    needs: Needs::Events,
-    rank: Rank::SlowCode,
-    find: busy_loop,
-};
-
-fn busy_loop(case: &Case<'_>) -> Option<Finding> {
-    let Busy { server, thread, time } = case.busy.as_ref().filter(|busy| busy.time >= BUSY)?;
-    Some(Finding::cause(format!(
-        "thread `{thread}` of server {server} has spent {} in a busy loop, reading the clock or yielding: \
-         it should sleep until there is something to do",
-        seconds(*time)
-    )))
-}
-
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use labcluster::events::Events;
     use labcluster::events::cluster_state::ClusterState;
     use labcluster::run::Failure;
@@ -83,13 +61,12 @@ mod tests {
     use crate::facts::history::History;
 
     #[test]
-    fn calls_that_took_long_of_late_and_busy_threads_are_named() {
+    fn calls_that_took_long_of_late_are_named() {
         let (before, events) = (ClusterState::default(), Events::default());
-        let cause_for = |slow: &[SlowCall], busy: u64| {
-            let busy = Some(Busy { server: 2, thread: "timer".into(), time: Duration::from_millis(busy) });
+        let cause_for = |slow: &[SlowCall]| {
             let failure = Failure::new("it is wrong", Duration::from_secs(25));
             let history = History::of(&before, []);
-            let case = Case { slow, busy, ..Case::of(&failure, &events, &history) };
+            let case = Case { slow, ..Case::of(&failure, &events, &history) };
             crate::findings::cause(&case).unwrap_or_default().1
         };
         let call = |since, took| SlowCall {
@@ -98,10 +75,7 @@ mod tests {
             since: Duration::from_secs(since),
             took: Duration::from_secs(took),
         };
-        assert!(cause_for(&[call(1, 9), call(20, 2)], 0).starts_with("start() of server 1 took 2.000 s"));
-        assert_eq!(cause_for(&[call(1, 2)], 30), "", "one is long ago, the other short");
-        assert!(
-            cause_for(&[], 3_200).starts_with("thread `timer` of server 2 has spent 3.200 s in a busy loop")
-        );
+        assert!(cause_for(&[call(1, 9), call(20, 2)]).starts_with("start() of server 1 took 2.000 s"));
+        assert_eq!(cause_for(&[call(1, 2)]), "", "that was long ago");
     }
 }
