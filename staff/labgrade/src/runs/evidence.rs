@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use flate2::read::ZlibDecoder;
+use lab::engine::protocol::PASSED_PREFLIGHT;
 use lab::outcome::first_location;
 use lab::outcome::run::{FinishedRun, RunResult};
 use lab::outcome::violation_summary::ViolationSummary;
@@ -105,10 +106,15 @@ impl<'a> Evidence<'a> {
             let mut attempt = self.session.run(suite, &test.name, &[seed], variables, sources, until)?;
             Ok(attempt.answer.runs.remove(&seed).filter(is_same))
         };
-        let mut run = self.with_sources(suite, |sources| run_in(Some(sources), &variables))?;
-        // A loop that has filled the memory is known now, and ends the run earlier.
-        if run.is_none() && !suite.known_loops.borrow().is_empty() {
-            variables.push((KNOWN_LOOPS, String::new()));
+        let mut run = None;
+        // The report should show a run that has reached its limit, and not one that was stopped early. So it must not
+        // learn of loops, from earlier runs or from the preflight.
+        if !suite.known_loops.borrow().is_empty() {
+            let unaware = [(KNOWN_LOOPS, String::new()), (PASSED_PREFLIGHT.0, PASSED_PREFLIGHT.1.to_owned())];
+            let variables = [&variables[..], &unaware].concat();
+            run = self.with_sources(suite, |sources| run_in(Some(sources), &variables))?;
+        }
+        if run.is_none() {
             run = self.with_sources(suite, |sources| run_in(Some(sources), &variables))?;
         }
         // The sources are read-only, so code that keeps a log file fails in another way there. It gets no locations.
@@ -153,6 +159,11 @@ impl<'a> Evidence<'a> {
     pub(super) fn store(&mut self, results: &mut Results) {
         for ((place, key), run) in &mut self.repeated {
             let Ok(run) = run else { continue };
+            // The graded run may have been stopped early, with less than the limit that its cause should name.
+            let of_key = results.tests[*place].breaches.iter_mut().find(|violation| violation.key == *key);
+            of_key
+                .into_iter()
+                .for_each(|violation| violation.example.headline = trial::headline(run.objection.headline()));
             let events = run.log.as_deref().and_then(unpacked);
             run.log.take_if(|_| events.is_none());
             let of_panic = run.objection.place.clone().filter(|at| is_student_file(at)).map(|at| (at, true));
