@@ -101,7 +101,7 @@ check: lint test_interface test_all check_handout check_counterexamples check_le
 
 SLOW_CHECKS := audit test_fresh check_packages check_term check_pauses check_earlier check_steps check_play check_store fuzz_store check_class \
     check_replay check_layout check_targets test_real test_elsewhere check_patches check_docs check_aarch64 check_attacks \
-    check_container check_pictures site lint_peers check_solutions check_releases check_false_positives check_all_mutants \
+    check_refusals check_container check_pictures site lint_peers check_solutions check_releases check_false_positives check_all_mutants \
     check_pairs check_lessons
 
 # LAB_CONTAINER names the engine for two checks here. It must not move the others into a container.

@@ -68,7 +68,7 @@ bench_grading: ## COMMIT=..: CPU time to grade one submission of labs 2 and 3, c
 	$(call compare,grading) $(COMMIT) $(addprefix --rounds ,$(ROUNDS)) $(addprefix --labs ,$(LABS)) \
 	    $(addprefix --seeds ,$(SEEDS))
 
-bench_gradescope: ## POLICY=course CPUS=0.5 SUBMISSIONS="plain loops": grades correct and broken submissions with Gradescope's limits; needs Docker, or LAB_CONTAINER=podman
+bench_gradescope: ## POLICY=course CPUS=0.5 SUBMISSIONS="plain loops": grades correct and broken submissions with Gradescope's limits; needs Docker, or LAB_CONTAINER=podman; LAB_CONTAINER=no grades here, without limits
 	staff/labgrade/benches/gradescope $(if $(POLICY),"$(POLICY)")
 
 bench_play: cargo_lab ## CHROMIUM=program: time for a move and an undo in `cargo lab play`, in a run of 2,000 events

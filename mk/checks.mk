@@ -82,6 +82,10 @@ build_checks: cargo_lab ## builds the programs of `check_page`, `check_browser` 
 check_attacks: ## hostile submissions, each of which must get the right verdict, and equal runs at home and in each sandbox: some minutes
 	staff/labgrade/check_attacks
 
+check_refusals: ## SEED=1 RESOURCES="threads memory": correct solutions must never fail while the machine refuses them resources: ten minutes
+	$(CARGO) build --quiet --profile tools --package labgrade
+	staff/labgrade/check_refusals $(addprefix --seed ,$(SEED)) $(RESOURCES)
+
 check_replay: ## grades mutants in the image, and repeats each failure in a student's tree; needs Docker, or LAB_CONTAINER=podman
 	$(call with,$(or $(LAB_CONTAINER),docker),replay_from_image)
 
