@@ -139,10 +139,10 @@ lint: ## the checks that run no test: formatting, clippy, rustdoc, the public in
 	$(call with,ruff,lint_python)
 	$(call with,mypy,type_check_python)
 
-check_interface: ## checks that the library crates offer all that the last release did, and runs rustdoc's lints
+check_interface: ## checks that the library crates keep the promised items and mark all others as internal, and runs rustdoc's lints
 	CARGO="$(CARGO)" staff/interface/check_interface
 
-test_interface: ## tries that check on breaking changes, harmless ones and damaged input
+test_interface: ## tries that check on breaking changes, harmless ones, new items and damaged input
 	CARGO="$(CARGO)" python3 staff/interface/test_interface.py
 
 lint_peers: ## clippy for the benchmark beside other Raft libraries, which it builds first

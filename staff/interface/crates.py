@@ -13,7 +13,7 @@ Json = Any
 # The format of Rust 1.95. Later ones are read as long as they have the same fields and no unknown kinds.
 FORMAT_MIN = 57
 # The former names of renamed items are hidden, and must stay too.
-FLAGS = "-D warnings -Z unstable-options --output-format json --document-hidden-items"
+FLAGS = "-Z unstable-options --output-format json --document-hidden-items"
 NAMESPACES = {"function": "value", "constant": "value", "static": "value", "macro": "macro"}
 
 
@@ -58,8 +58,35 @@ class Item:
         """The path of its definition, which may lead through private modules."""
         return tuple(self.crate.paths[str(self.number)]["path"])
 
+    @property
+    def has_definition(self) -> bool:
+        """False for items without a path of their own, such as an `impl` or a `use`."""
+        return str(self.number) in self.crate.paths
+
+    @property
+    def file(self) -> str | None:
+        """None for an item that the compiler has made, such as an implementation of `Send`."""
+        return str(self.json["span"]["filename"]) if self.json["span"] else None
+
+    @property
+    def location(self) -> str:
+        return f"{self.file}:{self.json['span']['begin'][0]}" if self.file else "an unknown line"
+
     def parts(self, numbers: list[int]) -> list["Item"]:
         return [Item(self.crate, number) for number in numbers]
+
+
+@dataclass(frozen=True)
+class Export:
+    """A public path."""
+
+    path: str
+    # The modules and the `pub use` declarations through which the path leads, and then its item.
+    route: tuple[Item, ...]
+
+    @property
+    def item(self) -> Item:
+        return self.route[-1]
 
 
 class Crate:
@@ -77,11 +104,12 @@ class Crate:
             raise Unreadable(f"{file} cannot be read as rustdoc's JSON: {error!r}") from error
 
 
-def document(root: Path) -> list[Path]:
-    """Runs rustdoc on a workspace, with its lints. Returns the file of each library."""
+def document(root: Path, private: bool = False) -> list[Path]:
+    """Runs rustdoc on a workspace, either with its lints or with private items. Returns the file of each library."""
+    flags = f"{FLAGS} --document-private-items --cap-lints allow" if private else f"{FLAGS} -D warnings"
 
     def cargo(*arguments: str) -> bytes:
-        variables = {"RUSTDOC": str(Path(__file__).resolve().with_name("rustdoc_json")), "RUSTDOCFLAGS": FLAGS}
+        variables = {"RUSTDOC": str(Path(__file__).resolve().with_name("rustdoc_json")), "RUSTDOCFLAGS": flags}
         command = [*os.environ.get("CARGO", "cargo").split(), *arguments, "--no-deps", "--quiet"]
         ended = subprocess.run(command, cwd=root, env=os.environ | variables, stdout=subprocess.PIPE, check=False)
         if ended.returncode != 0:
@@ -95,7 +123,7 @@ def document(root: Path) -> list[Path]:
     # No verdict may rest on the file of an earlier run.
     for file in files:
         file.unlink(missing_ok=True)
-    cargo("doc", "--workspace")
+    cargo("doc", "--workspace", *["--lib"] * private)
     return files
 
 
@@ -112,29 +140,31 @@ class Crates:
         item = Item(crate, number)
         return item if item.is_described else self.definitions.get((item.definition, item.kind), item)
 
-    def exports(self) -> Iterator[tuple[str, Item]]:
-        """Each public path with its item."""
+    def exports(self) -> Iterator[Export]:
         for name, crate in self.by_name.items():
-            yield from self.below(name, crate.root, ())
+            yield from self.below(Export(name, (crate.root,)), ())
 
-    def below(self, path: str, item: Item, outer: tuple[Item, ...]) -> Iterator[tuple[str, Item]]:
-        yield path, item
+    def below(self, export: Export, outer: tuple[Item, ...]) -> Iterator[Export]:
+        yield export
+        item = export.item
         if item.is_described and item.kind == "module" and item not in outer:
-            for (name, _), member in self.members(item, ()).items():
-                yield from self.below(f"{path}::{name}", member, (*outer, item))
+            for (name, _), route in self.members(item, ()).items():
+                yield from self.below(Export(f"{export.path}::{name}", export.route + route), (*outer, item))
 
-    def members(self, scope: Item, importers: tuple[Item, ...]) -> dict[tuple[str, str], Item]:
-        """The public members of a module or an enum, by name and namespace."""
+    def members(self, scope: Item, importers: tuple[Item, ...]) -> dict[tuple[str, str], tuple[Item, ...]]:
+        """The routes to the public members of a module or an enum, by name and namespace."""
         if not scope.is_described:
             raise Unreadable(f"`pub use {'::'.join(scope.definition)}::*` exports unknown items; name each of them")
-        named: dict[tuple[str, str], Item] = {}
-        by_glob: dict[tuple[str, str], Item] = {}
+        named: dict[tuple[str, str], tuple[Item, ...]] = {}
+        by_glob: dict[tuple[str, str], tuple[Item, ...]] = {}
         for item in scope.parts(scope.inner["items" if scope.kind == "module" else "variants"]):
-            name, member = item.json["name"], item
-            if item.kind == "use":
-                name, member = item.inner["name"], self.resolve(item.crate, item.inner["id"])
-            if item.kind != "use" or not item.inner["is_glob"]:
-                named[name, NAMESPACES.get(member.kind, "type")] = member
+            if item.kind != "use":
+                named[item.json["name"], NAMESPACES.get(item.kind, "type")] = (item,)
+                continue
+            member = self.resolve(item.crate, item.inner["id"])
+            if not item.inner["is_glob"]:
+                named[item.inner["name"], NAMESPACES.get(member.kind, "type")] = (item, member)
             elif member not in importers:
-                by_glob |= self.members(member, (*importers, scope))
+                imported = self.members(member, (*importers, scope))
+                by_glob |= {key: (item, member, *route) for key, route in imported.items()}
         return by_glob | named
