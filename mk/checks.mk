@@ -33,7 +33,7 @@ check_pairs: ## LABS="2C 4B" ONLY="29 @plain" DRAW=3: checks that no variant or 
 	$(RUN) labgrade -- mutants --pairs $(ONLY) $(addprefix --lab ,$(LABS)) $(addprefix --draw ,$(DRAW))
 
 # The releases whose solutions must keep passing, and the variants that are least like our solution.
-RELEASES := fcb3217 d803b68 927c4da 1f7e7de8 4cc846af 61848d97 9588eb5b ab5b24e4 e1e9471f
+RELEASES := fcb3217 d803b68 927c4da 1f7e7de8 4cc846af 61848d97 9588eb5b ab5b24e4 e1e9471f ebca75e2
 UNLIKE := event-loop files-of-one-attempt one-call one-thread plain pre-vote retries-at-once threads-per-peer tokio
 IN_CLONE = $(shell for commit in $(RELEASES); do git cat-file -e $$commit 2>/dev/null && echo $$commit; done)
 
