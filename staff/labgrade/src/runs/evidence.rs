@@ -148,9 +148,10 @@ impl<'a> Evidence<'a> {
                     .extend([(name.clone(), contents.clone()), (format!("{package}/lab.toml"), [].into())]);
             }
         }
-        let steps = format!("{}/steps", suite.package.directory());
-        let files = Tree::of_directory(&self.session.course.root.join(&steps)).unwrap_or_default().files;
-        tree.files.extend(files.into_iter().map(|(name, contents)| (format!("{steps}/{name}"), contents)));
+        // The steps on the disk do not follow `course.toml`, which may replace them or leave their recipes out.
+        let steps = format!("{}/steps/", suite.package.directory());
+        let files = self.session.course.with(self.handed_in).files;
+        tree.files.extend(files.into_iter().filter(|(name, _)| name.starts_with(&steps)));
         tree.files.insert("Cargo.lock".to_owned(), [].into());
         tree
     }

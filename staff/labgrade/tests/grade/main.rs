@@ -18,3 +18,4 @@ mod rosters;
 mod scoring;
 mod self_test;
 mod similarity;
+mod steps;
