@@ -12,7 +12,7 @@ use crate::course::labs::Lab;
 use crate::course::model_code;
 use crate::course::steps::{LabSteps, Language};
 use crate::course::test_names;
-use crate::engine::workspace::{Workspace, short_name};
+use crate::engine::workspace::{Workspace, is_named_by_course};
 use crate::outcome::verdict::FailedSeed;
 use crate::outcome::warnings::Warnings;
 use crate::terminal::markdown::lay_out;
@@ -240,7 +240,7 @@ fn advice(course: &StepOrder, at: At, failure: Option<&FailedSeed>, language: La
 /// `concurrent_3A` needs its module to leave out `persist_concurrent_3A`. `suite` has full names.
 fn exact_filters<'a>(name: &'a str, suite: &'a [String]) -> Vec<&'a str> {
     let matching = suite.iter().map(String::as_str).filter(|test| test.contains(name));
-    let (meant, others): (Vec<_>, Vec<_>) = matching.partition(|test| short_name(test) == name);
+    let (meant, others): (Vec<_>, Vec<_>) = matching.partition(|test| is_named_by_course(test, name));
     if meant.is_empty() || others.is_empty() { vec![name] } else { meant }
 }
 

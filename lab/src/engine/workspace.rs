@@ -204,13 +204,19 @@ impl Workspace {
     }
 }
 
-/// The index of the test with this name, with or without its modules, or of the only test in `tests`.
+/// The index of the test with this name, with or without its modules, or of the only test in `tests`. A student's own
+/// test that has the name of a course's test counts only under its full name.
 fn one(name: &str, tests: &[&str]) -> io::Result<usize> {
     let is_it = |test: &&str| [test, short_name(test)].iter().any(|it| it.eq_ignore_ascii_case(name));
-    let exact: Vec<usize> = (0..tests.len()).filter(|place| is_it(&tests[*place])).collect();
+    let is_copy = |test: &str| {
+        test_names::is_own(test) && tests.iter().any(|other| is_named_by_course(other, short_name(test)))
+    };
+    let counts = |test: &str| !is_copy(test) || test.eq_ignore_ascii_case(name);
+    let places: Vec<usize> = (0..tests.len()).filter(|place| counts(tests[*place])).collect();
+    let exact: Vec<usize> = places.iter().copied().filter(|place| is_it(&tests[*place])).collect();
     let names: Vec<&str> = match exact[..] {
         [place] => return Ok(place),
-        [] if tests.len() == 1 => return Ok(0),
+        [] if places.len() == 1 => return Ok(places[0]),
         [] => tests.iter().map(|test| unique_name(test, tests.iter().copied())).collect(),
         _ => exact.iter().map(|place| tests[*place]).collect(),
     };
@@ -219,6 +225,11 @@ fn one(name: &str, tests: &[&str]) -> io::Result<usize> {
 
 pub fn short_name(test: &str) -> &str {
     test.rsplit("::").next().unwrap_or(test)
+}
+
+/// Whether a step or a grade means `test`, a full name, when it says `name`. They never mean a student's own test.
+pub(crate) fn is_named_by_course(test: &str, name: &str) -> bool {
+    short_name(test) == name && !test_names::is_own(test)
 }
 
 /// The name of a test in a command: its short name, or its full name if another of `all` has the same short name.
@@ -334,6 +345,14 @@ mod tests {
         assert!(twice.ends_with("several tests: x::a_2A, y::a_2A"), "{twice}");
         let error = one("agree", &TESTS[..2]).unwrap_err().to_string();
         assert_eq!(error, "\"agree\" matches several tests: basic_agree_2B, agree_2B");
+    }
+
+    #[test]
+    fn a_copy_of_a_courses_test_is_selected_only_by_its_full_name() {
+        let tests = ["own_tests::agree_2B", "lab_2b::agree_2B"];
+        let places = ["agree_2B", "agree", "own_tests::agree_2B"].map(|name| one(name, &tests).unwrap());
+        assert_eq!(places, [1, 1, 0]);
+        assert_eq!(one("agree_2B", &tests[..1]).unwrap(), 0);
     }
 
     #[test]

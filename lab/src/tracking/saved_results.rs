@@ -12,6 +12,7 @@ use labrecord::rules;
 use serde::{Deserialize, Serialize};
 
 use crate::course::labs::{Lab, Package};
+use crate::course::test_names::is_own;
 use crate::engine::seed::Seed;
 use crate::engine::suite::reports_of;
 use crate::engine::time::Time;
@@ -83,7 +84,7 @@ pub(crate) fn collect(directory: &Path, files: &mut Vec<(String, Vec<u8>)>) {
 }
 
 /// The stored results of all tests, by their [unique names](crate::engine::workspace::unique_name). A short name, as in
-/// a step, asks for the results of all tests that share it.
+/// a step, asks for the results of all the course's tests that share it.
 #[derive(Debug, Default)]
 pub struct Progress {
     path: PathBuf,
@@ -144,7 +145,7 @@ impl Progress {
     /// Adds the result of a test, given by its unique name, with these `sources`. A failure stays until the
     /// sources change, even if other seeds pass.
     pub fn note(&mut self, test: &str, sources: u64, passed: u32, failure: Option<FailedSeed>) {
-        if test != short_name(test) {
+        if test != short_name(test) && !is_own(test) {
             // Earlier releases mixed the results of the tests that share this name.
             self.tests.remove(short_name(test));
         }
@@ -189,7 +190,8 @@ impl Progress {
         // Only a shared name needs a search.
         let exact = self.tests.get(test);
         let others = exact.is_none().then_some(&self.tests).into_iter().flatten();
-        others.filter(move |(name, _)| may_be_same_test(name, test)).map(|(_, known)| known).chain(exact)
+        let others = others.filter(move |(name, _)| may_be_same_test(name, test) && !is_own(name));
+        others.map(|(_, known)| known).chain(exact)
     }
 
     /// The warnings of a test with these `sources`, and the number of its runs that passed.
@@ -354,6 +356,17 @@ mod tests {
         assert!(!after(1, Some(failure(7))) && !after(2, None) && !after(2, Some(failure(7))));
         assert!(!after(3, None) && after(4, Some(failure(7))) && after(5, Some(failure(7))));
         assert!(!after(6, None) && !after(6, Some(failure(7))));
+    }
+
+    #[test]
+    fn the_result_of_a_students_copy_leaves_that_of_the_courses_test_alone() {
+        for stored in ["a_2A", "lab::a_2A"] {
+            let mut progress = Progress::default();
+            progress.note(stored, 1, 20, None);
+            progress.note("own_tests::a_2A", 1, 0, Some(failure(7)));
+            assert_eq!(progress.of("a_2A", 1), State::Passed { seeds: 20 });
+            assert_eq!(progress.of("own_tests::a_2A", 1), State::Failed(failure(7)));
+        }
     }
 
     #[test]

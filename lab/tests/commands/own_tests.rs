@@ -36,3 +36,21 @@ fn a_test_that_cannot_run_gets_the_reason() {
     put(root, "raft/tests/own_tests.rs", "#[test]\nfn lost_vote() {}\n");
     assert_says(&output(root, "run lost_vote", 2), &["belongs to no lab", "as in own_tests::lost_vote_2A"]);
 }
+
+/// A student may begin with a copy of a test, and keep its name. Steps and grades use that name for the course's test.
+#[test]
+fn a_failing_copy_does_not_stand_for_the_courses_test() {
+    let place = tree(&FAILS_MINE.replace("mine_2A", "own_tests::a_2A"));
+    let root = place.path();
+    let tests = suite("raft", &["lab::a_2A", "lab::b_2B"]);
+    let with_copy = tests.replace("\"lab::b_2B\"]", "\"lab::b_2B\", \"own_tests::a_2A\"]");
+    put(root, "raft/tests/suite.rs", &(with_copy + "mod own_tests;\n"));
+    put(root, "raft/tests/own_tests.rs", "#[test]\nfn a_2A() {}\n");
+    let run_copy = || output(root, "run own_tests::a_2A --no-simplify", 1);
+    assert_says(&run_copy(), &["FAILED  own_tests::a_2A"]);
+    assert_says(&output(root, "watch --once", 0), &["done    2A", "all steps are done"]);
+    run_copy();
+    assert_says(&output(root, "status", 0), &["All steps of all labs are done."]);
+    output(root, "replay a_2A 1", 0);
+    assert_says(&output(root, "replay own_tests::a_2A 1", 1), &["my check fails"]);
+}

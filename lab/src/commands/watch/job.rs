@@ -22,7 +22,7 @@ use crate::engine::recorded_run::{Recorded, Recording, with_counterexample};
 use crate::engine::self_test;
 use crate::engine::suite::Suite;
 use crate::engine::time::Time;
-use crate::engine::workspace::{Selection, Test, short_name};
+use crate::engine::workspace::{Selection, Test, is_named_by_course};
 use crate::engine::{Engine, Over, Plan, Unit, fresh_seed, usual_seeds};
 use crate::grading::preview::Preview;
 use crate::outcome::run::{FinishedRun, RunResult};
@@ -326,7 +326,8 @@ impl Work {
         let package = lab.package();
         let Some(suite) = self.suite(package)? else { return Ok(false) };
         let all = suite.of(lab);
-        let full = names.iter().flat_map(|name| all.iter().filter(move |it| short_name(it) == name));
+        let full =
+            names.iter().flat_map(|name| all.iter().filter(move |test| is_named_by_course(test, name)));
         let tests = Vec::from_iter(full.map(|name| Test { name: (*name).to_owned(), lab, suite: 0 }));
         if !names.iter().all(|name| tests.iter().any(|test| test.short_name() == name)) {
             return Err(io::Error::other(format!(
