@@ -1,11 +1,12 @@
 //! Controls single messages by their sender and receiver. Their content is not read, because the student defines it.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use labrpc::{Fate, Kind, MessageId, MessageRules, Priority};
+use labrpc::{Fate, Kind, MessageId, MessageRules, Notice, Priority};
 use labrunner::events::Endpoint;
 use labrunner::{Node, Run, no_preempt, rules};
 use parking_lot::Mutex;
@@ -128,6 +129,28 @@ impl MessageControl {
     /// Sets the fate of all messages of this kind from now on.
     pub fn all(&self, kind: Kind, from: End, to: End, fate: Fate) {
         self.add("each", (kind, from, to), fate, || true);
+    }
+
+    /// Ends all rules, and then drops each server's first reply to each method. The caller learns of the first loss by
+    /// `notice`, and of the others at once, so that it does not wait for a timeout at every server.
+    pub(crate) fn lose_first_replies(&self, to: End, notice: Notice) {
+        self.calm();
+        let lost = Mutex::new(BTreeSet::new());
+        self.rules.add(
+            Priority::Normal,
+            format!("drop the first reply of each server to {to}"),
+            move |message| {
+                if message.kind != Kind::Reply || !to.includes(Endpoint::of(message.to)) {
+                    return None;
+                }
+                no_preempt(|| {
+                    let mut lost = lost.lock();
+                    let notice = if lost.is_empty() { notice } else { Notice::AtOnce };
+                    lost.insert((Endpoint::of(message.from), message.method.method))
+                        .then_some(Fate::Drop(notice))
+                })
+            },
+        );
     }
 
     /// Ends all rules. Held messages stay held.

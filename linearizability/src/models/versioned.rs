@@ -48,7 +48,7 @@ pub enum PutError {
     NoKey,
     /// The key has another version.
     Version,
-    /// Either the put took effect before it returned, or the key has another version.
+    /// Either the put took effect before it returned, or the key has another version or is missing.
     Maybe,
     /// The client refused the put, which had no effect.
     TooLarge,
@@ -94,9 +94,7 @@ impl Model for VersionedStore {
         next.extend(match output {
             None => Some(after),
             Some(VersionedOutput::Put(Err(PutError::TooLarge))) => Some(entry),
-            Some(VersionedOutput::Put(Err(PutError::Maybe))) => {
-                (result != Err(PutError::NoKey)).then_some(after)
-            }
+            Some(VersionedOutput::Put(Err(PutError::Maybe))) => Some(after),
             Some(answer) => (*answer == VersionedOutput::Put(result)).then_some(after),
         });
     }
@@ -180,7 +178,7 @@ mod tests {
     #[test]
     fn right_answers_are_linearizable() {
         let verdict = verdict(&[
-            &[get(None), put("x", 1, Err(NoKey)), put("x", 0, Err(TooLarge))],
+            &[get(None), put("x", 1, Err(NoKey)), put("x", 1, Err(Maybe)), put("x", 0, Err(TooLarge))],
             &[put("a", 0, Err(Maybe)), put("b", 0, Err(Maybe)), put("c", 0, Err(Version))],
             &[get(Some(("b", 1))), put("d", 1, Ok(())), put("e", 7, Err(Version))],
             &[get(Some(("d", 2)))],
@@ -198,7 +196,6 @@ mod tests {
             ("a refusal at the right version", created(), put("b", 1, Err(Version))),
             ("NoKey for an existing key", created(), put("b", 5, Err(NoKey))),
             ("Version for a missing key", get(None), put("b", 5, Err(Version))),
-            ("Maybe for a missing key", get(None), put("b", 5, Err(Maybe))),
             ("Maybe without an effect or a rival", put("a", 0, Err(Maybe)), get(None)),
             ("a refused put with an effect", put("a", 0, Err(TooLarge)), get(Some(("a", 1)))),
         ] {

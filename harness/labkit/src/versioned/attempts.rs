@@ -1,30 +1,35 @@
-//! [`Attempts`]: checks that a put returns `Maybe` only after an uncertain attempt, and `Version` only without one.
+//! [`Attempts`]: the requests of a put, which decide whether its clerk has a reason to return `Maybe`.
 //!
-//! The messages are the student's own, so the check sees only which requests were sent and answered. It cannot
-//! tell whether an answer such as "wrong leader" has left the put uncertain. The history shows that mistake:
-//! a put that returned `Version` has taken effect.
+//! The messages are the student's own, so the check sees only which requests were sent, delivered and answered. It
+//! never demands `Maybe`: a server may remember the result of a put, and tell it to a clerk that asks again. A definite
+//! result that is false shows in the history.
 
 use std::collections::BTreeMap;
 
-use labrpc::{CallId, Event, Kind, Method, Observer, Step};
+use labrpc::{CallId, Event, Kind, Observer, Step};
 use labrunner::events::Endpoint;
 use labrunner::observe;
 use parking_lot::Mutex;
 
 use super::PutError;
 
-/// The requests of each clerk's current put.
+/// The requests of the puts that are being watched.
 #[derive(Default)]
 pub(super) struct Attempts {
     /// By clerk. Only observers lock this field.
-    of_puts: Mutex<BTreeMap<usize, Vec<(CallId, Attempt)>>>,
+    of_puts: Mutex<BTreeMap<usize, Vec<Attempt>>>,
 }
 
-#[derive(Clone, Copy)]
+/// One request of a put.
 struct Attempt {
-    method: &'static Method,
-    to: Endpoint,
-    answered: bool,
+    call: CallId,
+    server: Endpoint,
+    is_delivered: bool,
+    /// The reply arrived before the clerk sent its next request.
+    is_answered: bool,
+    /// The server called another machine before the reply arrived. A follower refuses a put without that, and a leader
+    /// that replicates it does not.
+    is_passed_on: bool,
 }
 
 impl Attempts {
@@ -33,61 +38,72 @@ impl Attempts {
         observe(|| drop(self.of_puts.lock().insert(clerk, Vec::new())));
     }
 
-    /// Ends the clerk's put. Returns a violation if its result does not fit its requests.
-    pub(super) fn end(&self, clerk: usize, result: Result<(), PutError>) -> Option<String> {
-        observe(|| {
-            let calls = self.of_puts.lock().remove(&clerk)?;
-            violation(&Vec::from_iter(calls.into_iter().map(|(_, attempt)| attempt)), result)
-        })
+    /// Ends the clerk's put, whose true result is `truth`. If the clerk has no reason to return `Maybe`, says why not.
+    pub(super) fn end(&self, clerk: usize, truth: Result<(), PutError>) -> Option<&'static str> {
+        observe(|| why_certain(&self.of_puts.lock().remove(&clerk)?, truth))
     }
 }
 
 impl Observer for Attempts {
     fn observe(&self, event: &Event<'_>) {
-        let envelope = &event.envelope;
-        let clerk = match (envelope.kind, event.step) {
-            (Kind::Request, Step::Sent) => envelope.from,
-            (Kind::Reply, Step::Delivered) => envelope.to,
-            _ => return,
-        };
-        let Some(clerk) = Endpoint::of(clerk).clerk() else { return };
         observe(|| {
-            let mut of_puts = self.of_puts.lock();
-            let Some(calls) = of_puts.get_mut(&clerk) else { return };
-            if envelope.kind == Kind::Request {
-                let attempt =
-                    Attempt { method: envelope.method, to: Endpoint::of(envelope.to), answered: false };
-                calls.push((envelope.call, attempt));
-            } else if let Some((_, attempt)) = calls.iter_mut().rfind(|(call, _)| *call == envelope.call) {
-                attempt.answered = true;
+            for (&clerk, attempts) in self.of_puts.lock().iter_mut() {
+                record(attempts, Endpoint::Clerk(clerk), event);
             }
         });
     }
 }
 
-/// The last request is the one that decided the put. Requests of other kinds, such as queries for a
-/// configuration, are no attempts.
-fn violation(requests: &[Attempt], result: Result<(), PutError>) -> Option<String> {
-    let last = requests.last().map(|request| request.method);
-    let mut to_service =
-        requests.iter().filter(|it| last.is_some_and(|last| it.method.service == last.service));
-    match result {
-        Err(PutError::Maybe) if to_service.clone().count() < 2 => Some(
-            "returned `Maybe`, although the clerk did not repeat its request: the answer to a first request is \
-             certain, and a server never answers `Maybe`"
-                .to_owned(),
-        ),
-        Err(PutError::Version) => {
-            let is_lost = |it: &&Attempt| !it.answered && last.is_some_and(|last| it.method.method == last.method);
-            to_service.find(is_lost).map(|lost| {
-                format!(
-                    "returned `Version`, although an earlier request to {} got no answer. That request may have \
-                     been executed, so the clerk must return `Maybe`",
-                    lost.to
-                )
-            })
+fn record(attempts: &mut Vec<Attempt>, clerk: Endpoint, Event { envelope, step }: &Event<'_>) {
+    let (call, sender) = (envelope.call, Endpoint::of(envelope.from));
+    match (envelope.kind, step) {
+        (Kind::Request, Step::Sent) if sender == clerk => {
+            let server = Endpoint::of(envelope.to);
+            attempts.push(Attempt {
+                call,
+                server,
+                is_delivered: false,
+                is_answered: false,
+                is_passed_on: false,
+            });
         }
-        _ => None,
+        (Kind::Request, Step::Sent) => {
+            for attempt in attempts.iter_mut().filter(|attempt| attempt.server == sender) {
+                attempt.is_passed_on |= attempt.is_delivered && !attempt.is_answered;
+            }
+        }
+        (Kind::Request, Step::Delivered) => {
+            if let Some(attempt) = attempts.iter_mut().find(|attempt| attempt.call == call) {
+                attempt.is_delivered = true;
+            }
+        }
+        (Kind::Reply, Step::Delivered) => {
+            if let Some(last) = attempts.last_mut().filter(|last| last.call == call) {
+                last.is_answered = true;
+            }
+        }
+        _ => {}
+    }
+}
+
+/// Why a clerk that has made these attempts must return `truth`. `None` if it may also return `Maybe`.
+fn why_certain(attempts: &[Attempt], truth: Result<(), PutError>) -> Option<&'static str> {
+    let Some((last, earlier)) = attempts.split_last() else { return Some("the clerk sent no request") };
+    match truth {
+        Ok(()) => {
+            let may_have_succeeded =
+                |attempt: &Attempt| attempt.is_delivered && (!attempt.is_answered || attempt.is_passed_on);
+            match (earlier.iter().any(may_have_succeeded), last.is_answered) {
+                (true, _) => None,
+                (false, true) => Some("its last request was answered, and no earlier one was executed"),
+                (false, false) => Some("the clerk did not repeat its last request, which got no reply"),
+            }
+        }
+        // The clerk cannot tell a lost request from a lost reply, nor a follower from a leader that was just deposed.
+        Err(PutError::Version) => earlier.is_empty().then_some("the clerk sent only one request"),
+        Err(PutError::NoKey) => Some("the key is missing, so no request can have written it"),
+        Err(PutError::TooLarge) => Some("no server stores such a put"),
+        Err(PutError::Maybe) => None,
     }
 }
 
@@ -95,27 +111,39 @@ fn violation(requests: &[Attempt], result: Result<(), PutError>) -> Option<Strin
 mod tests {
     use super::*;
 
-    static PUT: Method = Method::new::<(), ()>("store", "put");
-    static QUERY: Method = Method::new::<(), ()>("configurations", "put");
+    const LOST_REQUEST: Attempt = Attempt {
+        call: CallId(0),
+        server: Endpoint::Server(0),
+        is_delivered: false,
+        is_answered: false,
+        is_passed_on: false,
+    };
+    const LOST_REPLY: Attempt = Attempt { is_delivered: true, ..LOST_REQUEST };
+    const BY_FOLLOWER: Attempt = Attempt { is_answered: true, ..LOST_REPLY };
+    const BY_LEADER: Attempt = Attempt { is_passed_on: true, ..BY_FOLLOWER };
 
-    fn objects(requests: &[(&'static Method, bool)], error: PutError) -> bool {
-        let attempt = |&(method, answered)| Attempt { method, to: Endpoint::Server(0), answered };
-        violation(&Vec::from_iter(requests.iter().map(attempt)), Err(error)).is_some()
+    fn allows_maybe(attempts: &[Attempt], truth: Result<(), PutError>) -> bool {
+        why_certain(attempts, truth).is_none()
     }
 
     #[test]
-    fn maybe_needs_a_repeated_request() {
-        assert!(objects(&[], PutError::Maybe));
-        assert!(objects(&[(&PUT, true)], PutError::Maybe));
-        assert!(objects(&[(&QUERY, false), (&QUERY, true), (&PUT, true)], PutError::Maybe));
-        assert!(!objects(&[(&PUT, false), (&PUT, true)], PutError::Maybe));
-        assert!(!objects(&[(&PUT, true), (&PUT, true)], PutError::Maybe), "after a wrong leader");
+    fn a_success_is_uncertain_only_if_an_earlier_request_may_have_been_executed() {
+        assert!(allows_maybe(&[LOST_REPLY, BY_FOLLOWER, BY_LEADER], Ok(())));
+        assert!(allows_maybe(&[BY_LEADER, BY_LEADER], Ok(())), "the first leader was deposed");
+        assert!(!allows_maybe(&[LOST_REQUEST, BY_FOLLOWER, BY_LEADER], Ok(())));
+        assert!(!allows_maybe(&[LOST_REPLY], Ok(())), "a clerk never gives up");
+        assert!(!allows_maybe(&[], Ok(())));
     }
 
     #[test]
-    fn version_needs_an_answer_to_every_attempt() {
-        assert!(objects(&[(&PUT, false), (&QUERY, true), (&PUT, true)], PutError::Version));
-        assert!(!objects(&[(&QUERY, false), (&QUERY, true), (&PUT, true)], PutError::Version));
-        assert!(!objects(&[(&PUT, false), (&PUT, true)], PutError::NoKey), "no copy can have succeeded");
+    fn a_wrong_version_is_uncertain_after_any_earlier_request() {
+        assert!(allows_maybe(&[LOST_REQUEST, BY_LEADER], Err(PutError::Version)));
+        assert!(allows_maybe(&[BY_FOLLOWER, BY_LEADER], Err(PutError::Version)));
+        assert!(!allows_maybe(&[BY_LEADER], Err(PutError::Version)));
+    }
+
+    #[test]
+    fn a_missing_key_is_never_uncertain() {
+        assert!(!allows_maybe(&[LOST_REPLY, BY_LEADER], Err(PutError::NoKey)));
     }
 }

@@ -33,7 +33,7 @@ impl Deref for TestClerks {
 }
 
 impl TestClerks {
-    /// Supervises clerks from now on, as [`Clerks::new`] does, and checks when their puts return `Maybe`.
+    /// Supervises clerks from now on, as [`Clerks::new`] does, and watches the requests of their puts.
     pub fn new<N: Node>(testbed: &Testbed<N>, name: TestName) -> TestClerks {
         let attempts = Arc::new(Attempts::default());
         testbed.network().observe(attempts.clone());
@@ -101,17 +101,12 @@ impl TestClerk {
         self.get(key).map_or(0, |(_, version)| version)
     }
 
-    /// Writes a key if it has this version. Fails on `Maybe` where `Version` is required, and the other way round.
+    /// Writes a key if it has this version, and leaves it to the history to check the result.
     #[track_caller]
     pub fn put(&mut self, key: &str, value: &str, version: u64) -> Result<(), PutError> {
-        let input = put(key, value, version);
-        self.all.attempts.begin(self.number());
-        let VersionedOutput::Put(result) = self.execute(&input) else {
+        let VersionedOutput::Put(result) = self.execute(&put(key, value, version)) else {
             unreachable!("a store answers a put with a result")
         };
-        if let Some(violation) = self.all.attempts.end(self.number(), result) {
-            self.run().fail(format!("{} {violation}", self.describe(&input)));
-        }
         result
     }
 
@@ -135,6 +130,9 @@ impl TestClerk {
     }
 
     /// Fails unless a put has the `expected` result. `why` gives the reason for that result.
+    ///
+    /// Pass the true result, such as `Ok` for a put whose reply is lost. `Maybe` then passes too, if the requests that
+    /// the clerk has sent leave it in doubt. An `expected` of `Maybe` fails a clerk that has learnt the true result.
     #[track_caller]
     pub fn check_put(
         &mut self,
@@ -144,15 +142,22 @@ impl TestClerk {
         expected: Result<(), PutError>,
         why: &str,
     ) {
+        self.all.attempts.begin(self.number());
         let result = self.put(key, value, version);
-        if result != expected {
-            self.fail(
-                &put(key, value, version),
-                VersionedOutput::Put(result),
-                &VersionedOutput::Put(expected),
-                why,
-            );
+        let why_certain = self.all.attempts.end(self.number(), expected);
+        if result == expected {
+            return;
         }
+        let (rule, why) = match (result, why_certain) {
+            (Err(PutError::Maybe), None) => return,
+            (Err(PutError::Maybe), Some(why_certain)) => (Some(&rules::UNCERTAIN_PUT), why_certain),
+            // The result may be true, and only the history can tell.
+            _ if expected == Err(PutError::Maybe) => (None, why),
+            _ => (Some(&rules::LINEARIZABLE), why),
+        };
+        let [result, expected] = [result, expected].map(VersionedOutput::Put);
+        let put = self.describe(&put(key, value, version));
+        self.run().fail_under(rule, format!("{put} returned {result}, expected {expected}: {why}"));
     }
 
     /// Fails unless `key` has this value and this version.

@@ -1,7 +1,7 @@
 //! The tests of one clerk that a store with versions must pass, on one server or on several.
 //!
-//! They need a reliable network, and most an empty store. Each begins with a get, so that the clerk has found the
-//! leader.
+//! They need a reliable network, and most an empty store. Each begins with a get, so that there is a leader. They do
+//! not rely on the clerk to ask that leader first.
 
 use labrpc::{Fate, Kind, Notice, Priority};
 use labrunner::Node;
@@ -44,37 +44,37 @@ pub fn limits(clerk: &mut TestClerk, max_key: usize, max_value: usize) {
     clerk.check_missing(&format!("{key}k"));
 }
 
-/// The first request of each operation is lost. The clerk cannot know that it had no effect.
+/// The first request of each operation is lost. A put that then succeeds is certain, and one that is refused need not be.
 pub fn lost_requests(clerk: &mut TestClerk, control: &MessageControl) {
     let from = clerk.end();
     let lose = |notice| control.next(Kind::Request, from, End::AnyServer, Fate::Drop(notice));
     clerk.check_missing("k");
     for (version, notice) in [(0, Notice::AtOnce), (1, Notice::ByTimeout)] {
         lose(notice);
-        clerk.check_put("k", "new", version, Ok(()), "the repeated request succeeded, which leaves no doubt");
+        clerk.check_put("k", "new", version, Ok(()), "the key had this version, and no other clerk wrote it");
+        let why = "an earlier put has replaced this version";
         lose(notice);
-        let why = "the clerk cannot know that its first request was lost before it arrived";
-        clerk.check_put("k", "old", version, Err(PutError::Maybe), why);
-        clerk.check_put("k", "old", version, Err(PutError::Version), "no request of this put was lost");
+        clerk.check_put("k", "old", version, Err(PutError::Version), why);
+        clerk.check_put("k", "old", version, Err(PutError::Version), why);
         lose(notice);
-        clerk.check_put("other", "x", 1, Err(PutError::NoKey), "no request can have written a missing key");
+        clerk.check_put("other", "x", 1, Err(PutError::NoKey), "only version 0 creates a key");
         lose(notice);
         clerk.check("k", "new", version + 1);
     }
 }
 
-/// The first reply to each operation is lost. A put takes effect once, and the clerk cannot know it.
+/// In each operation, the first reply of each server is lost, and so that of the server that executes it. A put takes
+/// effect once, and returns `Ok` or `Maybe`.
 pub fn lost_replies(clerk: &mut TestClerk, control: &MessageControl) {
     let to = clerk.end();
-    let lose = |notice| control.next(Kind::Reply, End::AnyServer, to, Fate::Drop(notice));
     clerk.check_missing("k");
     for (version, notice) in [(0, Notice::AtOnce), (1, Notice::ByTimeout)] {
-        lose(notice);
-        let why = "the first request raised the version, so the repeated one was refused";
-        clerk.check_put("k", "v", version, Err(PutError::Maybe), why);
-        lose(notice);
+        control.lose_first_replies(to, notice);
+        clerk.write("k", "v", version);
+        control.lose_first_replies(to, notice);
         clerk.check("k", "v", version + 1);
     }
+    control.calm();
 }
 
 /// A leader is deposed after it has passed a put of `key` on, and answers that it does not lead. The next leader commits
