@@ -148,8 +148,8 @@ CHECKED {
         "a request that a clerk repeats is executed only once";
     safety ANSWER_AFTER_COMMIT "answer-after-commit", "section 5.3; figure 2, rules for leaders":
         "an operation returns only with the result of its own command, after that was committed and applied";
-    safety UNCERTAIN_PUT "uncertain-put", "the contract of the store with versions":
-        "a put that is refused returns `Maybe` if an earlier attempt may have been executed";
+    progress UNCERTAIN_PUT "uncertain-put", "the contract of the store with versions":
+        "a put returns `Maybe` only if its clerk cannot know whether it has taken effect";
     progress CLERKS_ANSWERED "clerks-are-answered", "section 8":
         "an operation returns soon if its clerk can reach a working service";
     safety SAME_CONFIGURATION "same-configuration", "the contract of the sharded store":
@@ -177,6 +177,14 @@ CHECKED {
 /// Whether this is a safety rule, which says what must never happen. The other rules say what must happen in time.
 pub fn is_of_safety(rule: &Rule) -> bool {
     rule.kind == Kind::Safety
+}
+
+/// Internal: may change in any release.
+///
+/// Whether a result or a message breaks this rule, and not a wait that is too long.
+#[doc(hidden)]
+pub fn is_of_results(rule: &Rule) -> bool {
+    is_of_safety(rule) || rule == &UNCERTAIN_PUT
 }
 
 /// Whether a run can continue after this rule was broken, when it is scored by rule. This holds for the rules that the

@@ -64,7 +64,8 @@ impl CapPolicy {
             return Err("`cap.rules` is empty: name a rule, or leave it out for all rules of safety".into());
         }
         for name in self.rules.iter().flatten() {
-            if !rules::is_of_safety(known_rule(name)?) {
+            // Policies may name `uncertain-put`, which earlier releases counted among the rules of safety.
+            if !rules::is_of_results(known_rule(name)?) {
                 return Err(format!("`cap.rules` has {name}, which is a rule of progress and not of safety"));
             }
         }

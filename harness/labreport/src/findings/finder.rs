@@ -111,7 +111,7 @@ impl When {
             When::Waiting => broken.map_or(!is_of_thread, |rule| OF_TIME.contains(&rule)),
             When::NoProgress => case.lacks_progress(),
             When::Rule(rule) => broken == Some(rule),
-            When::WrongResult => !case.lacks_progress() || broken.is_none_or(rules::is_of_safety),
+            When::WrongResult => !case.lacks_progress() || broken.is_none_or(rules::is_of_results),
             When::Thread => broken.is_none() && is_of_thread,
         }
     }

@@ -32,12 +32,12 @@ impl Topic {
         let mut suspected: Vec<_> =
             all.iter().filter(|operation| violation.core.contains(&operation.asked.number)).collect();
         if suspected.is_empty() && failure.server.is_none() {
-            let is_safety = violation.rule.map(rules::is_of_safety);
+            let is_of_result = violation.rule.map(rules::is_of_results);
             let checked =
                 all.iter().filter(|it| it.returned.is_some_and(|end| end.at + AT_ONCE >= failure.at));
             let checked = checked.max_by_key(|it| it.returned.map(|end| end.number));
             let hanging = all.iter().find(|it| it.returned.is_none() && it.asked.at + HANGS <= failure.at);
-            suspected.extend(match is_safety {
+            suspected.extend(match is_of_result {
                 Some(true) => checked,
                 Some(false) => hanging,
                 None => checked.or(hanging),
