@@ -10,7 +10,7 @@ use labkit::versioned::{self, TestClerk};
 use labkit::{Endpoint, Pending, Watchdog};
 use labtest::events::Suspect;
 use labtest::{Task, no_preempt, rules};
-use parking_lot::Mutex;
+use parking_lot::{FairMutex, Mutex};
 use rand::RngExt;
 use rand::rngs::StdRng;
 
@@ -46,11 +46,12 @@ pub(crate) enum Answers {
     OftenMaybe,
 }
 
-/// A clerk as the store of locks. Only one thread uses it.
+/// A clerk as the store of locks. The threads that share it take turns.
 pub(crate) struct LockClerk {
     number: usize,
     answers: Answers,
-    state: Mutex<(TestClerk, StdRng)>,
+    /// It is locked during each operation. It is fair, so that a handle that never pauses cannot starve the others.
+    state: FairMutex<(TestClerk, StdRng)>,
     /// Number of its puts that may have taken effect.
     writes: AtomicU64,
     /// The key of its last put.
@@ -87,7 +88,7 @@ impl Locks {
         Arc::new(LockClerk {
             number,
             answers,
-            state: Mutex::new((clerk, random)),
+            state: FairMutex::new((clerk, random)),
             writes: AtomicU64::new(0),
             last_key: Mutex::default(),
             had_maybe: self.had_maybe.clone(),
