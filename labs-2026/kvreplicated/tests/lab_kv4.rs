@@ -45,7 +45,7 @@ fn concurrent_KV4() {
     kv_test(5, Net::Reliable, NO_SNAPSHOTS, |cfg| Load::of(5).run(cfg));
 }
 
-/// A repeated put that succeeds is certain. One that is refused is not.
+/// A repeated put that succeeds is certain. One that is refused need not be.
 #[test]
 fn lost_requests_KV4() {
     kv_test(3, Net::Near, NO_SNAPSHOTS, |cfg| {
@@ -53,7 +53,7 @@ fn lost_requests_KV4() {
     });
 }
 
-/// A put whose reply is lost takes effect once, and returns `Maybe`.
+/// A put whose reply is lost takes effect once, and does not return `Version`.
 #[test]
 fn lost_replies_KV4() {
     kv_test(3, Net::Near, NO_SNAPSHOTS, |cfg| {

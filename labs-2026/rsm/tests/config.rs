@@ -2,6 +2,7 @@
 
 mod counter;
 pub(crate) mod limits;
+mod mit;
 mod probe;
 mod submit;
 
@@ -13,7 +14,7 @@ pub(crate) use labkit::{ELECTION, NO_SNAPSHOTS};
 use labkit::{Net, Setup, Testbed, raft_decoder};
 use labnode::State;
 use labtest::events::Suspect;
-use labtest::{Node, NodeContext, Run, TestName, Violation, rules, servers};
+use labtest::{Limit, Node, NodeContext, Run, TestName, Violation, rules, servers};
 use raft::{Raft, RaftClient, RaftService};
 use rsm::Rsm;
 
@@ -139,7 +140,12 @@ impl Config {
     /// Fails unless every server soon has the newest count. All must be connected.
     #[track_caller]
     pub(crate) fn check_copies(&self) {
-        let demand = self.demand(CATCH_UP);
+        self.check_copies_within(CATCH_UP, &|| self.increment(&ALL, 1));
+    }
+
+    #[track_caller]
+    fn check_copies_within(&self, limit: Limit, increment: &dyn Fn()) {
+        let demand = self.demand(limit);
         loop {
             self.wait_until(ELECTION, || self.ledger.straggler().is_none().then_some(()));
             let Some((server, straggler)) = self.ledger.straggler() else { return demand.met() };
@@ -150,7 +156,7 @@ impl Config {
                 Violation::new(format!("{straggler}: {advice}")).server(server)
             });
             // A new leader commits nothing before it has an entry of its own term.
-            self.increment(&ALL, 1);
+            increment();
         }
     }
 }

@@ -2,6 +2,8 @@
 //!
 //! The counter checks in every test that all servers apply the same operations in the same order, each once, also
 //! after a restart. The harness checks that each reply belongs to its own operation.
+//!
+//! The counterparts of MIT's tests use the steps whose names begin with `mit_`, which demand no more than MIT's.
 
 use std::time::Duration;
 
@@ -20,8 +22,8 @@ const MAX_RAFT_STATE: usize = 1000;
 fn basic_RSM4() {
     rsm_test(NO_SNAPSHOTS, |cfg| {
         for _ in 0..10 {
-            cfg.increment(&ALL, 1);
-            cfg.check_copies();
+            cfg.mit_increment(&ALL, 1);
+            cfg.mit_check_copies();
         }
     });
 }
@@ -56,9 +58,8 @@ fn refusals_RSM4() {
 #[test]
 fn concurrent_RSM4() {
     rsm_test(NO_SNAPSHOTS, |cfg| {
-        cfg.increment(&ALL, 1);
-        submit_together(cfg, 50);
-        cfg.check_copies();
+        cfg.mit_increment_at_once(&ALL, 50);
+        cfg.mit_check_copies();
     });
 }
 
@@ -88,14 +89,14 @@ fn submit_together(cfg: &Config, calls: usize) {
 #[test]
 fn leader_failure_RSM4() {
     rsm_test(NO_SNAPSHOTS, |cfg| {
-        cfg.increment(&ALL, 1);
-        cfg.check_copies();
+        cfg.mit_increment(&ALL, 1);
+        cfg.mit_check_copies();
         cfg.phase("the leader is cut off");
         let others = cfg.cut_off(cfg.leader());
-        cfg.increment(&others, 2);
+        cfg.mit_increment(&others, 1);
         cfg.phase("it returns");
         cfg.connect_all();
-        cfg.check_copies();
+        cfg.mit_check_copies();
     });
 }
 
@@ -103,9 +104,14 @@ fn leader_failure_RSM4() {
 #[test]
 fn leader_partition_RSM4() {
     rsm_test(NO_SNAPSHOTS, |cfg| {
+        cfg.mit_increment(&ALL, 1);
+        cfg.mit_check_copies();
         let (submits, others) = submit_to_a_cut_off_leader(cfg, 100);
-        cfg.increment(&others, 10);
+        cfg.mit_increment(&others, 10);
+        // MIT's test waits here too, so a call that ends by a timeout of 2 s passes.
+        cfg.sleep(Duration::from_secs(1));
         check_all_fail_after_healing(cfg, &submits);
+        cfg.mit_check_copies();
     });
 }
 
@@ -113,6 +119,7 @@ fn leader_partition_RSM4() {
 #[test]
 fn idle_successor_RSM4() {
     rsm_test(NO_SNAPSHOTS, |cfg| {
+        cfg.increment(&ALL, 1);
         let (submits, others) = submit_to_a_cut_off_leader(cfg, 3);
         cfg.leader_among(&others);
         cfg.phase("the old leader returns, and nobody submits anything");
@@ -129,7 +136,6 @@ fn why_deposed() -> String {
 
 /// Returns the calls, and the other two servers.
 fn submit_to_a_cut_off_leader(cfg: &Config, calls: usize) -> (Vec<Submit<'_>>, [usize; 2]) {
-    cfg.increment(&ALL, 1);
     cfg.phase(format!("the leader is cut off, and gets {calls} operations"));
     let leader = cfg.leader();
     let others = cfg.cut_off(leader);
@@ -144,22 +150,21 @@ fn check_all_fail_after_healing(cfg: &Config, submits: &[Submit<'_>]) {
     cfg.connect_all();
     let (demand, why) = (cfg.demand(REFUSAL), why_deposed());
     submits.iter().for_each(|submit| submit.check_error(SubmitError::WrongLeader, &demand, &why));
-    cfg.check_copies();
 }
 
 /// After a restart, the log brings every counter back to where it was.
 #[test]
 fn restart_replay_RSM4() {
     rsm_test(NO_SNAPSHOTS, |cfg| {
-        cfg.increment(&ALL, 100);
+        cfg.mit_increment(&ALL, 100);
         cfg.restart_all();
-        cfg.increment(&ALL, 1);
-        cfg.check_copies();
+        cfg.mit_increment(&ALL, 1);
+        cfg.mit_check_copies();
     });
 }
 
 /// A server leads in two of its lives. It must not take an old command for the one that it has just submitted.
-/// At the end, `kill` must end all threads.
+/// At the end, `kill` must end all waiting calls and all threads.
 #[test]
 fn restart_often_RSM4() {
     rsm_test(NO_SNAPSHOTS, |cfg| {
@@ -168,31 +173,10 @@ fn restart_often_RSM4() {
             cfg.increment(&ALL, 2);
             cfg.restart_all();
         }
-        cfg.increment(&ALL, 2);
+        cfg.increment(&ALL, 3);
         kill_while_calls_wait(cfg);
         cfg.sleep(THREADS_END.duration());
         cfg.check_killed_threads_ended();
-    });
-}
-
-/// `kill` ends all waiting calls.
-#[test]
-fn shutdown_RSM4() {
-    rsm_test(NO_SNAPSHOTS, |cfg| {
-        kill_while_calls_wait(cfg);
-    });
-}
-
-/// The servers continue after a restart, and after they were killed with calls waiting.
-#[test]
-fn restart_submit_RSM4() {
-    rsm_test(NO_SNAPSHOTS, |cfg| {
-        cfg.increment(&ALL, 100);
-        cfg.restart_all();
-        kill_while_calls_wait(cfg);
-        cfg.restart_all();
-        cfg.increment(&ALL, 1);
-        cfg.check_copies();
     });
 }
 
@@ -206,12 +190,35 @@ fn kill_while_calls_wait(cfg: &Config) {
     }
 }
 
+/// No call outlasts `kill`.
+#[test]
+fn shutdown_RSM4() {
+    rsm_test(NO_SNAPSHOTS, |cfg| {
+        cfg.mit_increment(&ALL, 1);
+        cfg.mit_shut_down();
+    });
+}
+
+/// The servers continue after a restart, and after they were killed soon after many calls.
+#[test]
+fn restart_submit_RSM4() {
+    rsm_test(NO_SNAPSHOTS, |cfg| {
+        cfg.mit_increment(&ALL, 100);
+        cfg.restart_all();
+        cfg.mit_increment(&ALL, 1);
+        cfg.mit_shut_down();
+        cfg.restart_all();
+        cfg.mit_increment(&ALL, 1);
+        cfg.mit_check_copies();
+    });
+}
+
 /// Snapshots keep the log short, and the servers continue from them after a restart.
 #[test]
 fn snapshot_RSM4() {
     rsm_test(Some(MAX_RAFT_STATE), |cfg| {
-        cfg.increment(&ALL, 100);
-        cfg.check_copies();
+        cfg.mit_increment(&ALL, 100);
+        cfg.mit_check_copies();
         let limit = IDLE_STATE.times(MAX_RAFT_STATE as u64);
         for server in ALL {
             let size = || cfg.cluster().disk(server).state_size() as u64;
@@ -226,8 +233,8 @@ fn snapshot_RSM4() {
             });
         }
         cfg.restart_all();
-        cfg.increment(&ALL, 1);
-        cfg.check_copies();
+        cfg.mit_increment(&ALL, 1);
+        cfg.mit_check_copies();
     });
 }
 
@@ -235,11 +242,13 @@ fn snapshot_RSM4() {
 #[test]
 fn snapshot_from_the_leader_RSM4() {
     rsm_test(Some(MAX_RAFT_STATE), |cfg| {
+        cfg.increment(&ALL, 1);
         let (submits, others) = submit_to_a_cut_off_leader(cfg, 3);
         cfg.increment(&others, 200);
         let have_snapshots = || others.iter().all(|&server| cfg.snapshot_size(server) > 0).then_some(());
         let _ = cfg.prepare(ELECTION, "the majority made no snapshots", have_snapshots);
         check_all_fail_after_healing(cfg, &submits);
+        cfg.check_copies();
         cfg.increment(&ALL, 1);
         cfg.check_copies();
     });

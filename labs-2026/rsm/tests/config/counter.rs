@@ -69,6 +69,11 @@ impl Ledger {
         self.with(|entries| entries.applied.len())
     }
 
+    /// Whether any server has applied the operation with this number.
+    pub(super) fn is_applied(&self, number: u64) -> bool {
+        self.with(|entries| entries.applied.contains(&number))
+    }
+
     /// The record for the grader's [`review`].
     pub(super) fn evidence(&self) -> Vec<u8> {
         self.with(|entries| labcodec::encode(&entries.steps).unwrap_or_default())

@@ -32,6 +32,16 @@ pub(crate) const CATCH_UP: Limit = Limit::time(
     ],
 );
 
+/// The longest wait of MIT's helpers, which is that for the counters.
+pub(crate) const MIT_WAIT: Limit = Limit::time(
+    "wait in MIT's tests",
+    Duration::from_secs(30),
+    [
+        "in MIT's tests instead: an increment with its election, catching up, or the return of a call after `kill`",
+        "MIT 的测试改用这个限制：一次递增（包括选举）、追上其他服务器，或 `kill` 之后调用返回",
+    ],
+);
+
 /// MIT's limit, for each byte of `max_raft_state`.
 pub(crate) const IDLE_STATE: Limit = Limit::count(
     "idle state",
@@ -45,7 +55,7 @@ pub(crate) const IDLE_STATE: Limit = Limit::count(
 #[allow(dead_code, reason = "the guides are generated from it")]
 pub(crate) const TABLES: &[LimitTable] = &[LimitTable::new(
     "RSM4",
-    &[LEADER, SUBMIT, REFUSAL, CATCH_UP, THREADS_END, RAFT_STATE, IDLE_STATE],
+    &[LEADER, SUBMIT, REFUSAL, CATCH_UP, THREADS_END, MIT_WAIT, RAFT_STATE, IDLE_STATE],
     [
         "It is enough to look for a lost lead every 300 ms. The limits and the safe timeouts of [lab \
          2A](lab-2a.md#limits) hold too.",

@@ -113,10 +113,10 @@ impl Submit<'_> {
     /// Whether a call to the leader of a connected majority succeeds. It may fail only if the server loses the lead.
     #[track_caller]
     pub(crate) fn succeeds(&self) -> bool {
-        let Submit { cfg, server, number, term, .. } = *self;
+        let Submit { cfg, server, number, .. } = *self;
         let why = format!("the server has reached a majority for {SUBMIT}");
         let Err(error) = self.result(&cfg.demand(SUBMIT), &why) else { return true };
-        let is_deposed = term.is_none() || cfg.led_term(server) != term;
+        let is_deposed = !self.still_leads();
         cfg.check(error == SubmitError::WrongLeader && is_deposed, || {
             cfg.suspect(&Suspect::Function("submit"));
             format!(
@@ -130,9 +130,22 @@ impl Submit<'_> {
     /// Whether the call fails within `limit`, although its server still leads the same term.
     pub(crate) fn gives_up_within(&self, limit: Duration) -> bool {
         let result = self.cfg.wait_until(limit, || self.result.get().copied());
-        result.is_some_and(|result| result.is_err())
-            && self.term.is_some()
-            && self.cfg.led_term(self.server) == self.term
+        result.is_some_and(|result| result.is_err()) && self.still_leads()
+    }
+
+    /// For a call that has failed. Fails the run if the operation was applied, and its server has led all along.
+    #[track_caller]
+    pub(super) fn check_not_applied(&self) {
+        let Submit { cfg, server, number, .. } = *self;
+        cfg.check(!(cfg.ledger.is_applied(number) && self.still_leads()), || {
+            cfg.suspect(&Suspect::Function("submit"));
+            format!("`submit` of operation {number} failed, although it was applied and server {server} still leads")
+        });
+    }
+
+    /// Whether the server led at the call, and still leads that term.
+    fn still_leads(&self) -> bool {
+        self.term.is_some() && self.cfg.led_term(self.server) == self.term
     }
 
     /// Fails unless the call returns this error in time, for the reason `why`.
