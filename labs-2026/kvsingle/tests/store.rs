@@ -95,7 +95,8 @@ fn memory_many_clients_KV2() {
         }
         let server = KvClient::new(cfg.other_host("many clerks").remove(0));
         let clerks = Vec::from_iter((0..CLERKS).map(|_| Clerk::new(server.clone())));
-        clerks.iter().for_each(|clerk| _ = clerk.put("missing", "", 1));
+        // The versions differ, because equal requests would look like one clerk that never pauses.
+        clerks.iter().zip(1..).for_each(|(clerk, version)| _ = clerk.put("missing", "", version));
         check_memory(cfg, &server, clerks.iter(), "the server must keep no requests and no old values");
     });
 }
