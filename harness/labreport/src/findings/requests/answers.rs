@@ -162,6 +162,10 @@ fn doubt_ignored(Inquiry { key, .. }: &Inquiry<'_, '_>) -> Option<Finding> {
             let mut copies = operation.attempts.iter().filter(|copy| copy.call() == attempt.call());
             let heard = copies.rfind(|copy| copy.heard.is_some_and(|heard| heard.number < returned));
             match (heard, entry) {
+                // The logs show that it was not executed. The clerk may have known that, from a table of results.
+                (None, None) if requests.logs.is_visible(attempt.server) && key.are_commands_readable() => {
+                    None
+                }
                 (None, None) => Some("got no reply".to_owned()),
                 (None, Some(entry)) => Some(format!("got no reply, and was committed at {}", entry.index)),
                 (Some(copy), Some(entry)) if requests.is_like_a_followers(copy, operation) => {
