@@ -54,6 +54,8 @@ pub(crate) struct LockClerk {
     state: FairMutex<(TestClerk, StdRng)>,
     /// Number of its puts that may have taken effect.
     writes: AtomicU64,
+    /// The key, the value and the next version of its last put, if that returned `Version`.
+    refused: Mutex<Option<(String, (String, u64))>>,
     /// The key of its last put.
     last_key: Mutex<String>,
     had_maybe: Arc<AtomicBool>,
@@ -90,6 +92,7 @@ impl Locks {
             answers,
             state: FairMutex::new((clerk, random)),
             writes: AtomicU64::new(0),
+            refused: Mutex::default(),
             last_key: Mutex::default(),
             had_maybe: self.had_maybe.clone(),
         })
@@ -115,7 +118,13 @@ impl Locks {
 
 impl Store for LockClerk {
     fn get(&self, key: &str) -> Option<(String, u64)> {
-        self.state.lock().0.get(key)
+        let (clerk, _) = &mut *self.state.lock();
+        let entry = clerk.get(key)?;
+        // If a put has taken effect in spite of its `Version`, the clerk is wrong and not the lock. The history shows it.
+        if self.refused.lock().take().is_some_and(|(its_key, written)| its_key == key && written == entry) {
+            self.writes.fetch_add(1, Ordering::SeqCst);
+        }
+        Some(entry)
     }
 
     fn put(&self, key: &str, value: &str, version: u64) -> Result<(), PutError> {
@@ -126,6 +135,9 @@ impl Store for LockClerk {
         if matches!(result, Ok(()) | Err(versioned::PutError::Maybe)) {
             self.writes.fetch_add(1, Ordering::SeqCst);
         }
+        let is_refused = result == Err(versioned::PutError::Version);
+        *self.refused.lock() =
+            is_refused.then(|| (key.to_owned(), (value.to_owned(), version.wrapping_add(1))));
         let answer = match result {
             Ok(()) | Err(versioned::PutError::Version) if doubts => Err(PutError::Maybe),
             Ok(()) => Ok(()),
