@@ -44,7 +44,7 @@ pub fn limits(clerk: &mut TestClerk, max_key: usize, max_value: usize) {
     clerk.check_missing(&format!("{key}k"));
 }
 
-/// The first request of each operation is lost. A put that then succeeds is certain, and one that is refused need not be.
+/// The first request of each operation is lost. A put that then succeeds is certain. A refused one need not be.
 pub fn lost_requests(clerk: &mut TestClerk, control: &MessageControl) {
     let from = clerk.end();
     let lose = |notice| control.next(Kind::Request, from, End::AnyServer, Fate::Drop(notice));

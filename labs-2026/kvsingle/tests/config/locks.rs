@@ -120,7 +120,7 @@ impl Store for LockClerk {
     fn get(&self, key: &str) -> Option<(String, u64)> {
         let (clerk, _) = &mut *self.state.lock();
         let entry = clerk.get(key)?;
-        // If a put has taken effect in spite of its `Version`, the clerk is wrong and not the lock. The history shows it.
+        // If a put took effect despite its `Version`, the clerk is wrong and not the lock. The history shows it.
         if self.refused.lock().take().is_some_and(|(its_key, written)| its_key == key && written == entry) {
             self.writes.fetch_add(1, Ordering::SeqCst);
         }
