@@ -1,50 +1,174 @@
-//! The facts that a scenario demands with `expect` and `must`, and the premises with which those demands lapse.
+//! The checks of a scenario: `expect`, `must` and `never`. A check that does not hold has a [`Witness`], and fails the
+//! run only if its premise holds too. Otherwise it returns an error, and the attempt has missed its precondition.
 
 use labnode::State;
-use labrunner::Limit;
+use labrpc::MessageId;
+use labrunner::events::ServerSet;
+use labrunner::{Demand, Limit, Violation};
 
 use super::Scene;
+use super::history::History;
 use super::language::{Author, Fact, Line};
+use super::pattern::{Names, Pattern};
+use super::premises;
+use super::stage::Offence;
+use super::witness::Witness;
+use crate::limits::{ELECT, RESPONSE};
 
 impl Scene<'_> {
-    /// Fails the run unless `fact` holds now. Returns an error if the demand has lapsed.
+    /// Fails the run unless `fact` holds now.
     pub(super) fn expect(&self, fact: &Fact, line: &Line) -> Result<(), String> {
-        if !self.holds(fact) {
-            self.check_no_rival(fact)?;
-            self.cfg.fail(self.violation(line));
-        }
-        Ok(())
+        let Some(witness) = self.witness_against(fact) else { return Ok(()) };
+        self.check_no_rival_of(fact)?;
+        self.fail_line(line, &witness)
     }
 
-    /// Fails the run unless `fact` holds within `limit`. Returns an error if the demand has lapsed.
+    /// Fails the run unless `fact` holds within `limit`.
     pub(super) fn must(&self, limit: Limit, fact: &Fact, line: &Line) -> Result<(), String> {
         // Look for a rival now: if the leader has stepped down by mistake, one appears while we wait.
-        let no_rival = self.check_no_rival(fact);
-        let demand = self.cfg.demand(limit);
-        if !demand.wait(&mut || self.holds(fact)) {
-            no_rival.and_then(|()| self.check_leader_can_commit(fact)).inspect_err(|_| demand.lapse())?;
-            self.cfg.fail(self.violation(line));
-        }
-        Ok(())
+        let no_rival = self.check_no_rival_of(fact);
+        let mut last_seen = None;
+        let holds = || {
+            last_seen = self.witness_against(fact);
+            last_seen.is_none().then_some(())
+        };
+        self.within(limit, holds).or_else(|demand| {
+            let witness = match last_seen {
+                // The time was only a period of grace. The server still does what it must not do.
+                Some(seen @ (Witness::Leads { .. } | Witness::Applied { .. })) => seen,
+                _ => Witness::Timeout,
+            };
+            let premise = no_rival.and_then(|()| self.check_leader_can_commit(fact));
+            premise.and_then(|()| self.fail_line(line, &witness)).inspect_err(|_| demand.lapse())
+        })
     }
 
-    /// A server need not lead a term if another one has reached a later term. In a student's own scenario, the moves
-    /// decide that, and the fact is meant as it is written.
-    fn check_no_rival(&self, fact: &Fact) -> Result<(), String> {
-        let (Fact::Leads { server, term }, Author::Course) = (fact, self.scenario.author) else {
-            return Ok(());
-        };
-        let (leader, term) = (self.server(server)?, self.names.term(term)?);
-        match self.states().find(|(server, state)| *server != leader && state.term > term) {
-            Some((rival, state)) => Err(format!("server {rival} has moved on to term {}", state.term)),
-            None => Ok(()),
+    /// Fails the run unless the server called `name` leads within [`ELECT`]. Returns it and its term.
+    pub(super) fn must_elect(&self, name: &str, line: &Line) -> Result<(usize, u64), String> {
+        let before = self.history(|history| history.newest_leader());
+        self.within(ELECT, || self.leader(name)).or_else(|demand| {
+            let premise = self.check_no_other_winner(before, |server| self.may_be_called(name, server));
+            premise.and_then(|()| self.fail_line(line, &Witness::Timeout)).inspect_err(|_| demand.lapse())
+        })
+    }
+
+    /// Fails the run unless such a message is sent within [`RESPONSE`]. Returns all names with their meanings.
+    pub(super) fn must_send(&self, pattern: &Pattern, line: &Line) -> Result<Names, String> {
+        let before = self.history(|history| history.newest_leader());
+        // A leader's message is owed only in the leader's term. Without such a term, the wait is for its election.
+        let leader = pattern.leader(&self.names);
+        let present_term = before.filter(|(_, server)| Some(*server) == leader).map(|(term, _)| term);
+        let reign = leader.zip(pattern.term(&self.names).or(present_term));
+        let rivals = reign.map(|(leader, term)| (term, self.rivals(leader, term)));
+        let is_sent = self.stage.watch(std::slice::from_ref(pattern), &self.names);
+        self.within(RESPONSE, is_sent).or_else(|demand| {
+            let premise = match rivals {
+                // A rival that is cut off deposes no leader.
+                Some((term, rivals)) => {
+                    let is_heard =
+                        |rival: &usize| self.history(|history| history.term_delivered_from(*rival) > term);
+                    self.check_no_rival(term, rivals.iter().filter(is_heard).collect())
+                }
+                None => {
+                    self.check_no_other_winner(before, |winner| leader.is_none_or(|leader| leader == winner))
+                }
+            };
+            premise.and_then(|()| self.fail_line(line, &Witness::Timeout)).inspect_err(|_| demand.lapse())
+        })
+    }
+
+    /// Fails the run if a server has sent a message that a `never` forbids.
+    pub(super) fn judge_forbidden(&self) -> Result<(), String> {
+        let mut outcome = Ok(());
+        for Offence { message, witness, violation } in self.stage.take_offences() {
+            outcome = outcome.and(self.fail(violation, &witness, Some(message)));
+        }
+        outcome
+    }
+
+    /// Waits for a result of `ready`. If the limit is used up first, the caller must fail the run or let the demand
+    /// lapse.
+    fn within<T>(&self, limit: Limit, mut ready: impl FnMut() -> Option<T>) -> Result<T, Demand> {
+        let (demand, mut answer) = (self.cfg.demand(limit), None);
+        let _ = demand.wait(&mut || {
+            answer = ready();
+            answer.is_some()
+        });
+        answer.ok_or(demand)
+    }
+
+    fn fail_line<T>(&self, line: &Line, witness: &Witness) -> Result<T, String> {
+        self.fail(self.violation(line), witness, None)
+    }
+
+    /// Fails the run under the rule that `witness` breaks. It returns only if the premise of that rule is missing.
+    /// `message` is the one that the witness describes, if any.
+    fn fail<T>(
+        &self,
+        violation: Violation,
+        witness: &Witness,
+        message: Option<MessageId>,
+    ) -> Result<T, String> {
+        let rule = violation.rule.map(|named| witness.broken_rule(named));
+        if let Some(rule) = rule {
+            let premise = self.history(|history| {
+                premises::check(message.map_or(history, |id| history.before_message(id)), witness, rule)
+            });
+            premise.map_err(|missed| format!("the check of {} lacks its premise: {missed}", rule.id))?;
+        }
+        self.cfg.fail(Violation { rule, ..violation })
+    }
+
+    fn history<T>(&self, read: impl FnOnce(History<'_>) -> T) -> T {
+        self.cfg.events(|events| read(History::of(events)))
+    }
+
+    /// Whether a demand lapses if an unplanned election makes it impossible. In a student's own scenario, the moves
+    /// decide the elections, and the demand is meant as it is written.
+    fn excuses_elections(&self) -> bool {
+        self.scenario.author == Author::Course
+    }
+
+    fn check_no_rival_of(&self, fact: &Fact) -> Result<(), String> {
+        let Fact::Leads { server, term } = fact else { return Ok(()) };
+        let term = self.names.term(term)?;
+        self.check_no_rival(term, self.rivals(self.server(server)?, term))
+    }
+
+    /// The servers beside `leader` that have reached a later term than `term`.
+    fn rivals(&self, leader: usize, term: u64) -> ServerSet {
+        let others = self.cfg.all().filter(|server| *server != leader);
+        self.history(|history| others.filter(|server| history.term_known_by(*server) > term).collect())
+    }
+
+    /// A server need not lead a term if another one has reached a later term.
+    fn check_no_rival(&self, term: u64, rivals: ServerSet) -> Result<(), String> {
+        match rivals.iter().next() {
+            Some(rival) if self.excuses_elections() => {
+                Err(format!("server {rival} has moved on from term {term}"))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Raft promises a leader, but not a certain one. `before` is the newest leader when the wait began.
+    fn check_no_other_winner(
+        &self,
+        before: Option<(u64, usize)>,
+        is_wanted: impl Fn(usize) -> bool,
+    ) -> Result<(), String> {
+        match self.history(|history| history.newest_leader()).filter(|newest| Some(*newest) > before) {
+            Some((term, winner)) if !is_wanted(winner) && self.excuses_elections() => {
+                Err(format!("server {winner} was elected in term {term}"))
+            }
+            _ => Ok(()),
         }
     }
 
     /// A new leader commits nothing before it is given a command (section 5.4.2). So after an election, a command is
     /// owed only if the new leader has applied it.
     fn check_leader_can_commit(&self, fact: &Fact) -> Result<(), String> {
-        let (Fact::Applied { command, .. }, Author::Course) = (fact, self.scenario.author) else {
+        let (Fact::Applied { command, .. }, true) = (fact, self.excuses_elections()) else {
             return Ok(());
         };
         let last_given_in = self.names.commands.values().map(|command| command.term).max();
@@ -62,24 +186,33 @@ impl Scene<'_> {
         self.cfg.all().filter_map(|server| Some((server, self.cfg.state(server)?)))
     }
 
-    pub(super) fn holds(&self, fact: &Fact) -> bool {
+    /// What contradicts `fact` now. `None` if it holds.
+    pub(super) fn witness_against(&self, fact: &Fact) -> Option<Witness> {
         let cfg = self.cfg;
         let command = |name: &String| &self.names.commands[name];
+        let appliers = |name: &String| cfg.appliers_of(&command(name).bytes);
         let server = |name: &String| self.server(name).expect("the names were checked");
-        let leads = |name: &String, term: Option<&String>| {
+        let term_led = |name: &String, term: Option<&String>| {
             let is_meant = |state: &State| term.is_none_or(|term| Ok(state.term) == self.names.term(term));
-            cfg.state(server(name)).is_some_and(|state| state.is_leader && is_meant(&state))
+            Some(cfg.state(server(name)).filter(|state| state.is_leader && is_meant(state))?.term)
         };
         match fact {
-            Fact::Leads { server: name, term } => leads(name, Some(term)),
-            Fact::LeadsNot { server: name, term } => !leads(name, term.as_ref()),
-            Fact::Nowhere(name) => !cfg.was_applied(&command(name).bytes),
+            Fact::Leads { server: name, term } => {
+                term_led(name, Some(term)).is_none().then_some(Witness::Other)
+            }
+            Fact::LeadsNot { server: name, term } => {
+                term_led(name, term.as_ref()).map(|term| Witness::Leads { server: server(name), term })
+            }
+            Fact::Nowhere(name) => cfg
+                .was_applied(&command(name).bytes)
+                .then(|| Witness::Applied { index: command(name).index, servers: appliers(name) }),
+            // An `expect` has given the servers their time by the lines before it.
             Fact::Applied { command: name, servers } => {
-                cfg.appliers_of(&command(name).bytes).len() >= *servers
+                (appliers(name).len() < *servers).then_some(Witness::Timeout)
             }
-            Fact::AppliedNot { command: name, server: by } => {
-                !cfg.appliers_of(&command(name).bytes).contains(&server(by))
-            }
+            Fact::AppliedNot { command: name, server: by } => appliers(name)
+                .contains(&server(by))
+                .then(|| Witness::Applied { index: command(name).index, servers: vec![server(by)] }),
         }
     }
 }

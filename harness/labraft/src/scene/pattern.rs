@@ -253,6 +253,28 @@ impl Pattern {
         Some((kind, self.from.as_deref()?, self.to.as_deref()?))
     }
 
+    /// The sender, if the pattern names one and selects only messages of a leader.
+    pub(super) fn leader(&self, names: &Names) -> Option<usize> {
+        let is_of_leader = matches!(self.kind, Kinds::Only(Kind::Append | Kind::Snapshot));
+        names.known_server(self.from.as_ref().filter(|_| is_of_leader)?)
+    }
+
+    /// The term of the request, if the pattern allows only one.
+    pub(super) fn term(&self, names: &Names) -> Option<u64> {
+        self.conditions.iter().find_map(|condition| match condition {
+            Condition::In(name) => names.known_term(name),
+            _ => None,
+        })
+    }
+
+    /// Whether the pattern has a condition on the last entry that a message concerns.
+    pub(super) fn is_about_last_entry(&self) -> bool {
+        use Condition::{EndsAt, EndsElsewhere, Short, UpTo};
+        self.conditions
+            .iter()
+            .any(|condition| matches!(condition, UpTo(_) | Short(_) | EndsAt(_) | EndsElsewhere(_)))
+    }
+
     /// Whether the pattern allows this sender.
     pub fn may_be_from(&self, server: usize, names: &Names) -> bool {
         self.from.as_ref().is_none_or(|name| names.known_server(name) == Some(server))
