@@ -148,14 +148,15 @@ fn nothing_but_the_disk_2C() {
             let bytes = || disk.state_size() + disk.snapshot_size();
             // A random letter carries 4.7 bits, so a complete log needs more than half a byte for each
             // letter.
-            let is_saved = || (2 * bytes() >= LETTERS * COMMANDS).then_some(());
+            let mut is_large_enough = || 2 * bytes() >= LETTERS * COMMANDS;
             // A solution may save a while after it applies.
-            cfg.must(limits::RESPONSE, is_saved, || {
-                rules::PERSIST_BEFORE_ANSWER.broken(format!(
+            let is_saved = cfg.demand(limits::RESPONSE).wait(&mut is_large_enough);
+            cfg.check_under(&rules::PERSIST_BEFORE_ANSWER, is_saved, || {
+                format!(
                     "server {server} has applied {COMMANDS} commands of {LETTERS} random letters each, but \
                      has only {} bytes on its disk: the disk must contain the whole log (figure 2, log[])",
                     bytes()
-                ))
+                )
             });
         }
 

@@ -120,7 +120,9 @@ fn frozen_leader_2A() {
             (leaders == 1 && states.iter().all(|state| state.term == states[0].term)).then_some(())
         };
         cfg.must(ELECT, one_term, || {
-            rules::STEP_DOWN.broken(format!(
+            // This fails under `step-down` if a server has ignored a higher term.
+            cfg.check_terms();
+            rules::NO_AGREEMENT.broken(format!(
                 "the servers did not agree on one leader within {ELECT} after server {first}, the old leader, had \
                  continued"
             ))

@@ -1,6 +1,6 @@
 //! Checks that tests in several files make. A suite may leave out any of those files.
 
-use labtest::rules;
+use labtest::{Violation, rules};
 
 use super::{Config, ELECTION, limits};
 
@@ -23,9 +23,9 @@ impl Config {
         let limit = limits::STATE_BYTES;
         for server in self.all() {
             let size = || self.disk(server).state_size() as u64;
-            let is_small = || self.is_within(limit, size()).then_some(());
-            self.must(limits::RESPONSE, is_small, || {
-                rules::LOG_TRIMMED.broken(format!(
+            let is_small = self.demand(limits::RESPONSE).wait(&mut || self.is_within(limit, size()));
+            self.check_under(&rules::LOG_TRIMMED, is_small, || {
+                Violation::new(format!(
                     "server {server} has {} bytes of Raft state on disk, but may have at most {limit}: the log \
                      that a snapshot covers must be discarded (section 7)",
                     size()

@@ -18,6 +18,7 @@ use super::Run;
 use super::busy_machine::IS_OVER_LIMIT;
 use crate::events::{Event, EventKind};
 use crate::limit::Limit;
+use crate::oracles::rules;
 use crate::rule::Violation;
 
 /// Time between two looks at a condition. Some changes, such as that of a server's role, wake no thread.
@@ -126,6 +127,9 @@ impl Run {
 
     /// Waits until `ready` returns a value. Fails the run with `violation` if that takes longer than `limit`, by the
     /// clock of a [`Demand`].
+    ///
+    /// A timeout breaks no rule of safety, so the failure names the violation's rule only if it is one of progress. To
+    /// check a state after a period of grace, wait with [`Demand::wait`], and then call [`Run::check_under`].
     #[track_caller]
     pub fn must<T>(
         &self,
@@ -140,7 +144,7 @@ impl Run {
         });
         match answer {
             Some(answer) => answer,
-            None => self.fail(violation()),
+            None => self.fail(as_timeout(violation())),
         }
     }
 
@@ -161,7 +165,7 @@ impl Run {
             answer.is_some() || !premise()
         });
         if !has_ended {
-            self.fail(violation());
+            self.fail(as_timeout(violation()));
         }
         match answer {
             Some(_) => demand.met(),
@@ -207,4 +211,8 @@ impl Run {
             }
         }
     }
+}
+
+fn as_timeout(violation: Violation) -> Violation {
+    Violation { rule: violation.rule.filter(|rule| !rules::is_of_safety(rule)), ..violation }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use labsim::node::Node;
 use labsim_protocol::{Status, WarningKind, variable};
-use labtest::{Incarnation, Limit, Run, TestName};
+use labtest::{Incarnation, Limit, Run, TestName, rules};
 
 use crate::review::judged;
 
@@ -33,6 +33,21 @@ fn compute() {
 #[test]
 fn a_demand_fails_at_its_limit() {
     assert_fails("overdue at 10 s", |run| demand_at(run, 11));
+}
+
+#[test]
+fn a_demand_that_runs_out_names_no_rule_of_safety() {
+    fn report<F: FnOnce(&Run) + Send + 'static>(body: F) -> String {
+        labtest::objection(TestName::of::<F>(), None, body).expect("the test passed")
+    }
+    for rule in [&rules::COMMIT, &rules::HEARTBEATS] {
+        let violation = move || rule.broken("overdue".to_owned());
+        let plain = report(move |run| run.must(WORK, || None, violation));
+        let with_premise = report(move |run| _ = run.must_while(WORK, || true, || None::<()>, violation));
+        for report in [plain, with_premise] {
+            assert_eq!(report.contains(rule.id), !rules::is_of_safety(rule), "{report}");
+        }
+    }
 }
 
 #[test]
