@@ -13,7 +13,7 @@
 //! | `mixed_faults`, `misuse` | random mixes of faults; wrong use and hostile input |
 //! | `advice`, `speed` | tests that only warn or measure |
 //! | `watched`, `wire` | check that observing a run does not change it, and how messages are decoded |
-//! | `lapses` | checks that the harness demands nothing of a leader that has lost its term |
+//! | `lapses` | checks that a demand of the harness, or a check of a scenario, lapses with its premise |
 //! | `own_tests`, `play` | your own tests and scenarios, which no grade counts |
 //!
 //! | harness | content |

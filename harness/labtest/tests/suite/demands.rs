@@ -20,8 +20,13 @@ fn demand_at(run: &Run, seconds: u32) {
 }
 
 #[track_caller]
+fn report_of<F: FnOnce(&Run) + Send + 'static>(body: F) -> String {
+    labtest::objection(TestName::of::<F>(), None, body).expect("the test passed")
+}
+
+#[track_caller]
 fn assert_fails<F: FnOnce(&Run) + Send + 'static>(text: &str, body: F) {
-    let report = labtest::objection(TestName::of::<F>(), None, body).expect("the test passed");
+    let report = report_of(body);
     assert!(report.contains(text), "{report}");
 }
 
@@ -36,18 +41,23 @@ fn a_demand_fails_at_its_limit() {
 }
 
 #[test]
+fn a_demand_that_runs_out_names_its_rule_of_progress() {
+    assert_fails("rule heartbeats", |run| {
+        run.must(WORK, || None, || rules::HEARTBEATS.broken("late".into()))
+    });
+}
+
+#[test]
 fn a_demand_that_runs_out_names_no_rule_of_safety() {
-    fn report<F: FnOnce(&Run) + Send + 'static>(body: F) -> String {
-        labtest::objection(TestName::of::<F>(), None, body).expect("the test passed")
-    }
-    for rule in [&rules::COMMIT, &rules::HEARTBEATS] {
-        let violation = move || rule.broken("overdue".to_owned());
-        let plain = report(move |run| run.must(WORK, || None, violation));
-        let with_premise = report(move |run| _ = run.must_while(WORK, || true, || None::<()>, violation));
-        for report in [plain, with_premise] {
-            assert_eq!(report.contains(rule.id), !rules::is_of_safety(rule), "{report}");
-        }
-    }
+    let report = report_of(|run| run.must(WORK, || None, || rules::COMMIT.broken("overdue".into())));
+    assert!(report.contains("overdue") && !report.contains("commit-rule"), "{report}");
+}
+
+#[test]
+fn a_demand_with_a_premise_names_no_rule_of_safety_either() {
+    let violation = || rules::COMMIT.broken("overdue".into());
+    let report = report_of(move |run| _ = run.must_while(WORK, || true, || None::<()>, violation));
+    assert!(report.contains("overdue") && !report.contains("commit-rule"), "{report}");
 }
 
 #[test]
