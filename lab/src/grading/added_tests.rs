@@ -9,6 +9,7 @@ use crate::engine::workspace::short_name;
 const ADDED: &[&str] = &[
     "lab_2a::steady_leader_2A",
     "lab_2c::backtracking_2C",
+    "lab_mr1::free_worker_MR1",
     "scenarios::rejection_keeps_log_2B",
     "mixed_faults::mixed_faults_2A",
     "mixed_faults::mixed_faults_2B",

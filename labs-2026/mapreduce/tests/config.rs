@@ -1,9 +1,11 @@
 //! The harness of lab MR1: a coordinator, and workers that the test can stall, hold and crash.
 //!
-//! Server 0 is the coordinator, and the other servers are the workers. In every test, `machine` checks each call
-//! that a worker makes, and a supervisor checks that `done` is not true too early.
+//! Server 0 is the coordinator, and the other servers are the workers. In our own tests, `machine` checks each call
+//! that a worker makes, and a supervisor checks that `done` is not true too early. MIT's tests see only the output,
+//! so theirs use `counterpart`.
 
 mod contacts;
+mod counterpart;
 mod journal;
 pub(crate) mod limits;
 mod machine;
@@ -25,10 +27,11 @@ use mapreduce::{Coordinator, CoordinatorClient, CoordinatorService};
 use rand::rngs::StdRng;
 
 use contacts::Contacts;
+pub(crate) use counterpart::counterpart_test;
 pub(crate) use journal::{Event, Fate, Point};
 use limits::{DUE_TASK, EXIT, JOB};
 use machine::{Machine, TaskEnds};
-use shared::Shared;
+use shared::{Checks, Shared};
 use stale_replies::StaleReplies;
 pub(crate) use workload::{INPUTS, N_REDUCE, Workload};
 
@@ -82,16 +85,26 @@ pub(crate) fn job_test<F>(workload: fn(&mut StdRng) -> Workload, workers: usize,
 where
     F: Fn(&Job) + Send + Sync + 'static,
 {
-    let (name, probes) = (TestName::of::<F>(), vec![probe::probe()]);
+    run_job(TestName::of::<F>(), Checks::EachCall, workload, workers, body);
+}
+
+fn run_job(
+    name: TestName,
+    checks: Checks,
+    workload: fn(&mut StdRng) -> Workload,
+    workers: usize,
+    body: impl Fn(&Job) + Send + Sync + 'static,
+) {
+    let probes = vec![probe::probe()];
     labtest::run_probed(name, labtest::DEFAULT_SEEDS, Some(shared::review), probes, move |run| {
-        let job = Job::new(run, workload(&mut run.rng("inputs")), workers);
+        let job = Job::new(run, checks, workload(&mut run.rng("inputs")), workers);
         body(&job);
         run.leave_evidence(job.shared.evidence());
     });
 }
 
 impl Job {
-    fn new(run: &Run, workload: Workload, workers: usize) -> Job {
+    fn new(run: &Run, checks: Checks, workload: Workload, workers: usize) -> Job {
         let inputs: Vec<String> = workload.inputs.iter().map(|(name, _)| name.clone()).collect();
         let n_reduce = workload.n_reduce();
         let network = Network::new(NetworkOptions { seed: run.seed(), ..NetworkOptions::default() });
@@ -105,7 +118,7 @@ impl Job {
         labtest::observe(|| cluster.network().observe(Arc::new(TaskEnds(run.clone()))));
         let contacts = Arc::new(Contacts::new(run));
         cluster.network().observe(contacts.clone());
-        let shared = Arc::new(Shared::new(workload));
+        let shared = Arc::new(Shared::new(workload, checks));
         run.attach(shared.clone());
         cluster.start(COORDINATOR);
         cluster.connect(COORDINATOR);
@@ -114,11 +127,15 @@ impl Job {
 
     /// Starts the workers. `script` decides what happens to them.
     pub(crate) fn start(&self, script: impl FnMut(&Event) -> Fate + Send + 'static) {
-        self.set_script(script);
         self.ask_coordinator();
-        (1..self.cluster.servers()).for_each(|worker| self.start_worker(worker));
+        self.start_workers(script);
         let job = self.clone();
-        drop(self.spawn("supervisor", move || job.supervise()));
+        drop(self.spawn("supervisor", move || {
+            loop {
+                job.replace_doomed_worker();
+                job.ask_coordinator();
+            }
+        }));
     }
 
     pub(crate) fn set_script(&self, script: impl FnMut(&Event) -> Fate + Send + 'static) {
@@ -228,6 +245,13 @@ impl Job {
         }
     }
 
+    /// Adds to a `failure` the first mistake that did not fail the run, if there was one, and names its suspect.
+    pub(crate) fn with_first_mistake(&self, failure: String) -> String {
+        let Some(mistake) = self.shared.state(|state| state.first_mistake.clone()) else { return failure };
+        self.suspect(&mistake.suspect);
+        format!("{failure}\n{}", mistake.text)
+    }
+
     /// A worker that keeps asking does what the coordinator says.
     fn suspect_idle_worker(&self, worker: usize) {
         self.suspect(&match self.contacts.of(worker).last_call + SILENCE < self.elapsed() {
@@ -238,13 +262,15 @@ impl Job {
 
     /// The failure of a job that the test has `waited` for. It also names the suspect.
     pub(crate) fn why_not_done(&self, waited: Duration) -> String {
+        let why = self.shared.check_outputs().err().unwrap_or("the output is complete".into());
+        let text =
+            self.with_first_mistake(format!("`done` is still false after {} s: {why}", waited.as_secs()));
         if self.shared.state(|state| state.running.is_empty()) {
             self.suspect(&Suspect::Function("done"));
         } else {
             self.suspect_idleness();
         }
-        let why = self.shared.check_outputs().err().unwrap_or("the output is complete".into());
-        format!("`done` is still false after {} s: {why}", waited.as_secs())
+        text
     }
 
     /// Waits until the job is done and all workers have returned, and checks the output.
@@ -273,9 +299,25 @@ impl Job {
         self.shared.state(|state| state.journal.waiting.retain(|(event, _)| !is_meant(event)));
     }
 
+    /// The workers that have returned. They are all running at first.
+    fn returned_workers(&self) -> Vec<usize> {
+        let workers = 1..self.cluster.servers();
+        self.shared.state(|state| workers.filter(|worker| !state.running.contains(worker)).collect())
+    }
+
+    fn start_workers(&self, script: impl FnMut(&Event) -> Fate + Send + 'static) {
+        self.set_script(script);
+        (1..self.cluster.servers()).for_each(|worker| self.start_worker(worker));
+    }
+
     fn start_worker(&self, worker: usize) {
         self.cluster.start(worker);
         self.cluster.connect(worker);
+        self.run_worker(worker);
+    }
+
+    /// Calls the student's `worker` on a machine that has started.
+    fn run_worker(&self, worker: usize) {
         let Some((Server::Worker(client), life)) = self.cluster.node(worker) else { return };
         self.shared.state(|state| state.running.insert(worker));
         let replies = self.replies_to(&Endpoint::Server(worker).to_string());
@@ -288,22 +330,18 @@ impl Job {
         life.spawn(format!("worker {worker}"), move || machine.run(CoordinatorClient::new(client)));
     }
 
-    /// Crashes and replaces each worker whose fate is `Crash`, and calls the coordinator's `done` regularly.
-    fn supervise(&self) {
+    /// Waits up to [`POLL`] for a worker whose fate is `Crash`. Crashes and replaces it.
+    fn replace_doomed_worker(&self) {
         let doomed = || {
             let is_doomed = |event: &Event| (event.fate == Fate::Crash).then_some(event.worker);
             self.shared.state(|state| state.journal.waiting.iter().find_map(|(event, _)| is_doomed(event)))
         };
-        loop {
-            if let Some(worker) = self.wait_until(POLL, doomed) {
-                self.cluster.cut_power(worker);
-                self.release_all(|event| event.worker == worker);
-                // A shortened run may leave out the crash.
-                if self.cluster.node(worker).is_none() {
-                    self.start_worker(worker);
-                }
-            }
-            self.ask_coordinator();
+        let Some(worker) = self.wait_until(POLL, doomed) else { return };
+        self.cluster.cut_power(worker);
+        self.release_all(|event| event.worker == worker);
+        // A shortened run may leave out the crash.
+        if self.cluster.node(worker).is_none() {
+            self.start_worker(worker);
         }
     }
 

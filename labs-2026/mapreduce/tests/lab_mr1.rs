@@ -1,6 +1,6 @@
-//! Lab MR1: jobs without faults, and with random ones.
+//! Lab MR1: jobs without faults, and with random ones. The counterparts of MIT's tests use `counterpart_test`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 
 use crate::config::limits::{DUE_TASK, JOB, MIXED_JOB};
-use crate::config::{Event, Fate, INPUTS, Job, N_REDUCE, Point, Workload, job_test};
+use crate::config::{Event, Fate, INPUTS, Job, N_REDUCE, Point, Workload, counterpart_test, job_test};
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -35,13 +35,11 @@ fn run_without_faults(job: &Job) {
     job.finish();
 }
 
-#[track_caller]
-fn finish_after_faults(job: &Job) {
+fn wait_out_faults(job: &Job) {
     if !job.is_done_within(FAULTY_TIME) {
         job.phase("the faults end");
         job.calm();
     }
-    job.finish();
 }
 
 #[track_caller]
@@ -57,11 +55,10 @@ fn check_none_ran_twice(job: &Job, is_meant: fn(Point) -> bool) {
     }
 }
 
-/// Holds the first task of one kind until the other worker has begun one too.
+/// Holds the first task of one kind until the other worker has begun one too. The script must hold all such tasks.
 #[track_caller]
-fn check_parallel(job: &Job, kind: &str, is_of_kind: fn(Point) -> bool) {
+fn check_second_task_begins(job: &Job, kind: &str, is_of_kind: fn(Point) -> bool) {
     job.phase(format!("the first {kind} task lasts until a second one begins"));
-    job.start(move |event| if is_of_kind(event.point) { Fate::Hold } else { Fate::Go });
     let tasks = || job.history().into_iter().filter(move |event| is_of_kind(event.point));
     let Some(first) = job.within(JOB, || tasks().next()) else {
         job.suspect_idleness();
@@ -72,8 +69,21 @@ fn check_parallel(job: &Job, kind: &str, is_of_kind: fn(Point) -> bool) {
         job.suspect_idleness();
         format!("the two workers never ran {kind} tasks at the same time, although the first took {DUE_TASK}")
     });
-    job.calm();
-    job.finish();
+}
+
+/// The `failure` of a counterpart in which a worker did not do its share. It also names the suspect.
+fn idle_worker(job: &Job, failure: String) -> String {
+    let text = job.with_first_mistake(failure);
+    job.suspect_idleness();
+    text
+}
+
+fn is_map(point: Point) -> bool {
+    matches!(point, Point::Map(_))
+}
+
+fn is_reduce(point: Point) -> bool {
+    matches!(point, Point::Reduce(_))
 }
 
 fn note_if_none_crashed(job: &Job) {
@@ -98,15 +108,19 @@ fn maps_run_MR1() {
 
 #[test]
 fn word_count_MR1() {
-    job_test(Workload::word_count, 3, |job| {
-        run_without_faults(job);
+    counterpart_test(Workload::word_count, 3, |job| {
+        job.phase("the workers run the job");
+        job.start(|_| Fate::Go);
+        job.finish();
     });
 }
 
 #[test]
 fn indexer_MR1() {
-    job_test(Workload::indexer, 2, |job| {
-        run_without_faults(job);
+    counterpart_test(Workload::indexer, 2, |job| {
+        job.phase("the workers run the job");
+        job.start(|_| Fate::Go);
+        job.finish();
     });
 }
 
@@ -126,23 +140,58 @@ fn no_input_MR1() {
     });
 }
 
+/// MIT's test counts the workers that have mapped. Its check that they did so at the same time accepts every output.
 #[test]
 fn map_parallel_MR1() {
-    job_test(Workload::word_count, 2, |job| {
-        check_parallel(job, "map", |point| matches!(point, Point::Map(_)))
+    counterpart_test(Workload::word_count, 2, |job| {
+        job.phase("each map task takes 1 s");
+        job.start(|event| if is_map(event.point) { Fate::Stall(SECOND) } else { Fate::Go });
+        job.finish();
+        let maps = job.history().into_iter().filter(|event| is_map(event.point));
+        let workers = BTreeSet::from_iter(maps.map(|event| event.worker)).len();
+        job.check(workers == 2, || {
+            idle_worker(
+                job,
+                format!("only {workers} of the two workers ran map tasks, although each took 1 s"),
+            )
+        });
     });
 }
 
 #[test]
 fn reduce_parallel_MR1() {
+    counterpart_test(Workload::word_count, 2, |job| {
+        job.phase("each reduce task takes 1 s");
+        job.start(|event| if is_reduce(event.point) { Fate::Stall(SECOND) } else { Fate::Go });
+        job.finish();
+        let tasks = Vec::from_iter(job.history().into_iter().filter(|event| is_reduce(event.point)));
+        let overlap = |pair: &[Event]| pair[0].worker != pair[1].worker && pair[1].at < pair[0].at + SECOND;
+        job.check(tasks.windows(2).any(overlap), || {
+            idle_worker(
+                job,
+                "the two workers never ran reduce tasks at the same time, although each took 1 s".into(),
+            )
+        });
+    });
+}
+
+/// In each phase, the free worker must begin a task while the other is busy.
+#[test]
+fn free_worker_MR1() {
     job_test(Workload::word_count, 2, |job| {
-        check_parallel(job, "reduce", |point| matches!(point, Point::Reduce(_)));
+        job.start(|event| if event.point.is_task() { Fate::Hold } else { Fate::Go });
+        check_second_task_begins(job, "map", is_map);
+        job.set_script(|event| if is_reduce(event.point) { Fate::Hold } else { Fate::Go });
+        job.history().into_iter().for_each(|held| job.release(held));
+        check_second_task_begins(job, "reduce", is_reduce);
+        job.calm();
+        job.finish();
     });
 }
 
 #[test]
 fn job_count_MR1() {
-    job_test(Workload::word_count, 4, |job| {
+    counterpart_test(Workload::word_count, 4, |job| {
         job.phase("each map task takes 2 to 5 s");
         let mut random = job.rng("stalls");
         job.start(move |event| match event.point {
@@ -150,18 +199,18 @@ fn job_count_MR1() {
             _ => Fate::Go,
         });
         job.finish();
-        check_none_ran_twice(job, |point| matches!(point, Point::Map(_)));
+        check_none_ran_twice(job, is_map);
     });
 }
 
-/// Every test checks that the output is complete when a worker returns or `done` is true. Here workers are idle for
-/// seconds before that.
+/// Workers are idle for seconds before the output is complete.
 #[test]
 fn early_exit_MR1() {
-    job_test(Workload::word_count, 4, |job| {
+    counterpart_test(Workload::word_count, 4, |job| {
         job.phase("two reduce tasks take 3 s");
         let slow = [Point::Reduce(2), Point::Reduce(N_REDUCE - 1)];
         job.start(move |event| if slow.contains(&event.point) { Fate::Stall(3 * SECOND) } else { Fate::Go });
+        job.check_first_return();
         job.finish();
     });
 }
@@ -197,7 +246,7 @@ fn task_timeout_MR1() {
 
 #[test]
 fn crash_worker_MR1() {
-    job_test(Workload::indexer, 3, |job| {
+    counterpart_test(Workload::indexer, 3, |job| {
         job.phase("a third of the tasks crash their worker, and a third stall for up to 10 s");
         let mut random = job.rng("faults");
         job.start(move |event| match random.random_range(0..3) {
@@ -205,7 +254,9 @@ fn crash_worker_MR1() {
             1 if event.point.is_task() => Fate::Stall(random.random_range(Duration::ZERO..10 * SECOND)),
             _ => Fate::Go,
         });
-        finish_after_faults(job);
+        job.restart_workers_that_return();
+        wait_out_faults(job);
+        job.finish();
         note_if_none_crashed(job);
     });
 }
@@ -219,7 +270,8 @@ fn crash_in_write_MR1() {
             let crashes = event.point == Point::Write && (event.attempt == 1 || random.random_ratio(1, 15));
             if crashes { Fate::Crash } else { Fate::Go }
         });
-        finish_after_faults(job);
+        wait_out_faults(job);
+        job.finish();
         note_if_none_crashed(job);
     });
 }
@@ -230,7 +282,8 @@ fn unreliable_MR1() {
         job.phase("messages are lost, repeated and late");
         job.set_faults(bad_network());
         job.start(|_| Fate::Go);
-        finish_after_faults(job);
+        wait_out_faults(job);
+        job.finish();
     });
 }
 

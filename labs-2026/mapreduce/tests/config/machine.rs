@@ -12,7 +12,7 @@ use mapreduce::{Application, CoordinatorClient, FileSystem};
 
 use super::contacts::Contacts;
 use super::journal::{Fate, Point};
-use super::shared::{Shared, State, task_of_output};
+use super::shared::{Checks, Mistake, Shared, State, task_of_output};
 
 /// The time for a call of the file system, and for each piece of a write.
 const DISK_TIME: Duration = Duration::from_millis(1);
@@ -50,11 +50,11 @@ impl Machine {
     /// Runs the worker, and checks that it returns only when the job is done.
     pub(super) fn run(&self, coordinator: CoordinatorClient) {
         if let Err(error) = mapreduce::worker(coordinator, self, self) {
-            self.fail_in(&self.source_of_files(), &format!("returned an error: {error}"));
+            self.report_in(&self.source_of_files(), &format!("returned an error: {error}"));
         }
         self.stop_if_crashed();
         if let Err(what) = self.shared.check_outputs() {
-            self.fail_in(&self.last_answer(), &format!("returned before the job was done: {what}"));
+            self.report_in(&self.last_answer(), &format!("returned before the job was done: {what}"));
         }
         self.shared.state(|state| state.running.remove(&self.life.server()));
         self.life.run().notify();
@@ -76,19 +76,29 @@ impl Machine {
         if has_inputs { Suspect::Function("worker") } else { self.last_answer() }
     }
 
-    /// Fails the run for the call that the worker is making.
+    /// Reports a mistake in the call that the worker is making.
     #[track_caller]
-    fn fail(&self, what: &str) -> ! {
-        self.fail_in(&Suspect::Caller, what)
+    fn report(&self, what: &str) {
+        self.report_in(&Suspect::Caller, what);
     }
 
-    /// Fails the run. `what` completes a sentence about this worker.
+    /// Fails the run for a mistake, or notes it if only the output is judged. `what` completes a sentence about this
+    /// worker.
     #[track_caller]
-    fn fail_in(&self, suspect: &Suspect, what: &str) -> ! {
+    fn report_in(&self, suspect: &Suspect, what: &str) {
         self.stop_if_crashed();
-        self.life.run().suspect(suspect);
-        let worker = self.life.server();
-        self.life.run().fail(Violation::new(format!("worker {worker} {what}")).server(worker))
+        let (run, worker) = (self.life.run(), self.life.server());
+        if self.shared.checks == Checks::EachCall {
+            run.suspect(suspect);
+            run.fail(Violation::new(format!("worker {worker} {what}")).server(worker));
+        }
+        let suspect = match suspect {
+            // The call will have returned when the run fails.
+            Suspect::Caller => Suspect::Function("worker"),
+            other => other.clone(),
+        };
+        let text = format!("At {}, worker {worker} {what}", seconds(run.elapsed()));
+        self.shared.state(|state| _ = state.first_mistake.get_or_insert(Mistake { suspect, text }));
     }
 
     /// In real time a crash cannot stop threads, so they stop here.
@@ -113,7 +123,7 @@ impl Machine {
             });
         }
         if point.is_task() && event.attempt == ATTEMPTS_MAX {
-            self.fail_in(&self.last_answer(), &format!("runs {point} for the {ATTEMPTS_MAX}th time"));
+            self.report_in(&self.last_answer(), &format!("runs {point} for the {ATTEMPTS_MAX}th time"));
         }
         if point.is_task() || event.fate != Fate::Go {
             log::info!(target: "suite::config", "{event}");
@@ -136,13 +146,14 @@ impl Machine {
         self.shared.state(f)
     }
 
-    /// Fails if `name` is an input or an output. `did` says what the worker has done to it.
+    /// Reports a mistake if `name` is an input or an output. `did` says what the worker has done to it.
     fn check_is_scratch(&self, name: &str, did: &str) {
         if self.shared.workload.input(name).is_some() {
-            self.fail(&format!("{did} the input {name:?}, which another attempt may need"));
+            self.report(&format!("{did} the input {name:?}, which another attempt may need"));
         }
-        if task_of_output(name).is_some() {
-            self.fail(&format!("{did} {name}: an output must appear complete, by a rename, and then stay"));
+        // This would not explain a wrong output, so it is not worth noting where it fails no test.
+        if task_of_output(name).is_some() && self.shared.checks == Checks::EachCall {
+            self.report(&format!("{did} {name}: an output must appear complete, by a rename, and then stay"));
         }
     }
 }
@@ -150,14 +161,17 @@ impl Machine {
 impl Application for Machine {
     fn map(&self, name: &str, contents: &str) -> Vec<(String, String)> {
         let workload = &self.shared.workload;
-        let Some(input) = workload.input(name) else {
-            self.fail(&format!("called map with the name {name:?}, which is not that of an input"))
-        };
-        if workload.inputs[input].1 != contents {
-            self.fail(&format!("called map for {name:?} with a text that is not the whole of that file"));
+        let by_name = workload.input(name);
+        if by_name.is_none() {
+            self.report(&format!("called map with the name {name:?}, which is not that of an input"));
+        } else if by_name.is_some_and(|input| workload.inputs[input].1 != contents) {
+            self.report(&format!("called map for {name:?} with a text that is not the whole of that file"));
         }
-        self.reach(Point::Map(input));
-        self.shared.state(|state| state.mapped.insert(input));
+        if let Some(input) = by_name.or_else(|| workload.inputs.iter().position(|(_, text)| text == contents))
+        {
+            self.reach(Point::Map(input));
+            self.shared.state(|state| state.mapped.insert(input));
+        }
         (workload.map)(name, contents)
     }
 
@@ -165,11 +179,11 @@ impl Application for Machine {
         let workload = &self.shared.workload;
         if let Some(input) = self.shared.unmapped() {
             let what = format!("called reduce before {input:?} was mapped: reducing must wait for all maps");
-            self.fail_in(&self.last_answer(), &what);
+            self.report_in(&self.last_answer(), &what);
         }
-        workload
-            .check_values(key, values)
-            .unwrap_or_else(|what| self.fail_in(&self.source_of_files(), &what));
+        if let Err(what) = workload.check_values(key, values) {
+            self.report_in(&self.source_of_files(), &what);
+        }
         if let Some(task) = workload.task_led_by(key) {
             self.reach(Point::Reduce(task));
         }
@@ -223,7 +237,7 @@ impl FileSystem for Machine {
             state.store.get(to).map(|file| file.bytes.clone())
         })?;
         if let Err(what) = self.shared.workload.check_output(task, &bytes) {
-            self.fail(&format!("renamed {from:?} to {to}, which {what}"));
+            self.report(&format!("renamed {from:?} to {to}, which {what}"));
         }
         self.reach(Point::Rename);
         Ok(())

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use labtest::events::Suspect;
 use labtest::{Rule, Subject, shielded};
 use parking_lot::Mutex;
 
@@ -11,7 +12,25 @@ use super::workload::{Workload, check_lines};
 
 pub(super) struct Shared {
     pub(super) workload: Workload,
+    pub(super) checks: Checks,
     state: Mutex<State>,
+}
+
+/// What a test judges.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Checks {
+    /// Each call of a worker and each output file, by the requirements of the guide.
+    EachCall,
+    /// Only the lines of all output files together, as at MIT.
+    Output,
+}
+
+/// A worker's mistake that has not failed the run, because only the output is judged.
+#[derive(Clone)]
+pub(super) struct Mistake {
+    pub(super) suspect: Suspect,
+    /// A sentence about it.
+    pub(super) text: String,
 }
 
 #[derive(Default)]
@@ -26,6 +45,7 @@ pub(super) struct State {
     pub(super) is_done: bool,
     /// A sentence about the last read of an unfinished file. Such a read is allowed, but may explain a failure.
     pub(super) unfinished_read: Option<String>,
+    pub(super) first_mistake: Option<Mistake>,
 }
 
 /// The name of a reduce task's output.
@@ -38,22 +58,38 @@ pub(super) fn task_of_output(name: &str) -> Option<usize> {
     name.strip_prefix("mr-out-")?.parse().ok().filter(|task| output(*task) == name)
 }
 
-/// For each reduce task of a job that is done: the lines of a sequential run, and the output.
-type Evidence = Vec<(BTreeSet<String>, Option<Vec<u8>>)>;
+/// A part of the output: its name, the lines of a sequential run, and its bytes unless it is missing.
+type Part = (String, BTreeSet<String>, Option<Vec<u8>>);
 
-/// The grader's second check of the output.
-pub(super) fn review(evidence: &[u8]) -> Result<(), String> {
-    let tasks: Evidence = labcodec::decode(evidence).map_err(|_| "the job's output cannot be read")?;
-    tasks.into_iter().enumerate().try_for_each(|(task, (lines, bytes))| {
-        let checked = bytes.map_or(Err("is missing".to_owned()), |bytes| check_lines(lines, &bytes));
-        checked.map_err(|what| format!("{} {what}", output(task)))
+fn check_parts(parts: Vec<Part>) -> Result<(), String> {
+    parts.into_iter().try_for_each(|(name, lines, bytes)| {
+        let bytes = bytes.ok_or_else(|| format!("there is no file {name:?}"))?;
+        check_lines(lines, &bytes).map_err(|what| format!("{name} {what}"))
     })
 }
 
+/// The grader's second check of the output.
+pub(super) fn review(evidence: &[u8]) -> Result<(), String> {
+    check_parts(labcodec::decode(evidence).map_err(|_| "the job's output cannot be read")?)
+}
+
+/// The lines of these parts as one part. A missing file counts as empty.
+fn merged(parts: Vec<Part>) -> Part {
+    let (mut all_lines, mut all_bytes) = (BTreeSet::new(), Vec::new());
+    for (_, lines, bytes) in parts {
+        all_lines.extend(lines);
+        all_bytes.extend(bytes.unwrap_or_default());
+        if all_bytes.last().is_some_and(|&last| last != b'\n') {
+            all_bytes.push(b'\n');
+        }
+    }
+    ("the merged output".to_owned(), all_lines, Some(all_bytes))
+}
+
 impl Shared {
-    pub(super) fn new(workload: Workload) -> Shared {
+    pub(super) fn new(workload: Workload, checks: Checks) -> Shared {
         let state = State { store: Store::with(&workload.inputs), ..State::default() };
-        Shared { workload, state: Mutex::new(state) }
+        Shared { workload, checks, state: Mutex::new(state) }
     }
 
     /// Reads or changes the state. A crash does not stop a worker's thread while it does so.
@@ -61,14 +97,23 @@ impl Shared {
         shielded(|| f(&mut self.state.lock()))
     }
 
-    /// The record for [`review`].
+    /// The record for [`review`]. It is empty unless the job is done.
     pub(super) fn evidence(&self) -> Vec<u8> {
-        let tasks: Evidence = self.state(|state| {
-            let file = |task| state.store.get(&output(task)).ok().map(|file| file.bytes.clone());
-            let tasks = (0..self.workload.n_reduce()).filter(|_| state.is_done);
-            tasks.map(|task| (self.workload.lines(task), file(task))).collect()
+        let parts = if self.state(|state| state.is_done) { self.parts() } else { Vec::new() };
+        labcodec::encode(&parts).unwrap_or_default()
+    }
+
+    /// The output at this moment, in the parts that this test judges.
+    fn parts(&self) -> Vec<Part> {
+        let files = self.state(|state| {
+            let bytes = |task| state.store.get(&output(task)).ok().map(|file| file.bytes.clone());
+            let part = |task| (output(task), self.workload.lines(task), bytes(task));
+            (0..self.workload.n_reduce()).map(part).collect()
         });
-        labcodec::encode(&tasks).unwrap_or_default()
+        match self.checks {
+            Checks::EachCall => files,
+            Checks::Output => vec![merged(files)],
+        }
     }
 
     /// The name of an input for which no call of `map` has returned.
@@ -80,14 +125,10 @@ impl Shared {
 
     /// Checks that the job's output is complete. The error says what is missing or wrong.
     pub(super) fn check_outputs(&self) -> Result<(), String> {
-        if let Some(input) = self.unmapped() {
-            return Err(format!("{input:?} has not been mapped"));
+        match self.unmapped() {
+            Some(input) if self.checks == Checks::EachCall => Err(format!("{input:?} has not been mapped")),
+            _ => check_parts(self.parts()),
         }
-        (0..self.workload.n_reduce()).try_for_each(|task| {
-            let bytes = self.state(|state| state.store.get(&output(task)).map(|file| file.bytes.clone()));
-            let bytes = bytes.map_err(|error| error.to_string())?;
-            self.workload.check_output(task, &bytes).map_err(|what| format!("{} {what}", output(task)))
-        })
     }
 }
 
