@@ -11,6 +11,7 @@ const ADDED: &[&str] = &[
     "lab_2c::backtracking_2C",
     "lab_mr1::free_worker_MR1",
     "scenarios::rejection_keeps_log_2B",
+    "targeted::outages_5A",
     "mixed_faults::mixed_faults_2A",
     "mixed_faults::mixed_faults_2B",
     "mixed_faults::mixed_faults_2C",

@@ -90,12 +90,11 @@ fn advice_5A() {
 fn advice_5C() {
     targeted_test(NO_SNAPSHOTS, |cfg| {
         cfg.phase("a controller pauses, and another one makes the same change");
-        let new = cfg.swapped(&[MOVING]);
-        let same = new.clone();
-        let Some(first) = cfg.pause_at(0, Counted::WithGroups, move |it| it.change_config_to(&same)) else {
+        let (mut second, new) = (cfg.successor(), cfg.swapped(&[MOVING]));
+        let Some(first) = cfg.pause_change_at(0, Counted::WithGroups, &new) else {
             return cfg.not_exercised("the controller has called no group");
         };
-        let loses = cfg.controller().change_config_to(&new).is_err();
+        let loses = second.change_config_to(&new).is_err();
         cfg.warn_if(
             loses,
             "a controller loses against its own configuration: it must continue as the winner",

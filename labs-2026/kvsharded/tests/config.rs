@@ -55,7 +55,7 @@ static LAYOUT: [(Gid, usize); 10] = [
 /// Number of seeds for each test, unless the environment sets another.
 const SEEDS: u32 = 5;
 
-/// `max_raft_state` for most tests. It is reached after some dozen operations.
+/// `max_raft_state` for most of our own tests. It is reached after some dozen operations.
 pub(crate) const SNAPSHOTS: Option<usize> = Some(1000);
 
 /// `max_raft_state` for tests that need a snapshot after each operation.
@@ -141,7 +141,7 @@ impl Config {
         let clerks = TestClerks::new(&testbed, name);
         let cfg = Config {
             clerks,
-            controllers: Controllers::new(&testbed),
+            controllers: Controllers::new(&testbed, name),
             traffic: Traffic::watch(&testbed),
             testbed,
             aliases,
@@ -186,10 +186,7 @@ impl Config {
     /// Publishes configuration 1.
     #[track_caller]
     pub(crate) fn init(&self) {
-        let mut controller = self.controller();
-        let result = controller.init_config(&Configuration::first(self.names(1)));
-        controller.check_result(result, Ok(()), "this is the first configuration");
-        controller.query();
+        self.init_with(&Configuration::first(self.names(1)));
     }
 
     /// Adds a group to the configuration. Starts its servers first, unless they are running.
@@ -208,13 +205,10 @@ impl Config {
         self.shut_down_group(gid);
     }
 
-    /// Changes the configuration to `new` with a fresh controller. No other one competes, so the change must succeed.
+    /// Changes the configuration to `new`. No other controller competes, so the change must succeed.
     #[track_caller]
     pub(crate) fn change(&self, new: &Configuration) {
-        let mut controller = self.controller();
-        let result = controller.change_config_to(new);
-        controller.check_result(result, Ok(()), "no other controller has competed for this number");
-        controller.query();
+        self.check_change(new, Ok(()), "no other controller has competed for this number");
     }
 
     /// The configuration after `config`, in which the group has joined, or has left if it was a member.

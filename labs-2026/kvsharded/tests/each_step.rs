@@ -25,8 +25,7 @@ fn pause_change(
 ) -> Option<(Background, Configuration)> {
     cfg.phase(format!("a controller is paused at step {step}"));
     let new = cfg.swapped(shards);
-    let wanted = new.clone();
-    let controller = cfg.pause_at(step, counted, move |controller| controller.change_config_to(&wanted));
+    let controller = cfg.pause_change_at(step, counted, &new);
     note_missed_steps(cfg, step, controller.is_some());
     Some((controller?, new))
 }
@@ -102,10 +101,9 @@ fn crash_at_each_step_5B() {
         let mut clerk = cfg.clerk();
         let mut keys = Keys::in_shards(&mut clerk, MOVING);
         for step in 0..STEPS {
-            let calls = cfg.group_calls().len();
             let Some((controller, new)) = pause_change(cfg, step, Counted::All, &MOVING) else { break };
             controller.cut_off();
-            if cfg.group_calls().len() > calls {
+            if controller.has_called(|_| true) {
                 check_recovered(cfg, &new);
             } else {
                 recover(cfg);
@@ -118,9 +116,7 @@ fn crash_at_each_step_5B() {
 /// Lets a new controller finish the change that is under way, if there is one.
 #[track_caller]
 fn recover(cfg: &Config) {
-    let mut successor = cfg.controller();
-    successor.init_controller();
-    successor.query();
+    cfg.successor().query();
 }
 
 /// A rival wants another configuration with the same number.
@@ -131,9 +127,10 @@ fn rival_at_each_step_5C() {
         let mut keys = Keys::in_shards(&mut clerk, MOVING);
         for resume in [Resume::Late, Resume::Failed] {
             for step in 0..STEPS {
-                let other = cfg.swapped(&MOVING[1..]);
+                // The rival starts first, or its `init_controller` would finish the other's change.
+                let (rival, other) = (cfg.successor(), cfg.swapped(&MOVING[1..]));
                 let Some((first, _)) = pause_change(cfg, step, Counted::All, &MOVING[..1]) else { break };
-                cfg.begin_change(&other).check_returns();
+                rival.begin_change(&other).check_returns();
                 first.resume(resume);
                 first.check_returns();
                 check_one_has_won(cfg, other.num);

@@ -9,7 +9,8 @@ use labswarm::Operation;
 use labtest::rules;
 use rand::rngs::StdRng;
 
-use crate::config::{Config, Net, SNAPSHOTS, TestController, random_successor, sharded_test};
+use crate::config::limits::REPLACED_CONTROLLER;
+use crate::config::{Config, NO_SNAPSHOTS, Net, SNAPSHOTS, TestController, random_successor, sharded_test};
 use crate::lab_5b::{replace_controller, replace_stuck_controller};
 use crate::load::{Keys, Writers};
 
@@ -22,8 +23,7 @@ fn start_rivals(cfg: &Config) -> Workers<BTreeSet<u64>> {
     Workers::start(cfg, "rival", 4, move |rival, stop| {
         let mut numbers = BTreeSet::new();
         while !stop.is_requested() {
-            let mut controller = clone.controller();
-            controller.init_controller();
+            let mut controller = clone.successor();
             let new = clone.toggled(&controller.query(), 2 + rival as Gid);
             numbers.insert(new.num);
             match controller.change_config_to(&new) {
@@ -37,14 +37,14 @@ fn start_rivals(cfg: &Config) -> Workers<BTreeSet<u64>> {
     })
 }
 
-/// Stops the controllers. Fails unless one of them has finished the last change that they competed for.
+/// Stops the controllers. As at MIT, none of them need have won: `rival_at_each_step_5C` demands that.
 #[track_caller]
 fn stop_rivals(cfg: &Config, rivals: Workers<BTreeSet<u64>>) {
     cfg.phase("the controllers end");
     let wanted = Vec::from_iter(rivals.finish().into_iter().flatten());
     let numbers = BTreeSet::from_iter(wanted.iter().copied());
     cfg.reached(numbers.len() < wanted.len(), "no two controllers wanted the same number");
-    check_one_has_won(cfg, numbers.last().copied().unwrap_or(0));
+    cfg.reached(cfg.latest().num > 1, "no controller won a number");
 }
 
 /// Fails unless the configuration with this number is current. All controllers that wanted it have returned.
@@ -59,11 +59,11 @@ pub(crate) fn check_one_has_won(cfg: &Config, num: u64) {
     });
 }
 
-fn compete(cfg: &Config, for_ms: u64) {
+fn compete(cfg: &Config) {
     let mut clerk = cfg.clerk();
     let keys = Keys::sixty(&mut clerk, 0);
     let rivals = start_rivals(cfg);
-    cfg.sleep_ms(for_ms);
+    cfg.sleep_ms(2000);
     stop_rivals(cfg, rivals);
     keys.check(&mut clerk);
 }
@@ -71,59 +71,68 @@ fn compete(cfg: &Config, for_ms: u64) {
 /// Four controllers want different configurations with the same number.
 #[test]
 fn concurrent_reliable_5C() {
-    sharded_test(Net::Reliable, 5, SNAPSHOTS, |cfg| compete(cfg, 4000));
+    sharded_test(Net::Reliable, 5, NO_SNAPSHOTS, |cfg| compete(cfg));
 }
 
 /// Four controllers compete while messages are lost, so that puts to the store return `Maybe`.
 #[test]
 fn concurrent_unreliable_5C() {
-    sharded_test(Net::Unreliable, 5, SNAPSHOTS, |cfg| compete(cfg, 4000));
+    sharded_test(Net::Unreliable, 5, NO_SNAPSHOTS, |cfg| compete(cfg));
 }
 
-/// In each round a second controller finishes a change, clerks write, and the first controller comes back.
+/// In each round a second controller finishes a change, and the first comes back for a while. As at MIT, it need not
+/// return.
 fn partition_recovery(cfg: &Config, rounds: usize, clerks: usize) {
     let mut clerk = cfg.clerk();
-    let mut keys = Keys::in_shards(&mut clerk, 0..SHARDS);
+    let keys = Keys::in_shards(&mut clerk, 0..SHARDS);
     let writers = Writers::start(cfg, clerks);
     for round in 0..rounds {
         let old = replace_controller(cfg, round);
-        keys.check_and_write(&mut clerk);
         cfg.phase("the old controller is back");
         old.reconnect();
-        old.check_returns();
+        cfg.sleep_ms(100);
+        keys.check(&mut clerk);
+        old.cut_off();
     }
     writers.stop(cfg);
-    keys.check(&mut clerk);
 }
 
 /// A controller comes back after another one has finished its join.
 #[test]
 fn partition_controller_join_5C() {
-    sharded_test(Net::Reliable, 2, SNAPSHOTS, |cfg| partition_recovery(cfg, 1, 0));
+    sharded_test(Net::Reliable, 2, NO_SNAPSHOTS, |cfg| {
+        let mut clerk = cfg.clerk();
+        let keys = Keys::in_shards(&mut clerk, 0..SHARDS);
+        let old = replace_stuck_controller(cfg);
+        cfg.phase("the old controller is back");
+        old.reconnect();
+        old.check_returns_by(REPLACED_CONTROLLER);
+        keys.check(&mut clerk);
+    });
 }
 
 /// Five controllers are replaced and come back, during joins and leaves.
 #[test]
 fn partition_recovery_reliable_5C() {
-    sharded_test(Net::Reliable, 2, SNAPSHOTS, |cfg| partition_recovery(cfg, 5, 0));
+    sharded_test(Net::Reliable, 2, NO_SNAPSHOTS, |cfg| partition_recovery(cfg, 5, 0));
 }
 
 /// Three controllers are replaced and come back while messages are lost.
 #[test]
 fn partition_recovery_unreliable_5C() {
-    sharded_test(Net::Unreliable, 2, SNAPSHOTS, |cfg| partition_recovery(cfg, 3, 0));
+    sharded_test(Net::Unreliable, 2, NO_SNAPSHOTS, |cfg| partition_recovery(cfg, 3, 0));
 }
 
 /// Five times, while five clerks read and write all shards.
 #[test]
 fn partition_recovery_reliable_clerks_5C() {
-    sharded_test(Net::Reliable, 2, SNAPSHOTS, |cfg| partition_recovery(cfg, 5, 5));
+    sharded_test(Net::Reliable, 2, NO_SNAPSHOTS, |cfg| partition_recovery(cfg, 5, 5));
 }
 
 /// Three times, with five clerks, while messages are lost.
 #[test]
 fn partition_recovery_unreliable_clerks_5C() {
-    sharded_test(Net::Unreliable, 2, SNAPSHOTS, |cfg| partition_recovery(cfg, 3, 5));
+    sharded_test(Net::Unreliable, 2, NO_SNAPSHOTS, |cfg| partition_recovery(cfg, 3, 5));
 }
 
 /// The group that an old controller waits for has joined, left and been shut down when the controller is
@@ -146,8 +155,7 @@ fn group_is_gone_5C() {
 const RIVAL_OPERATIONS: &[Operation<(Config, TestController)>] = &[
     ("compete for a change", |(_, controller), random| compete_at_random(controller, random)),
     ("a new controller takes over", |(cfg, controller), random| {
-        *controller = cfg.controller();
-        controller.init_controller();
+        *controller = cfg.successor();
         compete_at_random(controller, random);
     }),
 ];
@@ -165,7 +173,7 @@ fn compete_at_random(controller: &mut TestController, random: &mut StdRng) {
 fn all_at_once_5C() {
     sharded_test(Net::Near, 3, SNAPSHOTS, |cfg| {
         let mut swarm = cfg.swarm(3);
-        (0..3).for_each(|_| _ = swarm.client((cfg.clone(), cfg.controller()), RIVAL_OPERATIONS));
+        (0..3).for_each(|_| _ = swarm.client((cfg.clone(), cfg.successor()), RIVAL_OPERATIONS));
         swarm.rounds(3).for_each(|_| swarm.round(STORM));
         cfg.ask_all_replicas();
         cfg.phase("all rivals have returned, so the next number is free");

@@ -5,7 +5,7 @@ use std::time::Duration;
 use kvsharded::{Gid, SHARDS, shard_of};
 use labkit::Workers;
 use labkit::versioned::{Tally, TestClerk, keep_writing};
-use labtest::rules;
+use labtest::{Task, rules};
 
 use crate::config::Config;
 
@@ -97,14 +97,8 @@ impl Keys {
     pub(crate) fn check_outage(&self, cfg: &Config, down: Gid) {
         cfg.phase(format!("group {down} is down: its shards must wait, and the others are served"));
         let owners = cfg.latest().shards;
-        cfg.shut_down_group(down);
-        let read = |shard: usize| {
-            let keys = self.select(|other| other == shard);
-            (shard, cfg.spawn(format!("reader of shard {shard}"), move |cfg| keys.check(&mut cfg.clerk())))
-        };
-        let (waiting, served): (Vec<_>, Vec<_>) =
-            (0..SHARDS).map(read).partition(|(shard, _)| owners[*shard] == down);
-        cfg.sleep_ms(2000);
+        let readers = self.read_during_outage(cfg, down).into_iter().enumerate();
+        let (waiting, served): (Vec<_>, Vec<_>) = readers.partition(|(shard, _)| owners[*shard] == down);
         served.into_iter().for_each(|(_, reader)| reader.join());
         for (shard, reader) in &waiting {
             cfg.check_under(&rules::ONE_OWNER, !reader.is_done_within(Duration::ZERO), || {
@@ -114,6 +108,33 @@ impl Keys {
         cfg.phase(format!("group {down} is back"));
         cfg.start_group(down);
         waiting.into_iter().for_each(|(_, reader)| reader.join());
+    }
+
+    /// MIT's milder form of [`check_outage`](Keys::check_outage): some shard must be unavailable, and all keys must
+    /// be right once the group is back.
+    #[track_caller]
+    pub(crate) fn check_is_sharded(&self, cfg: &Config, down: Gid) {
+        cfg.phase(format!("group {down} is down, so some shards must wait"));
+        let readers = self.read_during_outage(cfg, down);
+        let are_all_read = readers.iter().all(|reader| reader.is_done_within(Duration::ZERO));
+        cfg.check_under(&rules::ONE_OWNER, !are_all_read, || {
+            format!("every shard was read while group {down} was down, although some belong to that group")
+        });
+        cfg.phase(format!("group {down} is back"));
+        cfg.start_group(down);
+        readers.into_iter().for_each(Task::join);
+    }
+
+    /// Shuts a group down, and lets a new clerk for each shard check its keys. Returns these readers after 2 s.
+    fn read_during_outage(&self, cfg: &Config, down: Gid) -> Vec<Task<()>> {
+        cfg.shut_down_group(down);
+        let read = |shard: usize| {
+            let keys = self.select(|other| other == shard);
+            cfg.spawn(format!("reader of shard {shard}"), move |cfg| keys.check(&mut cfg.clerk()))
+        };
+        let readers = (0..SHARDS).map(read).collect();
+        cfg.sleep_ms(2000);
+        readers
     }
 }
 

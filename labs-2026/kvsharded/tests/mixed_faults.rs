@@ -22,9 +22,7 @@ const ABANDONED_CHANGE: Operation<Config> = ("a controller dies during a change"
     cfg.sleep_ms(random.random_range(0..100));
     dying.cut_off();
     cfg.sleep_ms(random.random_range(50..500));
-    let mut successor = cfg.controller();
-    successor.init_controller();
-    successor.query();
+    cfg.successor().query();
 });
 
 /// Group 4 leaves, and its id returns with the servers of its twin, or the other way round.
@@ -65,10 +63,11 @@ fn mixed_faults_5A() {
             }
             swarm.finish();
         }
-        cfg.ask_all_replicas();
+        // A controller that cannot follow the id has given the shards to its old servers, where no new clerk looks.
         if has_group_4() {
             remove_group_4(cfg);
         }
+        cfg.ask_all_replicas();
         [4, TWIN].into_iter().for_each(|gid| members(gid).for_each(|server| swarm.spare(server)));
         [4, TWIN].into_iter().for_each(|gid| cfg.shut_down_group(gid));
         swarm.round_without_leaders();

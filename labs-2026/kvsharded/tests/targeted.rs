@@ -9,12 +9,13 @@ use kvsharded::{Config as Configuration, ConfigError, Gid, SHARDS};
 use kvsingle::{MAX_KEY_BYTES, MAX_VALUE_BYTES};
 use labkit::versioned::{PutError, TestClerk, scenarios};
 use labkit::{ELECTION, Endpoint};
-use labrpc::{Fate, Notice};
+use labrpc::{Fate, Kind, Notice};
 use labtest::{no_preempt, rules};
 use parking_lot::Mutex;
 
 use crate::config::{
-    CONSTANT_SNAPSHOTS, Config, NO_SNAPSHOTS, SNAPSHOTS, empty_test, group_of, member, members, targeted_test,
+    CONSTANT_SNAPSHOTS, Config, NO_SNAPSHOTS, Net, SNAPSHOTS, empty_test, group_of, member, members,
+    sharded_test, targeted_test,
 };
 use crate::load::{Keys, keys_in};
 
@@ -42,6 +43,7 @@ fn wrong_use_5A() {
         cfg.start_group(2);
         cfg.init();
         init(&first, ConfigError::Superseded(1), "the store has another first configuration");
+        controller.query();
 
         let mut clerk = cfg.clerk();
         let mut keys = Keys::in_shards(&mut clerk, 0..SHARDS);
@@ -51,8 +53,7 @@ fn wrong_use_5A() {
             (Configuration { num: 1, ..next.clone() }, ConfigError::Superseded(1)),
             (Configuration { shards: [7; SHARDS], ..next.clone() }, ConfigError::NoSuchGroup(7)),
         ] {
-            let result = controller.change_config_to(&wrong);
-            controller.check_result(result, Err(error), "`Config::check_follows` refuses this configuration");
+            cfg.check_change(&wrong, Err(error), "`Config::check_follows` refuses this configuration");
         }
         let (long_key, long_value) = ("k".repeat(MAX_KEY_BYTES + 1), "v".repeat(MAX_VALUE_BYTES + 1));
         clerk.check_put(&long_key, "v", 0, Err(PutError::TooLarge), "the key is too long");
@@ -119,6 +120,30 @@ fn absent_shards_5A() {
         cfg.check_logs_trimmed((1..=2).flat_map(members), NO_SNAPSHOTS);
         check_refused(cfg, 2, OF_FIRST, "never had that shard");
         check_refused(cfg, 1, OF_SECOND, "has given that shard away");
+    });
+}
+
+/// While a group is down, exactly its shards wait. A change waits for the group that gives its shards away. Then all
+/// groups start from their snapshots.
+#[test]
+fn outages_5A() {
+    sharded_test(Net::Near, 3, SNAPSHOTS, |cfg| {
+        let mut clerk = cfg.clerk();
+        let mut keys = Keys::sixty(&mut clerk, 0);
+        cfg.phase("group 2 should join while group 1 is down");
+        cfg.start_group(2);
+        cfg.shut_down_group(1);
+        let controller = cfg.begin_change(&cfg.toggled(&cfg.latest(), 2));
+        controller.check_waits_for(1);
+        cfg.start_group(1);
+        controller.check_succeeds();
+        cfg.join(3);
+        (1..=2).for_each(|gid| keys.check_outage(cfg, gid));
+        keys.check_and_write(&mut clerk);
+        cfg.phase("all groups crash and are back");
+        (1..=3).for_each(|gid| cfg.shut_down_group(gid));
+        (1..=3).for_each(|gid| cfg.start_group(gid));
+        keys.check(&mut clerk);
     });
 }
 
@@ -220,8 +245,8 @@ fn cut_off_leader_5A() {
     });
 }
 
-/// The old group executes a put, its answers are lost, and the shard moves. The new group then says
-/// `Version`.
+/// The old group executes a put, its answers are lost, and the shard moves. The new group then says `Version`, so the
+/// clerk returns `Maybe`. If the results of puts move with their shard, it says `Ok`, which is true too.
 #[test]
 fn lost_answer_and_move_5A() {
     targeted_test(NO_SNAPSHOTS, |cfg| {
@@ -235,9 +260,7 @@ fn lost_answer_and_move_5A() {
             });
             let written = key.clone();
             let put = cfg.spawn("writer", move |_| {
-                let why =
-                    "the old group has executed this put, so the clerk cannot know who raised the version";
-                clerk.check_put(&written, "v", version, Err(PutError::Maybe), why);
+                clerk.write(&written, "v", version);
                 clerk
             });
             // If the put is never executed, its clerk's time limit ends this loop.
@@ -269,6 +292,15 @@ fn wrong_leader_is_uncertain_5A() {
     });
 }
 
+/// The servers that a clerk has asked, if each replied before the next request.
+fn answered_in_turn(messages: &[(Kind, usize)]) -> Option<Vec<usize>> {
+    let server = |exchange: &[(Kind, usize)]| match *exchange {
+        [(Kind::Request, asked), (Kind::Reply, replier)] if asked == replier => Some(asked),
+        _ => None,
+    };
+    messages.chunks(2).map(server).collect()
+}
+
 /// A put with an old version gets `WrongGroup` from one leader and `Version` from another. Nothing is in
 /// doubt.
 #[test]
@@ -276,11 +308,14 @@ fn wrong_group_is_certain_5A() {
     targeted_test(NO_SNAPSHOTS, |cfg| {
         let (mut clerk, mut judged) = (cfg.clerk(), false);
         let keys = Keys::in_shards(&mut clerk, [MOVING, OF_FIRST, OF_SECOND]);
-        let (asked, name) = (Arc::new(Mutex::new(Vec::new())), Endpoint::Clerk(clerk.number()).to_string());
-        let list = asked.clone();
+        // The server of each request and each reply, in the order in which they were sent.
+        let (messages, name) =
+            (Arc::new(Mutex::new(Vec::new())), Endpoint::Clerk(clerk.number()).to_string());
+        let list = messages.clone();
         cfg.decide(move |message| {
-            if message.from == name {
-                no_preempt(|| list.lock().extend(member(message.to)));
+            if message.from == name || message.to == name {
+                let server = member(message.from).or(member(message.to));
+                no_preempt(|| list.lock().extend(server.map(|server| (message.kind, server))));
             }
             Fate::Default
         });
@@ -288,21 +323,22 @@ fn wrong_group_is_certain_5A() {
             keys.check(&mut clerk);
             cfg.change(&cfg.swapped(&[MOVING]));
             let leaders = [cfg.leader(1), cfg.leader(2)];
-            no_preempt(|| asked.lock().clear());
+            no_preempt(|| messages.lock().clear());
             let result = clerk.put(&Keys::first_of(MOVING), "too late", 0);
-            let asked = no_preempt(|| asked.lock().clone());
+            let Some(asked) = answered_in_turn(&no_preempt(|| messages.lock().clone())) else { continue };
             let only_leaders = asked.len() <= 2 && asked.iter().all(|server| leaders.contains(server));
             if only_leaders && leaders == [cfg.leader(1), cfg.leader(2)] {
                 judged = true;
-                cfg.check(result == Err(PutError::Version), || {
+                // The history shows any result that is false.
+                cfg.check_under(&rules::UNCERTAIN_PUT, result != Err(PutError::Maybe), || {
                     format!(
-                        "a put with an old version returned {result:?}, expected `Version`: the clerk asked \
-                         only leaders ({}), and each answered. `WrongGroup` means that the put had no effect",
+                        "a put with an old version returned `Maybe`, expected `Version`: the clerk asked only \
+                         leaders ({}), and each answered. `WrongGroup` means that the put had no effect",
                         labtest::servers(&asked)
                     )
                 });
             }
         }
-        cfg.reached(judged, "the clerk always asked a follower too, after which `Maybe` is right");
+        cfg.reached(judged, "the clerk always asked a follower too, or did not wait for a reply");
     });
 }

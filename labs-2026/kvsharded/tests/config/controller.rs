@@ -1,7 +1,11 @@
 //! Controllers for tests: the student's controller on a machine of its own, with every call supervised.
+//!
+//! The tests use controllers as MIT's do. The first one calls `init_config`, and makes all changes until another has
+//! acted. Every later one calls `init_controller` before its first change. So a controller may rely on what it has
+//! learned in either call.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use kvsharded::{Config as Configuration, ConfigError, Controller};
@@ -9,7 +13,7 @@ use labkit::shards::show_owners;
 use labkit::{Endpoint, Pending, RecentCalls, Testbed, Watchdog};
 use labrpc::Client;
 use labtest::events::Suspect;
-use labtest::{Limit, Task, no_preempt, observe, rules};
+use labtest::{Limit, Task, TestName, no_preempt, observe, rules};
 use parking_lot::Mutex;
 
 use super::adapter::connections;
@@ -30,15 +34,36 @@ type Outcome = Result<(), ConfigError>;
 /// The state that all controllers of a run share.
 pub(super) struct Controllers {
     made: AtomicUsize,
+    /// The first controller, between two of its changes.
+    first: Mutex<Option<Machine>>,
+    /// Whether another controller than the first has begun a change or a recovery.
+    has_successor: AtomicBool,
+    /// Whether the lab has `init_controller`. In lab 5A it may still be a `todo!`.
+    recovers: bool,
     published: Mutex<Published>,
     watchdog: Watchdog,
     calls: Arc<RecentCalls<()>>,
 }
 
+/// A controller with its name and its connections.
+struct Machine {
+    name: String,
+    clients: Vec<Client>,
+    controller: Controller,
+}
+
+/// Whether this test belongs to a lab in which controllers die.
+pub(super) fn recovers(test: TestName) -> bool {
+    !test.short().ends_with("5A")
+}
+
 impl Controllers {
-    pub(super) fn new(testbed: &Testbed<Server>) -> Arc<Controllers> {
+    pub(super) fn new(testbed: &Testbed<Server>, test: TestName) -> Arc<Controllers> {
         Arc::new(Controllers {
             made: AtomicUsize::new(0),
+            first: Mutex::default(),
+            has_successor: AtomicBool::new(false),
+            recovers: recovers(test),
             published: Mutex::default(),
             watchdog: Watchdog::start(testbed),
             calls: RecentCalls::watch(testbed, testbed.network(), |from, _| {
@@ -62,15 +87,54 @@ impl Config {
         let name = format!("{CONTROLLER}{}", self.controllers.made.fetch_add(1, Ordering::SeqCst));
         let clients = self.other_host(&name);
         let (store, make_end) = connections(&clients, |server| server);
-        let controller = Controller::new(store, make_end);
-        TestController {
-            cfg: self.clone(),
-            name,
-            clients,
-            controller,
-            has_time_limit: true,
-            last_proposer: "",
+        self.supervised(Machine { name, clients, controller: Controller::new(store, make_end) }, false)
+    }
+
+    /// Makes a controller that has called `init_controller`, if the lab has that.
+    #[track_caller]
+    pub(crate) fn successor(&self) -> TestController {
+        let mut successor = self.controller();
+        if self.controllers.recovers {
+            successor.init_controller();
         }
+        successor
+    }
+
+    /// The controller for the next change: the first one, or else a [successor](Config::successor).
+    #[track_caller]
+    pub(crate) fn next_controller(&self) -> TestController {
+        match no_preempt(|| self.controllers.first.lock().take()) {
+            Some(first) if !self.controllers.has_successor.load(Ordering::SeqCst) => {
+                self.supervised(first, true)
+            }
+            _ => self.successor(),
+        }
+    }
+
+    /// Lets the first controller publish a configuration.
+    #[track_caller]
+    pub(super) fn init_with(&self, first: &Configuration) {
+        let mut controller = TestController { is_first: true, ..self.controller() };
+        let result = controller.init_config(first);
+        controller.check_result(result, Ok(()), "this is the first configuration");
+        controller.query();
+        controller.rest();
+    }
+
+    /// Lets the [next controller](Config::next_controller) try a change. Fails unless the result is the `expected`
+    /// one. `why` gives the reason for that.
+    #[track_caller]
+    pub(crate) fn check_change(&self, new: &Configuration, expected: Outcome, why: &str) {
+        let mut controller = self.next_controller();
+        let result = controller.change_config_to(new);
+        controller.check_result(result, expected, why);
+        controller.query();
+        controller.rest();
+    }
+
+    fn supervised(&self, Machine { name, clients, controller }: Machine, is_first: bool) -> TestController {
+        let cfg = self.clone();
+        TestController { cfg, name, clients, controller, is_first, has_time_limit: true, last_proposer: "" }
     }
 
     /// The newest configuration that a call has shown to be published.
@@ -78,10 +142,10 @@ impl Config {
         self.controllers.published(|published| published.latest())
     }
 
-    /// Lets a new controller begin a change, and returns at once.
+    /// Lets the [next controller](Config::next_controller) begin a change, and does not wait for its end.
+    #[track_caller]
     pub(crate) fn begin_change(&self, new: &Configuration) -> Background {
-        let new = new.clone();
-        self.controller().in_background(move |controller| controller.change_config_to(&new))
+        self.next_controller().begin_change(new)
     }
 }
 
@@ -92,6 +156,8 @@ pub(crate) struct TestController {
     pub(super) name: String,
     clients: Vec<Client>,
     controller: Controller,
+    /// Whether this controller has published the first configuration.
+    is_first: bool,
     has_time_limit: bool,
     /// The last function that was called with a configuration.
     last_proposer: &'static str,
@@ -115,13 +181,21 @@ impl TestController {
 
     #[track_caller]
     pub(crate) fn change_config_to(&mut self, new: &Configuration) -> Outcome {
+        self.note_action();
         self.propose("change_config_to", new, Controller::change_config_to)
     }
 
     #[track_caller]
     pub(crate) fn init_controller(&mut self) {
         self.cfg.note(format!("{} calls init_controller", self.name));
+        self.note_action();
         self.supervise("init_controller", Controller::init_controller);
+    }
+
+    /// Begins a change, and returns at once.
+    pub(crate) fn begin_change(self, new: &Configuration) -> Background {
+        let new = new.clone();
+        self.in_background(move |controller| controller.change_config_to(&new))
     }
 
     /// Fails unless a `result` of this controller is the `expected` one. `why` gives the reason for that.
@@ -141,9 +215,22 @@ impl TestController {
     ) -> Background {
         self.has_time_limit = false;
         let (cfg, name, clients) = (self.cfg.clone(), self.name.clone(), self.clients.clone());
+        let earlier_calls = cfg.group_calls().len();
         let task = cfg
             .spawn(name.clone(), move |_| (work(&mut self), TestController { has_time_limit: true, ..self }));
-        Background { cfg, name, clients, task }
+        Background { cfg, name, clients, earlier_calls, task }
+    }
+
+    fn note_action(&self) {
+        self.cfg.controllers.has_successor.fetch_or(!self.is_first, Ordering::SeqCst);
+    }
+
+    /// Keeps the first controller for its next change, and drops any other.
+    fn rest(self) {
+        let TestController { cfg, name, clients, controller, is_first, .. } = self;
+        if is_first {
+            no_preempt(|| *cfg.controllers.first.lock() = Some(Machine { name, clients, controller }));
+        }
     }
 
     #[track_caller]
@@ -205,6 +292,8 @@ pub(crate) struct Background {
     pub(super) cfg: Config,
     pub(super) name: String,
     clients: Vec<Client>,
+    /// Number of [calls on groups](Config::group_calls) before this work began.
+    pub(super) earlier_calls: usize,
     task: Task<(Outcome, TestController)>,
 }
 
@@ -251,12 +340,19 @@ impl Background {
         let (result, mut controller) = self.task.join();
         controller.check_result(result, Ok(()), "no other controller has competed for this number");
         controller.query();
+        controller.rest();
     }
 
     /// Waits for a controller that had a rival. Fails unless it returns `Ok` or `Superseded`.
     #[track_caller]
     pub(crate) fn check_returns(self) {
-        self.must_return(CONTROLLER_RETURN, "it reaches the store and every group that is still in use");
+        self.check_returns_by(CONTROLLER_RETURN);
+    }
+
+    /// Like [`check_returns`](Background::check_returns), with another limit.
+    #[track_caller]
+    pub(crate) fn check_returns_by(self, limit: Limit) {
+        self.must_return(limit, "it reaches the store and every group that is still in use");
         let (result, mut controller) = self.task.join();
         if !matches!(result, Err(ConfigError::Superseded(_))) {
             controller.check_result(result, Ok(()), "a controller that loses a race returns `Superseded`");

@@ -12,6 +12,13 @@ pub(crate) const CONTROLLER_RETURN: Limit = Limit::time(
     ["the return of a controller that was held up or has a rival", "受过阻碍或有竞争者的控制器返回"],
 );
 
+/// MIT's test waits for this until its own 120 s are over.
+pub(crate) const REPLACED_CONTROLLER: Limit = Limit::time(
+    "replaced controller",
+    Duration::from_secs(100),
+    ["that return in `partition_controller_join_5C`", "`partition_controller_join_5C` 中的这种返回"],
+);
+
 /// MIT's limit in `progress_shutdown_5A`.
 pub(crate) const GETS_IN_OUTAGE: Limit = Limit::time(
     "gets in outage",
@@ -81,7 +88,7 @@ pub(crate) const TABLES: &[LimitTable] = &[
     ),
     LimitTable::new(
         "5C",
-        &[CONTROLLER_RETURN],
+        &[CONTROLLER_RETURN, REPLACED_CONTROLLER],
         ["The limits of [lab 5A](lab-5a.md#limits) hold too.", "[实验 5A](lab-5a.md#限制) 的限制同样适用。"],
     ),
 ];

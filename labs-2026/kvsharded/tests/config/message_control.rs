@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use kvsharded::{ConfigError, Gid};
+use kvsharded::{Config as Configuration, ConfigError, Gid};
 use labkit::limits::OPERATION;
 use labkit::{ELECTION, HeldMessages, PATIENCE, Testbed};
 use labrpc::{Client, Envelope, Event, Fate, Kind, Method, Observer, Step};
@@ -105,7 +105,29 @@ impl Config {
         counted: Counted,
         work: impl FnOnce(&mut TestController) -> Result<(), ConfigError> + Send + 'static,
     ) -> Option<Background> {
-        let controller = self.controller();
+        self.pause(self.controller(), step, counted, work)
+    }
+
+    /// Like [`pause_at`](Config::pause_at), for a change by the [next controller](Config::next_controller).
+    #[track_caller]
+    pub(crate) fn pause_change_at(
+        &self,
+        step: usize,
+        counted: Counted,
+        new: &Configuration,
+    ) -> Option<Background> {
+        let new = new.clone();
+        self.pause(self.next_controller(), step, counted, move |controller| controller.change_config_to(&new))
+    }
+
+    #[track_caller]
+    fn pause(
+        &self,
+        controller: TestController,
+        step: usize,
+        counted: Counted,
+        work: impl FnOnce(&mut TestController) -> Result<(), ConfigError> + Send + 'static,
+    ) -> Option<Background> {
         let (name, run) = (controller.name.clone(), self.traffic.run.clone());
         let seen = Arc::new(AtomicUsize::new(0));
         let counter = seen.clone();
@@ -179,22 +201,36 @@ impl Background {
         });
     }
 
-    fn has_called(&self, is_meant: impl Fn(Gid) -> bool) -> bool {
+    /// Whether the controller has called one of these groups during its present work.
+    pub(crate) fn has_called(&self, is_meant: impl Fn(Gid) -> bool) -> bool {
         no_preempt(|| {
-            self.cfg.traffic.calls.lock().iter().any(|call| call.from == self.name && is_meant(call.gid))
+            let calls = self.cfg.traffic.calls.lock();
+            calls[self.earlier_calls..].iter().any(|call| call.from == self.name && is_meant(call.gid))
         })
+    }
+
+    /// Waits until the controller has called the group `down` or has returned, and 500 ms more.
+    #[track_caller]
+    pub(crate) fn wait_until_stuck_at(&self, down: Gid) {
+        self.wait_for_first_move();
+        let is_there = || (self.has_called(|gid| gid == down) || self.has_returned()).then_some(());
+        let _ =
+            self.cfg.prepare(5 * ELECTION, "the controller did not call the group that was down", is_there);
+        self.cfg.sleep_ms(500);
     }
 
     /// Waits until the controller has called the group `down`, and 500 ms more. Fails if it has returned by then.
     #[track_caller]
     pub(crate) fn check_waits_for(&self, down: Gid) {
-        let Background { cfg, name, .. } = self;
-        self.wait_for_first_move();
-        let is_there = || (self.has_called(|gid| gid == down) || self.has_returned()).then_some(());
-        let _ = cfg.prepare(5 * ELECTION, "the controller did not call the group that was down", is_there);
-        cfg.sleep_ms(500);
-        cfg.check_under(&rules::CHANGES_FINISH, !self.has_returned(), || {
-            format!("{name} has returned, but must wait for group {down}, which is down")
+        self.wait_until_stuck_at(down);
+        self.check_is_waiting(down);
+    }
+
+    /// Fails if the controller has returned. Its change needs the group `down`.
+    #[track_caller]
+    pub(crate) fn check_is_waiting(&self, down: Gid) {
+        self.cfg.check_under(&rules::CHANGES_FINISH, !self.has_returned(), || {
+            format!("{} has returned, but must wait for group {down}, which is down", self.name)
         });
     }
 }

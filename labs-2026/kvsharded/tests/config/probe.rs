@@ -10,11 +10,11 @@ use labrpc::{Client, Event, Observer};
 use labtest::{Probe, ProbeCluster, ProbeServer, TestName};
 
 use super::adapter::{connections, server};
+use super::controller::recovers;
 use super::{STORE, member, members};
 
 pub(super) fn probes(test: TestName, snapshots: bool) -> Vec<Probe> {
-    let recovers = !test.short().ends_with("5A");
-    [of_shard(snapshots)].into_iter().chain(recovers.then(of_change)).collect()
+    [of_shard(snapshots)].into_iter().chain(recovers(test).then(of_change)).collect()
 }
 
 /// The probe that moves a shard. It needs the store and two groups.
