@@ -136,13 +136,17 @@ fn many_join_leave(cfg: &Config) {
 /// Eight groups join one after the other, and leave again.
 #[test]
 fn many_join_leave_reliable_5A() {
-    sharded_test(Net::Reliable, 9, NO_SNAPSHOTS, |cfg| many_join_leave(cfg));
+    sharded_test(Net::Reliable, 9, NO_SNAPSHOTS, |cfg| {
+        many_join_leave(cfg);
+    });
 }
 
 /// Eight groups join and leave while messages are lost.
 #[test]
 fn many_join_leave_unreliable_5A() {
-    sharded_test(Net::Unreliable, 9, NO_SNAPSHOTS, |cfg| many_join_leave(cfg));
+    sharded_test(Net::Unreliable, 9, NO_SNAPSHOTS, |cfg| {
+        many_join_leave(cfg);
+    });
 }
 
 /// All groups crash after shards have moved, and start from their disks.

@@ -71,13 +71,17 @@ fn compete(cfg: &Config) {
 /// Four controllers want different configurations with the same number.
 #[test]
 fn concurrent_reliable_5C() {
-    sharded_test(Net::Reliable, 5, NO_SNAPSHOTS, |cfg| compete(cfg));
+    sharded_test(Net::Reliable, 5, NO_SNAPSHOTS, |cfg| {
+        compete(cfg);
+    });
 }
 
 /// Four controllers compete while messages are lost, so that puts to the store return `Maybe`.
 #[test]
 fn concurrent_unreliable_5C() {
-    sharded_test(Net::Unreliable, 5, NO_SNAPSHOTS, |cfg| compete(cfg));
+    sharded_test(Net::Unreliable, 5, NO_SNAPSHOTS, |cfg| {
+        compete(cfg);
+    });
 }
 
 /// In each round a second controller finishes a change, and the first comes back for a while. As at MIT, it need not
