@@ -42,7 +42,7 @@ impl Spinner {
     pub(crate) fn take_over(&self, failure: &mut Failure) -> bool {
         let Violation { rule, place, .. } = &failure.objection;
         // A failure without a rule is a time limit, unless it has a location: then it is a panic or an assertion.
-        if !rule.map_or(place.is_none(), |rule| !rules::is_of_safety(rule)) {
+        if !rule.map_or(place.is_none(), |rule| !rules::is_of_results(rule)) {
             return false;
         }
         let Busy { server, thread, time } = &self.busy;
