@@ -382,6 +382,11 @@ fn a_run_that_is_ended_from_outside_is_reported_too() {
     // Real time may be over at any point of the run.
     let time = "the run did not end within 1s of real time; what ran last:";
     let failed = Failed::new("bad_wait", &[("LAB_TIMEOUT", "1")]);
+    // A busy machine may give the run less than half a processor, and then it has no verdict.
+    if failed.output.contains("NOT JUDGED") {
+        failed.says(&["the run did not end within 1s of real time, in which it got only 0."]);
+        return;
+    }
     failed.says(&[time]);
     if failed.output.contains(WAITS) {
         check_ended_run(failed, "wait for ever", time);
