@@ -234,13 +234,13 @@ fn clerks_during_changes(cfg: &Config, clerks: usize) {
     writers.stop(cfg);
 }
 
-/// One clerk reads and writes all shards while eight groups join and leave.
+/// One clerk reads and writes one key while eight groups join and leave.
 #[test]
 fn one_clerk_reliable_5A() {
     sharded_test(Net::Reliable, 9, NO_SNAPSHOTS, |cfg| clerks_during_changes(cfg, 1));
 }
 
-/// Ten clerks compete for the keys while eight groups join and leave.
+/// Ten clerks compete for the key while eight groups join and leave.
 #[test]
 fn many_clerks_reliable_5A() {
     sharded_test(Net::Reliable, 9, NO_SNAPSHOTS, |cfg| clerks_during_changes(cfg, 10));

@@ -84,14 +84,23 @@ fn concurrent_unreliable_5C() {
     });
 }
 
-/// In each round a second controller finishes a change, and the first comes back for a while. As at MIT, it need not
-/// return.
+/// In each round a second controller finishes a join or a leave, and the first comes back for a while. As at MIT,
+/// the group has left by then, the first controller need not return, and concurrent clerks have the only key.
 fn partition_recovery(cfg: &Config, rounds: usize, clerks: usize) {
     let mut clerk = cfg.clerk();
-    let keys = Keys::in_shards(&mut clerk, 0..SHARDS);
+    let keys = Keys::in_shards(&mut clerk, if clerks == 0 { 0..SHARDS } else { 0..0 });
     let writers = Writers::start(cfg, clerks);
     for round in 0..rounds {
+        let interrupts_join = round % 2 == 0;
+        if !interrupts_join {
+            cfg.phase("group 2 joins");
+            cfg.join(2);
+        }
         let old = replace_controller(cfg, round);
+        if interrupts_join {
+            cfg.phase("group 2 leaves, and is shut down");
+            cfg.leave(2);
+        }
         cfg.phase("the old controller is back");
         old.reconnect();
         cfg.sleep_ms(100);
@@ -127,7 +136,7 @@ fn partition_recovery_unreliable_5C() {
     sharded_test(Net::Unreliable, 2, NO_SNAPSHOTS, |cfg| partition_recovery(cfg, 3, 0));
 }
 
-/// Five times, while five clerks read and write all shards.
+/// Five times, while five clerks compete for a key whose shard stays.
 #[test]
 fn partition_recovery_reliable_clerks_5C() {
     sharded_test(Net::Reliable, 2, NO_SNAPSHOTS, |cfg| partition_recovery(cfg, 5, 5));

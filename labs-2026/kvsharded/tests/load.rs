@@ -138,22 +138,26 @@ impl Keys {
     }
 }
 
-/// Clerks that compete for one key in each shard.
+/// The shard of the writers' key. Like that of MIT's key, it stays in group 1 when a second group joins, and moves
+/// three times when eight groups join and leave.
+const WRITTEN_SHARD: usize = 2;
+
+/// Clerks that compete for a single key, as at MIT. The tests with mixed faults write to several shards.
 pub(crate) struct Writers(Workers<Tally>);
 
 impl Writers {
     pub(crate) fn start(cfg: &Config, clerks: usize) -> Writers {
-        let keys: Vec<String> = (0..SHARDS).flat_map(|shard| keys_in(shard, "w").take(1)).collect();
+        let keys = Vec::from_iter(keys_in(WRITTEN_SHARD, "w").take(1));
         let clone = cfg.clone();
         Writers(Workers::start(cfg, "writer", clerks, move |_, stop| {
             keep_writing(&mut clone.clerk(), &keys, stop)
         }))
     }
 
-    /// Stops the clerks. Fails unless the version of each key fits the results of its puts.
+    /// Stops the clerks. Fails unless the version of the key fits the results of its puts.
     #[track_caller]
     pub(crate) fn stop(self, cfg: &Config) {
-        cfg.phase("the clerks end, and each key's version counts its puts");
+        cfg.phase("the clerks end, and the key's version counts its puts");
         self.0.finish().into_iter().sum::<Tally>().check(&mut cfg.clerk());
     }
 }

@@ -11,7 +11,7 @@ use crate::config::{Answers, Config, Locks, Net, lock_test};
 #[test]
 fn lock_basic_KV2() {
     lock_test(Net::Reliable, |cfg| {
-        let locks = Locks::new(cfg);
+        let locks = Locks::as_at_mit(cfg);
         let mut lock = locks.handle(&locks.clerk(Answers::Unchanged), "l");
         lock.acquire();
         lock.release();
@@ -22,7 +22,7 @@ fn lock_basic_KV2() {
 #[test]
 fn lock_nested_KV2() {
     lock_test(Net::Reliable, |cfg| {
-        let locks = Locks::new(cfg);
+        let locks = Locks::as_at_mit(cfg);
         let clerk = locks.clerk(Answers::Unchanged);
         let mut handles = ["a", "b"].map(|name| locks.handle(&clerk, name));
         for acquired in [[0, 1], [1, 0]] {
@@ -76,36 +76,41 @@ fn lock_misuse_KV2() {
 /// One client takes the lock again and again.
 #[test]
 fn lock_one_client_reliable_KV2() {
-    lock_test(Net::Reliable, |cfg| contend(cfg, 1, Answers::Unchanged, |_| ()));
+    lock_test(Net::Reliable, |cfg| contend(cfg, &Locks::as_at_mit(cfg), 1, Answers::Unchanged, |_| ()));
 }
 
 /// At most one of many clients holds the lock.
 #[test]
 fn lock_many_clients_reliable_KV2() {
-    lock_test(Net::Reliable, |cfg| contend(cfg, 10, Answers::Unchanged, |_| ()));
+    lock_test(Net::Reliable, |cfg| contend(cfg, &Locks::as_at_mit(cfg), 10, Answers::Unchanged, |_| ()));
 }
 
 /// A client must not wait for a lock that it has taken itself with an uncertain put.
 #[test]
 fn lock_one_client_unreliable_KV2() {
-    lock_test(Net::Unreliable, |cfg| contend(cfg, 1, Answers::Unchanged, Locks::wait_for_maybe));
+    lock_test(Net::Unreliable, |cfg| {
+        contend(cfg, &Locks::as_at_mit(cfg), 1, Answers::Unchanged, Locks::wait_for_maybe)
+    });
 }
 
 /// At most one of many clients holds the lock, while messages are lost.
 #[test]
 fn lock_many_clients_unreliable_KV2() {
-    lock_test(Net::Unreliable, |cfg| contend(cfg, 10, Answers::Unchanged, Locks::wait_for_maybe));
+    lock_test(Net::Unreliable, |cfg| {
+        contend(cfg, &Locks::as_at_mit(cfg), 10, Answers::Unchanged, Locks::wait_for_maybe)
+    });
 }
 
 /// `Maybe` is neither a success nor a failure. Here half of all puts return it.
 #[test]
 fn lock_often_maybe_KV2() {
-    lock_test(Net::Reliable, |cfg| contend(cfg, 5, Answers::OftenMaybe, Locks::wait_for_maybe));
+    lock_test(Net::Reliable, |cfg| {
+        contend(cfg, &Locks::new(cfg), 5, Answers::OftenMaybe, Locks::wait_for_maybe)
+    });
 }
 
 /// For 2 s and then until `wait` returns, each client acquires the lock, holds it for 10 ms and releases it.
-fn contend(cfg: &Config, clients: usize, answers: Answers, wait: fn(&Locks)) {
-    let all = Locks::new(cfg);
+fn contend(cfg: &Config, all: &Locks, clients: usize, answers: Answers, wait: fn(&Locks)) {
     let (locks, clone) = (all.clone(), cfg.clone());
     let workers = Workers::start(cfg, "client", clients, move |_, stop| {
         let mut lock = locks.handle(&locks.clerk(answers), "l");
@@ -116,6 +121,6 @@ fn contend(cfg: &Config, clients: usize, answers: Answers, wait: fn(&Locks)) {
         }
     });
     cfg.sleep(Duration::from_secs(2));
-    wait(&all);
+    wait(all);
     workers.finish();
 }

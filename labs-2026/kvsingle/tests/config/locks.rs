@@ -25,6 +25,8 @@ const PATIENCE: Duration = Duration::from_secs(5);
 pub(crate) struct Locks {
     cfg: Config,
     watchdog: Watchdog,
+    /// Whether each `acquire` needs a put that takes effect, and not only the first of each handle.
+    is_strict: bool,
     /// The clerk whose handle holds a lock, by the lock's name.
     holders: Arc<Mutex<BTreeMap<String, usize>>>,
     /// Number of calls of `release` that have not returned.
@@ -68,6 +70,7 @@ pub(crate) struct TestLock {
     clerk: usize,
     store: Arc<LockClerk>,
     locks: Locks,
+    has_acquired: bool,
 }
 
 impl Locks {
@@ -75,12 +78,18 @@ impl Locks {
         Locks {
             cfg: cfg.clone(),
             watchdog: Watchdog::start(cfg),
+            is_strict: true,
             holders: Arc::default(),
             releasing: Arc::default(),
             release_waits: Arc::default(),
             release_failed: Arc::default(),
             had_maybe: Arc::default(),
         }
+    }
+
+    /// The locks for one of MIT's tests. There, a handle may find the lock still taken by its own earlier put.
+    pub(crate) fn as_at_mit(cfg: &Config) -> Locks {
+        Locks { is_strict: false, ..Locks::new(cfg) }
     }
 
     pub(crate) fn clerk(&self, answers: Answers) -> Arc<LockClerk> {
@@ -112,6 +121,7 @@ impl Locks {
             clerk: clerk.number,
             store: clerk.clone(),
             locks: self.clone(),
+            has_acquired: false,
         }
     }
 }
@@ -157,7 +167,7 @@ impl TestLock {
     pub(crate) fn acquire(&mut self) {
         let writes = self.store.writes.load(Ordering::SeqCst);
         self.check_acquire(Ok(()));
-        let TestLock { name, clerk, store, locks, .. } = self;
+        let TestLock { name, clerk, store, locks, has_acquired, .. } = self;
         locks.cfg.begin_activity(&format_args!("lock {name:?}"), &format_args!("held by clerk {clerk}"));
         if let Some(other) = no_preempt(|| locks.holders.lock().insert(name.clone(), *clerk)) {
             locks.cfg.suspect(&Suspect::Function("acquire"));
@@ -165,7 +175,10 @@ impl TestLock {
                 .cfg
                 .fail(format!("clerk {clerk} has acquired the lock {name:?} while clerk {other} holds it"));
         }
-        locks.cfg.check_under(&rules::ANSWERS_HAVE_CAUSES, store.writes.load(Ordering::SeqCst) > writes, || {
+        let needs_put = locks.is_strict || !*has_acquired;
+        let has_put = store.writes.load(Ordering::SeqCst) > writes;
+        *has_acquired = true;
+        locks.cfg.check_under(&rules::ANSWERS_HAVE_CAUSES, has_put || !needs_put, || {
             locks.cfg.suspect(&Suspect::Function("acquire"));
             format!("clerk {clerk} has acquired the lock {name:?}, although no put of this `acquire` has taken effect")
         });
