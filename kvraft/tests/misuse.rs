@@ -150,10 +150,10 @@ fn new_clerks_find_the_moment_at_which_a_write_is_lost() {
     if failed.log.lines().next().is_some_and(|head| head.contains("\"time\":\"real\"")) {
         return; // A run in real time cannot be repeated.
     }
-    let (_, rest) =
-        failed.report.split_once("a new clerk gets clerk 0's put \"k\" `value` from ").expect(&failed.report);
-    let seconds = rest
-        .split(" at ")
+    assert!(failed.report.contains(" s gets clerk 0's put \"k\" `value` from "), "{}", failed.report);
+    let seconds = failed
+        .report
+        .split(" that asks at ")
         .skip(1)
         .take(2)
         .map(|time| time.split(' ').next().unwrap().parse::<f64>().unwrap());

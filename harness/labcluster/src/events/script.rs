@@ -33,9 +33,10 @@
 //! `copied`, there is a second copy of it. `@a` gives the request a name: `arrive @a` then delivers it, or its copy,
 //! and `0<1 yes @a` replies to it.
 //!
-//! In the value of an operation, `_` stands for a space; `returns ""` returns nothing. The command `ab*500` is `ab`,
-//! repeated 500 times. A command, a snapshot or data such as `k=ab,j=?,#7` is the encoding of a key and its value, of a
-//! key alone, and of the id of clerk 7. In a service, the shard of a key is its length.
+//! In the value of an operation, `_` stands for a space; `returns ""` returns nothing, and `returns no_key` finds no
+//! key. The command `ab*500` is `ab`, repeated 500 times. A command, a snapshot or data such as `k=ab,j=?,#7` is the
+//! encoding of a key and its value, of a key alone, and of the id of clerk 7. In a service, the shard of a key is its
+//! length.
 //! All events pass through the recorder, [`Events`], as those of a real run do.
 //!
 //! Only the harness's own tests use this module. Its functions are generic or `#[inline]`, and it has no `static`, so
@@ -408,6 +409,7 @@ impl Script {
                 if let Some(transcript) = &mut self.recorder.transcript {
                     let is_read = transcript.operation(id).is_some_and(|asked| asked.value.is_none());
                     let outcome = match value.as_deref() {
+                        Some("no key") => Outcome::Read(String::new()),
                         read if is_read => Outcome::Read(read.unwrap_or_default().to_owned()),
                         Some("Maybe") => Outcome::Uncertain,
                         Some("Version") => Outcome::Conflict,

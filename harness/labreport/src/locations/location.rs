@@ -57,6 +57,20 @@ impl CodeLocation {
 }
 
 impl Call {
+    /// The last execution of a line by the thread that ran last. A call that never returns is this one, although only
+    /// earlier ones have reached the next line.
+    pub(super) fn last(
+        stretches: &[&Stretch],
+        sources: &Sources,
+        line: Line,
+        events: &Events,
+    ) -> Option<Call> {
+        let thread = stretches.last()?.thread;
+        let last =
+            stretches.iter().rfind(|stretch| stretch.thread == thread && stretch.lines.contains(&line))?;
+        Call::of(&[last], sources, line, events)
+    }
+
     pub(super) fn of(stretches: &[&Stretch], sources: &Sources, line: Line, events: &Events) -> Option<Call> {
         let function = sources.function_of(line);
         let ran =
@@ -82,5 +96,27 @@ impl Call {
                 .collect(),
             stop: (stretch.thread, next.number, stretch.label.min(events.next())),
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use labcluster::events::script::Script;
+
+    use super::*;
+
+    #[test]
+    fn a_call_that_never_returns_has_its_own_time() {
+        let mut sources = Sources::at("".into());
+        let file =
+            sources.add("labreport/src/a.rs".into(), "fn ask() {\n let reply = call();\n check(reply)\n}");
+        let [call, check] = [2, 3].map(|number| Line { file, number });
+        let stretch =
+            |ms, line| Stretch { at: Duration::from_millis(ms), lines: vec![line], ..Stretch::default() };
+        let stretches = [&stretch(600, call), &stretch(605, check), &stretch(627, call)];
+        let found = Call::last(&stretches, &sources, call, &Script::of("servers 1").recorder);
+        assert_eq!(found.expect("the line has run").occasion, "a client at 0.627 s");
     }
 }

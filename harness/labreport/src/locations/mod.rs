@@ -181,10 +181,11 @@ impl Locations {
                     let is_exact = lead.kind == Kind::WrongStep && line != sources.function_of(line).first;
                     self.key =
                         Some(format!("{} {}", sources.location(line), if is_exact { "" } else { rule }));
-                    self.add(CodeLocation {
-                        call: Call::of(&execution.stretches, sources, line, events),
-                        ..CodeLocation::at(sources, Found { line, did, basis })
-                    });
+                    let call = match lead.origin {
+                        Origin::Call(_) => Call::last(&execution.stretches, sources, line, events),
+                        _ => Call::of(&execution.stretches, sources, line, events),
+                    };
+                    self.add(CodeLocation { call, ..CodeLocation::at(sources, Found { line, did, basis }) });
                 }
                 for found in execution.trial_restart(lead) {
                     self.add(CodeLocation::at(sources, found));

@@ -110,9 +110,8 @@ impl<'r, 'a> Key<'r, 'a> {
     /// better evidence than a shared key alone. Then a message without an entry comes before one that has an entry.
     fn source_of<'s>(&self, entry: &Entry<'_>, arrivals: &'s mut [Arrival]) -> Option<&'s mut Arrival> {
         let mut best: Option<((bool, bool), &mut Arrival)> = None;
-        for arrival in
-            arrivals.iter_mut().rev().filter(|arrival| arrival.server == entry.leader).take(SOURCES)
-        {
+        let at_leader = arrivals.iter_mut().rev().filter(|arrival| arrival.server == entry.leader);
+        for arrival in at_leader.take(SOURCES).filter(|arrival| self.is_in_term(arrival, entry)) {
             let Some(shares_value) = self.fits(entry.command, arrival.source) else { continue };
             let rank = (shares_value, !arrival.has_entry);
             if rank == (true, true) {
@@ -123,6 +122,17 @@ impl<'r, 'a> Key<'r, 'a> {
             }
         }
         best.map(|(_, arrival)| arrival)
+    }
+
+    /// Whether a message can have become an entry of this term. A reign shows only with its first AppendEntries, so a
+    /// message at a server that led no term counts too, unless it was answered before the entry was sent.
+    fn is_in_term(&self, arrival: &Arrival, entry: &Entry<'_>) -> bool {
+        if let Some(term) = self.requests.logs.term_led(arrival.server, arrival.number) {
+            return term == entry.term;
+        }
+        let Source::Attempt(operation, attempt) = arrival.source else { return true };
+        let reply = self.operations[operation].operation.attempts[attempt].reply;
+        reply.is_none_or(|reply| reply.moment.number > entry.appended.number)
     }
 
     /// Returns `None` if a command cannot stem from this message, and otherwise whether they share a value.

@@ -1,6 +1,6 @@
 //! [`Life`]: the way of one request, in about ten lines.
 
-use labcluster::events::{Number, Outcome};
+use labcluster::events::{EventKind, Number, Outcome};
 use labcluster::text::{count, seconds, servers};
 use labrpc::CallId;
 
@@ -54,7 +54,7 @@ impl Life {
         life.add_others(&Vec::from_iter(operation.attempts.iter().filter(is_hidden)));
         if let Some(returned) = operation.returned {
             let result = match operation.outcome {
-                Some(Outcome::Read(value)) => format!(" {}", ending(value)),
+                Some(Outcome::Read(value)) => format!(" {}", result_text(value, returned, requests)),
                 Some(Outcome::Conflict | Outcome::Refused) => ": refused".to_owned(),
                 Some(Outcome::Uncertain) => ": uncertain".to_owned(),
                 Some(Outcome::Done) | None => String::new(),
@@ -128,10 +128,8 @@ impl Life {
         let answer = operation.last_heard();
         self.calls.extend(answer.map(Exchange::call));
         let from = answer.map(|answer| format!(" from {}", requests.name(answer.server))).unwrap_or_default();
-        self.add(
-            returned,
-            format!("{operation} of {} returns {}{from}", seconds(operation.asked.at), ending(value)),
-        );
+        let (asked, result) = (seconds(operation.asked.at), result_text(value, returned, requests));
+        self.add(returned, format!("{operation} of {asked} returns {result}{from}"));
     }
 
     /// The rows, oldest first.
@@ -144,6 +142,16 @@ impl Life {
 
     pub(crate) fn lines(&self) -> Vec<String> {
         self.rows().iter().map(|row| format!("{:>9}  {}", seconds(row.moment.at), row.text)).collect()
+    }
+}
+
+/// What a read has returned. A missing key has an empty value too, so the test's own words tell the two apart.
+fn result_text(value: &str, returned: Moment, requests: &Requests<'_>) -> String {
+    match &requests.event(returned.number).what {
+        EventKind::Return { value: Some(words), .. } if value.is_empty() && !words.is_empty() => {
+            words.clone()
+        }
+        _ => ending(value),
     }
 }
 

@@ -144,7 +144,8 @@ impl<'a> Writes<'a> {
         let may_remain = |write: &&Write<'_>| finished.is_none_or(|put| write.latest >= put.earliest);
 
         let mut due = BTreeMap::<&str, usize>::new();
-        for write in begun.iter().filter(is_due) {
+        // A write that a put has replaced is rightly absent. The value then lacks that put.
+        for write in begun.iter().filter(is_due).filter(may_remain) {
             let required = due.entry(write.text).or_default();
             *required += 1;
             let is_missing = !write.is_append

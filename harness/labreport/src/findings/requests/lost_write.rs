@@ -192,6 +192,14 @@ impl<'i, 'r, 'a> Lost<'i, 'r, 'a> {
                 self.requests.name(sender)
             );
             (&WHOLE_SHARD, text, Owner::builder(&source.message, Some(sender)))
+        } else if self.requests.groups.id_of(sender) != *home || self.has_returned_since(sent) {
+            // This copy says nothing about whether the write's group had the shard.
+            let text = format!(
+                "group {home} committed {write} at {index}, and group {} a shard without it at {}",
+                install.group, install.index
+            );
+            let rows = row.into_iter().chain(install_row(install));
+            return self.finding(&WHOLE_SHARD, text, Owner::installer(install, transfer), rows);
         } else {
             let text = match self.entry.is_committed_before(sent) {
                 true => {
@@ -204,6 +212,14 @@ impl<'i, 'r, 'a> Lost<'i, 'r, 'a> {
             (&OWN_SHARD, text, Owner::executor(self.entry, write))
         };
         self.finding(demand, text, owner, row)
+    }
+
+    /// Whether the write's group has committed the shard after this event, and before the write in its log.
+    fn has_returned_since(&self, event: Number) -> bool {
+        let installs = self.key.installs(self.entry.group);
+        installs
+            .iter()
+            .any(|(install, _)| install.index < self.entry.index && !install.is_committed_before(event))
     }
 
     /// A server's state stems from a snapshot that covers the entry.
@@ -239,14 +255,13 @@ impl<'i, 'r, 'a> Lost<'i, 'r, 'a> {
                 format!("{write} was committed at {index}, but a new clerk does not see its effect {when}");
             return self.finding(&FIRST_COPY, text, Owner::executor(self.entry, write), rows);
         };
-        let read_at = |read: NewRead| {
-            format!(
-                "from {} at {}",
-                self.requests.name(read.server),
-                seconds(self.requests.event(read.event).at)
-            )
-        };
-        let mut text = format!("a new clerk gets {write} {}, but not {}", read_at(with), read_at(without));
+        // Only the beginning of such a read has a known time.
+        let [first, second] = [with, without].map(|read| seconds(self.requests.event(read.event).at));
+        let [server, other] = [with, without].map(|read| self.requests.name(read.server));
+        let mut text = format!(
+            "a new clerk that asks at {first} gets {write} from {server}, but one that asks at {second} does not get \
+             it from {other}"
+        );
         let group = self.requests.groups.id_of(without.server);
         let has_shard =
             self.key.installs(group).iter().any(|(install, _)| install.is_committed_before(without.event));
