@@ -25,6 +25,14 @@ struct Open<'a> {
     trial: Trial,
 }
 
+/// The seeds to try next.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Batch {
+    UpTo(usize),
+    /// One seed, because the last test had a runaway run. This one may end its test too, and waste the runs beside it.
+    LikelyRunaway,
+}
+
 /// Judges the tests that have a suite, and adds the evidence for their failures. `suites` has each suite with the
 /// positions of its tests in the results.
 pub(super) fn judge(
@@ -42,9 +50,8 @@ pub(super) fn judge(
         let trial = Trial::new(session.policy.batches_of(&test.name), published);
         let mut one = Open { place, suite, trial };
         while one.trial.lacks_required_seeds() && !session.is_over(Duration::ZERO) {
-            // If the last test had a runaway run, the first run of this one may end it, and waste those beside it.
-            let seeds_max = if expects_runaway { 1 } else { usize::MAX };
-            one.advance(session, test, seeds_max, Duration::ZERO, watch)?;
+            let batch = if expects_runaway { Batch::LikelyRunaway } else { Batch::UpTo(usize::MAX) };
+            one.advance(session, test, batch, Duration::ZERO, watch)?;
             expects_runaway = one.trial.has_runaway;
         }
         open.extend(one.conclude_if_over(session, test, watch));
@@ -56,7 +63,7 @@ pub(super) fn judge(
         for mut one in std::mem::take(&mut open) {
             let test = &mut results.tests[one.place];
             if !session.is_over(RESERVE) {
-                one.advance(session, test, round, RESERVE, watch)?;
+                one.advance(session, test, Batch::UpTo(round), RESERVE, watch)?;
             }
             open.extend(one.conclude_if_over(session, test, watch));
         }
@@ -68,12 +75,12 @@ pub(super) fn judge(
 }
 
 impl Open<'_> {
-    /// Tries up to `seeds_max` seeds, until only `reserve` is left of the submission's time.
+    /// Tries some seeds, until only `reserve` is left of the submission's time.
     fn advance(
         &mut self,
         session: &Session,
         test: &mut GradedTest,
-        seeds_max: usize,
+        batch: Batch,
         reserve: Duration,
         watch: &Watch<'_>,
     ) -> io::Result<()> {
@@ -82,13 +89,21 @@ impl Open<'_> {
         } else {
             "hidden tests"
         });
-        // A finding of the preflight fails every run. So once a run has passed, later batches need no preflight.
-        let known =
-            self.trial.has_passed_a_run().then(|| (PASSED_PREFLIGHT.0, PASSED_PREFLIGHT.1.to_owned()));
-        let variables = Vec::from_iter(session.policy.variables().into_iter().chain(known));
-        self.trial.advance(seeds_max, |seeds| {
+        let run = |seeds: &[u64], has_preflight: bool| {
+            let mut variables = session.policy.variables();
+            variables.extend((!has_preflight).then(|| (PASSED_PREFLIGHT.0, PASSED_PREFLIGHT.1.to_owned())));
             session.run(self.suite, &test.name, seeds, &variables, None, session.deadline(reserve))
-        })?;
+        };
+        // A finding of the preflight fails every run. So once a run has passed, later batches need no preflight.
+        let needs_preflight = !self.trial.has_passed_a_run();
+        match batch {
+            Batch::UpTo(seeds_max) => self.trial.advance(seeds_max, |seeds| run(seeds, needs_preflight))?,
+            // The preflight would meet the same mistake, and cost more than the run. It cannot save a run that fails.
+            Batch::LikelyRunaway => self.trial.advance(1, |seeds| match run(seeds, false)? {
+                attempt if attempt.has_failure() || !needs_preflight => Ok(attempt),
+                _ => run(seeds, true),
+            })?,
+        }
         self.trial.store_progress(test);
         Ok(())
     }

@@ -39,6 +39,10 @@ pub(crate) struct Attempt {
 }
 
 impl Attempt {
+    pub(super) fn has_failure(&self) -> bool {
+        self.answer.runs.values().any(|run| run.became == RunResult::Failed)
+    }
+
     /// Drops the runs after a runaway one, because it depends on the machine which of them had begun. Returns whether
     /// there is such a run.
     fn end_at_runaway(&mut self, seeds: &[u64]) -> bool {

@@ -18,9 +18,9 @@ const DIAGNOSIS: &str = "slow_code::busy_loop";
 const HEADLINE: &str = "busy loop: a thread reads the clock or yields again and again, instead of sleeping";
 
 /// A thread counts as spinning if it has polled for this long, and for this part of the run. Libraries poll for a moment
-/// before they wait. Seven servers that all spin share the time, and some of them may have restarted.
+/// before they wait. Threads that spin share the time, and each server may have several.
 const POLLED_MIN: Duration = Duration::from_millis(500);
-const POLLED_ONE_IN: u32 = 20;
+const POLLED_ONE_IN: u32 = 100;
 
 /// A thread that spins, with the student's function in which it is now.
 pub(crate) struct Spinner {
