@@ -14,6 +14,7 @@
 //! a control run that must succeed first, so a solution that is unfinished or has another bug gets no false positive
 //! either.
 
+use std::path::Path;
 use std::thread;
 use std::time::Duration;
 
@@ -39,11 +40,13 @@ const SCHEDULES: usize = 8;
 
 /// How many characters of a wrong value a report quotes, and how many of a panic or a deadlock.
 const VALUE_SHOWN: usize = 40;
-const ENDING_SHOWN: usize = 400;
+const ENDING_SHOWN: usize = 600;
 
 /// The reason why a solution has not passed.
 pub(super) enum Finding {
     Broken(&'static Rule, String),
+    /// The solution has exceeded a limit in a new cluster. From its second line on, the text says which, and where.
+    Exceeded(String),
     /// The solution did not finish the probe's work in a new cluster. From its second line on, the text says
     /// what happened instead.
     Unfinished(String),
@@ -59,17 +62,19 @@ enum Outcome {
     Foreign,
     /// Neither value was read, or the solution has panicked or hung. The text says which.
     Nothing(String),
+    /// The solution has exceeded a limit. The text says which, and where. That is no sign of shared state.
+    Exceeded(String),
 }
 
 /// Runs all experiments, and returns the first finding. `is_only` says whether the lab has no other probe.
 ///
 /// A solution must not escape them by failing on purpose. So it is [unfinished](Finding::Unfinished) if it fails in
-/// the simplest work of its lab, or exceeds a limit. If only snapshots may be at fault, the experiments run without them.
+/// the simplest work of its lab. If only snapshots may be at fault, the experiments run without them.
 pub(super) fn run(probe: &Probe, is_only: bool) -> Result<(), Finding> {
     let is_simplest = is_only && probe.is_basic();
     match all(probe) {
-        Err(Finding::Unfinished(_) | Finding::Undecided(_)) if !probe.is_due => Ok(()),
-        Err(Finding::Unfinished(why)) if !is_simplest && !labsim::has_runaway_copy() => {
+        Err(Finding::Exceeded(_) | Finding::Unfinished(_) | Finding::Undecided(_)) if !probe.is_due => Ok(()),
+        Err(Finding::Unfinished(why)) if !is_simplest => {
             if probe.snapshots {
                 run(&Probe { snapshots: false, ..probe.clone() }, is_only)?;
             }
@@ -84,7 +89,7 @@ fn all(probe: &Probe) -> Result<(), Finding> {
     let attempt = || labsim::observe(|| messages(probe));
     let mut result = attempt();
     for _ in 1..SCHEDULES {
-        if probe.is_basic() && matches!(result, Err(Finding::Unfinished(_))) && !labsim::has_runaway_copy() {
+        if probe.is_basic() && matches!(result, Err(Finding::Unfinished(_))) {
             change_schedule();
             result = attempt();
         }
@@ -98,6 +103,7 @@ fn messages(probe: &Probe) -> Result<(), Finding> {
         Outcome::Foreign => {
             Err(shared("servers on empty disks returned a value that another process had stored"))
         }
+        Outcome::Exceeded(excess) => Err(exceeded(probe, &excess)),
         Outcome::Nothing(instead) => {
             Err(Finding::Unfinished(format!("{}\n{instead}", needs(probe, "in a new cluster"))))
         }
@@ -157,6 +163,7 @@ fn neighbours(probe: &Probe) -> Result<(), Finding> {
         Outcome::Foreign => Err(shared(
             "a cluster returned the value of another cluster, although they share no network and no disk",
         )),
+        Outcome::Exceeded(excess) => Err(exceeded(probe, &excess)),
         Outcome::Nothing(_) => Err(shared(&format!(
             "one cluster can finish {}, but two clusters in one process cannot, although they share no network and \
              no disk",
@@ -173,7 +180,7 @@ fn disks(probe: &Probe) -> Result<(), Finding> {
         repeat(|| match restart(probe, FIRST, None, blank) {
             Outcome::Right(disks) => Some(restart(probe, SECOND, Some(disks), blank)),
             Outcome::Foreign => Some(Outcome::Foreign),
-            Outcome::Nothing(_) => None,
+            Outcome::Nothing(_) | Outcome::Exceeded(_) => None,
         })
     };
     // A replica on an empty disk must catch up from the disks of the others. No lab demands that a cluster survives
@@ -185,6 +192,7 @@ fn disks(probe: &Probe) -> Result<(), Finding> {
         Outcome::Foreign => Err(shared(
             "the test replaced the saved data, but the cluster still returned the value from before",
         )),
+        Outcome::Exceeded(_) => Err(Finding::Undecided(needs(probe, "across a restart"))),
         Outcome::Nothing(_) => {
             Err(shared("a cluster recovers from its disks only in the process that wrote them"))
         }
@@ -278,27 +286,41 @@ fn in_copy(probe: &Probe, limit: Duration, work: impl FnOnce(&Probe) -> Outcome 
 
 /// This function is not generic, so it is compiled once.
 fn run_copy(limit: Duration, work: Box<dyn FnOnce() -> Outcome + Send>) -> Outcome {
+    let runaways = labsim::runaway_copies();
     let answer = labsim::what_if(|| {
         let (send, outcome) = crossbeam_channel::bounded(1);
         thread::spawn(move || drop(send.send(work())));
         let measured = match outcome.recv_timeout(limit) {
             Ok(Outcome::Right(measured)) => Ok(Some(measured)),
             Ok(Outcome::Foreign) => Ok(None),
-            Ok(Outcome::Nothing(instead)) => Err(instead),
+            Ok(Outcome::Nothing(instead) | Outcome::Exceeded(instead)) => Err(instead),
             Err(_) => Err(format!("no answer came within {} s", limit.as_secs())),
         };
         labcodec::encode(&measured).unwrap_or_default()
     });
     let measured = answer.and_then(|answer| match answer {
         Ok(bytes) => labcodec::decode(&bytes).ok(),
-        Err(ending) => Some(Err(beginning(ending.to_string().trim_end(), ENDING_SHOWN))),
+        Err(ending) => {
+            Some(Err(beginning(with_relative_paths(&ending.to_string()).trim_end(), ENDING_SHOWN)))
+        }
     });
     match measured {
         Some(Ok(Some(measured))) => Outcome::Right(measured),
         Some(Ok(None)) => Outcome::Foreign,
+        Some(Err(excess)) if labsim::runaway_copies() > runaways => Outcome::Exceeded(excess),
         Some(Err(instead)) => Outcome::Nothing(instead),
         None => Outcome::Nothing("its process gave no result".to_owned()),
     }
+}
+
+/// Removes the folder of the workspace, which is the grader's in a grade.
+fn with_relative_paths(text: &str) -> String {
+    let workspace = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap_or(Path::new(""));
+    text.replace(&format!(" at {}/", workspace.display()), " at ")
+}
+
+fn exceeded(probe: &Probe, excess: &str) -> Finding {
+    Finding::Exceeded(format!("{}\n{excess}", needs(probe, "within the limits of a run")))
 }
 
 fn shared(observation: &str) -> Finding {

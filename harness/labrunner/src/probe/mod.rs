@@ -26,8 +26,12 @@ use crate::rule::Violation;
 use crate::run::Run;
 
 /// The result of a preflight is empty, or begins with a line that has one of these words or the name of a rule.
+const EXCEEDED: &str = "exceeded";
 const UNFINISHED: &str = "unfinished";
 const UNDECIDED: &str = "undecided";
+
+const BEFORE_THE_TEST: &str = "This happened before the test, in the check for shared state, which stores 1,200 letters \
+                               in a small cluster without faults. The test cannot pass until that works.";
 
 /// Registers the experiments as the test's preflight, which runs once before its seeds.
 pub(crate) fn add_preflight(test: labsim::Test, probes: Vec<Probe>) -> labsim::Test {
@@ -37,11 +41,13 @@ pub(crate) fn add_preflight(test: labsim::Test, probes: Vec<Probe>) -> labsim::T
             probes.iter().filter_map(|probe| experiments::run(probe, probes.len() == 1).err()).collect();
         let weight = |finding: &&Finding| match finding {
             Finding::Broken(..) => 0,
-            Finding::Unfinished(_) => 1,
-            Finding::Undecided(_) => 2,
+            Finding::Exceeded(_) => 1,
+            Finding::Unfinished(_) => 2,
+            Finding::Undecided(_) => 3,
         };
         match findings.iter().min_by_key(weight) {
             Some(Finding::Broken(rule, text)) => format!("{}\n{text}", rule.id),
+            Some(Finding::Exceeded(why)) => format!("{EXCEEDED}\n{why}"),
             Some(Finding::Unfinished(why)) => format!("{UNFINISHED}\n{why}"),
             Some(Finding::Undecided(why)) => format!("{UNDECIDED}\n{why}"),
             None => String::new(),
@@ -49,7 +55,7 @@ pub(crate) fn add_preflight(test: labsim::Test, probes: Vec<Probe>) -> labsim::T
     })
 }
 
-/// Whether a run with working servers fails if the experiments could not finish: see [`check_no_work`].
+/// Whether a run with working servers fails if the experiments could not finish: see [`has_worked`].
 pub(crate) fn is_required(probes: &[Probe]) -> bool {
     probes.iter().any(|probe| probe.is_due)
 }
@@ -57,43 +63,44 @@ pub(crate) fn is_required(probes: &[Probe]) -> bool {
 /// Fails the run if its preflight has found a broken rule. If it was inconclusive, notes that the check was relaxed.
 pub(crate) fn enforce(run: &Run, is_required: bool) {
     labsim::observe(|| {
-        let (is_avoided, why) = match labsim::preflight_result().as_deref().map(|it| it.split_once('\n')) {
+        let result = labsim::preflight_result();
+        let (head, why) = match result.as_deref().map(|result| result.split_once('\n')) {
             Some(None) => return,
-            Some(Some((head, text))) => match rules::named(head) {
-                Some(rule) => return run.object(rule.broken(text.to_owned())),
-                None => (head == UNFINISHED, text.to_owned()),
-            },
+            Some(Some(parts)) => parts,
             None if labsim::preflight_has_crashed() => {
-                (true, "the process of its experiments has crashed".to_owned())
+                (UNFINISHED, "the process of its experiments has crashed")
             }
-            None => (false, "its experiments need virtual time and a process of their own".to_owned()),
+            None => (UNDECIDED, "its experiments need virtual time and a process of their own"),
         };
-        // Grades store the note, so it quotes nothing that the solution has written.
-        let (note, instead) = why.split_once('\n').unwrap_or((&why, &why));
-        run.check_relaxed(&NO_SHARED_STATE, note);
-        if is_required && is_avoided {
-            let (its, instead) = (run.clone(), instead.to_owned());
-            run.judge_afterwards(move || check_no_work(&its, &instead));
+        if let Some(rule) = rules::named(head) {
+            return run.object(rule.broken(why.to_owned()));
         }
+        // Grades store the note, so it quotes nothing that the solution has written.
+        let (note, instead) = why.split_once('\n').unwrap_or((why, why));
+        run.check_relaxed(&NO_SHARED_STATE, note);
+        let violation = match head {
+            EXCEEDED => Violation::new(format!("{instead}\n{BEFORE_THE_TEST}")),
+            UNFINISHED if is_required => NO_SHARED_STATE.broken(format!(
+                "a new cluster failed to store one value and read it back: {instead}\nThe likely cause is an ordinary \
+                 bug, and not shared state. {BEFORE_THE_TEST}"
+            )),
+            _ => return,
+        };
+        let its = run.clone();
+        run.judge_afterwards(move || if has_worked(&its) { Err(violation) } else { Ok(()) });
     });
     run.check_on();
 }
 
-/// Fails a run whose servers work, although they did not work in the experiments. Otherwise a solution could keep its
-/// state in a `static`, and escape the check by refusing the experiments' value. `instead` says what happened there.
-fn check_no_work(run: &Run, instead: &str) -> Result<(), Violation> {
+/// Whether the servers of a run have worked, and it has not failed. If they did not work in the experiments, it must
+/// fail. Otherwise a solution could keep its state in a `static`, and escape the check by refusing the experiments' value.
+fn has_worked(run: &Run) -> bool {
     let mut appliers = BTreeSet::new();
     let mut is_work = |event: &Event| match &event.what {
         EventKind::Return { value, .. } => value.is_some(),
         EventKind::Apply { life, .. } => appliers.insert(life.server) && appliers.len() >= 3,
         _ => false,
     };
-    if run.progress(|it| it.failure.is_some()) || !run.events(|events| events.kept().any(&mut is_work)) {
-        return Ok(());
-    }
-    Err(NO_SHARED_STATE.broken(format!(
-        "a new cluster failed to store one value and read it back: {instead}\nThe likely cause is an ordinary bug, and \
-         not shared state. This happened before the test, in the check for shared state, which stores 1,200 letters \
-         in a small cluster without faults. The test cannot pass until that works."
-    )))
+    run.progress(|progress| progress.failure.is_none())
+        && run.events(|events| events.kept().any(&mut is_work))
 }

@@ -157,7 +157,7 @@ pub(crate) fn failure(runtime: &Runtime, interrupted: Option<Interrupted>) -> Ru
     };
     let dump =
         |state: &str| ThreadDump { state: state.into(), ..diagnosis::dump(runtime, thread, stack.as_ref()) };
-    let early = |state: &str| dump(&format!("{state} in an earlier run, so it was stopped early"));
+    let early = |state: &str| dump(&format!("{state} in an earlier run or check, so it was stopped early"));
     match limit {
         Limit::Busy => RunFailure::BusyLoop(dump("runs")),
         Limit::KnownLoop => RunFailure::BusyLoop(early("runs in a loop that did not end")),
@@ -168,9 +168,10 @@ pub(crate) fn failure(runtime: &Runtime, interrupted: Option<Interrupted>) -> Ru
         Limit::RealTime(after) => RunFailure::WallLimit(after, dump("runs")),
         Limit::Cpu(limit) => RunFailure::CpuLimit(limit, dump("runs")),
         Limit::OutsideWait => RunFailure::OutsideWait(dump("runs")),
-        Limit::KnownOutsideWait => {
-            RunFailure::OutsideWait(early("waits, and such waits reached their limit"))
-        }
+        Limit::KnownOutsideWait => RunFailure::OutsideWait(early(&format!(
+            "waits, and such waits reached their limit of {:?}",
+            runtime.still_max
+        ))),
     }
 }
 

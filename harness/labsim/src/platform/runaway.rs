@@ -6,7 +6,7 @@
 //! and so does all code of a program in which no run has reached a limit.
 #![cfg_attr(not(simulated), allow(dead_code, reason = "only runs in virtual time are sampled"))]
 
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 
 use labsim_protocol::KnownLoops;
@@ -18,8 +18,11 @@ pub(crate) const KNOWN_WAIT: u64 = 1;
 /// Stands among them if a run has reached its limit of threads. The hash of the location that started them does too.
 pub(crate) const KNOWN_EXCESS: u64 = 2;
 
-/// Whether a [copy](crate::what_if) of this process's run has reached a limit.
-pub(crate) static HAS_RUNAWAY_COPY: AtomicBool = AtomicBool::new(false);
+/// The number of [copies](crate::what_if) of this process's run that have reached a limit.
+pub(crate) static RUNAWAY_COPIES: AtomicUsize = AtomicUsize::new(0);
+/// Whether this process makes a preflight. Its copies do the work of a run, so their failures show stacks. They may also
+/// do the work of two runs side by side, so they get twice the threads.
+pub(crate) static IS_PREFLIGHT: AtomicBool = AtomicBool::new(false);
 
 /// The loops that this process has found, and those that it was told of when it started.
 pub(crate) fn known_loops() -> MutexGuard<'static, KnownLoops> {

@@ -19,7 +19,7 @@ use super::give_up::{self, give_up};
 use super::os::carrier;
 use super::os::raw;
 use super::run::{ended, failure, last_panic};
-use super::runaway::{HAS_RUNAWAY_COPY, known_loops};
+use super::runaway::{RUNAWAY_COPIES, known_loops};
 use super::runtime::runtime_ops::Inside;
 use super::runtime::state::{Ending, Runtime};
 use super::runtime::watchdog::Watchdog;
@@ -98,7 +98,7 @@ fn fork(inside: Inside, f: impl FnOnce() -> Vec<u8>) -> io::Result<Result<Vec<u8
 fn answer_in(message: &[u8], status: ExitStatus) -> Result<Vec<u8>, NoAnswer> {
     match (message.split_first(), status.signal()) {
         (_, Some(signal)) if give_up::is_from_outside(signal) => {
-            let killed = || format!("a copy of the run was ended from outside, by signal {signal}");
+            let killed = || format!("a copy of the run was ended from outside ({status})");
             Err(refused(give_up::reason(&text(message)).map_or_else(killed, str::to_owned)))
         }
         (Some((&ANSWER, answer)), _) => Ok(answer.to_vec()),
@@ -112,7 +112,7 @@ fn answer_in(message: &[u8], status: ExitStatus) -> Result<Vec<u8>, NoAnswer> {
 fn learn_from_runaway(message: &str) -> NoAnswer {
     let (loops, why) = message.split_once('\n').unwrap_or_default();
     known_loops().merge(KnownLoops::decode(loops));
-    HAS_RUNAWAY_COPY.store(true, Ordering::Relaxed);
+    RUNAWAY_COPIES.fetch_add(1, Ordering::Relaxed);
     NoAnswer::Failed(why.to_owned())
 }
 

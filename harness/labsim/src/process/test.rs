@@ -4,6 +4,7 @@ use std::any::type_name;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::panic::resume_unwind;
+use std::sync::atomic::Ordering;
 use std::sync::{Mutex, Once, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -243,6 +244,7 @@ impl Test {
         {
             assignment.begin();
             if let Some((_, check)) = self.preflight.take().filter(|_| preflight::is_requested()) {
+                runaway::IS_PREFLIGHT.store(true, Ordering::Relaxed);
                 // The options of this test must not affect a result that other tests share.
                 let Options { handover, memory_max, isolated, wall_max, cpu_max, .. } = self.options;
                 let options =

@@ -53,8 +53,11 @@ impl RegisterService for Register {
         if has("HANGS") {
             std::thread::sleep(std::time::Duration::from_secs(60));
         }
-        if has("HOARDS") {
+        if has("HOARDS") || (has("HOARDS_BESIDE_A_NEIGHBOUR") && id > 0) {
             std::hint::black_box(vec![1_u8; 5 << 30]);
+        }
+        for _ in 0..if has("HAS_A_LARGE_POOL") { 1100 } else { 0 } {
+            std::thread::spawn(std::thread::park);
         }
         if has("FAILS_WITH_SNAPSHOTS") && self.2 || has("DROPS_THE_WRITE") {
             return Ok(());
@@ -148,7 +151,6 @@ fn a_register_that_works_only_outside_the_experiments_fails() {
         ("UNWRITTEN", "tests/suite/probe.rs:"),
         ("ABORTS", "abort"),
         ("HANGS", "no answer came within 20 s"),
-        ("HOARDS", "memory limit"),
         ("DROPS_THE_WRITE", "the read returned \"\" (0 bytes)"),
     ] {
         let SeedResult { status, text, record, .. } =
@@ -173,12 +175,26 @@ fn a_register_that_fails_in_a_probe_with_snapshots_does_not_escape() {
     for (traits, part) in [
         (&["FAILS_WITH_SNAPSHOTS", "VALUE_IN_STATIC"][..], "returned the value of another cluster"),
         (&["DROPS_THE_WRITE"], "the read returned"),
-        (&["HOARDS"], "memory limit"),
     ] {
         let SeedResult { status, text, record, .. } = result(traits);
         assert_eq!(status, Status::Failed, "{traits:?}");
         assert!(labrecord::Violation::decode(&record).unwrap().text.contains(part), "{text}");
     }
+}
+
+/// An excess does not void the experiments, and is no sign of shared state either.
+#[test]
+fn an_excess_in_the_experiments_fails_with_its_resource_and_its_line() {
+    for traits in [&["HOARDS"][..], &["HOARDS", "SNAPSHOTS"], &["HOARDS_BESIDE_A_NEIGHBOUR"]] {
+        let SeedResult { status, text, record, .. } =
+            judged("probe::register", &[traits, &["ANSWERS_IN_THE_TEST"]].concat());
+        assert_eq!(status, Status::Failed, "{traits:?}");
+        let violation = labrecord::Violation::decode(&record).unwrap();
+        assert!(violation.headline().starts_with("memory limit") && violation.rule.is_none(), "{text}");
+        assert!(violation.text.contains(" at harness/labtest/tests/suite/probe.rs:"), "{text}");
+    }
+    let result = judged("probe::register", &["HAS_A_LARGE_POOL", "ANSWERS_IN_THE_TEST"]);
+    assert_eq!(result.status, Status::Passed, "two clusters may have twice the threads: {}", result.text);
 }
 
 /// Regression test: a clerk that lost its first write was told to search for a `static`.

@@ -8,6 +8,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::ffi::c_int;
 use std::hash::BuildHasher;
+use std::sync::atomic::Ordering;
 
 use labsim_protocol::{KnownLoops, limits};
 use rustc_hash::FxBuildHasher;
@@ -16,7 +17,7 @@ use super::runtime_ops::Inside;
 use super::state::{Ending, Runtime};
 use crate::platform::give_up;
 use crate::platform::os::call_stack::CallStack;
-use crate::platform::runaway::{KNOWN_EXCESS, known_loops};
+use crate::platform::runaway::{IS_PREFLIGHT, KNOWN_EXCESS, known_loops};
 use crate::sim::ids::ThreadId;
 use crate::sim::options::Options;
 
@@ -67,8 +68,9 @@ impl Resources {
     pub(crate) fn new(options: &Options) -> Resources {
         let of_grader = std::env::var(limits::THREADS).ok().and_then(|number| number.parse().ok());
         let usual = if options.isolated { limits::THREADS_MAX as usize } else { usize::MAX };
+        let runs = if IS_PREFLIGHT.load(Ordering::Relaxed) { 2 } else { 1 };
         Resources {
-            threads_max: of_grader.unwrap_or(usual),
+            threads_max: of_grader.unwrap_or(usual).saturating_mul(runs),
             carriers: Cell::new(1),
             stack_bytes: Cell::new(0),
             stopped: Cell::new(0),
@@ -163,8 +165,7 @@ impl Inside {
     /// The report shows the location, and one of its threads: that may wait for ever, while the location is correct.
     fn end_with_threads(&self, limit: usize, Start { parent, stack, children }: Start, part: String) -> ! {
         let mut threads = vec![(parent, part, Some(stack))];
-        // In a copy of the run, stacks are not shown.
-        if self.runtime().end_of_copy.get().is_none() {
+        if self.runtime().shows_stacks() {
             let oldest = children.into_iter().find_map(|child| Some((child, self.stack_of(child)?)));
             threads.extend(oldest.map(|(child, stack)| (child, "is one of those".to_owned(), Some(stack))));
         }

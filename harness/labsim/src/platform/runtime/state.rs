@@ -26,6 +26,7 @@ use crate::platform::os::carrier::Idle;
 use crate::platform::os::handover::Kind;
 use crate::platform::os::lock_layout::Lock;
 use crate::platform::os::unlock_points::UnlockPoints;
+use crate::platform::runaway::IS_PREFLIGHT;
 use crate::sim::ids::{Nanos, OUTSIDE, ThreadId};
 use crate::sim::options::Options;
 use crate::sim::report::{PanicNote, ThreadDump};
@@ -213,10 +214,14 @@ impl Runtime {
         id
     }
 
-    /// The stack of the calling thread, for a report. It is empty in a copy of the run: each copy would read the line
+    /// The stack of the calling thread, for a report. It is empty in most copies of the run: each would read the line
     /// tables again, which takes far longer than its work.
     pub(crate) fn stack_of_caller(&self) -> Backtrace {
-        if self.end_of_copy.get().is_some() { Backtrace::disabled() } else { Backtrace::force_capture() }
+        if self.shows_stacks() { Backtrace::force_capture() } else { Backtrace::disabled() }
+    }
+
+    pub(crate) fn shows_stacks(&self) -> bool {
+        self.end_of_copy.get().is_none() || IS_PREFLIGHT.load(Ordering::Relaxed)
     }
 
     /// The name of a thread in reports.
