@@ -18,7 +18,7 @@ use super::combiner::DRAWN;
 /// positive, 1 if not, 2 if the
 /// command itself failed.
 #[derive(Debug, clap::Args)]
-#[command(group = clap::ArgGroup::new("with_habits").args(["margins", "pairs"]).conflicts_with_all([
+#[command(group = clap::ArgGroup::new("survey").args(["margins", "pairs", "generated"]).conflicts_with_all([
     "correct", "print", "check", "simplify", "sample", "without", "markdown", "changed_labs", "release",
 ]))]
 #[command(after_help = "Examples:
@@ -31,6 +31,7 @@ use super::combiner::DRAWN;
   cargo lab mutants --print 24 | git apply   put a bug into the solution
   cargo lab mutants --margins --draw 30  how close do 30 combinations of habits come to failing?
   cargo lab mutants --pairs --lab 2C     does a habit hide a mutant of lab 2C?
+  cargo lab mutants --generated --lab 4A   which of cargo-mutants' changes survive?
   cargo lab mutants --known              what is new, and the page of all")]
 pub(crate) struct Args {
     /// Only mutants and variants whose names contain one of these texts. With --margins, whole names: of
@@ -38,7 +39,7 @@ pub(crate) struct Args {
     /// MUTANT@SOLUTION, where MUTANT is a number or a whole name
     pub(super) filter: Vec<String>,
     /// Number of seeds for each test, after which a mutant counts as a survivor, or a correct variant as
-    /// passed [default: 100, with --correct 1000, with --margins 3, with --pairs 10]
+    /// passed [default: 100, with --correct 1000, with --margins 3, with --pairs and --generated 10]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub(super) seeds: Option<u32>,
     /// Maximum number of seeds for mutants without a safety bug, and in other labs that must find the bug too
@@ -86,14 +87,18 @@ pub(crate) struct Args {
     /// precondition, or warns. Exits with 1 if a mutant survives there
     #[arg(long, conflicts_with_all = ["test", "kv_seeds", "above", "turns", "others", "every_test", "known"])]
     pub(super) pairs: bool,
+    /// Try the mutants that cargo-mutants makes of the plainest solution of each lab. Exits with 1 if one survives
+    /// without a reason in staff/mutants/harmless.tsv, or if a reason is stale
+    #[arg(long, conflicts_with_all = ["test", "kv_seeds", "above", "turns", "every_test", "control", "jobs", "draw"])]
+    pub(super) generated: bool,
     /// With --margins or --pairs: try this number of drawn combinations of variants and habits
-    #[arg(long, value_name = "N", requires = "with_habits", value_parser = clap::value_parser!(u16).range(1..=1000))]
+    #[arg(long, value_name = "N", requires = "survey", value_parser = clap::value_parser!(u16).range(1..=1000))]
     draw: Option<u16>,
     /// The seed of the first drawn combination
     #[arg(long, value_name = "SEED", requires = "draw", default_value_t = 1)]
     first_draw: u32,
-    /// With --margins or --pairs: run only this lab; may be repeated
-    #[arg(long, value_name = "LAB", requires = "with_habits")]
+    /// With --margins or --pairs: run only this lab. With --generated: only its crate. May be repeated
+    #[arg(long, value_name = "LAB", requires = "survey")]
     pub(super) lab: Vec<Lab>,
     /// With --margins: then run the ten tests with the least margin with this number of seeds, each on its worst
     /// solution

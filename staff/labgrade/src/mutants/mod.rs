@@ -4,6 +4,7 @@ mod args;
 pub(crate) mod catalogue;
 mod combiner;
 mod exercised;
+mod generated;
 mod habit;
 mod margins;
 mod pairs;
@@ -49,6 +50,9 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     }
     if args.pairs {
         return pairs::run(&bench, &catalogue, &combiner, args);
+    }
+    if args.generated {
+        return generated::run(&bench, &combiner, args);
     }
     let unfit = if args.check { Vec::new() } else { catalogue.spread() };
     let variants = catalogue.variants.clone();

@@ -37,8 +37,9 @@ pub(super) const REFERENCE: &str = "reference";
 /// a field is added.
 const VERSION: u32 = 2;
 
-/// The default number of seeds within which a pair must be killed. A grade without a policy has as many.
-const PAIR_SEEDS: u32 = 10;
+/// The default number of seeds within which a pair or a generated mutant must be killed. A grade without a policy has
+/// as many.
+pub(super) const GRADE_SEEDS: u32 = 10;
 
 /// A solution to try.
 pub(super) struct Solution {
@@ -81,6 +82,19 @@ impl Solution {
         Solution { name, tree: Ok(tree), labs, differs_in, mutant: None, killers: BTreeSet::new() }
     }
 
+    /// Sources that are in no catalogue, to be built for `labs`.
+    pub(super) fn unlisted(name: &str, tree: Tree, labs: &[Lab]) -> Solution {
+        let (name, labs) = (name.to_owned(), labs.to_vec());
+        Solution {
+            name,
+            tree: Ok(tree),
+            labs,
+            differs_in: String::new(),
+            mutant: None,
+            killers: BTreeSet::new(),
+        }
+    }
+
     /// The correct variant that this is, or of which this is a mutant. `None` for the reference solution.
     fn base(&self) -> Option<&str> {
         match &self.mutant {
@@ -115,7 +129,7 @@ pub(super) struct Bench<'a> {
     /// The sources of the workspace, without the mutants, variants and habits.
     pub(super) reference: Tree,
     pub(super) compiler: String,
-    options: RunOptions,
+    pub(super) options: RunOptions,
     /// Keeps other commands out of the directory, because they would build each other's mutants.
     _lock: File,
 }
@@ -146,6 +160,7 @@ impl<'a> Bench<'a> {
         let name = match &args.without {
             Some(rule) => format!("without-{rule}"),
             None if args.pairs => "pairs".to_owned(),
+            None if args.generated => "generated".to_owned(),
             None => "matrix".to_owned(),
         };
         let results = out.join(name);
@@ -369,7 +384,7 @@ impl<'a> Bench<'a> {
     pub(super) fn budget(&self, kind: SolutionKind) -> SeedBudget {
         let Args { first_seed, above, every_test, turns, .. } = *self.args;
         if self.args.pairs {
-            let seeds = self.args.seeds.unwrap_or(PAIR_SEEDS);
+            let seeds = self.args.seeds.unwrap_or(GRADE_SEEDS);
             return SeedBudget { first_seed, seeds, listed: 0, above: 0, every_test: false, turns: 0 };
         }
         let seeds = self.args.seeds.unwrap_or(100);
