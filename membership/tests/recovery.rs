@@ -45,6 +45,27 @@ fn restart_during_change_2E() {
 }
 
 #[test]
+fn truncated_after_restart_2E() {
+    members_test(4, 6, |cfg| {
+        cfg.begin();
+        cfg.change(Add(4));
+        cfg.phase("only server 1 gets the addition of server 5, and restarts");
+        cfg.partition(&[&[0, 1], &[2, 3, 4]]);
+        let index = cfg.begin_change(0, Add(5));
+        if !cfg.wait_acknowledged(0, 1, index) {
+            return cfg.end_early();
+        }
+        cfg.crash(&[0, 1]);
+        cfg.agree_among(&[2, 3, 4], "in its place");
+        cfg.restart(&[0, 1]);
+        cfg.phase("a later leader deletes that entry");
+        cfg.heal();
+        cfg.agree("last");
+        cfg.check_members(&[0, 1], &[0, 1, 2, 3, 4], "the entry that added server 5 was deleted");
+    });
+}
+
+#[test]
 fn members_in_own_snapshot_2E() {
     members_test(3, 4, |cfg| {
         cfg.begin();

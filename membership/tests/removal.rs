@@ -1,6 +1,9 @@
 //! The removal of the leader, and servers that run on after their removal.
 
+use std::time::Duration;
+
 use labnode::membership::MemberChange::{Add, Remove};
+use labrpc::Faults;
 use labtest::{Violation, rules};
 
 use crate::config::limits::STEP_DOWN;
@@ -117,6 +120,22 @@ fn leader_without_majority_2E() {
         cfg.links.cut(0, 3);
         cfg.check_steps_down(0, "only server 1 of its four followers replies to it");
         cfg.agree_among(&[1, 2, 3], "by the connected majority");
+    });
+}
+
+/// A new leader must not count the time before its election as its members' silence.
+#[test]
+fn slow_first_replies_2E() {
+    // The unreliable network delays some requests as long.
+    const DELAY: Duration = Duration::from_millis(25);
+    members_test(3, 3, |cfg| {
+        cfg.phase(format!("each request takes {DELAY:?}, so a new leader gets no reply before that"));
+        cfg.set_faults(Faults {
+            long_request_delay: 1.0,
+            long_request_delay_range: DELAY..=DELAY,
+            ..Faults::reliable()
+        });
+        cfg.agree("first");
     });
 }
 

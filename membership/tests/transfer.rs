@@ -1,7 +1,10 @@
 //! Leadership transfer.
 
+use std::time::Duration;
+
 use labnode::membership::MemberChange::Add;
 use labnode::membership::Refused::{InProgress, Invalid, NotLeader};
+use labrpc::Faults;
 use labtest::{Violation, rules};
 
 use crate::config::{HEARTBEATS, members_test};
@@ -37,6 +40,27 @@ fn transfer_to_lagging_server_2E() {
         cfg.heal();
         cfg.transfer(0, 1);
         cfg.agree("last");
+    });
+}
+
+/// The leader must wait until the target has its whole log. It is not enough to send the entries first.
+#[test]
+fn transfer_after_rejection_2E() {
+    members_test(3, 3, |cfg| {
+        cfg.begin();
+        cfg.set_faults(Faults { request_delay_max: Duration::from_millis(26), ..Faults::reliable() });
+        for round in 1..=4 {
+            let leader = cfg.agree(&format!("before round {round}"));
+            let (next, target) = ((leader + 1) % 3, (leader + 2) % 3);
+            cfg.phase(format!("server {target} misses a command, and server {next} takes over"));
+            cfg.crash(&[target]);
+            cfg.agree(&format!("missed in round {round}"));
+            cfg.transfer(leader, next);
+            cfg.agree(&format!("by server {next} in round {round}"));
+            cfg.phase(format!("hand over to server {target} as it restarts; messages overtake each other"));
+            cfg.restart(&[target]);
+            cfg.transfer(next, target);
+        }
     });
 }
 

@@ -7,11 +7,12 @@ use std::time::{Duration, Instant};
 use labnode::State;
 use labrpc::{Fate, Faults, Notice, Priority};
 use labtest::events::Endpoint;
-use labtest::{Limit, Violation, rules};
+use labtest::{Limit, Violation, panic_message, rules};
 
 use crate::config::checks::check_leader_stays;
 use crate::config::limits::{self, BACKING_UP, ELECT, HEARTBEAT, SNAPSHOT_SILENCE};
 use crate::config::{Config, ELECTION, Net, SNAPSHOT_INTERVAL, raft_test, targeted_test};
+use crate::misuse::{MAX_COMMAND_BYTES, panic_in_copy};
 use crate::scene::message::Kind;
 use crate::scene::pattern::{Command, Names, pattern};
 use crate::scene::stage::Stage;
@@ -843,5 +844,22 @@ fn large_catch_up_2B() {
         cfg.phase("all servers are connected");
         cfg.connect(other);
         cfg.one_retry("all", 3);
+    });
+}
+
+/// A command may have 1 MiB. A leader whose messages are usually shorter must send it all the same, or no later
+/// command is ever committed.
+#[test]
+fn longest_command_2B() {
+    test(3, |cfg| {
+        cfg.one_retry("first", 3);
+        let leader = cfg.check_one_leader();
+        let (raft, command) = (cfg.peer(leader), vec![b'x'; MAX_COMMAND_BYTES]);
+        cfg.phase(format!("server {leader} gets a command of 1 MiB"));
+        // `advice_2B` warns of a `start` that panics.
+        let panic = panic_in_copy(cfg, || panic_message(|| _ = raft.start(command.clone())));
+        let is_accepted = panic == Some(None) && cfg.start_bytes(leader, &command).is_ok();
+        cfg.reached(is_accepted, "the leader did not accept the longest command");
+        cfg.one_retry("after the longest", 3);
     });
 }
