@@ -32,8 +32,8 @@ check_all_mutants: ## checks that the tests kill every safety mutant and pass ev
 check_pairs: ## LABS="2C 4B" ONLY="29 @plain" DRAW=3: checks that no variant or habit hides a mutant by making its test lapse
 	$(RUN) labgrade -- mutants --pairs $(ONLY) $(addprefix --lab ,$(LABS)) $(addprefix --draw ,$(DRAW))
 
-check_generated_mutants: ## LABS="2A 4B" ONLY=log.rs N=1: checks that each change by cargo-mutants is killed or has a reason why it is harmless: hours
-	$(RUN) labgrade -- mutants --generated $(ONLY) $(addprefix --lab ,$(LABS)) $(addprefix --others ,$(N))
+check_generated_mutants: ## LABS="2A 4B" ONLY=log.rs N=10: checks that each change by cargo-mutants is killed or has a reason why it is harmless: half an hour or more
+	$(RUN) labgrade -- mutants --generated $(ONLY) $(addprefix --lab ,$(LABS)) --others $(or $(N),1)
 
 # The releases whose solutions must keep passing, and the variants that are least like our solution.
 RELEASES := fcb3217 d803b68 927c4da 1f7e7de8 4cc846af 61848d97 9588eb5b ab5b24e4 e1e9471f ebca75e2

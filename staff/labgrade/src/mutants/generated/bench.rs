@@ -69,7 +69,7 @@ impl<'a> SubjectBench<'a> {
             let mut fate = Fate::Unviable;
             if let Some(mutant) = suites.map(|suites| self.runnable(suites)) {
                 let seeds = self.next_seed(change, results).unwrap_or(1)..=self.seeds(change);
-                fate = hunt.run(&mutant, seeds, &self.subject.promise(change, results))?;
+                fate = hunt.run(&mutant, seeds, &self.subject.leads(change, results))?;
                 mutant.suites.iter().for_each(Suite::remove);
             }
             progress.done(&format!("{}\n    {fate}", change.name));

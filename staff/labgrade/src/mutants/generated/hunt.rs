@@ -16,6 +16,14 @@ use super::results::Fate;
 /// The CPU time that we assume for a test until it has passed once. Most take about that long.
 const USUAL_COST: Duration = Duration::from_millis(20);
 
+/// What earlier results say about the tests that may kill a mutant.
+pub(super) struct Leads<'a> {
+    /// The test that killed it in earlier sources.
+    pub(super) killer: Option<&'a str>,
+    /// The weight of each test's kills among similar mutants.
+    pub(super) weights: BTreeMap<&'a str, u32>,
+}
+
 pub(super) struct Hunt<'a, R> {
     labs: &'a [Lab],
     first_seed: u64,
@@ -31,13 +39,13 @@ impl<'a, R: RunTests> Hunt<'a, R> {
         Hunt { labs, first_seed, control, confirmed: BTreeSet::new(), costs: BTreeMap::new() }
     }
 
-    /// Runs all tests with one seed after another, up to the first failure. `seeds` count from 1. `promise` says how
-    /// likely each test is to kill this mutant, in any unit. Returns an error if the unchanged solution fails too.
+    /// Runs all tests with one seed after another, up to the first failure. `seeds` count from 1. Returns an error if
+    /// the unchanged solution fails too.
     pub(super) fn run(
         &mut self,
         mutant: &impl RunTests,
         seeds: RangeInclusive<u32>,
-        promise: &BTreeMap<String, u32>,
+        leads: &Leads<'_>,
     ) -> io::Result<Fate> {
         let mut tests: Vec<&str> = self.labs.iter().flat_map(|lab| mutant.tests_of(*lab)).collect();
         // These count for no grade, unless a policy names them.
@@ -45,7 +53,8 @@ impl<'a, R: RunTests> Hunt<'a, R> {
         // Optional labs come last, so that the results show which mutants only they kill.
         tests.sort_by_cached_key(|test| {
             let cost = *self.costs.get(*test).unwrap_or(&USUAL_COST);
-            (Lab::of_test(test).is_some_and(Lab::is_optional), cost / (1 + promise.get(*test).unwrap_or(&0)))
+            let weight = 1 + leads.weights.get(test).unwrap_or(&0);
+            (leads.killer != Some(test), Lab::of_test(test).is_some_and(Lab::is_optional), cost / weight)
         });
         let mut trouble = None;
         for number in seeds.clone() {
@@ -111,8 +120,8 @@ mod tests {
         let failed = TestVerdict::Failed(failure.clone());
         let labs = ["2A".parse().unwrap()];
         let fate = |control: &TestVerdict, mutant: &TestVerdict, seeds| {
-            let promise = [("b_2A".to_owned(), 1)].into();
-            Hunt::new(&labs, 1, Fake(control.clone())).run(&Fake(mutant.clone()), 1..=seeds, &promise).ok()
+            let leads = Leads { killer: None, weights: [("b_2A", 1)].into() };
+            Hunt::new(&labs, 1, Fake(control.clone())).run(&Fake(mutant.clone()), 1..=seeds, &leads).ok()
         };
         let (passed, unknown) = (TestVerdict::Passed, TestVerdict::Unknown("slow".to_owned()));
         assert_eq!(fate(&passed, &failed, 3), Some(Fate::Killed { test: "b_2A".to_owned(), failure }));

@@ -49,7 +49,7 @@ impl Schema {
                 copied = after_brace;
                 let first = text.lines().count() + 1;
                 let changed = changes[&number].applied(code, body);
-                text += &format!("\nif crate::chosen_mutant() == {number} {{ return {changed}; }}");
+                text += &format!("\nif ::schema_root::chosen_mutant() == {number} {{ return {changed}; }}");
                 schema.copies.insert(number, (file.to_owned(), first..text.lines().count() + 1));
             }
             schema.tree.files.insert(file.to_owned(), (text + &code[copied..]).into_bytes().into());
@@ -97,11 +97,13 @@ fn body_around(change: &Change, code: &str) -> Option<Range<usize>> {
     (start < change.span.start && !is_opaque).then_some(start..function.end)
 }
 
-/// The function that reads the number. `black_box` keeps the compiler from assuming its value.
+/// The function that reads the number, and a name by which every module finds it. `black_box` keeps the compiler
+/// from assuming the number's value.
 fn chooser() -> String {
     let length = MARK.len() + 4;
     format!(
         "
+extern crate self as schema_root;
 fn chosen_mutant() -> u32 {{
     static MARKED: [u8; {length}] = *b\"{MARK}\\0\\0\\0\\0\";
     let [.., a, b, c, d] = *std::hint::black_box(&MARKED);

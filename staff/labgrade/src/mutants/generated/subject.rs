@@ -7,6 +7,7 @@ use lab::course::labs::{Lab, Package};
 
 use super::super::combiner::Combiner;
 use super::super::scratch_build::REFERENCE;
+use super::hunt::Leads;
 use super::listing::{self, Change};
 use super::results::Results;
 use crate::support::tree::{Scratch, Tree};
@@ -54,19 +55,18 @@ impl Subject {
         Ok(subjects)
     }
 
-    /// For each test, a weight for the mutants that it has killed. Those near `change` count most.
-    pub(super) fn promise(&self, change: &Change, results: &Results) -> BTreeMap<String, u32> {
-        let mut promise = BTreeMap::new();
+    /// The tests that have killed `change` or other mutants. Kills in the same function or file count most.
+    pub(super) fn leads<'a>(&self, change: &Change, results: &'a Results) -> Leads<'a> {
+        let mut weights = BTreeMap::new();
         for other in &self.changes {
             let Some(test) = results.killer(&other.name) else { continue };
-            let weight = match (other.file == change.file, other.function == change.function) {
-                _ if other.name == change.name => 1_000_000,
-                (true, true) => 100,
-                (true, false) => 5,
-                (false, _) => 1,
-            };
-            *promise.entry(test.to_owned()).or_default() += weight;
+            *weights.entry(test).or_default() +=
+                match (other.file == change.file, other.function == change.function) {
+                    (true, true) => 100,
+                    (true, false) => 5,
+                    (false, _) => 1,
+                };
         }
-        promise
+        Leads { killer: results.killer(&change.name), weights }
     }
 }
