@@ -18,6 +18,8 @@ const ADDED: &[&str] = &[
     "recovery::truncated_after_restart_2E",
     "removal::slow_first_replies_2E",
     "transfer::transfer_after_rejection_2E",
+    "lock::lock_longest_name_KV2",
+    "targeted::longest_keys_5A",
     "mixed_faults::mixed_faults_2A",
     "mixed_faults::mixed_faults_2B",
     "mixed_faults::mixed_faults_2C",

@@ -67,6 +67,26 @@ fn wrong_use_5A() {
     });
 }
 
+/// A group may refuse a put only if its shard is too large to move. This shard has about a tenth of that size,
+/// although its keys are the longest, and more than an install can hold was written to it.
+#[test]
+fn longest_keys_5A() {
+    const KEYS: usize = 40;
+    const WRITES: u64 = 18;
+    targeted_test(NO_SNAPSHOTS, |cfg| {
+        let mut clerk = cfg.clerk();
+        let prefix = "k".repeat(MAX_KEY_BYTES - 4);
+        let longest = keys_in(MOVING, &prefix).filter(|key| key.len() == MAX_KEY_BYTES);
+        let (keys, value) = (Vec::from_iter(longest.take(KEYS)), "v".repeat(MAX_VALUE_BYTES));
+        cfg.phase(format!("shard {MOVING} gets {KEYS} keys of the greatest length"));
+        keys.iter().for_each(|key| clerk.write(key, "", 0));
+        cfg.phase(format!("one of them is given the longest value {WRITES} times"));
+        (1..=WRITES).for_each(|version| clerk.write(&keys[0], &value, version));
+        cfg.leave(1);
+        clerk.check(&keys[0], &value, WRITES + 1);
+    });
+}
+
 /// Sends a get and a put to a group that lacks their shard. Fails if one of them returns within 1 s after
 /// both have asked the leader.
 #[track_caller]

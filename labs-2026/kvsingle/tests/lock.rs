@@ -73,6 +73,17 @@ fn lock_misuse_KV2() {
     });
 }
 
+/// Every name that can be a key is the name of a lock.
+#[test]
+fn lock_longest_name_KV2() {
+    lock_test(Net::Reliable, |cfg| {
+        let locks = Locks::new(cfg);
+        let mut lock = locks.handle(&locks.clerk(Answers::Unchanged), &"l".repeat(MAX_KEY_BYTES));
+        lock.acquire();
+        lock.release();
+    });
+}
+
 /// One client takes the lock again and again.
 #[test]
 fn lock_one_client_reliable_KV2() {
