@@ -176,6 +176,13 @@ impl Config {
         self.cluster.network().set_faults(faults);
     }
 
+    /// Sets the faults of the RPCs that one running server makes to another. `None` gives them those of the network.
+    pub(crate) fn set_link_faults(&self, from: usize, to: usize, faults: Option<Faults>) {
+        if let Some(client) = self.cluster.client(from, to) {
+            self.cluster.network().set_link_faults(&client, faults);
+        }
+    }
+
     /// Calls `ready` every 10 ms until it returns a value, for at most `limit`. A change of role causes no event that
     /// the test could wait for.
     pub(crate) fn poll<T>(&self, limit: Duration, mut ready: impl FnMut() -> Option<T>) -> Option<T> {

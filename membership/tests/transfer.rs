@@ -48,7 +48,8 @@ fn transfer_to_lagging_server_2E() {
 fn transfer_after_rejection_2E() {
     members_test(3, 3, |cfg| {
         cfg.begin();
-        cfg.set_faults(Faults { request_delay_max: Duration::from_millis(26), ..Faults::reliable() });
+        // Only for the leader's requests: if it heard of the new term before the vote request, it might stand itself.
+        let reordering = Faults { request_delay_max: Duration::from_millis(26), ..Faults::reliable() };
         for round in 1..=4 {
             let leader = cfg.agree(&format!("before round {round}"));
             let (next, target) = ((leader + 1) % 3, (leader + 2) % 3);
@@ -59,7 +60,9 @@ fn transfer_after_rejection_2E() {
             cfg.agree(&format!("by server {next} in round {round}"));
             cfg.phase(format!("hand over to server {target} as it restarts; messages overtake each other"));
             cfg.restart(&[target]);
+            cfg.set_link_faults(next, target, Some(reordering.clone()));
             cfg.transfer(next, target);
+            cfg.set_link_faults(next, target, None);
         }
     });
 }

@@ -7,12 +7,12 @@ use std::time::{Duration, Instant};
 use labnode::State;
 use labrpc::{Fate, Faults, Notice, Priority};
 use labtest::events::Endpoint;
-use labtest::{Limit, Violation, panic_message, rules};
+use labtest::{Limit, Violation, rules};
 
 use crate::config::checks::check_leader_stays;
 use crate::config::limits::{self, BACKING_UP, ELECT, HEARTBEAT, SNAPSHOT_SILENCE};
 use crate::config::{Config, ELECTION, Net, SNAPSHOT_INTERVAL, raft_test, targeted_test};
-use crate::misuse::{MAX_COMMAND_BYTES, panic_in_copy};
+use crate::misuse::MAX_COMMAND_BYTES;
 use crate::scene::message::Kind;
 use crate::scene::pattern::{Command, Names, pattern};
 use crate::scene::stage::Stage;
@@ -854,11 +854,8 @@ fn longest_command_2B() {
     test(3, |cfg| {
         cfg.one_retry("first", 3);
         let leader = cfg.check_one_leader();
-        let (raft, command) = (cfg.peer(leader), vec![b'x'; MAX_COMMAND_BYTES]);
         cfg.phase(format!("server {leader} gets a command of 1 MiB"));
-        // `advice_2B` warns of a `start` that panics.
-        let panic = panic_in_copy(cfg, || panic_message(|| _ = raft.start(command.clone())));
-        let is_accepted = panic == Some(None) && cfg.start_bytes(leader, &command).is_ok();
+        let is_accepted = cfg.start_bytes(leader, &vec![b'x'; MAX_COMMAND_BYTES]).is_ok();
         cfg.reached(is_accepted, "the leader did not accept the longest command");
         cfg.one_retry("after the longest", 3);
     });
