@@ -202,17 +202,22 @@ impl<'a> History<'a> {
         })
     }
 
-    /// Whether a server has accepted a message that commits `index`, from a leader that it did not know to be deposed.
+    /// Whether a message that commits `index` has reached a server, from a leader that it did not know to be deposed,
+    /// and the server has not rejected it. A server may apply the entry before its reply leaves.
     pub(super) fn was_told_of_commit(self, server: usize, index: u64) -> bool {
-        self.sent_by(server).any(|reply| {
-            let (term, committed) = match reply.accepted() {
-                Some(Content::AppendEntries(append)) => {
+        self.delivered_to(server).any(|request| {
+            let (term, committed) = match request.content {
+                Content::AppendEntries(append) => {
                     (append.term, append.leader_commit.min(append.last_index()))
                 }
-                Some(Content::InstallSnapshot(snapshot)) => (snapshot.term, snapshot.last_included_index),
+                Content::InstallSnapshot(snapshot) => (snapshot.term, snapshot.last_included_index),
                 _ => return false,
             };
-            committed >= index && self.before_message(reply.message.id).term_known_by(server) <= term
+            let rejects =
+                |reply: Hop<'_>| reply.message.call == request.message.call && reply.accepted().is_none();
+            committed >= index
+                && self.before(request.event).term_known_by(server) <= term
+                && !self.sent_by(server).any(rejects)
         })
     }
 }
