@@ -29,7 +29,9 @@ pub(super) fn fault(run: &Run, violation: &Violation, locations: &Locations) -> 
     let (events, progress) = (run.shared.events.after_end(run)?, run.shared.progress.after_end(run)?);
     let first = locations.findings.first();
     let wrong_step = first.and_then(|first| Some((first, first.step.as_ref()?)));
-    let is_of_threads = violation.rule.is_some_and(|rule| OF_THREADS.contains(&rule))
+    // The record of a deadlock names no rule, but the run's failure does.
+    let rule = violation.rule.or(progress.failure.as_ref().and_then(|failure| failure.objection.rule));
+    let is_of_threads = rule.is_some_and(|rule| OF_THREADS.contains(&rule))
         || first.is_some_and(|first| matches!(first.kind, Kind::HeldLock | Kind::SharedThread));
     if events.before().cast.is_some() || progress.failure.is_none() && locations.violation.is_none() {
         return None;
