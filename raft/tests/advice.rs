@@ -10,7 +10,8 @@ use labtest::events::Endpoint;
 use labtest::{Rule, panic_message, rules};
 
 use crate::config::{Config, ELECTION, SNAPSHOT_INTERVAL, advice_test};
-use crate::misuse::{MAX_COMMAND_BYTES, names, panic_in_copy, panic_of_new};
+use crate::misuse::{names, panic_in_copy, panic_of_new};
+use crate::real_cluster::MAX_COMMAND_BYTES;
 use crate::scene::message::Kind;
 use crate::scene::pattern::{Names, pattern};
 use crate::scene::stage::Stage;

@@ -16,9 +16,7 @@ use labtest::{NoAnswer, panic_message, rules, show};
 use parking_lot::Mutex;
 
 use crate::config::{Adapter, Config, ELECTION, Net, adapter, limits, raft_test};
-
-/// The longest command that `start` must accept, in bytes.
-pub(crate) const MAX_COMMAND_BYTES: usize = 1 << 20;
+use crate::real_cluster::MAX_COMMAND_BYTES;
 
 /// Enough time for a server to save a snapshot: `snapshot` need not wait for the disk.
 const A_WHILE: Duration = Duration::from_millis(500);

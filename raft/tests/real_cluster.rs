@@ -12,10 +12,12 @@ use labtest::{Limit, Violation, rules};
 use crate::config::checks::check_leader_stays;
 use crate::config::limits::{self, BACKING_UP, ELECT, HEARTBEAT, SNAPSHOT_SILENCE};
 use crate::config::{Config, ELECTION, Net, SNAPSHOT_INTERVAL, raft_test, targeted_test};
-use crate::misuse::MAX_COMMAND_BYTES;
 use crate::scene::message::Kind;
 use crate::scene::pattern::{Command, Names, pattern};
 use crate::scene::stage::Stage;
+
+/// The longest command that `start` must accept, in bytes.
+pub(crate) const MAX_COMMAND_BYTES: usize = 1 << 20;
 
 /// Like [`targeted_test`], on a reliable network. The test function that contains the closure gives the test
 /// its name.
