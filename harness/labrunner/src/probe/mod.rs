@@ -93,7 +93,8 @@ pub(crate) fn enforce(run: &Run, is_required: bool) {
 }
 
 /// Whether the servers of a run have worked, and it has not failed. If they did not work in the experiments, it must
-/// fail. Otherwise a solution could keep its state in a `static`, and escape the check by refusing the experiments' value.
+/// fail. Otherwise a solution could keep its state in a `static`, and escape the check by refusing the experiments'
+/// value.
 fn has_worked(run: &Run) -> bool {
     let mut appliers = BTreeSet::new();
     let mut is_work = |event: &Event| match &event.what {

@@ -12,16 +12,16 @@ use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 use labsim_protocol::KnownLoops;
 use labsim_protocol::variable::KNOWN_LOOPS;
 
-/// Stands among the known loops if a run has reached its limit for outside waits. Later runs then get as little time for
-/// such waits as for a known loop.
+/// Stands among the known loops if a run has reached its limit for outside waits. Later runs then get as little time
+/// for such waits as for a known loop.
 pub(crate) const KNOWN_WAIT: u64 = 1;
 /// Stands among them if a run has reached its limit of threads. The hash of the location that started them does too.
 pub(crate) const KNOWN_EXCESS: u64 = 2;
 
 /// The number of [copies](crate::what_if) of this process's run that have reached a limit.
 pub(crate) static RUNAWAY_COPIES: AtomicUsize = AtomicUsize::new(0);
-/// Whether this process makes a preflight. Its copies do the work of a run, so their failures show stacks. They may also
-/// do the work of two runs side by side, so they get twice the threads.
+/// Whether this process makes a preflight. Its copies do the work of a run, so their failures show stacks. They may
+/// also do the work of two runs side by side, so they get twice the threads.
 pub(crate) static IS_PREFLIGHT: AtomicBool = AtomicBool::new(false);
 
 /// The loops that this process has found, and those that it was told of when it started.

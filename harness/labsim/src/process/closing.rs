@@ -79,8 +79,8 @@ pub(super) fn add_unchecked(test: &str, notes: &Notes, remedy: Option<&Remedy>) 
     collected().unchecked.get_or_insert_default().add(test, notes, remedy);
 }
 
-/// Ends the process because a test could not be judged. The test harness knows only "ok" and "FAILED", and both would be
-/// false. The failures of other tests are reported first, and `text` last.
+/// Ends the process because a test could not be judged. The test harness knows only "ok" and "FAILED", and both would
+/// be false. The failures of other tests are reported first, and `text` last.
 pub(super) fn end_undecided(text: &str) -> ! {
     if IS_POSSIBLE {
         collected().undecided.get_or_insert_with(|| text.to_owned());

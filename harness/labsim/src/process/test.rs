@@ -189,8 +189,8 @@ impl Test {
     /// Runs the test. Returns if all seeds passed. Otherwise prints the failure and the command that
     /// reproduces it, and unwinds without a further message. `body` returns a one-line summary.
     ///
-    /// If no seed fails, but [the machine](crate#limits) keeps one from a verdict, this says so and ends the process with
-    /// the exit code 3.
+    /// If no seed fails, but [the machine](crate#limits) keeps one from a verdict, this says so and ends the process
+    /// with the exit code 3.
     ///
     /// Call this only once, directly in a test function: in the child process it does not return.
     pub fn run(self, body: impl FnOnce(RunInfo) -> String + Send + 'static) {

@@ -29,8 +29,8 @@ pub(crate) enum Obstacle {
 impl Verdict {
     /// The verdict on a run in virtual time that has used `cpu` when its `wall_max` of real time is over.
     ///
-    /// With a limit of CPU time, only that limit fails a run. Without one, a run has failed if it had a processor for at
-    /// least half of its time.
+    /// With a limit of CPU time, only that limit fails a run. Without one, a run has failed if it had a processor for
+    /// at least half of its time.
     pub(crate) fn of_late_run(cpu: Duration, wall_max: Duration, cpu_max: Option<Duration>) -> Verdict {
         if cpu >= cpu_max.unwrap_or(wall_max / 2) {
             Verdict::Failed

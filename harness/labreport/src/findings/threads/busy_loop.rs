@@ -17,8 +17,8 @@ use crate::facts::backtrace;
 const DIAGNOSIS: &str = "slow_code::busy_loop";
 const HEADLINE: &str = "busy loop: a thread reads the clock or yields again and again, instead of sleeping";
 
-/// A thread counts as spinning if it has polled for this long, and for this part of the run. Libraries poll for a moment
-/// before they wait. Threads that spin share the time, and each server may have several.
+/// A thread counts as spinning if it has polled for this long, and for this part of the run. Libraries poll for a
+/// moment before they wait. Threads that spin share the time, and each server may have several.
 const POLLED_MIN: Duration = Duration::from_millis(500);
 const POLLED_ONE_IN: u32 = 100;
 

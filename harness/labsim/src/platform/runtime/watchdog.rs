@@ -181,8 +181,8 @@ impl Watchdog {
         None
     }
 
-    /// A busy machine also keeps a thread from using CPU time. So short times add up only while the program is in a call
-    /// that waits. Any other wait must reach the limit in one piece.
+    /// A busy machine also keeps a thread from using CPU time. So short times add up only while the program is in a
+    /// call that waits. Any other wait must reach the limit in one piece.
     fn check_waits(&mut self, Running { runner, clock, .. }: Running) -> Option<Limit> {
         let Watchdog { runtime, idle, period, .. } = self;
         let has_computed = std::mem::replace(&mut idle.clock, clock) != clock;
