@@ -186,7 +186,7 @@ impl Scene<'_> {
         self.cfg.all().filter_map(|server| Some((server, self.cfg.state(server)?)))
     }
 
-    /// What contradicts `fact` now. `None` if it holds.
+    /// The observation that contradicts `fact` now. `None` if it holds.
     pub(super) fn witness_against(&self, fact: &Fact) -> Option<Witness> {
         let cfg = self.cfg;
         let command = |name: &String| &self.names.commands[name];

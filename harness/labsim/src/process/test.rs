@@ -148,7 +148,7 @@ impl Test {
 
     /// Runs `check` before the first seed, in virtual time and in a process of its own. Every run can read the
     /// [result](crate::preflight_result). Tests of one process with the same `key` share one such run. There is none in
-    /// real time, or without child processes. If the machine keeps it from a verdict, the test has none either.
+    /// real time, or without child processes. An undecided preflight leaves its test undecided too.
     pub fn preflight(mut self, key: String, check: impl FnOnce() -> String + Send + 'static) -> Test {
         self.preflight = Some((key, Box::new(|_| check())));
         self

@@ -1,4 +1,4 @@
-//! A run learns whether its preflight has failed. If that was stopped from outside, there is no run.
+//! A run learns whether its preflight has failed. A preflight that is killed leaves its test unjudged.
 
 use labsim::{Test, observe, preflight_has_crashed, preflight_result};
 
