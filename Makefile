@@ -1,6 +1,6 @@
 # `make help` lists the targets. Students need none of them: `cargo test 2A` is enough.
 # This file has the targets of `make help`. The files in mk/ have the others, which `make help_all` lists too.
-INCLUDED := mk/checks.mk mk/bench.mk mk/docs.mk
+INCLUDED := mk/checks.mk mk/bench.mk mk/docs.mk mk/publish.mk
 
 CARGO ?= cargo
 # These crates build only on Linux: the grader's sandbox needs it, and the checks of the documentation need the grader.

@@ -129,6 +129,10 @@ fn begins_with_package(path: &str) -> bool {
     version.is_some_and(|(_, it)| it.starts_with(|c: char| c.is_ascii_digit()) && it.contains('.'))
 }
 
+/// The workspace in which the students' image has compiled the harness. After an update, the unchanged crates still
+/// come from there, even if this one does not.
+const IN_IMAGE: &str = "/opt/raft-labs/package";
+
 /// Removes type arguments from a frame, and shortens its path to one within the workspace or a package: `start at
 /// raft/src/raft.rs:128:45`.
 pub(crate) fn tidy(frame: &str) -> String {
@@ -150,7 +154,8 @@ pub(crate) fn tidy(frame: &str) -> String {
     let mut above = Path::new(&package).ancestors().skip(1);
     let mut present = || above.clone().find(|folder| folder.join("Cargo.lock").exists()).or(above.next());
     let below = |root: &Path| Path::new(location).strip_prefix(root).ok()?.to_str().map(str::to_string);
-    let inside = compiled.and_then(below).or_else(|| below(present()?));
+    let inside =
+        compiled.into_iter().chain([Path::new(IN_IMAGE)]).find_map(below).or_else(|| below(present()?));
     let of_package = |location: &str| {
         location
             .split_once('/')
@@ -171,6 +176,16 @@ mod tests {
     #[test]
     fn only_type_arguments_are_removed_from_a_name() {
         assert_eq!(["Rsm<M>::submit", "send<Vec<u8>>"].map(tidy), ["Rsm::submit", "send"]);
+    }
+
+    #[test]
+    fn a_crate_from_the_image_has_the_same_path_as_one_compiled_here() {
+        let recipe = include_str!("../../../../staff/image/Dockerfile");
+        let workspace = recipe.lines().find_map(|line| line.strip_prefix("WORKDIR ")).unwrap();
+        assert_eq!(
+            tidy(&format!("wait at {workspace}/labrpc/src/call.rs:5:6")),
+            "wait at labrpc/src/call.rs:5:6"
+        );
     }
 
     #[test]

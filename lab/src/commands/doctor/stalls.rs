@@ -32,7 +32,7 @@ pub fn stalls() -> Finding {
     let packages = packages(&tree);
     for package in &packages {
         let name = package.name();
-        eprintln!("Building the tests of {name} for the next check: this takes minutes the first time.");
+        eprintln!("Building the tests of {name} for the next check: this can take minutes the first time.");
         let doubts = match self_test_of(tree.root(), *package) {
             Ok(result) => result.doubts().join(". Also, "),
             Err(why) => return not_checked(&why),
