@@ -9,7 +9,7 @@ use crate::system::files::read_text;
 
 /// The newest version with which this release has passed its checks. It is the default of containers.
 pub(crate) const TESTED: &str = "1.95.0";
-const DEV_CONTAINER: &str = ".devcontainer/devcontainer.json";
+pub(super) const DEV_CONTAINER: &str = ".devcontainer/devcontainer.json";
 
 /// The numbers of a version such as `1.85.0`. Empty for any other text.
 fn numbers(version: &str) -> Vec<u32> {

@@ -3,6 +3,7 @@
 pub mod compiler;
 pub(crate) mod embedded;
 pub(crate) mod examples;
+pub(crate) mod image;
 pub mod labs;
 pub(crate) mod model_code;
 pub mod names;

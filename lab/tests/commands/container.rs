@@ -20,7 +20,7 @@ outside() { echo "$arguments" | sed -n "s|^type=bind,\"source=\(.*\)\",target=$1
 case "$1 $2" in
     "info ${UNKNOWN_OPTION:-none}") exit 125 ;;
     info*) [ "$STOPPED" != "${0##*/}" ] && echo "${INFO:-linux}" ;;
-    'image inspect') [ -n "$HAS_GDB" ] ;;
+    'image inspect') [ -n "$HAS_GDB" ] || { [ "$3" = "$PREBUILT" ] && echo '"raft-labs.has-gdb": "true"'; } ;;
     'volume inspect') [ -n "$VOLUME" ] && echo "$VOLUME" ;;
     'volume ls') printf '%s\n' raft-labs-0123456789abcdef raft-labs-crates raft-labs-notes ;;
     build*) echo "$*"; for last; do :; done; cat "$last/Dockerfile"; [ -z "$OFFLINE" ] ;;
@@ -93,7 +93,10 @@ fn a_container_runs_the_same_command_in_the_same_tree() {
         [true, true, false, false, false]
     );
     let tree = r#"type=bind,"source=~/X, Y","target=~/X, Y" "#;
-    assert_says(&said, &[tree, &tree.replace('Y', "Y/target/lab-reports"), " -- run a_2A --seeds 1\n"]);
+    assert_says(
+        &said,
+        &[tree, &tree.replace('Y', "Y/target/lab-reports"), "/cargo-lab run a_2A --seeds 1\n"],
+    );
     assert_says(&said, &[&tree.replace('Y', "Y/target/lab-stress")]);
     assert!(!said.contains("SYS_ADMIN") && !said.contains("--publish"), "{said}");
     assert!(!laptop.lab(&[], "run 2A --time real", 2).contains("docker"));
@@ -106,7 +109,7 @@ fn an_engine_that_is_not_started_stops_the_command() {
     assert_says(&laptop.lab(&stopped, "doctor", 1), &["MISSING virtual time  no: docker is installed"]);
     assert_says(&laptop.lab(&[("LAB_CONTAINER", "container")], "run", 2), &["are not supported"]);
     laptop.install("podman", ENGINE);
-    assert_says(&laptop.lab(&stopped, "doctor", 0), &["podman run ", " -- doctor\n"]);
+    assert_says(&laptop.lab(&stopped, "doctor", 0), &["podman run ", "/cargo-lab doctor\n"]);
 }
 
 #[test]
@@ -181,6 +184,21 @@ fn a_tree_keeps_its_compiler_until_its_course_chooses_one() {
     assert_says(&said(labelled), &[":1.88.0-bookworm"]);
     put(&laptop.tree, "rust-toolchain.toml", "toolchain.channel = '1.90.0'");
     assert_says(&said(labelled), &[":1.90.0-bookworm", "RUSTUP_TOOLCHAIN=1.90.0"]);
+}
+
+#[test]
+fn the_courses_image_is_used_for_the_courses_compiler() {
+    const IMAGE: &str = "images.test/labs:spring";
+    let laptop = Laptop::with(&["docker"]);
+    put(&laptop.tree, "rust-toolchain.toml", "toolchain.channel = '1.90.0'");
+    put(&laptop.tree, ".devcontainer/image.txt", &format!("\u{feff}{IMAGE}\r\n"));
+    let said = laptop.lab(&[("PREBUILT", IMAGE)], "debug a_2A", 0);
+    assert!(said.contains(&format!(" {IMAGE} sh ")) && !said.contains("Adding gdb"), "{said}");
+    assert_says(&laptop.lab(&[], "debug a_2A", 0), &["Adding gdb", &format!("FROM {IMAGE}\n")]);
+    assert_says(&laptop.lab(&[("RUSTUP_TOOLCHAIN", "1.88.0")], "run 2A", 0), &["/rust:1.88.0-bookworm sh "]);
+    assert_says(&laptop.lab(&[("LAB_IMAGE", "own:7")], "run 2A", 0), &[" own:7 sh "]);
+    put(&laptop.tree, ".devcontainer/image.txt", "--privileged");
+    assert_says(&laptop.lab(&[], "run 2A", 2), &["image.txt", "not the name of an image"]);
 }
 
 #[test]
@@ -261,7 +279,7 @@ fn our_commands_write_below_the_target_outside() {
     }
     for line in ["run target", "play target/lab-reports/story.txt"] {
         let said = laptop.lab(&[], line, 0);
-        assert!(said.contains(&format!(" -- {line}\n")) && !said.contains(mount), "{said}");
+        assert!(said.contains(&format!(" {line}\n")) && !said.contains(mount), "{said}");
     }
 }
 

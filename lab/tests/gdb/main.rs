@@ -313,7 +313,10 @@ fn an_editor_is_sent_to_the_dev_container_which_installs_the_command() {
     let script = "#!/bin/sh\n[ $1 = lab ] && LAB_CONTAINER=docker exec \"$OWN\" \"$@\"\necho \"$@\"\n";
     fs::write(&cargo, script).unwrap();
     fs::set_permissions(&cargo, fs::Permissions::from_mode(0o755)).unwrap();
-    std::os::unix::fs::symlink("/bin/mkdir", place.path().join("mkdir")).unwrap();
+    for program in ["/bin/mkdir", "/usr/bin/basename", "/usr/bin/dirname"] {
+        let name = Path::new(program).file_name().unwrap();
+        std::os::unix::fs::symlink(program, place.path().join(name)).unwrap();
+    }
     let shell = |line: &str, own: &str| {
         run(&tree, Command::new("/bin/sh").args(["-c", line]).env("PATH", place.path()).env("OWN", own), "")
     };

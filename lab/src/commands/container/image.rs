@@ -10,7 +10,7 @@ use labsim_protocol::Platform;
 use super::engine::Engine;
 use super::proxies::{Proxies, private_directory};
 use super::settings;
-use crate::course::{compiler, staff_file};
+use crate::course::{compiler, image, staff_file};
 use crate::system::files::fingerprint;
 
 const OFFICIAL: &str = "docker.io/library/rust";
@@ -18,6 +18,8 @@ const OFFICIAL: &str = "docker.io/library/rust";
 const DEBIAN: &str = "bookworm";
 const INSTALL: &str = "(command -v gdb && command -v less) || \
     (apt-get update && apt-get install --yes --no-install-recommends gdb less)";
+/// The label of an image that `make image` has built.
+const HAS_GDB: &str = "raft-labs.has-gdb";
 
 /// How much a command needs gdb, which the official image lacks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,12 +56,14 @@ fn of_user(words: impl Iterator<Item = String>, toolchain: Option<String>) -> Op
 
 /// The image with this version of Rust, for x86_64 and aarch64. If a command can use gdb, the engine adds it and a
 /// pager on this machine. From then on every command uses that image, so that all have the same libraries.
-pub(super) fn prepare(engine: Engine, rust: &str, gdb: Gdb) -> io::Result<String> {
-    let (plain, with_gdb) = names(chosen_image()?, rust);
+pub(super) fn prepare(engine: Engine, root: &Path, rust: &str, gdb: Gdb) -> io::Result<String> {
+    let chosen = chosen_image(root, rust)?;
+    let may_have_gdb = chosen.is_some();
+    let (plain, with_gdb) = names(chosen, rust);
     if engine.ask(&["image", "inspect", &with_gdb]).is_ok() {
         return Ok(with_gdb);
     }
-    if gdb == Gdb::Unused {
+    if gdb == Gdb::Unused || may_have_gdb && has_gdb(engine, &plain)? {
         return Ok(plain);
     }
     eprintln!("Adding gdb to the container's image: this happens once, and needs the network.");
@@ -75,28 +79,35 @@ pub(super) fn prepare(engine: Engine, rust: &str, gdb: Gdb) -> io::Result<String
     }
 }
 
-/// The value of [`settings::IMAGE`]. It becomes an argument of the engine and a word in a Dockerfile.
-fn chosen_image() -> io::Result<Option<String>> {
-    let is_part = |part: &str| {
-        part.starts_with(|first| first != '-') && part.bytes().all(|byte| byte.is_ascii_graphic())
-    };
+/// Whether the image says that it has gdb. Downloads it if necessary.
+fn has_gdb(engine: Engine, image: &str) -> io::Result<bool> {
+    let inspect = || engine.ask(&["image", "inspect", image]);
+    if inspect().is_err() {
+        // After a failure, the engine has shown the reason, and its next command tries again.
+        engine.command().args(["pull", image]).stdin(Stdio::null()).stdout(io::stderr()).status()?;
+    }
+    Ok(inspect().is_ok_and(|description| description.contains(HAS_GDB)))
+}
+
+/// The value of [`settings::IMAGE`], or else the course's image if that has this version of Rust.
+fn chosen_image(root: &Path, rust: &str) -> io::Result<Option<String>> {
     match env::var(settings::IMAGE).ok().filter(|name| !name.is_empty()) {
-        Some(name) if !name.split('/').all(is_part) => Err(io::Error::other(format!(
+        Some(name) if !image::is_name(&name) => Err(io::Error::other(format!(
             "{}={name:?}: it takes the name of an image, such as mirror.example.edu/library/rust",
             settings::IMAGE
         ))),
-        chosen => Ok(chosen),
+        Some(name) => Ok(Some(name)),
+        None if compiler::of_tree(root).as_deref() == Some(rust) => image::of_tree(root),
+        None => Ok(None),
     }
 }
 
-/// The names of the plain image and of the local one with gdb. `chosen` is the value of [`settings::IMAGE`].
+/// The names of the plain image and of the local one with gdb. `chosen` replaces the official image.
 fn names(chosen: Option<String>, rust: &str) -> (String, String) {
     let local = |tag: &str| format!("localhost/raft-labs-gdb:{tag}");
     let tag = format!("{rust}-{DEBIAN}");
     let Some(chosen) = chosen else { return (format!("{OFFICIAL}:{tag}"), local(&tag)) };
-    // A colon before the last slash belongs to a port.
-    let has_tag = chosen.rsplit('/').next().is_some_and(|last| last.contains(':'));
-    let plain = if has_tag { chosen } else { format!("{chosen}:{tag}") };
+    let plain = if image::has_tag(&chosen) { chosen } else { format!("{chosen}:{tag}") };
     let with_gdb = local(&format!("{:016x}", fingerprint([plain.as_bytes()])));
     (plain, with_gdb)
 }

@@ -73,7 +73,7 @@ impl Container {
             );
         }
         let rust = rust.unwrap_or(volumes::prepare(engine, root)?);
-        let image = image::prepare(engine, &rust, gdb)?;
+        let image = image::prepare(engine, root, &rust, gdb)?;
         let mut mounts = Mounts::new(root);
         let tree = mounts.tree.clone();
         mounts.volume(&volumes::of_tree(root), &format!("{tree}/target"));
@@ -145,8 +145,9 @@ impl Container {
         Ok(())
     }
 
-    /// Like [`run`](Container::run), for a `cargo run` of our own program `name`, to which every path means a file
-    /// outside. Returns an error in place of Cargo's exit code for a failed build, which none of our commands has.
+    /// Like [`run`](Container::run), for a command that builds and runs our own program `name`, to which every path
+    /// means a file outside. Returns an error in place of Cargo's exit code for a failed build, which none of our
+    /// commands has.
     pub(crate) fn build_and_run(
         mut self,
         name: &str,

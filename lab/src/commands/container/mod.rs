@@ -1,7 +1,8 @@
 //! Runs commands in a Linux container, on systems that have neither virtual time nor the grader's sandbox.
 //!
-//! This program was built for the machine outside. Inside, Cargo builds it again from the embedded sources, or builds
-//! the grader from the staff's clone. The outer program waits, and does what only the machine outside can do.
+//! This program was built for the machine outside. Inside, Cargo builds it again from the embedded sources, unless the
+//! image has the same program, or builds the grader from the staff's clone. The outer program waits, and does what only
+//! the machine outside can do.
 //!
 //! | module | purpose |
 //! |---|---|
@@ -25,7 +26,7 @@ mod settings;
 mod volumes;
 
 use std::ffi::OsString;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::ExitCode;
 use std::{env, fs, io};
 
@@ -42,6 +43,10 @@ const OUTSIDE: &str = "LABCONTAINER_OUTSIDE";
 const REPORTS: &str = "target/lab-reports";
 /// The path of this program's sources in the container.
 const SOURCES: &str = "/cargo-lab";
+/// An image that `make image` has built keeps its `cargo lab` here, in a directory with the name of its sources.
+const PREBUILT: &str = "/opt/raft-labs/commands";
+const BUILD_NOTE: &str =
+    "Building `cargo lab` in the container: this happens once for each release, and takes a few minutes.";
 /// The directory in which `.devcontainer/devcontainer.json` looks for these sources.
 /// Git and the grader ignore every directory of that name.
 const FOR_DEV_CONTAINER: &str = ".devcontainer/target";
@@ -99,17 +104,27 @@ fn start(engine: Engine, gdb: Gdb, arguments: &[OsString]) -> io::Result<ExitCod
     let workspace = Workspace::find()?;
     let root = workspace.root();
     let mut container = Container::new(engine, root, image::requested_rust(root, arguments)?, gdb)?;
-    container.bind(&own_sources(&root.join("target/cargo-lab-sources"))?, SOURCES);
+    let all_sources = root.join("target/cargo-lab-sources");
+    let sources = OwnSources::write(&all_sources)?;
+    container.bind(&all_sources.join(&sources.name), SOURCES);
     // A key of `watch` starts `play`.
     if arguments[0] == "play" || arguments[0] == "watch" {
         container.publish(option(arguments, "--port").and_then(|port| port.parse().ok()))?;
     }
-    let manifest = format!("--manifest-path={SOURCES}/Cargo.toml");
-    let target = format!("--target-dir={}/target/cargo-lab", container.tree());
+    let target = format!("{}/target/cargo-lab", container.tree());
+    container.build_and_run("`cargo lab`", &["sh", "-c", &start_script(&sources), &target], arguments)
+}
+
+/// The script that starts this program in the container. Its `$0` is the directory for the build.
+fn start_script(sources: &OwnSources) -> String {
+    let prebuilt = format!("{PREBUILT}/{}/cargo-lab", sources.name);
+    let note = if sources.are_new { format!("echo '{BUILD_NOTE}' >&2; ") } else { String::new() };
     // The student waits for this build, and the program itself mostly waits for the tests.
-    let quick = ["--config=profile.dev.opt-level=0", "--config=profile.dev.debug=false"];
-    let cargo = ["cargo", "run", "--quiet", "--package=raft-labs", "--bin=cargo-lab", &manifest, &target];
-    container.build_and_run("`cargo lab`", &[&cargo[..], &quick, &["--"]].concat(), arguments)
+    let quick = "--config=profile.dev.opt-level=0 --config=profile.dev.debug=false";
+    format!(
+        "[ -x {prebuilt} ] && exec {prebuilt} \"$@\"; {note}exec cargo run --quiet --package=raft-labs \
+         --bin=cargo-lab --manifest-path={SOURCES}/Cargo.toml --target-dir=\"$0\" {quick} -- \"$@\""
+    )
 }
 
 /// Leaves the sources of this program for the dev container, because a student's tree has neither them nor their
@@ -119,7 +134,7 @@ pub(crate) fn prepare_dev_container() -> io::Result<()> {
     for directory in [REPORTS, "target/debug"] {
         fs::create_dir_all(workspace.root().join(directory))?;
     }
-    own_sources(&workspace.root().join(FOR_DEV_CONTAINER)).map(drop)
+    OwnSources::write(&workspace.root().join(FOR_DEV_CONTAINER)).map(drop)
 }
 
 fn wants_real_time(arguments: &[OsString], variable: Option<OsString>) -> bool {
@@ -137,24 +152,30 @@ fn option<'a>(arguments: &'a [OsString], name: &str) -> Option<&'a str> {
     })
 }
 
-/// Writes the sources of this program to a directory in `all`, if they are not there yet. The directory's
-/// name depends on their contents.
-fn own_sources(all: &Path) -> io::Result<PathBuf> {
-    let package = embedded::package()?;
-    let parts = package.iter().flat_map(|(name, contents)| [name.as_bytes(), contents]);
-    let own = all.join(format!("{:016x}", fingerprint(parts)));
-    if !own.is_dir() {
-        eprintln!(
-            "Building `cargo lab` in the container: this happens once for each release, and takes a few minutes."
-        );
-        // Remove the sources of earlier releases.
-        let _ = fs::remove_dir_all(all);
-        fs::create_dir_all(all)?;
-        let draft = tempfile::tempdir_in(all)?;
-        embedded::write(&package, draft.path())?;
-        fs::rename(draft.keep(), &own)?;
+/// A directory with the sources of this program.
+struct OwnSources {
+    /// The directory's name, which depends on its contents.
+    name: String,
+    are_new: bool,
+}
+
+impl OwnSources {
+    /// Writes the sources to a directory in `all`, if they are not there yet.
+    fn write(all: &Path) -> io::Result<OwnSources> {
+        let package = embedded::package()?;
+        let parts = package.iter().flat_map(|(name, contents)| [name.as_bytes(), contents]);
+        let name = format!("{:016x}", fingerprint(parts));
+        let are_new = !all.join(&name).is_dir();
+        if are_new {
+            // Remove the sources of earlier releases.
+            let _ = fs::remove_dir_all(all);
+            fs::create_dir_all(all)?;
+            let draft = tempfile::tempdir_in(all)?;
+            embedded::write(&package, draft.path())?;
+            fs::rename(draft.keep(), all.join(&name))?;
+        }
+        Ok(OwnSources { name, are_new })
     }
-    Ok(own)
 }
 
 #[cfg(test)]

@@ -6,10 +6,10 @@ use serde::Deserialize;
 use toml::Value;
 use toml_edit::DocumentMut;
 
-use crate::course::compiler;
 use crate::course::labs::Lab;
 use crate::course::names::Names;
 use crate::course::syllabus::Syllabus;
+use crate::course::{compiler, image};
 use crate::starter::{Release, listed};
 use crate::system::typed_toml;
 
@@ -25,6 +25,7 @@ pub(super) struct Choices {
     address: Option<String>,
     pub(super) files: Option<String>,
     pub(super) rust: Option<String>,
+    pub(super) image: Option<String>,
     pub(super) recipes: Option<bool>,
     pub(super) agents_md: Option<bool>,
     #[serde(default)]
@@ -35,6 +36,12 @@ impl Choices {
     pub(super) fn parse(text: &str) -> Result<Choices, String> {
         let choices: Choices = typed_toml::parse(text)?;
         choices.rust.as_deref().map_or(Ok(()), compiler::check).map_err(|why| format!("`rust`: {why}"))?;
+        if let Some(name) = &choices.image {
+            image::check(name).map_err(|why| format!("`image`: {why}"))?;
+            if choices.rust.is_none() {
+                return Err("`image` needs `rust`, because the image is built for one compiler".into());
+            }
+        }
         Ok(choices)
     }
 
@@ -42,9 +49,10 @@ impl Choices {
         self.address.as_deref().map_or(Ok(()), check_address)?;
         let mut names = Vec::new();
         for (name, value) in &self.names {
-            // A course may have named a lab `recipes` before that was a key.
+            // A course may have named a lab `recipes` or `image` before those were keys.
             let is_switch = ["recipes", "agents_md"].contains(&name.as_str()) && value.is_bool();
-            if is_switch || ["released", "address", "files", "rust"].contains(&name.as_str()) {
+            let is_image = name == "image" && value.as_str().is_some_and(image::has_tag);
+            if is_switch || is_image || ["released", "address", "files", "rust"].contains(&name.as_str()) {
                 return Err(format!("`{name}` must stand above [names]"));
             }
             let labs =

@@ -13,7 +13,7 @@ mod tests;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use super::compiler;
+use super::{compiler, image};
 use crate::sources::{self, STAFF_FILE};
 use crate::starter::allow_list::{AGENTS, FOR_ASSISTANTS, HANDOUT};
 use crate::starter::{Files, Release};
@@ -78,6 +78,9 @@ fn follow(choices: &Choices, own: Files, files: &mut Files) -> Result<(), String
     }
     if let Some(version) = &choices.rust {
         compiler::pin(files, version);
+    }
+    if let Some(name) = &choices.image {
+        image::choose(files, name)?;
     }
     release.write(files);
     Ok(())

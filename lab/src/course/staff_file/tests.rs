@@ -215,3 +215,27 @@ fn the_compiler_reaches_the_package_its_trees_and_their_dev_containers() {
         assert_eq!(rust(place.path()).unwrap().as_deref(), Some("1.90.1"));
     }
 }
+
+#[test]
+fn the_image_reaches_the_trees_and_their_dev_containers() {
+    const IMAGE: &str = "images.test:5000/labs:spring";
+    let with = |keys: &str| course(&format!("course = 2023\nreleased = 2\n{keys}"), &[]);
+    let package = starter::package(&with(&format!("rust = '1.90.1'\nimage = '{IMAGE}'")).unwrap()).unwrap();
+    let mut tree = starter::tree(&package, Syllabus::DEFAULT, None).unwrap();
+    let text = |name: &str| String::from_utf8_lossy(&tree[name]).into_owned();
+    assert!(text(".devcontainer/devcontainer.json").contains(&format!(r#""image": "{IMAGE}","#)));
+    assert!(!text(Release::FILE).contains("image"), "earlier releases would reject the key");
+    tree.retain(|name, _| name.starts_with(".devcontainer/"));
+    let place = tempfile::tempdir().unwrap();
+    embedded::write(&tree, place.path()).unwrap();
+    assert_eq!(image::of_tree(place.path()).unwrap().as_deref(), Some(IMAGE));
+    for (keys, why) in [
+        ("image = 'labs:1'", "needs `rust`"),
+        ("rust = '1.90.1'\nimage = 'images.test:5000/labs'", "with its tag"),
+        ("rust = '1.90.1'\nimage = 'https://images.test/labs:1'", "with its tag"),
+        ("[names]\nimage = 'labs:1'", "above [names]"),
+    ] {
+        let error = with(keys).unwrap_err().to_string();
+        assert!(error.contains(why), "{error}");
+    }
+}
