@@ -35,8 +35,8 @@ bench_stores: ## writes per second of the store of lab 3 beside etcd, in one run
 	$(CARGO) build --quiet --release -p labserve
 	$(CARGO) run --quiet --release --manifest-path staff/stores/Cargo.toml --target-dir target/stores
 
-bench_first_result: ## COMMIT=..: the wait for lab 2A and for `cargo test 2B`, beside an earlier release: 20 minutes
-	$(call compare,first_result) $(COMMIT)
+bench_first_result: ## COMMIT=.. IMAGE=tag: the wait for lab 2A from the sources, with the prebuilt command and in the image; needs Podman or LAB_CONTAINER=docker: 20 minutes
+	$(call compare,first_result) $(COMMIT) $(addprefix --image ,$(IMAGE))
 
 bench_localization: ## HALF=development, held-out or fresh: how often a report's first location is a mutant's code; HALF=correct or correct-services: correct solutions have no wrong action
 	staff/mutants/localization $(or $(HALF),development)

@@ -102,7 +102,7 @@ check_replay: ## grades mutants in the image, and repeats each failure in a stud
 replay_from_image:
 	staff/labgrade/check_replay
 
-check_container: ## PARTS="student teacher" KEEP=DIR: works as on a Mac, through a container; needs tmux, and Podman or LAB_CONTAINER=docker
+check_container: ## PARTS="student teacher image" KEEP=DIR: works as on a Mac, through a container, and tries the students' image; needs tmux, and Podman or LAB_CONTAINER=docker
 	$(call with,$(or $(LAB_CONTAINER),podman),through_container)
 
 through_container: cargo_lab
