@@ -83,8 +83,12 @@ book: mdbook ## both editions of the guides for a browser, in target/book and ta
 site: mdbook ## the guides as a website, in target/site, with failures to step through; needs mdbook
 	$(RUN) labdocs --bin site
 
-package: ## DIR=../raft-labs: a tree for students with the sources of `cargo lab` in it, for `cargo install --locked --path DIR/lab`
+package: ## DIR=../raft-labs: a tree for students with the sources of `cargo lab` in it; DIST=../dist REPOSITORY=URL: also its crate, and the prebuilt command
 	@[ -n "$(DIR)" ] && [ ! -e "$(DIR)" ] || { echo 'usage: make package DIR=../raft-labs, which is not there yet' >&2; exit 2; }
+ifdef DIST
+	@$(call STAFF,-q) handout --as-crate --out "$(DIST)/crate" $(if $(REPOSITORY),--repository "$(REPOSITORY)")
+	@CARGO="$(CARGO)" staff/publish/dist "$(DIST)"
+endif
 	@$(call STAFF,-q) handout --with-command --out "$(DIR)"
 
 starter: ## DIR=../my-raft: a tree for a student to work in, without the solution
@@ -99,8 +103,8 @@ check: lint test_interface test_all check_handout check_counterexamples check_le
 	$(call with,"$(CHROMIUM)",check_browser)
 	$(call with,gdb,check_debugger)
 
-SLOW_CHECKS := audit test_fresh check_packages check_term check_pauses check_earlier check_steps check_play check_store fuzz_store check_class \
-    check_replay check_layout check_targets test_real test_elsewhere check_patches check_docs check_aarch64 check_attacks \
+SLOW_CHECKS := audit test_fresh check_packages check_publish check_term check_pauses check_earlier check_steps check_play check_store fuzz_store \
+    check_class check_replay check_layout check_targets test_real test_elsewhere check_patches check_docs check_aarch64 check_attacks \
     check_refusals check_container check_pictures site lint_peers check_solutions check_releases check_false_positives check_all_mutants \
     check_pairs check_lessons check_reports
 

@@ -1,7 +1,7 @@
 //! Embeds the declarations of the labs, and the files from which `cargo lab new` writes a tree.
 //!
 //! Only release builds embed the files. A development build reads the repository at run time, so that a change to
-//! a lab does not recompile this crate and the grader.
+//! a lab does not recompile this crate and the grader. The crate for a registry gets these tables from `handout`.
 #![forbid(unsafe_code)]
 
 #[path = "src/starter/allow_list.rs"]

@@ -117,6 +117,9 @@ check_earlier: ## checks that trees, hidden tests, course.toml and commands of t
 check_term: ## plays a term as staff and student: releases a lab, solves and grades it, releases the next, updates
 	staff/handout/check_term
 
+check_publish: ## makes the crate and the prebuilt command, for the project and for a course, and installs them; needs cargo-binstall and openssl
+	staff/publish/check_publish
+
 check_packages: ## builds each crate that is useful without the labs on its own
 	$(CARGO) package --quiet --allow-dirty -p labcodec -p labrpc -p labsim-protocol -p labsim -p linearizability
 

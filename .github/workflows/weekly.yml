@@ -45,6 +45,8 @@ jobs:
           echo "$RUNNER_TEMP/redis/bin" >> "$GITHUB_PATH"
       - if: matrix.check == 'audit'
         run: cargo install --locked cargo-audit
+      - if: matrix.check == 'check_publish'
+        run: cargo install --locked cargo-binstall
       - if: matrix.check == 'fuzz_store'
         run: cargo install --locked cargo-fuzz
       - if: matrix.check == 'site' || matrix.check == 'check_docs'

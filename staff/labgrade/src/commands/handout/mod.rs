@@ -4,6 +4,7 @@
 //! ([`starter`](mod@starter)), and without the parts that only the course needs. The same commit gives the same bytes,
 //! modes and times, so that a student's tree can be compared with the original.
 
+mod registry_crate;
 #[cfg(test)]
 mod tests;
 
@@ -65,6 +66,12 @@ pub(crate) struct Args {
     /// Add the sources of `cargo lab` and of the grader, for the grader's container image
     #[arg(long, conflicts_with_all = ["lab", "course", "with_command"])]
     with_grader: bool,
+    /// Write the sources of `cargo lab`, with the labs that it embeds, as one crate for `cargo publish`
+    #[arg(long, conflicts_with_all = ["lab", "course", "with_command", "with_grader"])]
+    as_crate: bool,
+    /// The web page of the crate's repository, in whose releases `cargo binstall` looks for the prebuilt command
+    #[arg(long, value_name = "URL", requires = "as_crate", value_parser = web_address)]
+    repository: Option<String>,
 }
 
 /// Runs `labgrade handout`.
@@ -78,6 +85,13 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let release = Release::of(&course.files).map_err(io::Error::other)?;
     let syllabus = syllabus(args, release.as_ref()).map_err(io::Error::other)?;
     let out = place(shown, &root)?;
+    if args.as_crate {
+        let package = starter::package(&course.files).map_err(io::Error::other)?;
+        let files = registry_crate::of(&package, args.repository.as_deref())?;
+        write(&Tree { files }, &root, &out, time(&root)?)?;
+        println!("The crate is in {}.", shown.display());
+        return Ok(ExitCode::SUCCESS);
+    }
     let tree = match args.with_command {
         true => starter::package(&course.files),
         false if args.with_grader => starter::for_grader(&course.files),
@@ -104,6 +118,15 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
         );
     }
     Ok(ExitCode::SUCCESS)
+}
+
+/// `cargo binstall` downloads only through HTTPS, and appends a path to this address.
+fn web_address(text: &str) -> Result<String, &'static str> {
+    let address = text.trim_end_matches('/').trim_end_matches(".git");
+    match address.strip_prefix("https://") {
+        Some(rest) if !rest.is_empty() && !rest.contains(['@', ' ']) => Ok(address.to_owned()),
+        _ => Err("it takes an address such as https://example.org/owner/raft-labs, without a login"),
+    }
 }
 
 /// The files of the clone, as the staff's file wants them.
@@ -215,6 +238,16 @@ mod writing {
             assert!(error.contains(why), "{error}");
         }
         assert!(place(Path::new(""), &at).unwrap_err().to_string().contains("names no directory"));
+    }
+
+    #[test]
+    fn a_repository_is_a_web_address_without_a_login() {
+        for typed in ["https://host/o/r", "https://host/o/r/", "https://host/o/r.git"] {
+            assert_eq!(web_address(typed).unwrap(), "https://host/o/r");
+        }
+        for typed in ["git@host:o/r.git", "http://host/o/r", "https://token@host/o/r", "https://", "o/r"] {
+            assert!(web_address(typed).is_err(), "{typed}");
+        }
     }
 
     /// The exact contents, modes and times of all files.

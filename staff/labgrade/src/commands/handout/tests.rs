@@ -10,6 +10,7 @@ use lab::course::syllabus::Syllabus;
 use lab::starter::student_files::{embedded_files, is_shared_with_solution, is_student_file};
 use lab::starter::{self, Release, StarterError};
 
+use super::registry_crate;
 use crate::intake::course::{Course, without_git};
 use crate::support::tree::{Scratch, Tree};
 
@@ -85,6 +86,10 @@ fn no_line_of_a_solution_leaves_the_staffs_hands() {
     for (what, tree) in [
         // The tree of each course is a part of it.
         ("the package of the command", Tree { files: starter::package(&course.files).unwrap() }),
+        (
+            "the crate",
+            Tree { files: registry_crate::of(&starter::package(&course.files).unwrap(), None).unwrap() },
+        ),
         ("the installed command", only(&course, |name| embedded.contains(name))),
         ("the grader's image", Tree { files: starter::for_grader(&course.files).unwrap() }),
         ("the site", only(&course, |name| name.starts_with("docs/") && !name.starts_with("docs/staff/"))),

@@ -1,0 +1,126 @@
+# Publishes the prebuilt command, the students' image and the crate: see docs/staff/publishing.md.
+# A release's tag starts it. A course starts it by hand, and gets archives and an image with its released labs.
+name: release
+on:
+  push:
+    tags: ["20*"]
+  workflow_dispatch:
+permissions:
+  contents: read
+concurrency: release
+env:
+  PUBLISH_TO: ${{ vars.PUBLISH_TO || github.repository }}
+jobs:
+  package:
+    # A course's private copy gets our tags with each upgrade.
+    if: github.event.repository.visibility == 'public' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    outputs:
+      release: ${{ steps.names.outputs.release }}
+      image: ${{ steps.names.outputs.image }}
+    steps:
+      - uses: actions/checkout@v7
+      - name: Check that these files may replace the published ones
+        id: names
+        run: |
+          release=$(cat VERSION)
+          if [ -e course.toml ]; then
+            [ "$PUBLISH_TO" != "$GITHUB_REPOSITORY" ] ||
+              { echo '::error::Set the variable PUBLISH_TO to the repository of your package'; exit 1; }
+          elif [ "$GITHUB_REF" != "refs/tags/$release" ]; then
+            echo "::error::VERSION says $release, so run this workflow on that tag"; exit 1
+          fi
+          printf 'release=%s\nimage=ghcr.io/%s:%s\n' "$release" "${PUBLISH_TO,,}" "$release" >> "$GITHUB_OUTPUT"
+      - run: rustup update stable && rustup default stable
+      - run: make package DIR="$RUNNER_TEMP/package" DIST="$RUNNER_TEMP/dist" REPOSITORY="$GITHUB_SERVER_URL/$PUBLISH_TO"
+      # An artifact would lose hidden files and modes.
+      - run: tar -czf sources.tgz -C "$RUNNER_TEMP" package dist/crate && cp "$RUNNER_TEMP"/dist/*.crate .
+      - uses: actions/upload-artifact@v7
+        with:
+          name: sources
+          path: |
+            sources.tgz
+            *.crate
+  command:
+    needs: package
+    strategy:
+      matrix:
+        include:
+          # A program does not run with an older C library than it was built with.
+          - { os: ubuntu-latest, container: "rust:1-bookworm" }
+          - { os: ubuntu-24.04-arm, container: "rust:1-bookworm" }
+          - { os: macos-latest, container: "" }
+          - { os: windows-latest, container: "" }
+    runs-on: ${{ matrix.os }}
+    container: ${{ matrix.container }}
+    defaults:
+      run:
+        shell: bash
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/download-artifact@v8
+        with:
+          name: sources
+      - run: staff/publish/prebuild ./*.crate archives
+      - name: Try the archive
+        run: mkdir unpacked && tar -xzf archives/*.tgz -C unpacked && unpacked/cargo-lab --version
+      - uses: actions/upload-artifact@v7
+        with:
+          name: command-${{ matrix.os }}
+          path: archives
+  image:
+    needs: package
+    strategy:
+      matrix:
+        include:
+          - { os: ubuntu-latest, processor: amd64 }
+          - { os: ubuntu-24.04-arm, processor: arm64 }
+    runs-on: ${{ matrix.os }}
+    permissions:
+      contents: read
+      packages: write
+    env:
+      TAG: ${{ needs.package.outputs.image }}-${{ matrix.processor }}
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/download-artifact@v8
+        with:
+          name: sources
+      - run: tar -xzf sources.tgz -C "$RUNNER_TEMP"
+      - run: make image PACKAGE="$RUNNER_TEMP/package" TAG="$TAG" LAB_CONTAINER=docker
+      - run: docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN" && docker push "$TAG"
+        env:
+          TOKEN: ${{ github.token }}
+  publish:
+    needs: [package, command, image]
+    runs-on: ubuntu-latest
+    permissions:
+      contents: write
+      packages: write
+    env:
+      RELEASE: ${{ needs.package.outputs.release }}
+      IMAGE: ${{ needs.package.outputs.image }}
+    steps:
+      - uses: actions/download-artifact@v8
+        with:
+          merge-multiple: true
+      - name: Give the images of both processors one name
+        run: |
+          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
+          docker buildx imagetools create --tag "$IMAGE" "$IMAGE-amd64" "$IMAGE-arm64"
+        env:
+          TOKEN: ${{ github.token }}
+      - name: Attach the archives to the release
+        run: |
+          gh release view "$RELEASE" >/dev/null || gh release create "$RELEASE" --notes "The prebuilt command. The image is $IMAGE."
+          gh release upload "$RELEASE" --clobber raft-labs-*.tgz raft-labs-*.tgz.sha256
+        env:
+          GH_REPO: ${{ env.PUBLISH_TO }}
+          GH_TOKEN: ${{ secrets.PUBLISH_TOKEN || github.token }}
+      # Last, because `cargo binstall` looks for the archives as soon as the registry has the version.
+      - name: Publish the crate
+        run: |
+          [ -n "$CARGO_REGISTRY_TOKEN" ] || { echo '::notice::No secret CARGO_REGISTRY_TOKEN, so the crate is not published'; exit; }
+          tar -xzf sources.tgz && cargo publish --locked --manifest-path dist/crate/Cargo.toml
+        env:
+          CARGO_REGISTRY_TOKEN: ${{ secrets.CARGO_REGISTRY_TOKEN }}
