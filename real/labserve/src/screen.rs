@@ -17,7 +17,7 @@ use crossterm::terminal::{
 use crate::cluster::{Cluster, Info};
 use crate::directory;
 use crate::ports::SERVERS;
-use crate::threads::end_on_sigterm;
+use crate::threads::{self, end_on_sigterm};
 
 /// The time between two status requests to the servers.
 const REFRESH: Duration = Duration::from_millis(500);
@@ -62,6 +62,7 @@ pub(crate) fn run(cluster: Cluster, directory: &Path, notes: Vec<String>) -> io:
             thread::sleep(REFRESH);
         }
     }
+    threads::spawn("terminal", end_with_terminal)?;
     enable_raw_mode()?;
     execute!(io::stdout(), EnterAlternateScreen, Hide)?;
     let done = view.interact(&title);
@@ -82,6 +83,15 @@ pub(crate) fn run(cluster: Cluster, directory: &Path, notes: Vec<String>) -> io:
         }
     }
     done
+}
+
+/// Ends this process, and thereby its servers, when its terminal has closed. crossterm reads keys from a closed terminal
+/// in an endless loop, so the main thread would never notice.
+fn end_with_terminal() {
+    while io::stdin().is_terminal() {
+        thread::sleep(REFRESH);
+    }
+    threads::fail("the terminal has closed")
 }
 
 impl View {

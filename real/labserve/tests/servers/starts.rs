@@ -72,3 +72,33 @@ fn a_server_reports_a_silent_peer_and_ends_on_sigterm() {
     kill_process(Pid::from_child(&server.child), Signal::TERM).unwrap();
     assert_eq!(server.ends().0, Some(0));
 }
+
+/// `script` provides the terminal, which closes when `script` is killed. A hangup may be ignored, as under `nohup`.
+#[cfg(target_os = "linux")]
+#[test]
+fn the_servers_end_when_the_terminal_closes() {
+    use rustix::process::{Pid, Signal, kill_process};
+
+    /// Ends the program if the test fails.
+    struct Orphan(Pid);
+    impl Drop for Orphan {
+        fn drop(&mut self) {
+            if std::thread::panicking() {
+                _ = kill_process(self.0, Signal::KILL);
+            }
+        }
+    }
+
+    let (tree, port) = (tempfile::tempdir().unwrap(), free_ports());
+    let line = format!("trap '' HUP; echo $$; exec \"$PROGRAM\" {PATIENT} --port={port}");
+    let mut script = Command::new("script");
+    script.args(["-qfc", &line, "/dev/null"]).env("PROGRAM", PROGRAM).env("SHELL", "/bin/sh");
+    let mut terminal = Process::start(script.current_dir(tree.path()));
+    terminal.prints("Try: redis-cli -p");
+    let pid = terminal.output().lines().next().unwrap().trim().parse().unwrap();
+    let _orphan = Orphan(Pid::from_raw(pid).unwrap());
+    drop(terminal);
+    for port in port..port + 3 {
+        until("a server ends", || TcpStream::connect(("127.0.0.1", port)).err());
+    }
+}
