@@ -29,7 +29,7 @@ pub(crate) const CHANGE: Limit = Limit::time(
 pub(crate) const STEP_DOWN: Limit = Limit::time(
     "step down",
     Duration::from_secs(4),
-    ["stepping down without a majority, or after a committed removal", "失去多数或自己的移除提交之后退位"],
+    ["stepping down without a majority, or after a committed removal", "失去多数派或自己的移除提交之后退位"],
 );
 
 /// A transfer needs a few messages, and perhaps a heartbeat.

@@ -188,7 +188,7 @@ pub(crate) const TABLES: &[LimitTable] = &[
              accept entries but too slowly, the test warns, makes the network reliable and tries again. It then counts \
              rejections, as `backtracking_2C` does.",
             "实验 [2A](lab-2a.md#限制) 和 [2B](lab-2b.md#限制) 的限制和超时取值同样适用。\
-             `figure8_unreliable_2C` 要求在多数回复最多迟到 2.2 s 的情况下达成一致，所以等待回复时也要继续发送。\
+             `figure8_unreliable_2C` 要求在大部分回复最多迟到 2.2 s 的情况下达成一致，所以等待回复时也要继续发送。\
              如果达不成一致是因为领导者不断更换，或者所有跟随者都在接受条目、只是太慢，\
              测试会给出警告，改用可靠的网络再试一次，然后像 `backtracking_2C` 那样统计拒绝的次数。",
         ],

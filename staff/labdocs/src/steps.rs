@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use lab::course::labs::Lab;
 use lab::course::steps::{LabSteps, Language, RECIPE_FOLD, Step};
 
+use crate::limits;
 use crate::workspace::{self, root};
-use crate::{limits, test_tables};
 
 /// The comments before and after each generated part of a guide.
 pub const MARKS: [&str; 2] = [
@@ -39,15 +39,13 @@ pub fn renewed(path: &Path, text: &str, lab: Lab, language: Language) -> Result<
         return Ok(None);
     };
     let (mut renewed, mut rest) = (String::new(), text);
-    for part in [
-        step_by_step(&steps, language) + &limits::section(lab, language),
-        test_tables::pointer(lab, language),
-        check_your_work(&steps, language),
-    ] {
+    for part in
+        [step_by_step(&steps, language) + &limits::section(lab, language), check_your_work(&steps, language)]
+    {
         let found =
             rest.split_once(MARKS[0]).and_then(|(before, rest)| Some((before, rest.split_once(MARKS[1])?.1)));
         let (before, after) =
-            found.ok_or(format!("{}: the marks {MARKS:?} are not there three times", path.display()))?;
+            found.ok_or(format!("{}: the marks {MARKS:?} are not there twice", path.display()))?;
         renewed += &format!("{before}{}\n\n{part}{}", MARKS[0], MARKS[1]);
         rest = after;
     }
@@ -60,6 +58,7 @@ struct Frame {
     intro: &'static str,
     write: &'static str,
     tests: &'static str,
+    other_tests: &'static str,
     rules: &'static str,
     mistakes: &'static str,
     recipe: &'static str,
@@ -72,6 +71,7 @@ const ENGLISH: Frame = Frame {
     intro: "[`cargo lab watch`](running.md#step-by-step) leads you through these steps, with hints.",
     write: "Functions: ",
     tests: "Tests",
+    other_tests: "Tests: all the remaining ones.",
     rules: "Rules: ",
     mistakes: "Common mistakes:",
     recipe: "Stuck? The recipe",
@@ -84,6 +84,7 @@ const CHINESE: Frame = Frame {
     intro: "[`cargo lab watch`](running.md#分步完成) 会带你完成这些步骤，并给出提示。",
     write: "函数：",
     tests: "测试",
+    other_tests: "测试：其余的全部测试。",
     rules: "规则：",
     mistakes: "常见的错误：",
     recipe: "卡住了？看具体做法",
@@ -127,13 +128,25 @@ fn step_by_step(lab: &LabSteps, language: Language) -> String {
     let mut text = format!("## {}\n\n{}\n", frame.title, frame.intro);
     for (number, step) in (1..).zip(&lab.steps) {
         text += &format!("\n### {number}. {}\n\n", step.words(language).title);
-        text += &step_text(step, &frame, language);
+        // The last step gets every test that no other step names, so its list would say nothing new.
+        let names_tests = number == 1 || number < lab.steps.len();
+        let tests =
+            if names_tests { folded_tests(step, &frame) } else { format!("\n{}\n", frame.other_tests) };
+        text += &step_text(step, &tests, &frame, language);
     }
     text + "\n"
 }
 
-/// A step below its heading.
-fn step_text(step: &Step, frame: &Frame, language: Language) -> String {
+fn code(names: &[String], frame: &Frame) -> String {
+    Vec::from_iter(names.iter().map(|name| format!("`{name}`"))).join(frame.comma)
+}
+
+fn folded_tests(step: &Step, frame: &Frame) -> String {
+    folded(["<details>", "</details>"], frame.tests, &code(&step.tests, frame))
+}
+
+/// A step below its heading. `tests` is the paragraph about its tests.
+fn step_text(step: &Step, tests: &str, frame: &Frame, language: Language) -> String {
     let words = step.words(language);
     let mut text = String::new();
     if let Some((sentence, place)) = &step.paper {
@@ -144,16 +157,14 @@ fn step_text(step: &Step, frame: &Frame, language: Language) -> String {
         text += &format!("\n{}\n\n", frame.mistakes);
         words.mistakes.iter().for_each(|mistake| text += &format!("- {mistake}\n"));
     }
-    let code =
-        |names: &[String]| names.iter().map(|name| format!("`{name}`")).collect::<Vec<_>>().join(frame.comma);
     let pages: Vec<String> = step.rules.iter().map(|rule| format!("[{rule}](rules/{rule}.md)")).collect();
-    let facts = [(frame.write, code(&step.write)), (frame.rules, pages.join(frame.comma))];
+    let facts = [(frame.write, code(&step.write, frame)), (frame.rules, pages.join(frame.comma))];
     let facts = facts.iter().filter(|(_, names)| !names.is_empty());
     let facts: String = facts.map(|(what, names)| format!("{what}{names}{}", frame.stop)).collect();
     if !facts.is_empty() {
         text += &format!("\n{}\n", facts.trim_end());
     }
-    text += &folded(["<details>", "</details>"], frame.tests, &code(&step.tests));
+    text += tests;
     if let Some(recipe) = step.recipe(language) {
         // The third hint has the idea on which the recipe builds, and `watch` shows the two in this order. The hint
         // must stay inside the fold, because a course without recipes leaves it out too.
@@ -184,7 +195,7 @@ mod tests {
         let lab = LabSteps::read(&root(), "4B".parse().unwrap()).unwrap().unwrap();
         let step = &lab.steps[2];
         for (language, frame) in [(Language::English, ENGLISH), (Language::Chinese, CHINESE)] {
-            let text = step_text(step, &frame, language);
+            let text = step_text(step, &folded_tests(step, &frame), &frame, language);
             let (shown, folds) = text.split_once("<details>").unwrap();
             let (tests, recipe) = folds.split_once(RECIPE_FOLD[0]).unwrap();
             assert!(step.tests.iter().all(|test| tests.contains(test) && !shown.contains(test)), "{text}");

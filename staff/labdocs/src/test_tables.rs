@@ -16,22 +16,6 @@ pub fn path(language: Language) -> PathBuf {
     root().join(if language == Language::Chinese { "docs/zh/tests.md" } else { "docs/tests.md" })
 }
 
-/// The sentence that leads from a lab's guide to its table.
-pub(crate) fn pointer(lab: Lab, language: Language) -> String {
-    let anchor = heading(lab, language).to_lowercase().replace(' ', "-");
-    let table = format!("tests.md#{anchor}");
-    match language {
-        Language::Chinese => {
-            format!("每个测试做什么、失败时该查哪里、是否来自 MIT，见[测试一览]({table})。\n\n")
-        }
-        Language::English => {
-            format!(
-                "[Tests by name]({table}) says what each test does, why it may fail, and whether it is MIT's.\n\n"
-            )
-        }
-    }
-}
-
 /// The page with its tables generated again. The marks around each table keep it out of trees that lack its lab.
 pub(crate) fn renewed(text: &str, language: Language) -> Result<String, String> {
     let (intro, _) = text.split_once(MARK).ok_or(format!("the mark {MARK} is missing"))?;
@@ -51,16 +35,16 @@ fn heading(lab: Lab, language: Language) -> String {
 }
 
 fn table(lab: &LabSteps, language: Language) -> String {
-    let (header, checks, comma, stop) = match language {
-        Language::Chinese => ("测试 | 做什么 | 如果失败", "检查：", "、", "。"),
-        Language::English => ("test | what happens | if it fails", "Checks: ", ", ", ". "),
+    let (header, comma, stop) = match language {
+        Language::Chinese => ("测试 | 做什么 | 如果失败", "、", "。"),
+        Language::English => ("test | what happens | if it fails", ", ", ". "),
     };
     let ported = Vec::from_iter(ported());
     let rows = lab.tests.iter().map(|test| {
         let [events, causes] = test.cells(language);
         let rules = own_rules(&test.name);
-        let rules = Vec::from_iter(rules.iter().map(|rule| format!("[{rule}](rules/{rule}.md)")));
-        let checks = if rules.is_empty() { String::new() } else { format!("{checks}{}", rules.join(comma)) };
+        let rules = Vec::from_iter(rules.iter().map(|rule| format!("[**{rule}**](rules/{rule}.md)")));
+        let checks = rules.join(comma);
         let stop = if causes.is_empty() || checks.is_empty() { "" } else { stop };
         let origin = if ported.contains(&test.name.as_str()) { " (MIT)" } else { "" };
         format!("| `{}`{origin} | {events} | {causes}{stop}{checks} |\n", test.name)

@@ -1,7 +1,9 @@
 //! The lessons as Markdown, for readers without the player: a page for each, and the table of all.
 //!
-//! A page tells the run up to the first move that the rule changes. The harm and the outcome sum up the rest, which the
-//! player shows.
+//! A page lists the moves before the question. The lesson's own texts tell the rest of both runs, which the player
+//! shows move by move.
+
+use std::collections::BTreeSet;
 
 use lab::course::steps::Language;
 
@@ -23,6 +25,8 @@ struct Frame {
     player: &'static str,
     index: &'static str,
     without_rule: &'static str,
+    /// How the recordings begin a *reading*, which says what a new clerk would get for a key.
+    reading: &'static str,
     picture: &'static str,
     predict: &'static str,
     fold: &'static str,
@@ -44,9 +48,10 @@ const ENGLISH: Frame = Frame {
     player: "Step through this run",
     index: "All lessons",
     without_rule: "Without the rule",
+    reading: "a new clerk's get(",
     picture: "The state at the question",
     predict: "**Predict.** ",
-    fold: "The answer, and the rule",
+    fold: "Answer and rule",
     answer: "The answer is",
     harm: "**The harm.** ",
     rule: "**The rule.** ",
@@ -64,6 +69,7 @@ const CHINESE: Frame = Frame {
     player: "逐步查看这次运行",
     index: "各课一览",
     without_rule: "缺少规则时",
+    reading: "新 clerk 的 get(",
     picture: "提问时的状态",
     predict: "**请预测**：",
     fold: "答案和规则",
@@ -105,13 +111,10 @@ pub(super) fn page(lesson: &Lesson, language: Language) -> Result<String, String
     let Lesson { name, source, recording } = lesson;
     let (frame, texts) = (frame(language), lesson.texts(language));
     let Frame { directory, query, after_letter, full_stop, brackets: [open, close], .. } = frame;
-    let is_setup = |sentence: &Sentence| sentence.last < recording.decisive;
-    let (setup, mut flawed): (Vec<_>, Vec<_>) =
-        recording.sentences(&recording.flawed, language)?.into_iter().partition(is_setup);
-    let mut corrected = recording.sentences(&recording.corrected, language)?;
-    corrected.retain(|sentence| !is_setup(sentence));
-    let changed = flawed.iter().zip(&corrected).position(|(one, other)| one.text != other.text).unwrap_or(0);
-    flawed.truncate(changed + 1);
+    let mut setup = recording.sentences(&recording.flawed, language)?;
+    setup.retain(|sentence| sentence.last < recording.decisive);
+    keep_last_readings(&mut setup, frame.reading);
+    let location = location_in_paper(&texts.paper).map(|location| format!("{open}{location}{close}"));
     let choices =
         ('A'..).zip(&texts.choices).map(|(letter, choice)| format!("- **{letter}**{after_letter}{choice}"));
     let right = ('A'..).nth(source.right - 1).unwrap_or('?');
@@ -129,16 +132,34 @@ pub(super) fn page(lesson: &Lesson, language: Language) -> Result<String, String
         Vec::from_iter(choices).join("\n"),
         format!("<details>\n<summary>{}</summary>", frame.fold),
         format!("**{} {right}**{full_stop}{}", frame.answer, texts.explanation),
-        list(&flawed),
         format!("{}{}", frame.harm, texts.harm),
         format!("### {}", frame.with_rule),
-        format!("{}{}{open}{}{close}", frame.rule, texts.rule, texts.paper),
-        list(corrected.get(changed..=changed).unwrap_or_default()),
+        format!("{}{}{}", frame.rule, texts.rule, location.unwrap_or_default()),
         texts.outcome.clone(),
         "</details>".to_owned(),
         lesson.where_playable(&format!("## {}\n\n```sh\n{}\n```", frame.own_code, lesson.command())),
     ];
     Ok(paragraphs.join("\n\n"))
+}
+
+/// Removes the readings of a key that a later move reads again, because the question needs only its present value.
+fn keep_last_readings(moves: &mut [Sentence], reading: &str) {
+    let key = |line: &str| Some(line.split_once(reading)?.1.split_once(')')?.0.to_owned());
+    let mut read_later = BTreeSet::new();
+    for Sentence { text, .. } in moves.iter_mut().rev() {
+        let kept = text.lines().filter(|line| key(line).is_none_or(|key| !read_later.contains(&key)));
+        *text = Vec::from_iter(kept).join("\n");
+        read_later.extend(text.lines().filter_map(key));
+    }
+}
+
+/// The figure or section with which a lesson's label begins, if the paper has the rule. The rest of the label sums up
+/// the rule for the index, and a page has the whole rule.
+fn location_in_paper(label: &str) -> Option<&str> {
+    label
+        .split([':', '：'])
+        .next()
+        .filter(|location| location.contains(|letter: char| letter.is_ascii_digit()))
 }
 
 fn list(sentences: &[Sentence]) -> String {
@@ -163,11 +184,27 @@ mod tests {
                 let (open, folded) = page.split_once("<details>").unwrap();
                 let (state, _) = open.split_once(&texts.question).unwrap();
                 assert!(state.contains(&format!("{}.png)", lesson.name)), "{page}");
-                for answer in [&texts.rule, &texts.paper, &texts.explanation, &texts.harm, &texts.outcome] {
+                for answer in [&texts.rule, &texts.explanation, &texts.harm, &texts.outcome] {
                     assert!(folded.contains(answer) && !open.contains(answer), "{answer}\n{page}");
                 }
             }
         }
+    }
+
+    #[test]
+    fn only_the_last_move_that_reads_a_key_keeps_its_readings() {
+        let texts = ["put\nget(j) a\nget(k) a", "move\nget(k) a\nget(k) b", "crash"];
+        let mut moves = texts.map(|text| Sentence { first: 1, last: 1, text: text.to_owned() });
+        keep_last_readings(&mut moves, "get(");
+        assert_eq!(moves.map(|sentence| sentence.text), ["put\nget(j) a", texts[1], texts[2]]);
+    }
+
+    #[test]
+    fn a_rule_is_followed_only_by_its_location_in_the_paper() {
+        assert_eq!(location_in_paper("figure 2, leaders: heartbeats"), Some("figure 2, leaders"));
+        assert_eq!(location_in_paper("第 8 节：序号"), Some("第 8 节"));
+        assert_eq!(location_in_paper("figure 13, InstallSnapshot 6"), Some("figure 13, InstallSnapshot 6"));
+        assert_eq!(location_in_paper("shards: one owner at a time"), None);
     }
 
     /// Whether a Chinese word follows a Latin mark. A closing bracket may end a call, such as `get(k)`.

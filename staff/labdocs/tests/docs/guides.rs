@@ -40,17 +40,16 @@ fn each_guide_ends_with_what_comes_next() {
 }
 
 #[test]
-fn each_guide_links_to_its_questions() {
-    let lacks_link = |lab: &Lab| {
-        let link = format!("questions.md#{}", guide(*lab).trim_end_matches(".md"));
-        !guide_of(*lab).links.contains(&link)
-    };
-    check(
-        Lab::all()
-            .filter(lacks_link)
-            .map(|lab| format!("the guide of {lab} has no link to its questions"))
-            .collect(),
-    );
+fn each_guide_links_to_its_questions_and_its_tests() {
+    let mut problems = Vec::new();
+    for lab in Lab::all() {
+        let links = guide_of(lab).links;
+        let questions = format!("questions.md#{}", guide(lab).trim_end_matches(".md"));
+        let tests = format!("tests.md#lab-{}", lab.name().to_lowercase());
+        let missing = [questions, tests].into_iter().filter(|link| !links.contains(link));
+        problems.extend(missing.map(|link| format!("the guide of {lab} has no link to {link}")));
+    }
+    check(problems);
 }
 
 /// All guides have the same structure.
