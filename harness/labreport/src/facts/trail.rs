@@ -206,7 +206,10 @@ fn folds<'a>(topic: &Topic, checked: Option<Number>, events: &'a Events) -> Vec<
     let group =
         |server| events.groups().and_then(|it| it.iter().position(|(_, members)| members.contains(&server)));
     let mut folds: Vec<Fold<'a>> = Vec::new();
-    for exchange in exchanges(events) {
+    // A row has the time of its first exchange, and a request may overtake one that was sent before it.
+    let mut exchanges = exchanges(events);
+    sort::by_key(&mut exchanges, |exchange| exchange.moment().number);
+    for exchange in exchanges {
         let Some(strand) = strand(&exchange, topic) else { continue };
         let (server, at, during) = (exchange.server, exchange.moment().at, activity(&exchange, events));
         // A retry belongs to the activity of the first attempt.
@@ -414,6 +417,19 @@ mod tests {
         let (fast, slow) = ("1>0 ask task 1\n1<0 Wait\n", "1>0 ask task 1\nwait 400\n1<0 Wait\n");
         let short = short_text_of(&format!("service\nservers 3\n{fast}{slow}{fast}{slow}"));
         assert!(short.contains("-> Wait (3 times, until "), "{short}");
+    }
+
+    /// Regression test: a row had the time of the request that was sent first, and counted one that had overtaken it.
+    #[test]
+    fn a_row_has_the_time_of_its_first_arrival() {
+        let short = short_text_of(
+            "service\nservers 3\n1>0 ask task 1 sent @a\nwait 10\n1>0 ask task 1 @b\n1<0 Wait @b\n\
+             wait 10\narrive @a\n1<0 Wait @a",
+        );
+        assert!(
+            short.contains("0.015 s  server 1 -> server 0  ask task(1) -> Wait (2 times, until 0.028 s)"),
+            "{short}"
+        );
     }
 
     #[test]
