@@ -84,7 +84,7 @@ impl Life {
             Some(entry) => {
                 self.rows.push((
                     arrived,
-                    format!("{got}, and appends it at {} in term {}", entry.index, entry.term),
+                    format!("{got}, and appends it at index {} in term {}", entry.index, entry.term),
                 ));
                 let label = format!("{server} sends entry {}: {call}", entry.index);
                 self.mark(entry.appended, label);
@@ -96,7 +96,7 @@ impl Life {
                         self.rows.push((committed, format!("entry {} is committed", entry.index)))
                     }
                     (None, Some(lost)) => {
-                        self.add(lost, format!("another command is committed at {}", entry.index))
+                        self.add(lost, format!("another command is committed at index {}", entry.index))
                     }
                     (None, None) => {}
                 }

@@ -183,10 +183,14 @@ fn doubt_ignored(inquiry: &Inquiry<'_, '_>) -> Option<Finding> {
                     None
                 }
                 (None, None) => Some("got no reply".to_owned()),
-                (None, Some(entry)) => Some(format!("got no reply, and was committed at {}", entry.index)),
-                (Some(copy), Some(entry)) if copy.reply.as_ref().is_some_and(denies_lead) => {
-                    Some(format!("got {}, and was committed at {}", copy.reply?.text(None), entry.index))
+                (None, Some(entry)) => {
+                    Some(format!("got no reply, and was committed at index {}", entry.index))
                 }
+                (Some(copy), Some(entry)) if copy.reply.as_ref().is_some_and(denies_lead) => Some(format!(
+                    "got {}, and was committed at index {}",
+                    copy.reply?.text(None),
+                    entry.index
+                )),
                 (Some(_), _) => None,
             }
         })?;

@@ -165,8 +165,8 @@ impl<'k, 'r, 'a> Wrong<'k, 'r, 'a> {
             return format!("{reader}{from} {comparison}");
         }
         let at = |entry: &Entry<'_>| match is_single {
-            true => format!("at {}", entry.index),
-            false => format!("at {} in group {}", entry.index, entry.group),
+            true => format!("at index {}", entry.index),
+            false => format!("at index {} in group {}", entry.index, entry.group),
         };
         let (verb, again) = match (self.flaw, &self.copies()[..]) {
             (Flaw::Missing, _) => ("lacks", String::new()),
@@ -278,7 +278,8 @@ impl<'k, 'r, 'a> Wrong<'k, 'r, 'a> {
         let (group, index, installer) =
             (install.group, install.index, Owner::changer(install, self.requests));
         let with = if lacking.is_some() { "without" } else { "with" };
-        let way = Some(format!("Group {group} committed a shard {with} that write at {index} {BY_BYTES}"));
+        let way =
+            Some(format!("Group {group} committed a shard {with} that write at index {index} {BY_BYTES}"));
         if lacking.is_none() {
             return self.in_snapshot().or(Some((demands::WHOLE_SHARD, way, installer)));
         }

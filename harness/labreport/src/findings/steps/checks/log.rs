@@ -173,7 +173,7 @@ fn command_not_held(step: &Step<'_>) -> Option<Wrong> {
     let is_older_entry = index <= step.before.end().0 && has_other_term(step, index);
     (index > last || is_older_entry).then(|| Wrong {
         origin: Origin::Function("start"),
-        action: format!("returned index {index} from `start`, with a log that ends at {last}"),
+        action: format!("returned index {index} from `start`, with a log that ends at index {last}"),
     })
 }
 

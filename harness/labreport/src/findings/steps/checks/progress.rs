@@ -112,7 +112,8 @@ fn next_out_of_range(step: &Step<'_>) -> Option<Wrong> {
         };
         let and_match =
             shown_match.map(|matched| format!("match_index[{peer}] = {matched} and ")).unwrap_or_default();
-        let action = format!("has next_index[{peer}] = {next}, with {and_match}a log that ends at {last}");
+        let action =
+            format!("has next_index[{peer}] = {next}, with {and_match}a log that ends at index {last}");
         Some(Wrong { origin, action })
     })
 }
