@@ -216,6 +216,7 @@ impl Beat {
 #[cfg(test)]
 mod tests {
     use labrpc::{CallId, MessageId};
+    use labrunner::events::Values;
 
     use super::*;
     use crate::scene::language::Line;
@@ -330,6 +331,26 @@ mod tests {
         let singles = Vec::from_iter(narrated.iter().map(|made| &*made.sentence.english));
         assert_eq!(singles[1], "server 2 grants 1's RequestVote for term 1");
         assert_eq!(singles[3..], ["server 1 crashes", "server 1 restarts"]);
+    }
+
+    /// Regression test: a server that had read its snapshot back with another term was said to have kept it.
+    #[test]
+    fn a_restart_keeps_a_snapshot_only_with_its_term() {
+        let state = |event, snapshot_term| {
+            let mut variables = labnode::Variables::default();
+            (variables.snapshot_index, variables.snapshot_term) = (5, snapshot_term);
+            Some(IdleState { event, values: Values::of(variables).into(), ..IdleState::default() })
+        };
+        let effects = |term_after| {
+            let mut moves = Moves::new();
+            moves.add("restart 1", None, &[], |_| {});
+            let beat = &mut moves.beats[0];
+            (beat.before[1].own, beat.after[1].own) = (state(1, 1), state(2, term_after));
+            beat.observed.started.insert(1, true);
+            Vec::from_iter(effects::of_move(beat, Some(1)).into_iter().map(|effect| effect.english))
+        };
+        assert_eq!(effects(1), ["server 1 still has its term, vote, log and snapshot"]);
+        assert_eq!(effects(5), [""; 0]);
     }
 
     #[test]
