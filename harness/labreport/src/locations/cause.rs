@@ -3,12 +3,15 @@
 //! The checks show that an action was wrong although its message and its variables were right. So the mistake is in the
 //! code that the action ran. It is in one function of that code, or in those that this one calls, only if no caller
 //! had a part in the decision. A caller has one if it passes on a value of its own, or if the mistake may be that it
-//! calls the function at all, or calls nothing else.
+//! calls the function at all, or calls nothing else. A reader looks one call below a cause, so no deeper function may
+//! have had a part either.
 
 use labsim::coverage::Line;
 
-use super::locate::Execution;
+use super::locate::{Execution, only_reads};
 use super::sources::{Function, Sources, words};
+use super::stages::call_at;
+use crate::facts::variable::Variable;
 use crate::findings::{Finding, Origin, WriteFault};
 
 /// The test itself calls these functions of the contract, so their arguments are right.
@@ -25,7 +28,24 @@ pub(super) fn decides(line: Line, finding: &Finding, execution: &Execution<'_>) 
         Origin::Write(position, ..) => execution.handlers(&execution.events.inspection().steps[position]),
         _ => Vec::new(),
     };
-    is_own_decision(line, &finding.origin, &handlers, execution.sources())
+    let sources = execution.sources();
+    is_own_decision(line, &finding.origin, &handlers, sources)
+        && !may_be_deeper(line, &finding.origin, &execution.path_to_write(), sources)
+}
+
+/// Whether the mistake may lie two or more calls below a line. `path` has the lines that ran up to the write.
+///
+/// The setter of a number only stores its argument. But each function that changes a log computes positions of its
+/// own, and may get them wrong.
+fn may_be_deeper(line: Line, origin: &Origin, path: &[Line], sources: &Sources) -> bool {
+    if !matches!(origin, Origin::Write(_, Variable::Log | Variable::Snapshot, _)) {
+        return false;
+    }
+    let own = sources.function_of(line);
+    let is_called =
+        |callee: &Function| own.body().any(|call| call_at(&sources.line(call).code, &callee.name).is_some());
+    let mut later = path.iter().skip_while(|ran| **ran != line).map(|ran| sources.function_of(*ran));
+    later.any(|function| function != own && !is_called(function) && !only_reads(function, sources))
 }
 
 fn is_own_decision(line: Line, origin: &Origin, handlers: &[&Function], sources: &Sources) -> bool {
@@ -59,7 +79,6 @@ pub(super) fn locks_before(line: Line, sources: &Sources) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::facts::variable::Variable;
 
     fn sources(code: &str) -> Sources {
         let mut sources = Sources::at("".into());
@@ -111,6 +130,23 @@ mod tests {
         let verdicts = ["u64", "Sent", "&AppendEntriesArgs"]
             .map(|sent| is_cause(&head(sent), WriteFault::Handler, true));
         assert_eq!(verdicts, [false, false, true]);
+    }
+
+    /// Regression test: a handler was called the cause of a log that a function two calls below it had cut wrongly.
+    #[test]
+    fn a_line_is_not_the_cause_if_a_function_two_calls_below_has_changed_the_log() {
+        let sources = sources(
+            "fn handle(&mut self) { self.reset() }\nfn reset(&mut self) { self.last(); self.cut() }\n\
+             fn last(&self) -> u64 { 1 }\nfn cut(&mut self) { self.entries.clear() }",
+        );
+        let [handle, reset, last, cut] = [1, 2, 3, 4].map(|number| Line { file: 0, number });
+        let is_deeper = |variable, path: &[Line]| {
+            may_be_deeper(handle, &Origin::Write(0, variable, WriteFault::Handler), path, &sources)
+        };
+        assert!(is_deeper(Variable::Log, &[handle, reset, cut]));
+        assert!(is_deeper(Variable::Snapshot, &[handle, reset, cut, reset]));
+        assert!(!is_deeper(Variable::Log, &[cut, handle, reset, last, reset]));
+        assert!(!is_deeper(Variable::Role, &[handle, reset, cut]));
     }
 
     #[test]

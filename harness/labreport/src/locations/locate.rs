@@ -63,7 +63,7 @@ fn with_method(event: &Event, verb: &str, of_raft: &str) -> String {
 }
 
 /// Whether a function only returns a value, and changes nothing.
-fn only_reads(function: &Function, sources: &Sources) -> bool {
+pub(super) fn only_reads(function: &Function, sources: &Sources) -> bool {
     let lines = (function.first.number..=function.last).map(|number| Line { number, ..function.first });
     let code = String::from_iter(lines.map(|line| &*sources.line(line).code));
     code.contains("->") && !["mut", "lock", "write", "store", "fetch"].iter().any(|word| code.contains(word))
@@ -169,6 +169,13 @@ impl<'a> Execution<'a> {
 
     pub(super) fn lines(&self) -> impl DoubleEndedIterator<Item = Line> {
         self.stretches.iter().flat_map(|it| it.lines.iter().copied())
+    }
+
+    /// The lines that the writing thread ran in the watched step, up to the write.
+    pub(super) fn path_to_write(&self) -> Vec<Line> {
+        let path = &self.recording.path;
+        let writer = path.last().map(|(thread, _)| thread);
+        path.iter().filter(|(thread, _)| Some(thread) == writer).map(|(_, line)| *line).collect()
     }
 
     fn functions(&self) -> impl DoubleEndedIterator<Item = &'a Function> {

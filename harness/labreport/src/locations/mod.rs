@@ -86,8 +86,8 @@ pub(crate) struct Locations {
     pub(crate) violation: Option<&'static str>,
     /// Whether the run has failed at a `todo!()`.
     pub(crate) is_unwritten: bool,
-    /// Whether the mistake may be in a caller of the first location's function, however wrong its action is.
-    may_follow_caller: bool,
+    /// Whether the mistake may be above or far below the first location's function, however wrong its action is.
+    may_be_elsewhere: bool,
 }
 
 impl Locations {
@@ -179,7 +179,7 @@ impl Locations {
                     .sources
                     .known_line(&stop.at)
                     .is_some_and(|line| cause::locks_before(line, &recording.sources));
-            locations.may_follow_caller = !is_holder;
+            locations.may_be_elsewhere = !is_holder;
         }
         stops.into_iter().for_each(|stop| locations.add(stop));
         locations
@@ -207,7 +207,7 @@ impl Locations {
                 });
                 idle.into_iter().for_each(|found| self.add_found(found, lead, None, &execution));
                 let found = execution.locate(&lead.origin);
-                self.may_follow_caller =
+                self.may_be_elsewhere =
                     found.first().is_none_or(|first| !cause::decides(first.line, lead, &execution));
                 for (position, found) in found.into_iter().enumerate() {
                     // Further locations may belong to other actions, unless they are on the way to one write.
@@ -333,8 +333,7 @@ impl Locations {
     pub(crate) fn names_cause(&self) -> bool {
         let finding = self.findings.lead.as_ref().or(self.findings.first());
         let is_guess = self.all.first().is_some_and(|location| location.basis == Basis::Guessed);
-        self.is_unwritten
-            || finding.is_some_and(Finding::may_be_cause) && !is_guess && !self.may_follow_caller
+        self.is_unwritten || finding.is_some_and(Finding::may_be_cause) && !is_guess && !self.may_be_elsewhere
     }
 
     /// Whether the locations are those of a restart, before which the server was right.
