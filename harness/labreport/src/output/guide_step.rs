@@ -4,7 +4,8 @@
 
 use std::fs;
 
-use super::steps_file::{self, Table};
+use toml::de::{DeTable, DeValue};
+
 use crate::sort;
 
 /// A step, in the words of a report.
@@ -48,19 +49,21 @@ impl GuideStep {
     ) -> Option<GuideStep> {
         sort::by(&mut files, Ord::cmp);
         let own = test.rsplit('_').next()?.to_lowercase();
-        let labs = files.iter().map(|(lab, file)| Some((lab.as_str(), steps_file::parse(file)?)));
-        let labs: Vec<(&str, Vec<Table>)> = labs.collect::<Option<_>>()?;
-        let (_, tables) = labs.iter().find(|(lab, _)| *lab == own)?;
+        // The parser keeps the line ends of a string, and a report has only `\n`.
+        files.iter_mut().for_each(|(_, file)| *file = file.replace("\r\n", "\n"));
+        let labs = files.iter().map(|(lab, file)| Some((lab.as_str(), parse(file)?)));
+        let labs: Vec<(&str, DeValue<'_>)> = labs.collect::<Option<_>>()?;
+        let (_, own_file) = labs.iter().find(|(lab, _)| *lab == own)?;
         let mut steps = Vec::new();
-        for (lab, tables) in &labs {
-            let numbered = (1..).zip(tables.iter().filter(|table| table.name == "step"));
+        for (lab, file) in &labs {
+            let numbered = (1..).zip(list(file, "step"));
             steps.extend(numbered.map(|(number, step)| (*lab, number, step)));
         }
         // A test that no step names belongs to the last one.
-        let named = steps.iter().position(|(lab, _, step)| *lab == own && step.has("tests", test));
+        let named = steps.iter().position(|(lab, _, step)| *lab == own && lists(step, "tests", test));
         let reached = &steps[..=named.or(steps.len().checked_sub(1))?];
-        let described = tables.iter().find(|table| table.name == "test" && table.has("name", test));
-        let description = described.and_then(|table| table.all("en").next());
+        let described = list(own_file, "test").find(|table| text(table, "name") == Some(test));
+        let description = described.and_then(|table| list(table, "en").next()?.as_str());
         let description = description.map(|text| format!("this test: {text}\n")).unwrap_or_default();
         let (rule, candidates, only_lab) = match selector {
             Some(Selector::Mistake(rule)) => (rule, reached, None),
@@ -69,19 +72,38 @@ impl GuideStep {
             None => return Some(GuideStep { citation: String::new(), task: description }),
         };
         // A rule that several steps teach does not say which of them has the mistake.
-        let is_broad = steps.iter().filter(|(_, _, step)| step.has("rules", rule)).count() > 1;
+        let is_broad = steps.iter().filter(|(_, _, step)| lists(step, "rules", rule)).count() > 1;
         let teaching = candidates.iter().find(|(lab, _, step)| {
-            step.has("rules", rule) && !is_broad && only_lab.is_none_or(|only| only == *lab)
+            lists(step, "rules", rule) && !is_broad && only_lab.is_none_or(|only| only == *lab)
         });
         let Some((lab, number, step)) = teaching else {
             return Some(GuideStep { citation: String::new(), task: description });
         };
         // Lab L0 has the guide `lab-0.md`.
         let guide = lab.strip_prefix('l').filter(|rest| rest.parse::<u32>().is_ok()).unwrap_or(lab);
-        let citation = format!("step {number} of docs/lab-{guide}.md: {}\n", step.all("en.title").next()?);
-        let goal = goal(step.all("en.task").next()?);
+        let english = step.get("en")?.get_ref();
+        let citation = format!("step {number} of docs/lab-{guide}.md: {}\n", text(english, "title")?);
+        let goal = goal(text(english, "task")?);
         Some(GuideStep { citation, task: format!("  your task: {goal}\n{description}") })
     }
+}
+
+fn parse(file: &str) -> Option<DeValue<'_>> {
+    Some(DeValue::Table(DeTable::parse(file).ok()?.into_inner()))
+}
+
+fn text<'a>(table: &'a DeValue<'_>, key: &str) -> Option<&'a str> {
+    table.get(key)?.get_ref().as_str()
+}
+
+/// The items of a table's array. A missing array has none.
+fn list<'a, 'f>(table: &'a DeValue<'f>, key: &str) -> impl Iterator<Item = &'a DeValue<'f>> + use<'a, 'f> {
+    let items = table.get(key).and_then(|array| array.get_ref().as_array());
+    items.map_or(&[][..], |items| items).iter().map(|item| item.get_ref())
+}
+
+fn lists(table: &DeValue<'_>, key: &str, wanted: &str) -> bool {
+    list(table, key).any(|item| item.as_str() == Some(wanted))
 }
 
 /// The goal with which a task begins. A course's own task may have none, and is then given whole.
@@ -114,7 +136,7 @@ mod tests {
     fn without_a_rule_only_the_test_is_described() {
         assert!(cited("\r\n", "state_answers_2A", None).starts_with("this test: "));
         assert_eq!(cited("\n", "unknown_2A", None), "");
-        assert!(GuideStep::find(vec![("2a".into(), "title = 1".into())], "state_answers_2A", None).is_none());
+        assert!(GuideStep::find(vec![("2a".into(), "title = ".into())], "state_answers_2A", None).is_none());
     }
 
     #[test]
@@ -155,9 +177,12 @@ mod tests {
     #[test]
     fn a_task_without_a_goal_is_given_whole() {
         let file = "[[step]]\nrules = ['r']\n[step.en]\ntitle = 'T'\ntask = '''\n1. One.\n2. Two.\n'''\n";
-        let step =
-            GuideStep::find(vec![("2a".into(), file.into())], "a_2A", Some(Selector::Mistake("r"))).unwrap();
-        assert_eq!(step.task, "  your task: 1. One.\n    2. Two.\n");
+        let of_windows = format!("\u{feff}{}", file.replace('\n', "\r\n"));
+        for file in [file.to_owned(), of_windows] {
+            let step =
+                GuideStep::find(vec![("2a".into(), file)], "a_2A", Some(Selector::Mistake("r"))).unwrap();
+            assert_eq!(step.task, "  your task: 1. One.\n    2. Two.\n");
+        }
     }
 
     #[test]
@@ -169,9 +194,10 @@ mod tests {
         let paths = Vec::from_iter(paths.filter(|path| path.extension().is_some_and(|end| end == "toml")));
         assert!(paths.len() >= 18, "{paths:?}");
         for path in paths {
-            let tables = steps_file::parse(&fs::read_to_string(&path).unwrap()).unwrap();
-            let steps = tables.iter().filter(|table| table.name == "step");
-            let goals = Vec::from_iter(steps.map(|step| goal(step.all("en.task").next().unwrap())));
+            let file = fs::read_to_string(&path).unwrap();
+            let file = parse(&file).unwrap();
+            let steps = list(&file, "step").map(|step| step.get("en").unwrap().get_ref());
+            let goals = Vec::from_iter(steps.map(|english| goal(text(english, "task").unwrap())));
             let is_sentence = |goal: &String| goal.ends_with('.') && !goal.contains('\n');
             assert!(!goals.is_empty() && goals.iter().all(is_sentence), "{path:?}: {goals:?}");
         }

@@ -11,6 +11,5 @@ pub(crate) mod report;
 mod required_faults;
 mod service_fault;
 mod short_form;
-mod steps_file;
 mod thread_list;
 pub(crate) mod timeline_page;
