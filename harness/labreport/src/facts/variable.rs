@@ -1,11 +1,12 @@
 //! [`Variable`]: one of the variables of figure 2, by name.
 
 use labcluster::events::{IdleState, Values};
+use serde::{Deserialize, Serialize};
 
 /// How many terms of a log are shown, from its end.
 const TERMS_SHOWN: usize = 4;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Variable {
     Term,
     Vote,

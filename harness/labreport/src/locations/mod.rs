@@ -31,6 +31,7 @@ use labcluster::events::{Events, Number, Saved};
 use labcluster::oracles::rules;
 use labcluster::out_of_line::Acquire;
 use labcluster::run::{Failure, Run};
+use labrecord::counterexample::encode;
 use labrecord::interleaving::Interleaving;
 use labsim::ThreadDump;
 use labsim::coverage::{self, Line};
@@ -367,10 +368,10 @@ impl Locations {
         };
         finding.places = self.all.iter().map(entry).collect();
         let Some(next) = &self.next else { return };
-        finding.repeat_with = Some(next.to_string());
+        finding.repeat_with = Some(encode(next));
         let inspects = *next == Request { variables: Variables::Read, ..Request::default() };
         let without = Request { variables: Variables::Disturbing, ..Request::default() };
-        finding.fallback = inspects.then(|| without.to_string());
+        finding.fallback = inspects.then(|| encode(&without));
         finding.is_provisional = inspects && !self.is_long;
     }
 }

@@ -7,6 +7,7 @@ use std::{env, thread};
 use labcluster::events::Endpoint;
 use labcluster::out_of_line::{Acquire, Slot};
 use labcluster::run::Run;
+use labrecord::counterexample::decode;
 use labrecord::play::{Beginning, Order};
 use labsim::ThreadDump;
 use labsim::coverage::{self, Coverage, Line, Stretch};
@@ -114,7 +115,7 @@ impl Recording {
             ..Request::default()
         };
         let request = labsim::repetition().map_or(first, |text| {
-            Request::parse(&text).expect("the order in LABSIM_REPETITION is damaged: unset it")
+            decode(&text).expect("an earlier run of this program has encoded the request")
         });
         let (lack, path, saves_before_write, threads, run, saves) = Default::default();
         Recording {

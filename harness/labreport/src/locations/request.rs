@@ -1,13 +1,13 @@
 //! [`Request`]: what one run of a failure asks the next one to record.
 
-use std::fmt;
 use std::ops::Range;
 
 use labcluster::events::Values;
+use serde::{Deserialize, Serialize};
 
 use crate::facts::variable::Variable;
 
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Request {
     pub(super) variables: Variables,
     /// Record the lines that run before these events.
@@ -17,7 +17,7 @@ pub(super) struct Request {
     pub(super) watchpoint: Option<Watchpoint>,
 }
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Variables {
     #[default]
     Unread,
@@ -28,7 +28,7 @@ pub(super) enum Variables {
 }
 
 /// Finds the line at which a variable of a server gets a value.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Watchpoint {
     pub(super) server: usize,
     /// The step, in nanoseconds of [`labsim::now`].
@@ -38,7 +38,7 @@ pub(super) struct Watchpoint {
 }
 
 /// The state of the variable for which a watchpoint waits.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Goal {
     Value(String),
     /// The log lacks the entry with this index and term.
@@ -54,41 +54,10 @@ impl Watchpoint {
     }
 }
 
-impl Request {
-    /// Reads the text of `Display`.
-    pub(super) fn parse(text: &str) -> Option<Request> {
-        let (numbers, value) = text.split_once('=').unwrap_or((text, ""));
-        let mut numbers = numbers.split(' ').map(|it| it.parse::<u64>().ok());
-        let mut next = || numbers.next().flatten();
-        let variables = *[Variables::Unread, Variables::Read, Variables::Disturbing].get(next()? as usize)?;
-        let (lines, threads) = (next()?..next()?, next().map(|it| it as usize));
-        let watchpoint = next().and_then(|server| {
-            let (during, variable) = (next()?..next()?, *Variable::ALL.get(next()? as usize)?);
-            let entry = next().zip(next());
-            let goal =
-                entry.map_or_else(|| Goal::Value(value.to_owned()), |(index, term)| Goal::Lacks(index, term));
-            Some(Watchpoint { server: server as usize, during, variable, goal })
-        });
-        Some(Request { variables, lines, threads, watchpoint })
-    }
-}
-
-impl fmt::Display for Request {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let threads = self.threads.map_or("-".to_owned(), |it| it.to_string());
-        write!(f, "{} {} {} {threads}", self.variables as u8, self.lines.start, self.lines.end)?;
-        let Some(Watchpoint { server, during, variable, goal }) = &self.watchpoint else { return Ok(()) };
-        write!(f, " {server} {} {} {}", during.start, during.end, *variable as u8)?;
-        match goal {
-            Goal::Value(value) => write!(f, "={value}"),
-            Goal::Lacks(index, term) => write!(f, " {index} {term}"),
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use labcluster::events::script::Script;
+    use labrecord::counterexample::{decode, encode};
 
     use super::*;
 
@@ -100,7 +69,7 @@ mod tests {
     fn a_request_survives_its_text() {
         for goal in [Goal::Value("[1-2 of term 1]".to_owned()), Goal::Lacks(3, 1)] {
             let request = Request { watchpoint: Some(watchpoint(goal)), ..Request::default() };
-            assert_eq!(Request::parse(&request.to_string()), Some(request));
+            assert_eq!(decode(&encode(&request)), Some(request));
         }
     }
 

@@ -41,20 +41,25 @@ pub fn mark() -> Option<Mark> {
 pub(super) fn leave_script(child: (&str, String), arguments: &[&str]) -> std::io::Result<()> {
     use labsim_protocol::variable::JUDGE;
 
+    use super::briefing::{self, Briefing};
+
     let Some(directory) = directory() else { return Ok(()) };
     let quoted = |text: &str| format!("'{}'", text.replace('\'', r"'\''"));
     let mut script =
         format!("cd {} || exit\nunset TERM\n", quoted(&std::env::current_dir()?.to_string_lossy()));
     let is_ours = |name: &str| {
         let is_word = name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
-        // A judged process cannot be traced, and the breakpoints of a repeated run would disturb a debugger's.
+        // A judged process cannot be traced.
         is_word
-            && ![JUDGE, super::seeds::REPETITION].contains(&name)
+            && ![JUDGE, briefing::VARIABLE].contains(&name)
             && ["LAB_", "LABSIM_", "LABTEST_"].iter().any(|ours| name.starts_with(ours))
     };
     let set =
         std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
-    let last = [(child.0.to_owned(), child.1), ("LAB_TIMELINE".to_owned(), "never".to_owned())];
+    // The breakpoints of a repeated run would disturb a debugger's.
+    let briefing = Briefing { repetition: None, ..Briefing::received().clone() };
+    let last = [child, briefing.variable(), ("LAB_TIMELINE", "never".to_owned())]
+        .map(|(name, value)| (name.to_owned(), value));
     for (name, value) in set.filter(|(name, _)| is_ours(name)).chain(last) {
         script += &format!("export {name}={}\n", quoted(&value));
     }

@@ -5,10 +5,8 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use super::briefing::Briefing;
 use crate::sim::report::{RunFailure, RunReport};
-
-/// Asks a child process for a draft.
-pub(super) const VARIABLE: &str = "LABSIM_DRAFT";
 
 static IS_DRAFT: AtomicBool = AtomicBool::new(false);
 
@@ -20,7 +18,7 @@ pub fn is_draft() -> bool {
 
 /// Called in a child process before its run.
 pub(super) fn begin(real: bool) {
-    IS_DRAFT.store(!real && std::env::var_os(VARIABLE).is_some(), Ordering::Relaxed);
+    IS_DRAFT.store(!real && Briefing::received().is_draft, Ordering::Relaxed);
 }
 
 /// Called when the run is over. A run that a clock of the machine has ended would take as long again, and might end

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use super::briefing::Briefing;
 use super::child_messages::Finished;
 use super::clarity::{self, Search};
 use super::finding::Finding;
-use super::other_runs::{self, OtherRuns};
+use super::other_runs::OtherRuns;
 use super::seeds::Seeds;
 use super::{retelling, summary};
 
@@ -26,6 +27,7 @@ pub(super) struct Failure {
     wall_max: Duration,
     real: bool,
     variables: Vec<(&'static str, String)>,
+    briefing: Briefing,
 }
 
 impl Failure {
@@ -45,6 +47,7 @@ impl Failure {
             wall_max: seeds.wall_max,
             real: seeds.real,
             variables: seeds.variables.to_vec(),
+            briefing: seeds.briefing.clone(),
         }
     }
 
@@ -97,7 +100,7 @@ impl Failure {
 
     /// Lets later repetitions of the run see these runs.
     pub(super) fn compare_with(&mut self, runs: &OtherRuns) {
-        self.variables.extend(runs.encode().map(|text| (other_runs::VARIABLE, text)));
+        self.briefing.other_runs = runs.fits().then(|| runs.clone());
     }
 
     /// Repeats the run until its finding is complete.
@@ -127,15 +130,18 @@ impl Failure {
     }
 
     fn parts(&mut self) -> (Seeds<'_>, u64, &mut Finished) {
-        let Failure { test, seed, finished, wall_max, real, variables, output: _, retold: _ } = self;
-        (Seeds { test, wall_max: *wall_max, real: *real, check: false, variables }, *seed, finished)
+        let Failure { test, seed, finished, wall_max, real, variables, briefing, output: _, retold: _ } =
+            self;
+        (Seeds { test, wall_max: *wall_max, real: *real, check: false, variables, briefing }, *seed, finished)
     }
 }
 
 #[cfg(test)]
 impl Failure {
     pub(super) fn invented(test: &str, switches: u64, finding: Finding) -> Failure {
-        let seeds = Seeds { test, wall_max: Duration::MAX, real: false, check: false, variables: &[] };
+        let briefing = &Briefing::default();
+        let seeds =
+            Seeds { test, wall_max: Duration::MAX, real: false, check: false, variables: &[], briefing };
         let text = format!("the report of {test}\n");
         let finished = Finished { switches, text, finding: Some(finding), ..Finished::default() };
         Failure::new(&seeds, 7, &finished)

@@ -9,9 +9,12 @@
 //! [`retelling`](mod@retelling) of the failure, and compare it with the [`other_runs`](mod@other_runs). In real time,
 //! the last lines list the [`unchecked`] parts.
 //!
-//! An endless loop costs its whole limit only once, because the runs have `shared_loops`.
+//! A child learns its purpose from a [`briefing`]. An endless loop costs its whole limit only once, because the runs
+//! have `shared_loops`. Processes share those, and the results of a [`preflight`], through a [`cache`].
 
+mod briefing;
 pub(crate) mod build_id;
+mod cache;
 #[cfg_attr(not(target_os = "linux"), path = "child_portable.rs")]
 mod child;
 mod child_messages;
@@ -20,6 +23,7 @@ mod child_messages;
 mod child_portable;
 pub(crate) mod clarity;
 mod closing;
+mod codec;
 #[cfg(target_os = "linux")]
 mod cpu_slots;
 pub mod debugger;

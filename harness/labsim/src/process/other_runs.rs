@@ -5,14 +5,19 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
-/// Passes the runs to the one that makes the report.
-pub(super) const VARIABLE: &str = "LABSIM_OTHER_RUNS";
+use serde::{Deserialize, Serialize};
+
+use super::briefing::Briefing;
+
+/// Each number takes 16 bytes of the briefing, and Linux refuses to start a process with a variable of more than
+/// 128 KiB.
+const NUMBERS_MAX: usize = 6000;
 
 /// The circumstances of the tests that have passed, each with its number of tests.
 static PASSED: Mutex<BTreeMap<u64, usize>> = Mutex::new(BTreeMap::new());
 
 /// The circumstances of a test program's tests. Each test counts once, however many seeds it has.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct OtherRuns {
     /// The tests that passed: the circumstances that any of a test's runs had, with the number of such tests.
@@ -26,7 +31,7 @@ pub struct OtherRuns {
 /// The tests of this test program, if this process repeats a failed run for the last report of the output, and that
 /// run has no [retelling](crate::retelling).
 pub fn other_runs() -> Option<OtherRuns> {
-    OtherRuns::decode(&std::env::var(VARIABLE).ok()?)
+    Briefing::received().other_runs.clone()
 }
 
 pub(super) fn add_passed(circumstances: u64) {
@@ -40,24 +45,9 @@ impl OtherRuns {
         OtherRuns { passed: passed.iter().map(|(set, runs)| (*set, *runs)).collect(), same_cause, failed }
     }
 
-    /// Three lists of hexadecimal numbers. Returns `None` if the text is too long for an environment variable.
-    pub(super) fn encode(&self) -> Option<String> {
-        /// Linux refuses to start a process with a variable of more than 128 KiB.
-        const LENGTH_MAX: usize = 100_000;
-        let passed = Vec::from_iter(self.passed.iter().flat_map(|&(set, runs)| [set, runs as u64]));
-        let list =
-            |numbers: &Vec<u64>| String::from_iter(numbers.iter().map(|number| format!("{number:x} ")));
-        Some([&passed, &self.same_cause, &self.failed].map(list).join(";"))
-            .filter(|text| text.len() <= LENGTH_MAX)
-    }
-
-    fn decode(text: &str) -> Option<OtherRuns> {
-        let mut lists = text.split(';').map(|list| {
-            let numbers = list.split_whitespace().map(|number| u64::from_str_radix(number, 16).ok());
-            numbers.collect::<Option<Vec<u64>>>()
-        });
-        let passed = lists.next()??.chunks_exact(2).map(|pair| (pair[0], pair[1] as usize)).collect();
-        Some(OtherRuns { passed, same_cause: lists.next()??, failed: lists.next()?? })
+    /// Whether these runs fit into a briefing.
+    pub(super) fn fits(&self) -> bool {
+        2 * self.passed.len() + self.same_cause.len() + self.failed.len() <= NUMBERS_MAX
     }
 }
 
@@ -66,10 +56,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn runs_arrive_as_they_were_sent_or_not_at_all() {
-        let runs = OtherRuns { passed: vec![(0, 20), (u64::MAX, 1)], same_cause: vec![], failed: vec![5, 5] };
-        assert_eq!(OtherRuns::decode(&runs.encode().unwrap()), Some(runs));
-        assert_eq!(["", "1 2;3", "1 2;x;3"].map(OtherRuns::decode), [None, None, None]);
-        assert_eq!(OtherRuns { failed: vec![u64::MAX; 10_000], ..OtherRuns::default() }.encode(), None);
+    fn the_longest_list_that_fits_leaves_room_in_a_variable() {
+        let runs = |count| OtherRuns { failed: vec![u64::MAX; count], ..OtherRuns::default() };
+        assert_eq!([NUMBERS_MAX, NUMBERS_MAX + 1].map(|count| runs(count).fits()), [true, false]);
+        let (_, text) = Briefing { other_runs: Some(runs(NUMBERS_MAX)), ..Briefing::default() }.variable();
+        assert!(text.len() < 100 << 10, "{}", text.len());
     }
 }

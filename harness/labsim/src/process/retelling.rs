@@ -3,12 +3,14 @@
 use std::sync::OnceLock;
 use std::time::Duration;
 
+use super::briefing::Briefing;
+use super::child;
 use super::child_messages::{Finished, Task};
 use super::finding::Finding;
 use super::seeds::Seeds;
-use super::{child, draft};
 
-/// Passes the answer of the [`Reteller`] to the run that makes the report.
+/// Passes the answer of the [`Reteller`] to the run that makes the report. It may fill most of a variable, so it is no
+/// part of the briefing.
 pub(super) const VARIABLE: &str = "LABSIM_RETELLING";
 
 /// Gets the full name of a failed test and its complete finding. It may block while it makes [`Trial`]s.
@@ -48,26 +50,26 @@ pub struct Trial {
 impl Trial {
     /// Makes the run, with these additional variables in its environment. Blocks until it ends, or for `wall_max` and
     /// a few seconds more.
-    pub fn run(
-        test: &str,
-        seed: u64,
-        wall_max: Duration,
-        mut variables: Vec<(&'static str, String)>,
-    ) -> Trial {
-        variables.push((draft::VARIABLE, "1".to_owned()));
+    pub fn run(test: &str, seed: u64, wall_max: Duration, variables: Vec<(&'static str, String)>) -> Trial {
         let task = Task { test: test.to_owned(), seed, record: false, locks: Vec::new() };
-        let finished = child::run(&task, wall_max, &variables).finished;
+        let finished =
+            child::run(&task, wall_max, &[&variables[..], &[Briefing::of_draft().variable()]].concat())
+                .finished;
         Trial { test: task.test, seed, wall_max, variables, finished }
     }
 
     /// Repeats a failed run until its finding is complete.
     pub fn examine(&mut self) {
         let Trial { test, seed, wall_max, variables, finished } = self;
-        Seeds { test, wall_max: *wall_max, real: false, check: false, variables }.repeat(
-            *seed,
-            finished,
-            &|_| true,
-        );
+        Seeds {
+            test,
+            wall_max: *wall_max,
+            real: false,
+            check: false,
+            variables,
+            briefing: &Briefing::of_draft(),
+        }
+        .repeat(*seed, finished, &|_| true);
     }
 
     /// Whether the run has passed.

@@ -15,14 +15,15 @@ use std::{
 use labsim_protocol::Warning;
 use labsim_protocol::variable::KNOWN_LOOPS;
 
+use super::briefing::Briefing;
 use super::child::{self, Ended};
 use super::child_messages::{Finished, Task};
 #[cfg(target_os = "linux")]
 use super::cpu_slots;
 use super::finding::Finding;
 use super::real_time_slots::{alone, together};
+use super::retelling;
 use super::terminal::show;
-use super::{draft, retelling};
 
 /// A process keeps its slot for several short runs until this time has passed. An ordinary run takes about as
 /// long.
@@ -35,12 +36,9 @@ const REPETITIONS_MAX: usize = 12;
 const DIFFERED: &str = "\nnote: a second run of this seed differed or was cut off, \
                         so the report lacks what that run was to find\n";
 
-/// Passes [`Finding::repeat_with`] to the second run.
-pub(super) const REPETITION: &str = "LABSIM_REPETITION";
-
 /// If this process repeats a failed run, the [text](crate::Finding::repeat_with) that the first run has left for it.
 pub fn repetition() -> Option<String> {
-    std::env::var(REPETITION).ok()
+    Briefing::received().repetition.clone()
 }
 
 /// The text for the next repetition, if this process makes an experiment.
@@ -65,6 +63,7 @@ pub(crate) struct Seeds<'a> {
     pub(crate) check: bool,
     /// Environment variables for the child processes.
     pub(crate) variables: &'a [(&'static str, String)],
+    pub(crate) briefing: &'a Briefing,
 }
 
 /// The receiver of results.
@@ -196,12 +195,13 @@ impl Seeds<'_> {
     }
 
     fn run_for_report(&self, seed: u64, first: &mut Finished, retold: Option<String>) {
-        let mut variables =
-            Vec::from_iter(self.variables.iter().filter(|(name, _)| *name != draft::VARIABLE).cloned());
+        let briefing = &Briefing { is_draft: false, ..self.briefing.clone() };
+        let mut variables = self.variables.to_vec();
         variables.extend(retold.map(|text| (retelling::VARIABLE, text)));
         let has_differed = first.text.ends_with(DIFFERED);
         let repetition = first.repeated_with.clone();
-        let again = Seeds { variables: &variables, ..*self }.run_again(seed, first, repetition.as_deref());
+        let again =
+            Seeds { variables: &variables, briefing, ..*self }.run_again(seed, first, repetition.as_deref());
         let is_same = take_report(first, again.finished, repetition);
         // The note is still true if the text was replaced, and has become true if it was not.
         if is_same == has_differed {
@@ -213,7 +213,8 @@ impl Seeds<'_> {
     fn run_again(&self, seed: u64, first: &Finished, repetition: Option<&str>) -> Ended {
         let task = Task { test: self.test.to_owned(), seed, record: false, locks: first.locks.clone() };
         let mut variables = self.variables.to_vec();
-        variables.extend(repetition.map(|text| (REPETITION, text.to_owned())));
+        variables
+            .push(Briefing { repetition: repetition.map(str::to_owned), ..self.briefing.clone() }.variable());
         // The run's loop is known now, and would end the second run at an earlier point.
         variables.extend(first.is_at_resource_limit.then(|| (KNOWN_LOOPS, String::new())));
         child::run(&task, self.wall_max, &variables)
@@ -221,7 +222,8 @@ impl Seeds<'_> {
 
     fn run_one(&self, seed: u64) -> Ended {
         let task = Task { test: self.test.to_owned(), seed, record: self.check, locks: Vec::new() };
-        let run = || child::run(&task, self.wall_max, self.variables);
+        let variables = [self.variables, &[self.briefing.variable()]].concat();
+        let run = || child::run(&task, self.wall_max, &variables);
         let mut ended = run();
         if self.check && ended.finished.has_passed() {
             let again = run().finished;

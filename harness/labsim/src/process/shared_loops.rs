@@ -4,7 +4,7 @@
 use labsim_protocol::KnownLoops;
 use labsim_protocol::variable::KNOWN_LOOPS;
 
-use super::preflight;
+use super::cache::{self, Record};
 use crate::platform::runaway::known_loops;
 
 /// The key of the records in the cache.
@@ -13,7 +13,8 @@ const KEY: &str = "known loops";
 /// The variable that tells a run of all known loops.
 pub(super) fn variable() -> (&'static str, String) {
     let mut known = known_loops();
-    preflight::cached(KEY).iter().for_each(|text| known.merge(KnownLoops::decode(text)));
+    let texts = cache::read().into_iter().filter(|record| record.key == KEY).filter_map(|record| record.text);
+    texts.for_each(|text| known.merge(KnownLoops::decode(&text)));
     (KNOWN_LOOPS, known.encode())
 }
 
@@ -23,6 +24,6 @@ pub(super) fn learn(text: &str) {
     let before = known.clone();
     known.merge(KnownLoops::decode(text));
     if *known != before {
-        preflight::add_to_cache(KEY, &known.encode());
+        cache::append(&Record { key: KEY.to_owned(), text: Some(known.encode()) });
     }
 }

@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 
 use labsim_protocol::{Notes, RelaxedCheck, Warning, WarningKind};
 
+use super::briefing::Briefing;
 use super::build_id::difference;
 use super::child::{Assignment, Ended};
 use super::child_messages::Finished;
@@ -49,6 +50,7 @@ pub struct Test {
     finding: Option<Box<dyn FnOnce() -> Option<Finding>>>,
     circumstances: Option<Box<dyn FnOnce() -> Option<u64>>>,
     variables: Vec<(&'static str, String)>,
+    briefing: Briefing,
     trims: bool,
     notes_variables: bool,
     remedy: Option<Remedy>,
@@ -82,6 +84,7 @@ impl Test {
             finding: None,
             circumstances: None,
             variables: Vec::new(),
+            briefing: Briefing::default(),
             trims: false,
             notes_variables: true,
             remedy: None,
@@ -239,11 +242,12 @@ impl Test {
             notes.extend(self.remedy.iter().filter(|_| !reports.come_last()).map(Remedy::line));
             real = true;
         }
+        let briefing = Briefing::received();
         if let Some(assignment) =
             Assignment::received().filter(|assignment| assignment.task.test == self.name)
         {
             assignment.begin();
-            if let Some((_, check)) = self.preflight.take().filter(|_| preflight::is_requested()) {
+            if let Some((_, check)) = self.preflight.take().filter(|_| briefing.is_preflight) {
                 runaway::IS_PREFLIGHT.store(true, Ordering::Relaxed);
                 // The options of this test must not affect a result that other tests share.
                 let Options { handover, memory_max, isolated, wall_max, cpu_max, .. } = self.options;
@@ -275,9 +279,7 @@ impl Test {
             if let Err(finished) = self.make_preflight(real) {
                 return Err(not_judged(&self.name, vars.seed.map_or(0, |(seed, _)| seed), &finished));
             }
-            if reports == Reports::ByKind {
-                self.variables.push((draft::VARIABLE, "1".to_owned()));
-            }
+            self.briefing.is_draft = reports == Reports::ByKind;
             return in_children(&self, &vars, real, reports);
         }
         self.options.seed = vars.seed.map_or_else(fresh_seed, |(seed, _)| seed);
@@ -306,14 +308,17 @@ impl Test {
     /// The error is the result of a preflight without a verdict.
     fn make_preflight(&mut self, real: bool) -> Result<(), Box<Finished>> {
         if let Some((key, _)) = self.preflight.take().filter(|_| !real) {
-            self.variables.extend(preflight::variable(&key, &self.name, self.options.wall_max)?);
+            match preflight::result(&key, &self.name, self.options.wall_max)? {
+                Some(result) => self.variables.push((labsim_protocol::variable::PREFLIGHT_RESULT, result)),
+                None => self.briefing.has_preflight_crashed = true,
+            }
         }
         Ok(())
     }
 
     fn seeds(&self, real: bool, check: bool) -> Seeds<'_> {
-        let Test { name: test, options, variables, .. } = self;
-        Seeds { test, wall_max: options.wall_max, real, check, variables }
+        let Test { name: test, options, variables, briefing, .. } = self;
+        Seeds { test, wall_max: options.wall_max, real, check, variables, briefing }
     }
 
     /// Runs the body in this process. Also returns whether one of its threads would have ended the process.

@@ -458,7 +458,7 @@ fn a_damaged_order_for_a_report_is_an_error() {
     if time_is_real() {
         return;
     }
-    for variable in ["LABSIM_REPETITION", "LABSIM_RETELLING"] {
+    for variable in ["LABSIM_BRIEFING", "LABSIM_RETELLING"] {
         Failed::new("bad_start", &[(variable, "0x")]).says(&[&format!("the order in {variable} is damaged")]);
     }
 }
