@@ -54,3 +54,17 @@ export function prepare(canvas: HTMLCanvasElement, width: number, height: number
   g.setTransform(ratio, 0, 0, ratio, 0, 0);
   return g;
 }
+
+/** Whether a dialog or a popover has the keyboard. Inside `:is`, an older browser ignores the selector that it lacks. */
+export function isCovered(): boolean {
+  return document.querySelector(":is(dialog[open], :popover-open)") !== null;
+}
+
+/** Changes the page's address, unless the browser refuses. WebKit does so after 100 changes in quick succession. */
+export function rewriteAddress(address: string): void {
+  try {
+    history.replaceState(null, "", address);
+  } catch (error) {
+    if (!(error instanceof DOMException && error.name === "SecurityError")) throw error;
+  }
+}

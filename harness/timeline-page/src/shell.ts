@@ -1,5 +1,5 @@
 // The frame around every view: the headline, the tabs, and the choice of the language.
-import { type Child, byId, h, refill, withCode } from "./dom.ts";
+import { type Child, byId, h, isCovered, refill, withCode } from "./dom.ts";
 import { addressWith, isChinese, tr } from "./language.ts";
 
 export interface View {
@@ -83,7 +83,7 @@ export class Shell {
       if (event.key === "Escape") target.blur();
       return;
     }
-    if (document.querySelector("dialog[open], :popover-open")) return;
+    if (isCovered()) return;
     if (this.view?.key(event)) event.preventDefault();
   }
 }

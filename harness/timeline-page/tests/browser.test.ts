@@ -83,6 +83,18 @@ describe("in a browser", { skip }, () => {
     await close();
   });
 
+  test("keys step through a failure even if the browser refuses to change the address", async () => {
+    const { page, complaints, close } = await open(votedTwice().text);
+    await page.locator("[role=tab]").first().click();
+    await page.evaluate(() => { history.replaceState = () => { throw new DOMException("too often", "SecurityError"); }; });
+    await page.keyboard.press("End");
+    const last = await page.textContent(".footer .count");
+    await page.keyboard.press("Home");
+    assert.notEqual(await page.textContent(".footer .count"), last);
+    assert.deepEqual(complaints, []);
+    await close();
+  });
+
   test("keys step through events, and state follows", async () => {
     const { page, close } = await open(replication().text);
     const start = await seen(page);

@@ -1,5 +1,6 @@
 // The main program of the page of `cargo lab play`. It gives each new state of the session to the views.
 import { App } from "../app.ts";
+import { isCovered, rewriteAddress } from "../dom.ts";
 import { tr } from "../language.ts";
 import { type Log, parse } from "../log.ts";
 import { type Run, modelOf } from "../model.ts";
@@ -91,7 +92,7 @@ class Page {
 
   private resume(move: number): void {
     this.counterexample = undefined;
-    history.replaceState(null, "", location.pathname + location.search);
+    rewriteAddress(location.pathname + location.search);
     void this.offer("cluster");
     void this.session.send(() => `goto ${move}`);
   }
@@ -101,14 +102,14 @@ class Page {
     // The filters of the pause would have lanes.
     app.clients = labOf(run) === undefined ? [] : run.clients;
     // The address still has the position in the last timeline.
-    history.replaceState(null, "", location.pathname + location.search);
+    rewriteAddress(location.pathname + location.search);
     if (!run.failure) app.toMove(move ? move.step - 1 : run.times.length - 1, move?.line.t ?? run.duration, CONTEXT);
     return new TimelineView(app);
   }
 
   /** Lets a key work that belongs to another view. */
   private key(event: KeyboardEvent): void {
-    const isForControl = event.target instanceof HTMLInputElement || document.querySelector("dialog[open], :popover-open") !== null;
+    const isForControl = event.target instanceof HTMLInputElement || isCovered();
     if (event.defaultPrevented || isForControl || event.ctrlKey || event.metaKey || event.altKey || !this.table) return;
     if (TIMELINE_KEYS.includes(event.key)) return void this.offer("timeline").then(() => this.timeline?.key(event));
     if (this.table.element.isConnected || !/^[\w:?]$/.test(event.key)) return;

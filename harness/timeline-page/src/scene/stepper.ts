@@ -1,5 +1,5 @@
 // The view in which a reader steps through frames: sentences, the cluster, and an explanation beside them.
-import { type Child, h, refill, withCode } from "../dom.ts";
+import { type Child, h, refill, rewriteAddress, withCode } from "../dom.ts";
 import { tr } from "../language.ts";
 import type { Message, Run } from "../model.ts";
 import type { View } from "../shell.ts";
@@ -61,7 +61,7 @@ export class Stepper implements View {
     const isForward = position > this.position;
     this.position = position;
     this.furthest = Math.max(this.furthest, position);
-    history.replaceState(null, "", `#${this.guide.id}=${position + 1}`);
+    rewriteAddress(`#${this.guide.id}=${position + 1}`);
     this.show(isForward);
     this.aside.scrollTop = 0;
     this.present(false);
