@@ -90,7 +90,7 @@ fn a_class_becomes_a_table() {
     symlink("nowhere", place.join("class/fay.zip")).unwrap();
     let said = batch(place, 3, &["--out", "out"]);
     assert_says(&said, &["the grader failed: class/fay.zip: No such file"]);
-    assert_says(&file(place, "out/class.csv"), &["\nfay.zip,unfinished,0,"]);
+    assert_says(&file(place, "out/class.csv"), &["\nfay.zip,unfinished,,"]);
     assert_says(&file(place, "out/class.md"), &["- fay.zip: the grader failed: "]);
     fs::remove_file(place.join("class/fay.zip")).unwrap();
     // A change of the points does not affect runs. So nothing is graded again, and all results get the new
@@ -139,7 +139,7 @@ fn every_submission_has_a_row() {
     assert_says(&file(place, "out/class.md"), &rows);
     let csv = file(place, "out/class.csv");
     assert_eq!(csv.lines().count(), 7, "{csv}");
-    assert_says(&csv, &["\ncat.rar,unfinished,0,1,"]);
+    assert_says(&csv, &["\ncat.rar,unfinished,,1,"]);
     assert_says(&file(place, "out/cat.rar/grade.md"), &["You do not get a zero for that"]);
 }
 
@@ -160,7 +160,7 @@ fn an_interrupted_batch_leaves_a_table_and_continues() {
     assert_says(&batch(place, 2, &["--out", "out"]), &["another batch writes into out"]);
     signal(&first, rustix::process::Signal::INT);
     assert_eq!(first.wait().unwrap().code(), Some(130));
-    assert_says(&file(place, "out/class.csv"), &["\namy,graded,1,1,", "\nbob,missing,0,"]);
+    assert_says(&file(place, "out/class.csv"), &["\namy,graded,1,1,", "\nbob,missing,,"]);
 
     // The batch continues, and the roster gets grades.
     put(place, "class/bob/raft/src/lib.rs", GOOD);

@@ -66,19 +66,8 @@ fn of_moodle(roster: &Roster, graded: &Graded<'_>, column: usize, maximum: Optio
         );
     }
     if let Some(worksheet) = roster.worksheet {
-        let has = |student: usize, column: usize| {
-            let cell = first_part(roster.cell(student, column));
-            format!("{} has {cell:?} in the column {}", name(student), roster.titles([column]))
-        };
-        for student in unusual(roster, graded, worksheet.can_be_changed, "yes", "no") {
-            let has = has(student, worksheet.can_be_changed);
-            warnings
-                .push(format!("{has}. Moodle skips a grade that is locked or overridden in its gradebook"));
-        }
-        for student in unusual(roster, graded, worksheet.status, "submitted", "draft") {
-            let has = has(student, worksheet.status);
-            warnings.push(format!("{has}. Moodle exports drafts too, and they are graded like other work"));
-        }
+        warnings.extend(LOCKED.warnings(roster, graded, worksheet.can_be_changed));
+        warnings.extend(DRAFT.warnings(roster, graded, worksheet.status));
     }
     warnings.push(format!(
         "Moodle skips each grade in {} that has changed there since you downloaded the worksheet, as after an earlier \
@@ -93,18 +82,55 @@ fn first_part(cell: &str) -> &str {
     [" -", " –", "\n"].into_iter().fold(cell, |part, sign| part.split(sign).next().unwrap_or_default())
 }
 
-/// The students whose cell is not the usual one. In English, the usual cell begins with `usual`, and another with
-/// `other`. In any other language, the usual cell is the one that most of the students have.
-fn unusual(roster: &Roster, graded: &Graded<'_>, column: usize, usual: &str, other: &str) -> Vec<usize> {
-    let mut by_cell: BTreeMap<String, Vec<usize>> = BTreeMap::new();
-    for (student, _) in graded {
-        by_cell.entry(plain(first_part(roster.cell(*student, column)))).or_default().push(*student);
+/// A state of a row that Moodle writes as a word in the teacher's language. The grader knows only the English words.
+struct Mark {
+    /// The beginning of the cell in a row without this state, and in one with it.
+    without: &'static str,
+    with: &'static str,
+    consequence: &'static str,
+}
+
+const LOCKED: Mark = Mark {
+    without: "yes",
+    with: "no",
+    consequence: "Moodle skips a grade that is locked or overridden in its gradebook",
+};
+const DRAFT: Mark = Mark {
+    without: "submitted",
+    with: "draft",
+    consequence: "Moodle exports drafts too, and they are graded like other work",
+};
+
+impl Mark {
+    /// A warning for each student with the mark, and one that lists the students by the words that are not known.
+    fn warnings(&self, roster: &Roster, graded: &Graded<'_>, column: usize) -> Vec<String> {
+        let (title, consequence) = (roster.titles([column]), self.consequence);
+        let mut warnings = Vec::new();
+        let mut unknown: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        for (student, _) in graded {
+            let (name, cell) = (&roster.students[*student].called, first_part(roster.cell(*student, column)));
+            let first_word = plain(cell.split_whitespace().next().unwrap_or_default());
+            if first_word == self.with {
+                warnings.push(format!("{name} has {cell:?} in the column {title}. {consequence}"));
+            } else if first_word != self.without {
+                unknown.entry(cell).or_default().push(name);
+            }
+        }
+        let groups =
+            unknown.iter().map(|(cell, names)| match names.len() * 2 > graded.len() && names.len() > 1 {
+                // The teacher can tell who they are from the other groups.
+                true => format!("{cell:?} for {} of {} students", names.len(), graded.len()),
+                false => format!("{cell:?} for {}", names.join(", ")),
+            });
+        if !unknown.is_empty() {
+            let groups = Vec::from_iter(groups).join("; ");
+            warnings.push(format!(
+                "check the column {title} yourself, because the grader does not know these words: {groups}. \
+                 {consequence}"
+            ));
+        }
+        warnings
     }
-    by_cell.retain(|cell, students| {
-        let is_majority = students.len() * 2 > graded.len();
-        cell.starts_with(other) || !cell.starts_with(usual) && !is_majority
-    });
-    by_cell.into_values().flatten().collect()
 }
 
 #[cfg(test)]
@@ -125,22 +151,22 @@ mod tests {
         ["Amy Lee_1_assignsubmission_file", "Bo Li_2_assignsubmission_file", "Cy Wu_3_assignsubmission_file"];
 
     #[test]
-    fn drafts_and_locked_grades_are_named_in_any_language() {
+    fn unknown_words_for_drafts_and_locks_are_listed_and_not_guessed() {
         let rows = [
             "Nummer|Fullt navn|Tilstand|Karakter|Høyeste|Kan endres|Levert|Vurdert",
-            "Deltaker 1|Amy Lee|Levert -  - ||8,00|Ja|1.12.2026 10:00|-",
+            "Deltaker 1|Amy Lee|Levert -  - ||8,00|Nei|1.12.2026 10:00|-",
             "Deltaker 2|Bo Li|Levert - 2 timer for sent - ||8,00|Nei|2.12.2026 10:00|-",
-            "Deltaker 3|Cy Wu|Utkast -  - ||8,00|Ja|1.12.2026 10:00|-",
+            "Deltaker 3|Cy Wu|Utkast -  - ||8,00|Nei|1.12.2026 10:00|-",
         ];
         let (table, warnings) = imported(&rows, &FROM_MOODLE);
         assert!(table.contains("Vurdert\nDeltaker 1,Amy Lee,Levert -  - ,2,\"8,00\","), "{table}");
-        let starts =
-            ["Bo Li has \"Nei\" in", "Cy Wu has \"Utkast\" in", "Moodle skips each grade in \"Karakter\""];
-        assert_eq!(warnings.len(), starts.len(), "{warnings:?}");
-        assert!(
-            warnings.iter().zip(starts).all(|(warning, start)| warning.starts_with(start)),
-            "{warnings:?}"
-        );
+        let parts = [
+            "\"Kan endres\" yourself, because the grader does not know these words: \"Nei\" for 3 of 3 students.",
+            "\"Levert\" for 2 of 3 students; \"Utkast\" for Cy Wu.",
+            "Moodle skips each grade in \"Karakter\"",
+        ];
+        assert_eq!(warnings.len(), parts.len(), "{warnings:?}");
+        assert!(warnings.iter().zip(parts).all(|(warning, part)| warning.contains(part)), "{warnings:?}");
     }
 
     #[test]

@@ -17,20 +17,25 @@ use crate::runs::results::{Status, labs_of, number};
 use crate::support::text::printable;
 
 impl Class {
-    /// A summary of a few lines.
+    /// The numbers of submissions by state, and the median of the final grades.
     pub(crate) fn summary(&self) -> String {
         let states = ["graded", "refused", "incomplete", "unfinished", "missing"];
         let counts =
             states.map(|state| (self.members.iter().filter(|it| it.state() == state).count(), state));
         let counts = counts.iter().filter(|(count, _)| *count > 0);
         let counts: Vec<_> = counts.map(|(count, state)| format!("{count} {state}")).collect();
-        let mut points: Vec<f64> = self.members.iter().map(|member| member.sum(None).points).collect();
-        points.sort_by(f64::total_cmp);
-        let (low, high) = (points.len().saturating_sub(1) / 2, points.len() / 2);
-        let at = |place: usize| points.get(place).copied().unwrap_or_default();
-        let median = (at(low) + at(high)) / 2.0;
         let all = self.members.len();
-        format!("{all} submissions: {}. Median: {} points.", counts.join(", "), number(median))
+        let states = format!("{all} submissions: {}.", counts.join(", "));
+        let graded = self.members.iter().filter(|member| member.is_judged() && !member.is_excluded);
+        let mut points = Vec::from_iter(graded.map(|member| member.sum(None).points));
+        points.sort_by(f64::total_cmp);
+        let count = points.len();
+        if count == 0 {
+            return states;
+        }
+        let median = number((points[(count - 1) / 2] + points[count / 2]) / 2.0);
+        let of = if count == all { String::new() } else { format!(" of the {count} with a grade") };
+        format!("{states} Median{of}: {median} points.")
     }
 
     fn labs(&self) -> Vec<Lab> {
@@ -76,7 +81,8 @@ impl Class {
         let mut lines = vec![header];
         for member in &self.members {
             let sum = member.sum(None);
-            let mut line = vec![member.name.clone(), member.state().to_owned(), number(member.points())];
+            let cell = |points: f64| if member.has_points() { number(points) } else { String::new() };
+            let mut line = vec![member.name.clone(), member.state().to_owned(), cell(member.points())];
             let Some(results) = &member.results else {
                 line.resize(lines[0].len(), String::new());
                 lines.push(line);
@@ -95,14 +101,15 @@ impl Class {
             }
             line.push(member.reason().unwrap_or_default().to_owned());
             if has_times {
-                line.extend([member.time(), member.lateness().to_string(), number(sum.after_lateness)]);
+                line.extend([member.time(), member.lateness().to_string(), cell(sum.after_lateness)]);
             }
             if is_adjusted {
-                line.push(number(sum.before_scale));
+                line.push(cell(sum.before_scale));
                 line.push(Vec::from_iter(member.adjustment_lines()).join("; "));
             }
             if has_grades {
-                line.extend([number(sum.points), number(sum.points_max), sum.formula()]);
+                let formula = if member.has_points() { sum.formula() } else { String::new() };
+                line.extend([cell(sum.points), number(sum.points_max), formula]);
             }
             lines.push(line);
         }
@@ -134,8 +141,8 @@ impl Class {
         for member in &self.members {
             let of_labs: Vec<_> = labs.iter().map(|lab| member.of_lab(*lab)).collect();
             let sum = member.sum(None);
-            let mut points = sum.total_text();
-            if !sum.has_only_tests() {
+            let mut points = member.total_text();
+            if member.has_points() && !sum.has_only_tests() {
                 points += &format!(" ({})", sum.formula());
             }
             let state = match member.reason() {
@@ -167,8 +174,8 @@ impl Class {
             self.members.iter().filter(|it| matches!(it.lateness(), Lateness::Days(_) | Lateness::Late));
         let lines = late.map(|member| {
             let (name, time, late) = (plain(&member.name), member.time(), member.lateness());
-            let sum = member.sum(None);
-            let (points, lost) = (sum.total_text(), sum.lateness_text());
+            let lost = if member.has_points() { member.sum(None).lateness_text() } else { String::new() };
+            let points = member.total_text();
             format!("| {name} | {time} | {late} | {points} | {lost} |\n")
         });
         let titles =
@@ -234,8 +241,22 @@ impl Member {
         self.handed_in().map_or(String::new(), |time| time.naive_local().to_string())
     }
 
+    /// Whether it has points, final or so far. The tables leave the others' cells empty, because a 0 looks like a grade.
+    fn has_points(&self) -> bool {
+        self.is_judged() || self.state() == "incomplete"
+    }
+
+    fn total_text(&self) -> String {
+        match (self.is_judged(), self.has_points()) {
+            (true, _) => self.sum(None).total_text(),
+            (false, true) => format!("{} so far", self.sum(None).total_text()),
+            (false, false) => "no grade".to_owned(),
+        }
+    }
+
     fn of_lab(&self, lab: Lab) -> String {
-        number(self.results.as_ref().map_or(0.0, |results| results.points_of(lab)))
+        let results = self.results.as_ref().filter(|_| self.has_points());
+        results.map_or(String::new(), |results| number(results.points_of(lab)))
     }
 }
 
@@ -243,6 +264,7 @@ impl Member {
 mod tests {
     use super::super::tests::{class, member};
     use super::*;
+    use crate::runs::results::State;
 
     #[test]
     fn the_table_has_a_line_for_each_submission() {
@@ -255,10 +277,38 @@ mod tests {
             "\u{feff}submission,state,points,points_max,seconds,2B,basic_agree_2B,backup_2B,count_2B,secret_2B,why"
         );
         assert_eq!(lines[1], "'=alice(),incomplete,2,8,61.25,2,30 of 30,29 of 30,not judged,0 of 30,");
-        assert_eq!(lines[2], "\"carl, \"\"jr\"\"\",missing,0,,,,,,,,");
+        assert_eq!(lines[2], "\"carl, \"\"jr\"\"\",missing,,,,,,,,,");
         assert_eq!(lines.len(), 3);
         assert!(!class.is_complete());
-        assert_eq!(class.summary(), "2 submissions: 1 incomplete, 1 missing. Median: 1 points.");
+        assert_eq!(class.ungraded()[1], "carl, \"jr\": it was not graded yet");
+        assert_eq!(class.summary(), "2 submissions: 1 incomplete, 1 missing.");
+    }
+
+    #[test]
+    fn a_submission_that_was_not_read_has_no_zero_in_any_table_or_in_the_median() {
+        let unread = |name| {
+            let mut unread = member(name, |results| results.state = State::Unread("damaged".into()));
+            unread
+                .results
+                .iter_mut()
+                .flat_map(|results| &mut results.tests)
+                .for_each(|test| test.points = 0.0);
+            unread.entry.is_late = true;
+            unread
+        };
+        let class =
+            class([member("amy", |results| results.state = State::Graded), unread("bo"), unread("cy")], None);
+        assert_eq!(
+            class.summary(),
+            "3 submissions: 1 graded, 2 unfinished. Median of the 1 with a grade: 2 points."
+        );
+        let (csv, markdown) = (class.csv().unwrap(), class.markdown());
+        assert!(
+            csv.contains("\nbo,unfinished,,8,61.25,,") && csv.ends_with(",damaged,,late,,,8,\n"),
+            "{csv}"
+        );
+        assert!(markdown.contains("| bo | could not be read: damaged | no grade |  |"), "{markdown}");
+        assert!(markdown.contains("| bo |  | late | no grade |  |"), "{markdown}");
     }
 
     /// Regression test: of the two tests called `figure8_2C`, only the first had a column.

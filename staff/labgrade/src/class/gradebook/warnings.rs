@@ -21,13 +21,11 @@ pub(crate) const UNGRADED: &str =
 impl Class {
     /// The submissions whose result is not a grade, each with the reason. The list is never cut.
     pub(crate) fn ungraded(&self) -> Vec<String> {
-        let open = self
-            .members
-            .iter()
-            .filter(|member| member.results.is_some() && !member.is_judged() && !member.is_excluded);
+        let open = self.members.iter().filter(|member| !member.is_judged() && !member.is_excluded);
         let line = |member: &Member| {
             let otherwise = match member.state() {
                 "incomplete" => "some tests were not judged",
+                "missing" => "it was not graded yet",
                 _ => "the grader did not finish",
             };
             format!("{}: {}", member.name, member.reason().unwrap_or(otherwise))
