@@ -93,6 +93,10 @@ pub struct Policy {
     /// [`DeadlinePolicy`], because other programs may construct that.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub grace_minutes: Option<u32>,
+    /// Internal: the rules that only the grader on Gradescope applies.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub gradescope: Option<GradescopePolicy>,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     test: BTreeMap<String, TestPolicy>,
     /// The files and directories that contain the secret and the hidden tests.
@@ -137,6 +141,18 @@ pub struct DeadlinePolicy {
     pub percent_per_day: Option<f64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub days_max: Option<u32>,
+}
+
+/// Internal: the policy's table `gradescope`.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct GradescopePolicy {
+    /// Whether the policy's deadline applies there.
+    pub deduct_late: bool,
+    /// The number of attempts that get a verdict.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub attempts_max: Option<u32>,
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -189,6 +205,7 @@ impl Default for Policy {
             deadline: None,
             time_zone: None,
             grace_minutes: None,
+            gradescope: None,
             test: BTreeMap::new(),
             secret_paths: Vec::new(),
         }
@@ -378,6 +395,13 @@ impl Policy {
         if self.grace_minutes.is_some() && self.deadline.is_none() {
             return Err("`grace_minutes` needs a `deadline`".into());
         }
+        let GradescopePolicy { deduct_late, attempts_max } = self.gradescope.unwrap_or_default();
+        if deduct_late && self.deadline.is_none() {
+            return Err("`gradescope.deduct_late` needs a `deadline`".into());
+        }
+        if attempts_max == Some(0) {
+            return Err("`gradescope.attempts_max` is 0: leave it out to allow any number".into());
+        }
         self.check_points()?;
         self.check_scoring()?;
         let SeedPolicy { published, derived } = self.seeds;
@@ -497,11 +521,11 @@ impl Policy {
     }
 
     /// The part of the policy that affects the runs of these labs, and therefore which tests pass. Leaves out
-    /// points, deductions, the cap, visibility, the location of hidden tests and the deadline.
+    /// points, deductions, the cap, visibility, the location of hidden tests, the deadline and the attempts.
     pub fn of_runs(&self, labs: &[Lab]) -> Policy {
         let Policy { points, visibility, .. } = Policy::default();
         let policy = Policy { lab_points: BTreeMap::new(), deduction: None, time_zone: None, ..self.clone() };
-        let policy = Policy { cap: None, grace_minutes: None, ..policy };
+        let policy = Policy { cap: None, grace_minutes: None, gradescope: None, ..policy };
         let only_rules = |(name, test): (&String, &TestPolicy)| {
             Some((name.clone(), TestPolicy { rules: Some(test.rules.clone()?), ..TestPolicy::default() }))
         };
@@ -636,7 +660,8 @@ impl Policy {
     /// test is in the directory `hidden` only. Returns an error if no test would be left, because a policy with an
     /// empty `only` has all tests.
     pub fn for_students(&self, is_hidden: impl Fn(&str) -> bool) -> Result<Policy, String> {
-        let mut policy = Policy { secret: None, hidden: None, time_zone: None, ..self.clone() };
+        let mut policy =
+            Policy { secret: None, hidden: None, time_zone: None, gradescope: None, ..self.clone() };
         policy.seeds.derived = 0;
         let is_shown =
             |test: &str| !is_hidden(test) && self.visibility_of(test, false) == Visibility::Visible;
@@ -714,6 +739,8 @@ mod tests {
             ("scoring = 'by-rule'\ncap = { percent = 50, rules = ['comit-rule'] }", "perhaps commit-rule"),
             ("scoring = 'by-rule'\ncap = { percent = 50, rules = ['heartbeats'] }", "not of safety"),
             ("grace_minutes = 1", "needs a `deadline`"),
+            ("[gradescope]\ndeduct_late = true", "`gradescope.deduct_late` needs a `deadline`"),
+            ("[gradescope]\nattempts_max = 0", "`gradescope.attempts_max` is 0"),
             (&format!("grace_minutes = -1\n{DEADLINE}"), "grace_minutes"),
             (&format!("{DEADLINE}grace_minutes = 1"), "write it above the first table"),
             ("points = nan", "points are 0 or more"),
@@ -784,6 +811,7 @@ mod tests {
             runs("points = 3.0\nvisibility = \"hidden\"\nhidden = \"unseen\"\n[test.a_2B]\npoints = 0.0");
         assert_eq!(runs(""), same);
         assert_eq!(runs(""), runs(&format!("grace_minutes = 1\n{DEADLINE}")));
+        assert_eq!(runs(""), runs("[gradescope]\nattempts_max = 3"));
         assert_eq!(runs("scoring = 'by-rule'"), runs("scoring = 'by-rule'\ncap.percent = 50"));
         assert_eq!(runs(""), runs("labs = ['2B']\nlab_points.2B = 40"));
         for other in

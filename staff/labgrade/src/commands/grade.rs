@@ -25,10 +25,12 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Instant;
 
+use super::gradescope;
 use super::options::{INCOMPLETE, Rules, see};
-use crate::intake::policy::Visibility;
+use crate::intake::gradescope::Metadata;
+use crate::intake::policy::{Policy, Visibility};
 use crate::intake::unpack::SubmissionSource;
-use crate::report::earlier_attempt::EarlierAttempt;
+use crate::report::attempts::Attempts;
 use crate::report::folder;
 use crate::report::formats::Format;
 use crate::report::view::StudentView;
@@ -38,9 +40,10 @@ use crate::runs::session::{Session, Watch};
 use crate::support::progress::ProgressLine;
 use crate::support::text;
 
-/// The warning about a policy with a deadline. Only a roster has each student's extension.
+/// The warning about a policy with a deadline. Only a roster and Gradescope have each student's extension.
 pub(super) const NO_DEADLINE: &str = "the policy has a deadline, but a single submission is graded without it, so the \
-    host must enforce it. To deduct points for late days, export the submissions and run `cargo lab batch`";
+    host must enforce it. To deduct points for late days, set `gradescope.deduct_late` for Gradescope, or export the \
+    submissions and run `cargo lab batch`";
 
 /// Grades a submission, even if its code is hostile
 ///
@@ -49,7 +52,8 @@ pub(super) const NO_DEADLINE: &str = "the policy has a deadline, but a single su
 /// All of this happens in a sandbox. Writes the results in any of several formats.
 ///
 /// Exit code: 0 if there is a result, even a zero; 2 if grading could not begin; 3 if the submission could
-/// not be read or some tests could not be judged, for a reason outside the submission; 130 after Ctrl-C.
+/// not be read or some tests could not be judged, for a reason outside the submission, or if Gradescope keeps an
+/// earlier score; 130 after Ctrl-C.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   cargo lab grade --submission alice.zip --format markdown --out results
@@ -74,7 +78,7 @@ pub(crate) struct Args {
     #[arg(long)]
     print_secrets: bool,
     /// Gradescope's submission_metadata.json. If this attempt cannot be judged, results.json keeps the score of the
-    /// last one that could
+    /// last one that could. The policy's table `gradescope` needs it, for late work and the limit on attempts
     #[arg(long, value_name = "FILE")]
     gradescope_metadata: Option<PathBuf>,
     #[command(flatten)]
@@ -84,25 +88,36 @@ pub(crate) struct Args {
 /// Runs `labgrade grade`. Returns an error if grading could not begin.
 pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     let begun = Instant::now();
-    let earlier = args.gradescope_metadata.as_deref().and_then(earlier_attempt);
+    let Some(submission) = &args.submission else { return args.rules.open().map(|_| ExitCode::SUCCESS) };
+    let metadata = args.gradescope_metadata.as_deref().map(Metadata::read);
+    let attempts = metadata.iter().flatten().next().map(Attempts::of);
+    let attempts_to_record = attempts.as_ref().filter(|_| args.format.contains(&Format::Gradescope));
     let write = |results: &Results| {
         folder::write(results, &args.format, &args.out)?;
-        earlier.as_ref().map_or(Ok(()), |earlier| earlier.stand_in_for(results, &args.out))
+        attempts_to_record.map_or(Ok(()), |attempts| attempts.amend(results, &args.out))
     };
     // Write a result first, so that there is always one, and it does not count if anything goes wrong.
-    if let Some(submission) = &args.submission {
-        write(&Results::unfinished("", &submission.to_string_lossy()))?;
-        see(submission)?;
-    }
+    let mut unfinished = Results::unfinished("", &submission.to_string_lossy());
+    write(&unfinished)?;
+    see(submission)?;
     let mut session = args.rules.open()?;
-    let Some(submission) = &args.submission else { return Ok(ExitCode::SUCCESS) };
     args.rules.check_secrets(&session)?;
     // A host's clock also runs while the shared parts are built.
     session.clock_start = Some(begun);
-    if session.policy.deadline.is_some() {
-        eprintln!("note: {NO_DEADLINE}");
+    let judged = attempts.as_ref().map_or(0, |attempts| attempts.judged);
+    let rules = rules_of_host(&session.policy, metadata, judged)?;
+    // Without an earlier score, work that is too late is graded, and loses its points as in a batch.
+    let with_score = attempts_to_record.filter(|attempts| attempts.has_score());
+    if let Some((attempts, why)) = with_score.zip(rules.as_ref().and_then(gradescope::Rules::refusal)) {
+        println!("{why}");
+        unfinished.staff_notes.push(why.clone());
+        write(&unfinished)?;
+        return attempts.repeat_last(&why, &args.out).map(|()| ExitCode::from(INCOMPLETE));
     }
-    let results = grade_and_print(&mut session, submission, args.print_secrets, &write)?;
+    let on_host =
+        |results: &Results| rules.as_ref().map_or_else(|| results.clone(), |rules| rules.apply(results));
+    let write = |results: &Results| write(&on_host(results));
+    let results = on_host(&grade_and_print(&mut session, submission, args.print_secrets, &write)?);
     println!("{}", StudentView::of(&results).summary());
     if args.print_secrets {
         print_secrets(&results);
@@ -114,12 +129,31 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
     })
 }
 
-/// Only warns of metadata that cannot be read, because most attempts do not need it.
-fn earlier_attempt(metadata: &Path) -> Option<EarlierAttempt> {
-    EarlierAttempt::read(metadata).unwrap_or_else(|error| {
-        eprintln!("warning: no earlier score can be kept: {}", text::naming(metadata, error));
-        None
-    })
+/// The rules for the attempt after `judged` ones on Gradescope. Names the parts of the policy that do not apply.
+/// Returns an error if the policy needs metadata that cannot be read.
+fn rules_of_host(
+    policy: &Policy,
+    metadata: Option<io::Result<Metadata>>,
+    judged: u32,
+) -> io::Result<Option<gradescope::Rules>> {
+    let rules = match metadata {
+        Some(Ok(metadata)) => Some(gradescope::Rules::of(policy, &metadata, judged)?),
+        Some(Err(error)) if policy.gradescope.is_some() => return Err(error),
+        Some(Err(error)) => {
+            eprintln!("warning: no earlier score can be kept: {error}");
+            None
+        }
+        None => None,
+    };
+    match policy.gradescope {
+        Some(_) if rules.is_none() => {
+            eprintln!("note: the policy's table `gradescope` applies only with --gradescope-metadata");
+        }
+        Some(settings) if settings.deduct_late => {}
+        _ if policy.deadline.is_some() => eprintln!("note: {NO_DEADLINE}"),
+        _ => {}
+    }
+    Ok(rules)
 }
 
 /// Grades a submission and prints a line for each test.

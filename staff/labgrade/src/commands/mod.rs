@@ -4,6 +4,7 @@ pub(crate) mod batch;
 mod broken_time;
 pub(crate) mod doctor;
 pub(crate) mod grade;
+mod gradescope;
 pub(crate) mod handout;
 mod host_time;
 mod options;

@@ -95,6 +95,7 @@ pub(crate) fn run(args: &PolicyArgs) -> io::Result<ExitCode> {
         }
         PolicyCommand::Time { policy: file, host, directories } => {
             let policy = directories.read_policy(file)?;
+            Deadline::of(&policy).map_err(|error| text::naming(file, error))?;
             host.report(file, &policy)?;
             not_enforced_on_hosts(&policy).for_each(|warning| eprintln!("warning: {warning}"));
             Ok(ExitCode::SUCCESS)
@@ -102,12 +103,16 @@ pub(crate) fn run(args: &PolicyArgs) -> io::Result<ExitCode> {
     }
 }
 
-/// The things that a policy relies on, and that the grader of a single submission cannot know.
+/// The things that a policy relies on, and that the grader of a single submission does not enforce.
 fn not_enforced_on_hosts(policy: &Policy) -> impl Iterator<Item = &'static str> {
     const NO_LIMIT: &str = "the grader does not limit the number of submissions, and each can reveal a little of the \
-        secret seeds. Set a limit on the host if it has one, or give the final marks with `cargo lab batch` and a new \
-        secret";
-    let warnings = [(policy.deadline.is_some(), NO_DEADLINE), (policy.seeds.derived > 0, NO_LIMIT)];
+        secret seeds. Set `gradescope.attempts_max` or the host's own limit, or give the final marks with \
+        `cargo lab batch` and a new secret";
+    let on_gradescope = policy.gradescope.unwrap_or_default();
+    let warnings = [
+        (policy.deadline.is_some() && !on_gradescope.deduct_late, NO_DEADLINE),
+        (policy.seeds.derived > 0 && on_gradescope.attempts_max.is_none(), NO_LIMIT),
+    ];
     warnings.into_iter().filter_map(|(applies, warning)| applies.then_some(warning))
 }
 

@@ -117,12 +117,46 @@ fn packing_and_grading_say_what_the_host_must_enforce() {
     assert_says(&run(place, 0, &["grade", "--submission", "amy", "--policy", "policy.toml"]), &[deadline]);
 }
 
+/// Gradescope's metadata for a submission at this time.
+fn metadata(time: &str, earlier: &str) -> String {
+    format!(r#"{{"created_at": "{time}", "previous_submissions": [{earlier}]}}"#)
+}
+
+#[test]
+fn gradescope_deducts_for_late_work_and_limits_attempts_if_the_policy_asks() {
+    let place = &*shared_course();
+    put(place, "amy/raft/src/lib.rs", GOOD);
+    let rules = "[deadline]\ndue = 2026-12-01T23:59:00Z\npoints_per_day = 0.25\n\
+                 [gradescope]\ndeduct_late = true\nattempts_max = 1\n";
+    put(place, "policy.toml", &(file(place, "policy.toml") + rules));
+    let said = run(place, 0, &["policy", "time", "policy.toml"]);
+    assert!(!said.contains("`gradescope."), "{said}");
+    assert!(!run(place, 0, &["policy", "student", "policy.toml"]).contains("gradescope"));
+
+    let grade = ["grade", "--submission=amy", "--policy=policy.toml", "--format=gradescope", "--out=out"];
+    let grade = [&grade[..], &["--labs=2B", "--gradescope-metadata=metadata.json"]].concat();
+    put(place, "metadata.json", &metadata("2026-12-02T01:00:00.5-08:00", ""));
+    run(place, 0, &grade);
+    let first = file(place, "out/results.json");
+    let late = ["\"score\": 2.75", "1 day late (due 2026-12-01 23:59:00, handed in 2026-12-02 09:00:00)"];
+    assert_says(&first, &[&late[..], &["This is attempt 1 of 1."]].concat());
+
+    let earlier = format!(r#"{{"submission_time": "2026-12-02T01:00:00.5-08:00", "results": {first}}}"#);
+    put(place, "metadata.json", &metadata("2026-12-05T01:00:00-08:00", &earlier));
+    run(place, 3, &grade);
+    assert_says(&file(place, "out/results.json"), &[&late[..], &["you have used 1 of 1 attempts"]].concat());
+
+    put(place, "metadata.json", &metadata("yesterday", ""));
+    assert_says(&run(place, 2, &grade), &["metadata.json: \"yesterday\" is not a time"]);
+    assert_says(&file(place, "out/results.json"), &["is not a grade"]);
+}
+
 #[test]
 fn a_damaged_archive_keeps_the_earlier_score_on_gradescope() {
     let place = &*shared_course();
     put(place, "amy.zip", "PK\x03\x04 cut off");
     let earlier = r#"{"submission_time": "2026-11-01T12:00:00.5-08:00", "results": {"score": 2.5}}"#;
-    put(place, "metadata.json", &format!(r#"{{"previous_submissions": [{earlier}]}}"#));
+    put(place, "metadata.json", &metadata("2026-11-02T12:00:00-08:00", earlier));
     let grade = ["grade", "--submission=amy.zip", "--policy=policy.toml", "--format=gradescope", "--out=out"];
     let grade = [&grade[..], &["--gradescope-metadata=metadata.json"]].concat();
     run(place, 3, &grade);

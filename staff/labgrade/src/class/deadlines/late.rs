@@ -215,6 +215,12 @@ impl Deadline {
         Some(LateWork { cost: self.cost(points_max, days), reason })
     }
 
+    /// The reason if the work is later than the last day that gets points.
+    pub(crate) fn too_late(&self, handed_in: DateTime<FixedOffset>) -> Option<String> {
+        self.days_max.filter(|max| self.days_late(handed_in) > *max)?;
+        Some(self.late_work(handed_in, 0.0)?.reason)
+    }
+
     /// Whether work that is late by `days` is on time, or loses fewer points than after `later` days.
     pub(crate) fn costs_less(&self, days: u32, later: u32) -> bool {
         let is_accepted = |days| self.days_max.is_none_or(|max| days <= max);

@@ -1,0 +1,97 @@
+//! [`Metadata`]: Gradescope's `submission_metadata.json`, with the times of a submission and the student's earlier ones.
+//!
+//! <https://gradescope-autograders.readthedocs.io/en/latest/submission_metadata/>
+
+use std::path::Path;
+use std::{fs, io};
+
+use chrono::{DateTime, FixedOffset, SubsecRound as _};
+use serde::Deserialize;
+use serde_json::Value;
+
+use crate::support::text::naming;
+
+#[derive(Deserialize)]
+pub(crate) struct Metadata {
+    created_at: Time,
+    #[serde(default)]
+    assignment: Option<Dates>,
+    /// Several for a group.
+    #[serde(default)]
+    users: Vec<User>,
+    previous_submissions: Vec<EarlierSubmission>,
+}
+
+#[derive(Deserialize)]
+struct User {
+    /// The dates with this student's extension.
+    assignment: Option<Dates>,
+}
+
+#[derive(Deserialize)]
+struct Dates {
+    due_date: Option<Time>,
+}
+
+#[derive(Deserialize)]
+pub(crate) struct EarlierSubmission {
+    pub(crate) submission_time: Time,
+    /// A number in the documentation, and a string in practice.
+    #[serde(default)]
+    score: Value,
+    /// Empty if Gradescope killed the grader. Gradescope may also leave it out for all but the latest submission.
+    #[serde(default)]
+    pub(crate) results: Value,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+#[serde(try_from = "String")]
+pub(crate) struct Time(DateTime<FixedOffset>);
+
+impl TryFrom<String> for Time {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Time, String> {
+        text.parse().map(Time).map_err(|error| format!("{text:?} is not a time: {error}"))
+    }
+}
+
+impl Time {
+    /// Reports show whole seconds, and deadlines count them.
+    pub(crate) fn in_seconds(self) -> DateTime<FixedOffset> {
+        self.0.trunc_subsecs(0)
+    }
+}
+
+impl EarlierSubmission {
+    pub(crate) fn score(&self) -> Option<f64> {
+        self.score.as_f64().or_else(|| self.score.as_str()?.parse().ok())
+    }
+}
+
+impl Metadata {
+    /// Each error names the file.
+    pub(crate) fn read(path: &Path) -> io::Result<Metadata> {
+        let text = fs::read(path).map_err(|error| naming(path, error))?;
+        serde_json::from_slice(&text).map_err(|error| naming(path, error.into()))
+    }
+
+    pub(crate) fn handed_in(&self) -> DateTime<FixedOffset> {
+        self.created_at.in_seconds()
+    }
+
+    /// The latest due date of the assignment and of the students who have handed in.
+    pub(crate) fn due(&self) -> Option<DateTime<FixedOffset>> {
+        let own = self.users.iter().flat_map(|user| &user.assignment);
+        own.chain(&self.assignment).filter_map(|dates| dates.due_date).max().map(Time::in_seconds)
+    }
+
+    /// The submissions before this one, oldest first. The order of the list is not documented, and neither is whether
+    /// it has later ones when the staff run the grader again.
+    pub(crate) fn earlier(&self) -> Vec<&EarlierSubmission> {
+        let mut earlier = Vec::from_iter(&self.previous_submissions);
+        earlier.retain(|submission| submission.submission_time < self.created_at);
+        earlier.sort_by_key(|submission| submission.submission_time);
+        earlier
+    }
+}
