@@ -206,7 +206,7 @@ impl Submission {
             Content::Large => return Err(Refusal::LargeFile(name.to_owned())),
             Content::Unread(why) => return Err(Refusal::Unread(format!("{name}: {why}"))),
             // This only matters if the file is compiled.
-            _ => format!("compile_error!({:?});\n", format!("{name}: not a text in UTF-8; save it as one")),
+            _ => not_text(name),
         };
         if self.files.len() >= FILES_MAX {
             return Err(Refusal::ManyFiles);
@@ -223,6 +223,12 @@ impl Submission {
             _ => Ok(()),
         }
     }
+}
+
+/// Internal: the code that takes the place of a Rust file that is not UTF-8.
+#[doc(hidden)]
+pub fn not_text(name: &str) -> String {
+    format!("compile_error!({:?});\n", format!("{name}: not a text in UTF-8; save it as one"))
 }
 
 fn ignored_file(name: &str) -> String {

@@ -10,6 +10,7 @@
 pub(crate) mod broken;
 pub(crate) mod code_similarity;
 pub(crate) mod course;
+pub(crate) mod doubts;
 pub(crate) mod gradescope;
 mod modules;
 pub(crate) mod policy;

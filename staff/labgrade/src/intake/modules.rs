@@ -57,6 +57,19 @@ pub(super) fn place(files: &mut Files, dir: &str) -> Result<Vec<String>, String>
     }
 }
 
+/// The files that the crate in `dir` uses: its `lib.rs`, and all that `mod` lines name.
+pub(super) fn named(files: &Files, dir: &str) -> BTreeSet<String> {
+    let (mut named, mut waiting) = (BTreeSet::new(), vec![format!("{dir}/lib.rs")]);
+    while let Some(file) = waiting.pop() {
+        if files.contains_key(&file) && named.insert(file.clone()) {
+            for Declaration { path, .. } in declarations(files, &file) {
+                waiting.extend([format!("{path}.rs"), format!("{path}/mod.rs")]);
+            }
+        }
+    }
+    named
+}
+
 /// A module that the `named` files use, although its file is not among them. This happens if the student has added
 /// a `mod` line to `lib.rs`, and has not handed that file in.
 fn used_without_mod<'a>(files: &'a Files, dir: &str, named: &BTreeSet<String>) -> Option<&'a str> {

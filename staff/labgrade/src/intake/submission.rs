@@ -12,6 +12,7 @@ use lab::grading::submission::{Content, Handout, Refusal, Submission, entries};
 use lab::starter::student_files::student_dirs;
 
 use super::course::{Course, is_handed_in};
+use super::doubts::{self, Doubt};
 use super::modules;
 use super::policy::Policy;
 use super::unpack::{self, SubmissionSource, SubmittedFile};
@@ -25,6 +26,7 @@ pub(crate) struct Accepted {
     pub(crate) files: Tree,
     /// Notes for the student.
     pub(crate) notes: Vec<String>,
+    pub(crate) doubts: Vec<Doubt>,
 }
 
 /// The reason why a submission is not graded.
@@ -101,7 +103,9 @@ pub(crate) fn take(found: &[SubmittedFile], given: Given<'_>) -> Result<Accepted
         return Err(given.nothing_found(&submission.notes));
     }
     let Submission { files, notes, .. } = submission.check_code()?;
-    Ok(Accepted { files: Tree { files }, notes })
+    let doubt = |package: &Package| doubts::about(*package, found, &files, &given.starter.files);
+    let doubts = given.graded.iter().filter_map(doubt).collect();
+    Ok(Accepted { files: Tree { files }, notes, doubts })
 }
 
 fn locate(found: &[SubmittedFile], given: Given<'_>) -> Result<Submission, Refusal> {
@@ -405,11 +409,7 @@ fn loose(found: &[SubmittedFile], given: Given<'_>) -> Result<Submission, Refusa
         return Ok(submission);
     }
     // The code may be in a file that could not be read.
-    let unread = found.iter().find_map(|file| match &file.is {
-        Content::Unread(why) => Some(Refusal::Unread(format!("{}: {why}", file.name))),
-        _ => None,
-    });
-    Err(unread.unwrap_or(Refusal::NoEntry))
+    Err(doubts::unread_file(found).map_or(Refusal::NoEntry, Refusal::Unread))
 }
 
 #[cfg(test)]
@@ -696,6 +696,37 @@ mod tests {
         let loose = [("lib.rs", "mod raft;"), ("raft-2.rs", "mod peers;"), ("peers.rs", "")];
         assert!(taken("raft", &loose).unwrap().files.contains_key("raft/src/raft/peers.rs"));
         assert!(taken("raft", &loose[..2]).err().unwrap().is_unread());
+    }
+
+    #[test]
+    fn code_that_may_not_have_been_read_leaves_a_doubt() {
+        let doubts = |files: &[(&str, &[u8])]| {
+            let place = tempfile::tempdir().unwrap();
+            files.iter().for_each(|(name, bytes)| put(place.path(), name, bytes));
+            let found = unpack::read(&SubmissionSource::at(place.path()).parts).unwrap();
+            let graded = ["raft", "kvraft"].map(|name| Package::named(name).unwrap());
+            let taken = take(&found, Given { trees: &[], starter: &starter(), graded: &graded }).unwrap();
+            String::from_iter(
+                taken.doubts.iter().map(|doubt| format!("{}: {}\n", doubt.package.name(), doubt.why)),
+            )
+        };
+        let (lib, raft) = ((ENTRY, &b"mod raft;"[..]), ("raft/src/raft.rs", &b"//"[..]));
+        let unused =
+            [("raft/src/old.rs", &b"\xff"[..]), ("raft/src/messages.rs", b""), ("kvraft/tests/a.rs", b"")];
+        assert_eq!(doubts(&[&[lib, raft][..], &unused].concat()), "");
+        let loose = [("lib.rs", lib.1), ("raft.rs", raft.1), ("my_log.rs", b"//")];
+        assert_eq!(doubts(&loose[..2]), "");
+        for (files, start) in [
+            (&[lib, raft, ("lab3.zip", b"PK\x03\x04 cut off")][..], "raft: lab3.zip: "),
+            (&[lib, (raft.0, b"\xff\xfe/\0/\0")], "raft: raft/src/raft.rs is not a text"),
+            (&[lib, (raft.0, b"")], "raft: raft/src/raft.rs is empty"),
+            (&[lib, raft, ("kvraft/src/server.rs", b"//")], "kvraft: kvraft/src/server.rs was not used"),
+            (&loose, "raft: my_log.rs was not used"),
+            (&[loose[0], ("raft.rs", b"starter"), ("raft.txt", b"//")], "raft: raft.txt was not used"),
+        ] {
+            let doubts = doubts(files);
+            assert!(doubts.starts_with(start) && doubts.contains("kvraft: "), "{doubts}");
+        }
     }
 
     #[test]

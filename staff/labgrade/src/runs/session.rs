@@ -34,6 +34,7 @@ use super::self_test::{PREPARED, SelfTests};
 use super::trial::Attempt;
 use crate::intake::code_similarity::{self, KnownSolutions};
 use crate::intake::course::{self, Course};
+use crate::intake::doubts::Doubt;
 use crate::intake::policy::{self, Policy};
 use crate::intake::statics;
 use crate::intake::submission::{self, Accepted, NotAccepted, packages};
@@ -441,7 +442,7 @@ impl Session {
                 results.staff_notes.extend(self.solutions.notes(&submission.files, &given));
                 results.statics = statics::of(&submission.files);
                 results.notes.extend(submission.notes);
-                self.run_all(&submission.files, results, watch)?;
+                self.run_all(&submission.files, &submission.doubts, results, watch)?;
             }
             Err(reason) => {
                 let (state, status) = match reason {
@@ -489,13 +490,28 @@ impl Session {
         submission::read(from, &self.course, &self.policy)
     }
 
-    fn run_all(&mut self, handed_in: &Tree, results: &mut Results, watch: &Watch<'_>) -> io::Result<()> {
+    fn run_all(
+        &mut self,
+        handed_in: &Tree,
+        doubts: &[Doubt],
+        results: &mut Results,
+        watch: &Watch<'_>,
+    ) -> io::Result<()> {
         let Builds { suites, reasons } = self.build_all(handed_in, results, watch)?;
         results.build_cpu_s = suites.iter().map(|(suite, _)| suite.cpu.as_secs_f64()).sum();
         let mut evidence = Evidence::new(self, handed_in, &suites);
         rounds::judge(self, &suites, &mut evidence, results, watch)?;
         self.score(results);
         let not_judged = results.tests.iter().any(|test| test.status == Status::NotJudged);
+        let passes_nothing = |doubt: &&Doubt| {
+            let mut tests = results.tests.iter().filter(|test| test.lab.package() == doubt.package);
+            tests.all(|test| test.status != Status::Passed)
+        };
+        if let Some(doubt) = doubts.iter().find(passes_nothing) {
+            results.state = State::Unread(doubt.why.clone());
+            results.notes.extend(reasons);
+            return Ok(());
+        }
         if suites.is_empty() && !not_judged {
             results.state = State::Refused(reasons.join("\n"));
         } else {
@@ -692,7 +708,10 @@ fn is_same_test(ours: &str, hidden: &str) -> bool {
 
 fn digest_of(taken: &Result<Accepted, NotAccepted>) -> String {
     match taken {
-        Ok(taken) => digest(tree_parts(&taken.files).chain(taken.notes.iter().map(String::as_bytes))),
+        Ok(taken) => {
+            let remarks = taken.notes.iter().chain(taken.doubts.iter().map(|doubt| &doubt.why));
+            digest(tree_parts(&taken.files).chain(remarks.map(String::as_bytes)))
+        }
         Err(NotAccepted::Refused(why)) => digest([why.as_bytes()]),
         // An earlier release may have stored a zero for the same reason, which must not be used again.
         Err(NotAccepted::Unread(why)) => digest([b"unread", why.as_bytes()]),

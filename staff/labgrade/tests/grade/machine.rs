@@ -117,6 +117,17 @@ fn packing_and_grading_say_what_the_host_must_enforce() {
     assert_says(&run(place, 0, &["grade", "--submission", "amy", "--policy", "policy.toml"]), &[deadline]);
 }
 
+#[test]
+fn a_damaged_archive_beside_the_code_counts_only_if_no_test_passes() {
+    let place = &*shared_course();
+    put(place, "amy/more.zip", "PK\x03\x04 cut off");
+    let grade = ["grade", "--submission=amy", "--policy=policy.toml", "--labs=2B"];
+    put(place, "amy/raft/src/lib.rs", GOOD);
+    assert_says(&run(place, 0, &grade), &["3 of 3 points"]);
+    put(place, "amy/raft/src/lib.rs", "mod in_the_archive;");
+    assert_says(&run(place, 3, &grade), &["You do not get a zero", "more.zip: ", "does not compile"]);
+}
+
 /// Gradescope's metadata for a submission at this time.
 fn metadata(time: &str, earlier: &str) -> String {
     format!(r#"{{"created_at": "{time}", "previous_submissions": [{earlier}]}}"#)
