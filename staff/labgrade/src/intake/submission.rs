@@ -54,6 +54,12 @@ impl Given<'_> {
         self.graded.iter().flat_map(|package| package.builds_on().chain([*package])).collect()
     }
 
+    /// The files that show where the root of a tree is. Lab 0 has none of the usual ones, but a policy may grade it.
+    fn entries(self) -> impl Iterator<Item = &'static str> {
+        let alone = self.needed().into_iter().filter(|package| package.builds_on().next().is_none());
+        entries().chain(alone.map(Package::library))
+    }
+
     /// Whether files outside of any lab's directory can be Raft's.
     fn has_raft(self) -> bool {
         self.needed().iter().any(|package| package.name() == "raft")
@@ -114,7 +120,7 @@ fn locate(found: &[SubmittedFile], given: Given<'_>) -> Result<Submission, Refus
         notes.extend(rename_only_file(&mut found));
     }
     add_missing_folders(&mut found);
-    let mut submission = match find_root(&found) {
+    let mut submission = match find_root(&found, given) {
         Ok((root, entry)) => from_root(&found, root, entry, given.trees),
         Err(Refusal::NoEntry) => loose(&found, given),
         Err(refusal) => Err(refusal),
@@ -293,9 +299,14 @@ impl<'a> SubmittedDir<'a> {
 }
 
 /// The outermost directory that contains an entry such as `raft/src/lib.rs`, with that entry.
-fn find_root(found: &[SubmittedFile]) -> Result<(SubmittedDir<'_>, &'static str), Refusal> {
-    let roots =
-        entries().map(|entry| (SubmittedDir::of(entry, found), entry)).filter(|(roots, _)| !roots.is_empty());
+fn find_root<'a>(
+    found: &'a [SubmittedFile],
+    given: Given<'_>,
+) -> Result<(SubmittedDir<'a>, &'static str), Refusal> {
+    let roots = given
+        .entries()
+        .map(|entry| (SubmittedDir::of(entry, found), entry))
+        .filter(|(roots, _)| !roots.is_empty());
     let Some((roots, entry)) = roots.min_by_key(|(roots, _)| roots[0]) else {
         let leads_there = |file: &&SubmittedFile| file.is == Content::NotAFile && leads_to_entry(&file.name);
         return Err(match found.iter().find(leads_there) {
@@ -405,7 +416,7 @@ fn loose(found: &[SubmittedFile], given: Given<'_>) -> Result<Submission, Refusa
             LooseLab { dir, mark, has: &|_| true }.take(found, given, &mut submission)?;
         }
     }
-    if entries().any(|entry| submission.files.contains_key(entry)) {
+    if given.entries().any(|entry| submission.files.contains_key(entry)) {
         return Ok(submission);
     }
     // The code may be in a file that could not be read.
@@ -696,6 +707,17 @@ mod tests {
         let loose = [("lib.rs", "mod raft;"), ("raft-2.rs", "mod peers;"), ("peers.rs", "")];
         assert!(taken("raft", &loose).unwrap().files.contains_key("raft/src/raft/peers.rs"));
         assert!(taken("raft", &loose[..2]).err().unwrap().is_unread());
+    }
+
+    #[test]
+    fn lab_0_is_found_without_any_other_lab() {
+        let (starter, graded) = (tree(&[("ping/src/lib.rs", "starter")]), [Package::named("ping").unwrap()]);
+        for name in ["amy/ping/src/lib.rs", "lib.rs"] {
+            let place = directory(&[(name, "//")]);
+            let found = unpack::read(&SubmissionSource::at(place.path()).parts).unwrap();
+            let taken = take(&found, Given { trees: &[], starter: &starter, graded: &graded }).unwrap();
+            assert_eq!(&taken.files.files["ping/src/lib.rs"][..], b"//", "{name}");
+        }
     }
 
     #[test]
