@@ -70,7 +70,7 @@ fn a_system_without_network_namespaces_keeps_the_rest_of_the_sandbox() {
     grader.envs(usual.get_envs().filter_map(|(name, value)| Some((name, value?))));
     assert_says(
         &said(&mut grader, 0),
-        &["3 of 3 points", "without a network namespace", "could reach the network"],
+        &["3 of 3 points", "without a network namespace (No space", "a sysctl", "could reach the network"],
     );
 }
 

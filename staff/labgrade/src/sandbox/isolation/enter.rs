@@ -36,6 +36,8 @@ pub(crate) struct Args {
 const COUNTS_BY_NAMESPACE: (u32, u32) = (5, 14);
 /// The exit code if the sandbox could not be made.
 const NO_SANDBOX: u8 = 125;
+/// The beginning of the message in that case.
+pub(super) const FAILURE: &str = "no sandbox: ";
 /// Directories where the new root can be built. Systems usually have at least one of them.
 const ROOTS: [&str; 4] = ["/mnt", "/media", "/srv", "/opt"];
 
@@ -44,7 +46,7 @@ pub(crate) fn run(args: &Args) -> ExitCode {
     match run_step(args) {
         Ok(code) => code,
         Err(error) => {
-            eprintln!("no sandbox: {error}");
+            eprintln!("{FAILURE}{error}");
             ExitCode::from(NO_SANDBOX)
         }
     }

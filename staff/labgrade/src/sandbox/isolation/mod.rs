@@ -172,7 +172,11 @@ impl Strength {
             if strong.success {
                 return Ok((Strength::Namespaces, None));
             }
-            strong.stderr.trim().clone_into(&mut why);
+            why = strong.stderr.trim().trim_start_matches(enter::FAILURE).to_owned();
+            // Linux reports an exhausted quota of namespaces like a full disk.
+            if why.contains(&io::Error::from(rustix::io::Errno::NOSPC).to_string()) {
+                why += ", which usually means that a sysctl `user.max_*_namespaces` allows no more";
+            }
             if probe(Strength::OpenNetwork)?.success {
                 return Ok((Strength::OpenNetwork, Some(why)));
             }
