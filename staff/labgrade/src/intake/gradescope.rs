@@ -1,4 +1,4 @@
-//! [`Metadata`]: Gradescope's `submission_metadata.json`, with the times of a submission and the student's earlier ones.
+//! [`Metadata`]: Gradescope's `submission_metadata.json`, with a submission's times and the earlier submissions.
 //!
 //! <https://gradescope-autograders.readthedocs.io/en/latest/submission_metadata/>
 

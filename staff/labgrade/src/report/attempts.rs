@@ -203,7 +203,10 @@ mod tests {
     #[test]
     fn scores_without_results_count_only_if_they_must_be_verdicts() {
         let scores = [json!("0.0"), json!("3.0"), json!(5.0), json!("5.0"), json!("0.0"), Value::Null];
-        let bare = |(day, score)| json!({"submission_time": entry(day, &Value::Null)["submission_time"], "score": score});
+        let bare = |(day, score)| {
+            let time = format!("2026-11-0{day}T12:00:00-08:00");
+            json!({"submission_time": time, "score": score})
+        };
         let earlier = Vec::from_iter((1..).zip(scores).map(bare));
         assert_eq!(
             (after(&earlier).judged, &attempt(State::Incomplete, &earlier)["score"]),
