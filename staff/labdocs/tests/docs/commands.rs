@@ -37,6 +37,8 @@ fn cargo(subcommand: &str, arguments: &[&str], tests: &[String]) -> Option<Strin
         "lab" | "labs" => return lab(own),
         // This installs other people's programs, or is checked by `make check_handout`.
         "install" | "uninstall" | "add" => return None,
+        // `make check_publish` runs these.
+        "binstall" | "publish" => return None,
         "fetch" if own.first() == Some(&"--locked") => return None,
         // The reader's own unit test, which `make check_handout` runs.
         "test" if own == ["half_is_no_majority"] => return None,

@@ -22,11 +22,13 @@ fn a_clone_on_windows_keeps_the_line_endings_of_linux() {
 /// GitHub skips a job that needs a skipped one.
 #[test]
 fn a_private_copy_runs_our_checks_only_on_request() {
-    const CONDITION: &str = "if: github.event.repository.visibility == 'public' || vars.RUN_CHECKS == 'true'";
+    const IF_PUBLIC: &str = "if: github.event.repository.visibility == 'public'";
+    const REQUESTS: [&str; 2] = ["vars.RUN_CHECKS == 'true'", "github.event_name == 'workflow_dispatch'"];
     let workflows = files(&root().join(".github/workflows"), "yml");
     for path in workflows.iter().filter(|path| !path.ends_with("site.yml")) {
         let text = fs::read_to_string(path).unwrap();
         let count = |key: &str| text.matches(&format!("\n    {key}")).count();
-        assert_eq!(count("runs-on:"), count(CONDITION) + count("needs:"), "{}: {CONDITION}", path.display());
+        let guarded: usize = REQUESTS.iter().map(|request| count(&format!("{IF_PUBLIC} || {request}"))).sum();
+        assert_eq!(count("runs-on:"), guarded + count("needs:"), "{}: {IF_PUBLIC}", path.display());
     }
 }
