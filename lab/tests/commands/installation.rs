@@ -28,9 +28,6 @@ fn the_release_profile_optimises_all_that_the_labs_use_and_nothing_that_only_the
 
     let labs =
         Vec::from_iter(lab::course::labs::Package::all().map(|lab| format!("--package={}", lab.name())));
-    // The parser of TOML has no atomics, and runs only after a failure.
-    let selection = Vec::from_iter(labs.iter().map(String::as_str).chain(["--prune=toml"]));
-    let mut of_labs = crates(&selection, "normal,dev");
-    of_labs.remove("toml");
+    let of_labs = crates(&Vec::from_iter(labs.iter().map(String::as_str)), "normal,dev");
     assert_eq!(&of_labs & &unoptimised, BTreeSet::new(), "remove these from `profile.release.package`");
 }

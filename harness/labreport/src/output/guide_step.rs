@@ -4,7 +4,7 @@
 
 use std::fs;
 
-use toml::de::{DeTable, DeValue};
+use toml_span::{Value, parse};
 
 use crate::sort;
 
@@ -49,10 +49,8 @@ impl GuideStep {
     ) -> Option<GuideStep> {
         sort::by(&mut files, Ord::cmp);
         let own = test.rsplit('_').next()?.to_lowercase();
-        // The parser keeps the line ends of a string, and a report has only `\n`.
-        files.iter_mut().for_each(|(_, file)| *file = file.replace("\r\n", "\n"));
-        let labs = files.iter().map(|(lab, file)| Some((lab.as_str(), parse(file)?)));
-        let labs: Vec<(&str, DeValue<'_>)> = labs.collect::<Option<_>>()?;
+        let labs = files.iter().map(|(lab, file)| Some((lab.as_str(), parse(file).ok()?)));
+        let labs: Vec<(&str, Value<'_>)> = labs.collect::<Option<_>>()?;
         let (_, own_file) = labs.iter().find(|(lab, _)| *lab == own)?;
         let mut steps = Vec::new();
         for (lab, file) in &labs {
@@ -81,28 +79,27 @@ impl GuideStep {
         };
         // Lab L0 has the guide `lab-0.md`.
         let guide = lab.strip_prefix('l').filter(|rest| rest.parse::<u32>().is_ok()).unwrap_or(lab);
-        let english = step.get("en")?.get_ref();
+        let english = get(step, "en")?;
         let citation = format!("step {number} of docs/lab-{guide}.md: {}\n", text(english, "title")?);
         let goal = goal(text(english, "task")?);
         Some(GuideStep { citation, task: format!("  your task: {goal}\n{description}") })
     }
 }
 
-fn parse(file: &str) -> Option<DeValue<'_>> {
-    Some(DeValue::Table(DeTable::parse(file).ok()?.into_inner()))
+fn get<'a, 'f>(table: &'a Value<'f>, key: &str) -> Option<&'a Value<'f>> {
+    table.as_table()?.get(key)
 }
 
-fn text<'a>(table: &'a DeValue<'_>, key: &str) -> Option<&'a str> {
-    table.get(key)?.get_ref().as_str()
+fn text<'a>(table: &'a Value<'_>, key: &str) -> Option<&'a str> {
+    get(table, key)?.as_str()
 }
 
 /// The items of a table's array. A missing array has none.
-fn list<'a, 'f>(table: &'a DeValue<'f>, key: &str) -> impl Iterator<Item = &'a DeValue<'f>> + use<'a, 'f> {
-    let items = table.get(key).and_then(|array| array.get_ref().as_array());
-    items.map_or(&[][..], |items| items).iter().map(|item| item.get_ref())
+fn list<'a, 'f>(table: &'a Value<'f>, key: &str) -> impl Iterator<Item = &'a Value<'f>> + use<'a, 'f> {
+    get(table, key).and_then(Value::as_array).map_or(&[][..], Vec::as_slice).iter()
 }
 
-fn lists(table: &DeValue<'_>, key: &str, wanted: &str) -> bool {
+fn lists(table: &Value<'_>, key: &str, wanted: &str) -> bool {
     list(table, key).any(|item| item.as_str() == Some(wanted))
 }
 
@@ -196,7 +193,7 @@ mod tests {
         for path in paths {
             let file = fs::read_to_string(&path).unwrap();
             let file = parse(&file).unwrap();
-            let steps = list(&file, "step").map(|step| step.get("en").unwrap().get_ref());
+            let steps = list(&file, "step").map(|step| get(step, "en").unwrap());
             let goals = Vec::from_iter(steps.map(|english| goal(text(english, "task").unwrap())));
             let is_sentence = |goal: &String| goal.ends_with('.') && !goal.contains('\n');
             assert!(!goals.is_empty() && goals.iter().all(is_sentence), "{path:?}: {goals:?}");
