@@ -7,7 +7,9 @@ With COMMIT, the first way is that release from its sources. LAB_CONTAINER names
 
 import argparse
 import os
+import re
 import shlex
+import sys
 import tempfile
 from pathlib import Path
 
@@ -72,9 +74,10 @@ def in_image(image: str, place: Path) -> list[Timed]:
     return steps
 
 
-def failed_tests(steps: list[Timed]) -> list[str]:
-    """The tests of lab 2A that have failed in the last step."""
-    return sorted(line.split()[1] for line in steps[-1].stdout.splitlines() if line.lstrip().startswith("FAILED "))
+def result(steps: list[Timed]) -> tuple[str, ...]:
+    """The numbers of all, passed and failed tests of lab 2A. Exits if the last step has printed none."""
+    row = re.search(r"(?m)^2A +(\d+) +(\d+) +(\d+) ", steps[-1].stdout)
+    return row.groups() if row else sys.exit(f"Lab 2A has no result:\n{steps[-1].stdout}")
 
 
 def run(comparison: Comparison) -> None:
@@ -91,9 +94,11 @@ def run(comparison: Comparison) -> None:
     for clone in (*earlier, head):
         shown(clone.commit[:8], "cargo test 2B", timed(clone.tree, "cargo", "test", "2B"))
     ways["in the image"] = in_image(comparison.options.image or make_image(head, scratch / "package"), scratch)
-    if not failed_tests(ways["in the image"]) == failed_tests(ways["from the sources"]) != []:
-        raise SystemExit(f"The image gives another result:\n{ways['in the image'][-1].stdout}")
-    sums = {way: (sum(s.seconds for s in steps), sum(s.cpu_s for s in steps)) for way, steps in ways.items()}
+    if result(ways["in the image"]) != result(ways["from the sources"]):
+        sys.exit(f"The image gives another result:\n{ways['in the image'][-1].stdout}")
+    sums = {
+        way: (sum(step.seconds for step in steps), sum(step.cpu_s for step in steps)) for way, steps in ways.items()
+    }
     first_seconds, first_cpu_s = next(iter(sums.values()))
     for way, (seconds, cpu_s) in sums.items():
         print_compact(
