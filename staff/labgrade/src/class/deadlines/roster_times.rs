@@ -280,7 +280,8 @@ mod tests {
                 &roster_with(&[&rows[0], &rows[1]], |options| options.extensions = Some(title.into()))
                     .unwrap();
             for (due, end) in [AUTUMN, spring].into_iter().zip(ends) {
-                let reader = Reader { roster, deadline: Some(&deadline_in(BERLIN, due)), graded: [0].into() };
+                let deadline = deadline_in(BERLIN, due);
+                let reader = Reader { roster, deadline: Some(&deadline), graded: [0].into() };
                 assert_eq!(
                     shown(reader.extensions().map(latest_of)).unwrap(),
                     format!("0: {end}:00"),
