@@ -270,3 +270,21 @@ fn missing_starter_files_are_an_error() {
     course.files.retain(|name, _| !name.starts_with("staff/handout/kvraft"));
     assert_eq!(starter(&course, None), Err(StarterError::Missing("kvraft/src/lib.rs")));
 }
+
+/// The workflow `release` builds the command below its clone.
+#[test]
+fn the_command_is_prebuilt_below_a_workspace() {
+    let place = tempfile::tempdir().unwrap();
+    for (name, text) in [
+        ("Cargo.toml", "[workspace]"),
+        ("a b/crate/Cargo.toml", "package = { name = 'raft-labs', edition = '2024' }\n[workspace]"),
+        ("a b/crate/src/main.rs", "fn main() {}"),
+        ("a b/crate/LICENSE-MIT", ""),
+    ] {
+        lab::stand_in::put(place.path(), name, text);
+    }
+    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../publish/dist");
+    let done = Command::new(script).arg("a b").current_dir(&place).output().unwrap();
+    assert!(done.status.success(), "{}", String::from_utf8_lossy(&done.stderr));
+    assert!(String::from_utf8_lossy(&done.stdout).ends_with(".tgz.sha256\n"));
+}
