@@ -86,10 +86,13 @@ site: mdbook ## the guides as a website, in target/site, with failures to step t
 package: ## DIR=../raft-labs: a tree for students with the sources of `cargo lab` in it; DIST=../dist REPOSITORY=URL: also its crate, and the prebuilt command
 	@[ -n "$(DIR)" ] && [ ! -e "$(DIR)" ] || { echo 'usage: make package DIR=../raft-labs, which is not there yet' >&2; exit 2; }
 ifdef DIST
+	@[ ! -e "$(DIST)" ] && [ "$(DIST)" != "$(DIR)" ] || { echo 'make package: DIST must be a second directory that is not there yet' >&2; exit 2; }
 	@$(call STAFF,-q) handout --as-crate --out "$(DIST)/crate" $(if $(REPOSITORY),--repository "$(REPOSITORY)")
-	@CARGO="$(CARGO)" staff/publish/dist "$(DIST)"
 endif
 	@$(call STAFF,-q) handout --with-command --out "$(DIR)"
+ifdef DIST
+	@CARGO="$(CARGO)" staff/publish/dist "$(DIST)" || { echo "To try again: staff/publish/dist \"$(DIST)\"" >&2; exit 1; }
+endif
 
 starter: ## DIR=../my-raft: a tree for a student to work in, without the solution
 	@[ -n "$(DIR)" ] || { echo 'usage: make starter DIR=../my-raft' >&2; exit 2; }
