@@ -23,14 +23,18 @@ jobs:
       - name: Check that these files may replace the published ones
         id: names
         run: |
-          release=$(cat VERSION)
+          fail() { echo "::error::$1"; exit 1; }
+          release=$(cat VERSION) to=${PUBLISH_TO,,} own=${GITHUB_REPOSITORY,,}
           if [ -e course.toml ]; then
-            [ "$PUBLISH_TO" != "$GITHUB_REPOSITORY" ] ||
-              { echo '::error::Set the variable PUBLISH_TO to the repository of your package'; exit 1; }
+            # The workflow's own token pushes the image, which it may do only for the same owner.
+            [[ $to != "$own" && $to =~ ^"${own%/*}"/[a-z0-9._-]+$ ]] ||
+              fail "Set the variable PUBLISH_TO to the repository of your package, as ${own%/*}/NAME"
+          elif [ "$to" != "$own" ]; then
+            fail "$GITHUB_REF has no course.toml, so this would publish all labs. Push yours, and run this on its branch"
           elif [ "$GITHUB_REF" != "refs/tags/$release" ]; then
-            echo "::error::VERSION says $release, so run this workflow on that tag"; exit 1
+            fail "VERSION says $release, so run this workflow on that tag"
           fi
-          printf 'release=%s\nimage=ghcr.io/%s:%s\n' "$release" "${PUBLISH_TO,,}" "$release" >> "$GITHUB_OUTPUT"
+          printf 'release=%s\nimage=ghcr.io/%s:%s\n' "$release" "$to" "$release" >> "$GITHUB_OUTPUT"
       - run: rustup update stable && rustup default stable
       - run: make package DIR="$RUNNER_TEMP/package" DIST="$RUNNER_TEMP/dist" REPOSITORY="$GITHUB_SERVER_URL/$PUBLISH_TO"
       # An artifact would lose hidden files and modes.
@@ -38,6 +42,7 @@ jobs:
       - uses: actions/upload-artifact@v7
         with:
           name: sources
+          overwrite: true
           path: |
             sources.tgz
             *.crate
@@ -67,6 +72,7 @@ jobs:
       - uses: actions/upload-artifact@v7
         with:
           name: command-${{ matrix.os }}
+          overwrite: true
           path: archives
   image:
     needs: package
