@@ -114,10 +114,12 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
         write(&unfinished)?;
         return attempts.repeat_last(&why, &args.out).map(|()| ExitCode::from(INCOMPLETE));
     }
-    let on_host =
-        |results: &Results| rules.as_ref().map_or_else(|| results.clone(), |rules| rules.apply(results));
-    let write = |results: &Results| write(&on_host(results));
-    let results = on_host(&grade_and_print(&mut session, submission, args.print_secrets, &write)?);
+    let write = |results: &Results| match &rules {
+        Some(rules) => write(&rules.shown(rules.apply(results))),
+        None => write(results),
+    };
+    let results = grade_and_print(&mut session, submission, args.print_secrets, &write)?;
+    let results = rules.map(|rules| rules.apply(&results)).unwrap_or(results);
     println!("{}", StudentView::of(&results).summary());
     if args.print_secrets {
         print_secrets(&results);

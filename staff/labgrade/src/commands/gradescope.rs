@@ -7,7 +7,7 @@ use chrono::{DateTime, FixedOffset};
 use crate::class::deadlines::late::Deadline;
 use crate::intake::gradescope::Metadata;
 use crate::intake::policy::Policy;
-use crate::runs::results::{GradebookTerms, Results};
+use crate::runs::results::{GradebookTerms, Results, State};
 
 pub(super) struct Rules {
     handed_in: DateTime<FixedOffset>,
@@ -20,7 +20,7 @@ pub(super) struct Rules {
 }
 
 impl Rules {
-    /// The rules for the attempt after `judged` ones. Returns an error if the policy's deadline is wrong.
+    /// The rules for the attempt after `judged` ones. Returns an error if a due date that counts is wrong.
     pub(super) fn of(policy: &Policy, metadata: &Metadata, judged: u32) -> io::Result<Rules> {
         let settings = policy.gradescope.unwrap_or_default();
         let mut rules = Rules {
@@ -33,7 +33,7 @@ impl Rules {
         let deadline = if settings.deduct_late { Deadline::of(policy)? } else { None };
         let Some(deadline) = deadline else { return Ok(rules) };
         // As in a roster, the student's own date is an extension, and never shortens the time.
-        let own = deadline.extended(metadata.due());
+        let own = deadline.extended(metadata.due()?);
         if own != deadline {
             let (own, due) = (own.due(), deadline.due());
             rules.staff_notes.push(format!("Gradescope's due date {own} counts, and not the policy's {due}"));
@@ -66,9 +66,20 @@ impl Rules {
         }
         results.notes.extend(self.attempts_max.map(|max| match results.state.is_final() {
             true => format!("This is attempt {} of {max}.", self.attempt),
-            false => format!("This does not count as one of your {max} attempts."),
+            false => format!("This attempt does not count towards the limit of {max}."),
         }));
         results
+    }
+
+    /// The part of the results that goes into the files. An attempt that does not count towards a limit shows no
+    /// test. Otherwise code that is slow on purpose would get verdicts on the secret seeds without limit.
+    pub(super) fn shown(&self, results: Results) -> Results {
+        if self.attempts_max.is_none() || results.state.is_final() {
+            return results;
+        }
+        let Results { assignment, submission, release, state, notes, staff_notes, .. } = results;
+        let state = if state == State::Incomplete { State::Unfinished } else { state };
+        Results { release, state, notes, staff_notes, ..Results::unfinished(&assignment, &submission) }
     }
 }
 
@@ -78,7 +89,6 @@ mod tests {
 
     use super::*;
     use crate::record::sum::Sum;
-    use crate::runs::results::State;
     use crate::runs::results::tests::example;
 
     const DEADLINE: &str =
@@ -130,11 +140,23 @@ mod tests {
     }
 
     #[test]
+    fn an_attempt_that_does_not_count_shows_no_test() {
+        let shows_tests = |settings, state| {
+            !rules(settings, "01T12:00:00", &[], 0).shown(Results { state, ..example() }).tests.is_empty()
+        };
+        let limit = "[gradescope]\nattempts_max = 3";
+        assert!(shows_tests(limit, State::Graded));
+        for state in [State::Unfinished, State::Incomplete, State::Unread("damaged".into())] {
+            assert!(!shows_tests(limit, state.clone()) && shows_tests("", state));
+        }
+    }
+
+    #[test]
     fn the_attempt_after_the_last_is_refused() {
         let after = |judged| rules("[gradescope]\nattempts_max = 3", "09T12:00:00", &[], judged);
         assert_eq!(after(2).refusal(), None);
         assert_eq!(graded(&after(2)).notes.last().unwrap(), "This is attempt 3 of 3.");
-        assert!(after(2).apply(&example()).notes.last().unwrap().starts_with("This does not count"));
+        assert!(after(2).apply(&example()).notes.last().unwrap().starts_with("This attempt does not count"));
         assert!(after(3).refusal().unwrap().contains("you have used 3 of 3 attempts"));
     }
 }

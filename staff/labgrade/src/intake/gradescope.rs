@@ -14,23 +14,13 @@ use crate::support::text::naming;
 #[derive(Deserialize)]
 pub(crate) struct Metadata {
     created_at: Time,
+    /// Only [`Metadata::due`] reads this and `users`, so that a fault in them does not lose the earlier score.
     #[serde(default)]
-    assignment: Option<Dates>,
-    /// Several for a group.
+    assignment: Value,
+    /// Several for a group. Each has an `assignment` with the dates of the student's extension.
     #[serde(default)]
-    users: Vec<User>,
+    users: Value,
     previous_submissions: Vec<EarlierSubmission>,
-}
-
-#[derive(Deserialize)]
-struct User {
-    /// The dates with this student's extension.
-    assignment: Option<Dates>,
-}
-
-#[derive(Deserialize)]
-struct Dates {
-    due_date: Option<Time>,
 }
 
 #[derive(Deserialize)]
@@ -80,10 +70,14 @@ impl Metadata {
         self.created_at.in_seconds()
     }
 
-    /// The latest due date of the assignment and of the students who have handed in.
-    pub(crate) fn due(&self) -> Option<DateTime<FixedOffset>> {
-        let own = self.users.iter().flat_map(|user| &user.assignment);
-        own.chain(&self.assignment).filter_map(|dates| dates.due_date).max().map(Time::in_seconds)
+    /// The latest due date of the assignment and of the students who have handed in. Returns an error if one is
+    /// not a time.
+    pub(crate) fn due(&self) -> io::Result<Option<DateTime<FixedOffset>>> {
+        let own = self.users.as_array().into_iter().flatten().map(|user| &user["assignment"]);
+        let dues = own.chain([&self.assignment]).map(|dates| Option::<Time>::deserialize(&dates["due_date"]));
+        let dues: Result<Vec<_>, _> = dues.collect();
+        let dues = dues.map_err(|error| io::Error::other(format!("Gradescope's due_date: {error}")))?;
+        Ok(dues.into_iter().flatten().max().map(Time::in_seconds))
     }
 
     /// The submissions before this one, oldest first. The order of the list is not documented, and neither is whether

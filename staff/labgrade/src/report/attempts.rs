@@ -17,6 +17,7 @@ use crate::runs::results::Results;
 const FILE: &str = "results.json";
 /// The beginning of a result that repeats an earlier one, because this attempt has no verdict.
 const KEPT: &str = "This attempt could not be judged, so your earlier score stays.";
+const WITHOUT_RESULTS: &str = "Its results are in your submission history.";
 
 #[derive(Serialize, Deserialize)]
 struct Ledger {
@@ -70,7 +71,10 @@ impl Attempts {
             }
         } else if let Some(score) = submission.score().filter(|score| self.is_new_grade(*score)) {
             self.judged += 1;
-            self.last = Some(LastJudged { summary: own, results: json!({ "score": score }) });
+            // Gradescope shows the score unless a test is hidden, and the score may include hidden tests.
+            let tests = json!([{ "name": "The tests of that attempt", "visibility": "after_published" }]);
+            let summary = Summary { output: WITHOUT_RESULTS.to_owned(), ..own };
+            self.last = Some(LastJudged { summary, results: json!({ "score": score, "tests": tests }) });
         }
     }
 
@@ -212,5 +216,20 @@ mod tests {
             (after(&earlier).judged, &attempt(State::Incomplete, &earlier)["score"]),
             (2, &json!(5.0))
         );
+        assert_eq!(attempt(State::Incomplete, &earlier)["tests"][0]["visibility"], "after_published");
+    }
+
+    #[test]
+    fn a_fault_in_the_due_dates_loses_no_score() {
+        let earlier = [entry(1, &json!({"score": 7.5}))];
+        for (due, is_readable) in [(Value::Null, true), (json!("soon"), false)] {
+            let metadata = json!({
+                "created_at": "2026-11-20T12:00:00-08:00", "previous_submissions": earlier,
+                "assignment": {"due_date": due}, "users": null,
+            });
+            let metadata = serde_json::from_value(metadata).unwrap();
+            assert!(Attempts::of(&metadata).has_score());
+            assert_eq!(metadata.due().is_ok(), is_readable);
+        }
     }
 }

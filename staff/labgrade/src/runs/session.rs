@@ -46,6 +46,8 @@ use crate::sandbox::secrets;
 use crate::support::progress::ProgressLine;
 use crate::support::tree::{Scratch, Tree, fingerprint};
 
+const NOT_GRADED: &str = "the submission was not graded";
+
 /// The builds of a submission.
 struct Builds {
     /// Each suite, with the positions of its tests.
@@ -449,7 +451,7 @@ impl Session {
                     NotAccepted::Refused(why) => (State::Refused(why), Status::Failed),
                     NotAccepted::Unread(why) => (State::Unread(why), Status::NotJudged),
                 };
-                results.tests.iter_mut().for_each(|test| test.leave(status, "the submission was not graded"));
+                results.tests.iter_mut().for_each(|test| test.leave(status, NOT_GRADED));
                 results.state = state;
             }
         }
@@ -497,6 +499,7 @@ impl Session {
         results: &mut Results,
         watch: &Watch<'_>,
     ) -> io::Result<()> {
+        let mut unread = results.clone();
         let Builds { suites, reasons } = self.build_all(handed_in, results, watch)?;
         results.build_cpu_s = suites.iter().map(|(suite, _)| suite.cpu.as_secs_f64()).sum();
         let mut evidence = Evidence::new(self, handed_in, &suites);
@@ -508,8 +511,12 @@ impl Session {
             tests.all(|test| test.status != Status::Passed)
         };
         if let Some(doubt) = doubts.iter().find(passes_nothing) {
-            results.state = State::Unread(doubt.why.clone());
-            results.notes.extend(reasons);
+            // A student can cause a doubt at will, and hosts count no attempt for it. So it earns no points and shows
+            // no verdicts, like other work that was not read.
+            unread.tests.iter_mut().for_each(|test| test.leave(Status::NotJudged, NOT_GRADED));
+            unread.notes.extend(reasons);
+            unread.staff_notes = std::mem::take(&mut results.staff_notes);
+            *results = Results { state: State::Unread(doubt.why.clone()), ..unread };
             return Ok(());
         }
         if suites.is_empty() && !not_judged {

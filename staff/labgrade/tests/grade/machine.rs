@@ -126,6 +126,13 @@ fn a_damaged_archive_beside_the_code_counts_only_if_no_test_passes() {
     assert_says(&run(place, 0, &grade), &["3 of 3 points"]);
     put(place, "amy/raft/src/lib.rs", "mod in_the_archive;");
     assert_says(&run(place, 3, &grade), &["You do not get a zero", "more.zip: ", "does not compile"]);
+
+    // Only the second crate passes no test. No format may then have a verdict or a point of the first.
+    put(place, "amy/raft/src/lib.rs", GOOD);
+    put(place, "amy/kvraft/src/lib.rs", "mod in_the_archive;");
+    run(place, 3, &[&grade[..3], &["--labs=2B,3A", "--out=out"]].concat());
+    let results = file(place, "out/grade.json");
+    assert!(results.contains("not_judged") && !results.contains(r#""status": "passed""#), "{results}");
 }
 
 /// Gradescope's metadata for a submission at this time.
@@ -151,6 +158,10 @@ fn gradescope_deducts_for_late_work_and_limits_attempts_if_the_policy_asks() {
     let first = file(place, "out/results.json");
     let late = ["\"score\": 2.75", "1 day late (due 2026-12-01 23:59:00, handed in 2026-12-02 09:00:00)"];
     assert_says(&first, &[&late[..], &["This is attempt 1 of 1."]].concat());
+
+    put(place, "cut.zip", "PK\x03\x04 cut off");
+    run(place, 3, &[&["grade", "--submission=cut.zip"], &grade[2..]].concat());
+    assert_says(&file(place, "out/results.json"), &["does not count towards the limit", "\"tests\": []"]);
 
     let earlier = format!(r#"{{"submission_time": "2026-12-02T01:00:00.5-08:00", "results": {first}}}"#);
     put(place, "metadata.json", &metadata("2026-12-05T01:00:00-08:00", &earlier));
