@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use proc_macro2::{TokenStream, TokenTree};
 use regex_lite::Regex;
 
 use crate::support::tree::Tree;
@@ -24,13 +25,38 @@ fn no_folder_imports_from_a_later_one_or_from_main() {
         };
         let module = stem.trim_end_matches("/mod").replace('/', "::");
         let own = position(&module).unwrap_or_else(|| panic!("{file} is in no folder that main.rs lists"));
-        for path in paths_in(&module, &String::from_utf8_lossy(text)) {
+        for path in paths_in(&module, &without_literals(&String::from_utf8_lossy(text))) {
             if position(&path).is_none_or(|other| other > own) {
                 wrong.push(format!("{file} uses crate::{path}"));
             }
         }
     }
     assert!(wrong.is_empty(), "a folder may only use itself and those above it in main.rs: {wrong:#?}");
+}
+
+/// Replaces each literal by spaces, because a path in a string imports nothing.
+fn without_literals(text: &str) -> String {
+    let mut code = text.to_owned();
+    let mut streams: Vec<TokenStream> = vec![text.parse().unwrap()];
+    while let Some(stream) = streams.pop() {
+        for token in stream {
+            match token {
+                TokenTree::Group(group) => streams.push(group.stream()),
+                TokenTree::Literal(literal) => {
+                    let range = literal.span().byte_range();
+                    code.replace_range(range.clone(), &" ".repeat(range.len()));
+                }
+                TokenTree::Ident(_) | TokenTree::Punct(_) => {}
+            }
+        }
+    }
+    code
+}
+
+#[test]
+fn a_path_counts_only_outside_of_strings() {
+    let text = "/// é crate::a\nuse crate::b;\nfn f() { g('\"', \"crate::c\", crate::d) }";
+    assert_eq!(paths_in("m", &without_literals(text)), ["b", "d"]);
 }
 
 /// The paths in the code of `module` that begin with `crate` or `super`, as seen from the root. A path ends at
