@@ -17,7 +17,7 @@ jobs:
     runs-on: ubuntu-latest
     outputs:
       release: ${{ steps.names.outputs.release }}
-      image: ${{ steps.names.outputs.image }}
+      image: ${{ steps.image.outputs.name }}
     steps:
       - uses: actions/checkout@v7
       - name: Check that these files may replace the published ones
@@ -34,9 +34,17 @@ jobs:
           elif [ "$GITHUB_REF" != "refs/tags/$release" ]; then
             fail "VERSION says $release, so run this workflow on that tag"
           fi
-          printf 'release=%s\nimage=ghcr.io/%s:%s\n' "$release" "$to" "$release" >> "$GITHUB_OUTPUT"
+          echo "release=$release" >> "$GITHUB_OUTPUT"
       - run: rustup update stable && rustup default stable
       - run: make package DIR="$RUNNER_TEMP/package" DIST="$RUNNER_TEMP/dist" REPOSITORY="$GITHUB_SERVER_URL/$PUBLISH_TO"
+      - name: Take the image's name from course.toml, if that has one
+        id: image
+        run: |
+          chosen=$RUNNER_TEMP/package/.devcontainer/image.txt owner=ghcr.io/${GITHUB_REPOSITORY_OWNER,,}
+          if [ -e "$chosen" ]; then name=$(cat "$chosen"); else name=ghcr.io/${PUBLISH_TO,,}:$(cat VERSION); fi
+          [[ $name == "$owner"/* && $name != *@* ]] ||
+            { echo "::error::This workflow cannot push $name: set image to $owner/NAME:TAG"; exit 1; }
+          echo "name=$name" >> "$GITHUB_OUTPUT"
       # An artifact would lose hidden files and modes.
       - run: tar -czf sources.tgz -C "$RUNNER_TEMP" package dist/crate && cp "$RUNNER_TEMP"/dist/*.crate .
       - uses: actions/upload-artifact@v7
