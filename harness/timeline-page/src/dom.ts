@@ -55,7 +55,7 @@ export function prepare(canvas: HTMLCanvasElement, width: number, height: number
   return g;
 }
 
-/** Whether a dialog or a popover has the keyboard. Inside `:is`, an older browser ignores the selector that it lacks. */
+/** Whether a dialog or a popover has the keyboard. Inside `:is`, an older browser ignores an unknown selector. */
 export function isCovered(): boolean {
   return document.querySelector(":is(dialog[open], :popover-open)") !== null;
 }

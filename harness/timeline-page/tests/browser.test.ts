@@ -86,7 +86,9 @@ describe("in a browser", { skip }, () => {
   test("keys step through a failure even if the browser refuses to change the address", async () => {
     const { page, complaints, close } = await open(votedTwice().text);
     await page.locator("[role=tab]").first().click();
-    await page.evaluate(() => { history.replaceState = () => { throw new DOMException("too often", "SecurityError"); }; });
+    await page.evaluate(() => {
+        history.replaceState = () => { throw new DOMException("too often", "SecurityError"); };
+    });
     await page.keyboard.press("End");
     const last = await page.textContent(".footer .count");
     await page.keyboard.press("Home");

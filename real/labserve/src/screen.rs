@@ -85,8 +85,8 @@ pub(crate) fn run(cluster: Cluster, directory: &Path, notes: Vec<String>) -> io:
     done
 }
 
-/// Ends this process, and thereby its servers, when its terminal has closed. crossterm reads keys from a closed terminal
-/// in an endless loop, so the main thread would never notice.
+/// Ends this process, and thereby its servers, when its terminal has closed. crossterm reads keys from a closed
+/// terminal in an endless loop, so the main thread would never notice.
 fn end_with_terminal() {
     while io::stdin().is_terminal() {
         thread::sleep(REFRESH);

@@ -40,7 +40,7 @@ pub(super) fn unread_file(found: &[SubmittedFile]) -> Option<String> {
     })
 }
 
-/// A file of the crate that is no text, or has lost all that the starter's had.
+/// A module that is not valid UTF-8, or that is empty although its starter file has code.
 fn damaged_module(package: Package, taken: &Files, starter: &Files) -> Option<String> {
     modules::named(taken, package.sources()).into_iter().find_map(|name| {
         if taken[&name][..] == *not_text(&name).as_bytes() {

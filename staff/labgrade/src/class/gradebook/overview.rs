@@ -241,7 +241,7 @@ impl Member {
         self.handed_in().map_or(String::new(), |time| time.naive_local().to_string())
     }
 
-    /// Whether it has points, final or so far. The others' cells stay empty, because a 0 looks like a grade.
+    /// Whether it has final or provisional points. The others' cells stay empty, because a 0 looks like a grade.
     fn has_points(&self) -> bool {
         self.is_judged() || self.state() == "incomplete"
     }

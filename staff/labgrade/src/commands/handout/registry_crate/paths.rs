@@ -36,7 +36,8 @@ mod tests {
 
     #[test]
     fn only_the_beginnings_of_paths_change() {
-        let source = "/// 多数派 crate::a\nuse crate::{a, b};\npub(crate) fn f(codec: codec::T) { m!(\"codec::T\", crate::c) }";
+        let source = "/// 多数派 crate::a\nuse crate::{a, b};\n\
+                      pub(crate) fn f(codec: codec::T) { m!(\"codec::T\", crate::c) }";
         let in_library = "/// 多数派 crate::a\nuse crate::record::{a, b};\n\
                           pub(crate) fn f(codec: crate::codec::T) { m!(\"codec::T\", crate::record::c) }";
         let modules = ["codec", "record"];
