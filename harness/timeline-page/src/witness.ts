@@ -120,8 +120,15 @@ export function witnessOfFailure(run: Run, { moment, evidence, core }: NonNullab
   return { since: beforeInstant(run, step), step, server: showsOn(run, drawn), goesWrong: false, messages: drawn, isOnlyListed };
 }
 
+/** Whether the first wrong action is among the first events, which the log of a long run leaves out. */
+export function lacksAction({ diagnosis, log }: Run): boolean {
+  const { wrong_step, event = Infinity } = diagnosis?.line ?? {};
+  return wrong_step === true && event < log.head.left_out;
+}
+
 /** What the headline is about: the first wrong action, or else the failure. */
 export function witnessOf(run: Run): Witness | undefined {
+  if (lacksAction(run)) return { since: 0, step: 0, server: undefined, goesWrong: false, messages: [], isOnlyListed: false };
   if (run.diagnosis?.line.wrong_step) return ofAction(run, run.diagnosis);
   return run.failure && witnessOfFailure(run, run.failure);
 }

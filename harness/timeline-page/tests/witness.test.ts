@@ -232,3 +232,15 @@ test("each lesson of Raft marks the server that breaks its rule, also if that is
   const names = readdirSync(sources).filter(isOfRaft).map(file => file.replace(".toml", ""));
   assert.deepEqual(Object.fromEntries(names.map(name => [name, breaker(name)])), RULE_BREAKERS);
 });
+
+// Regression test: such an action got the time of the log's first event, and its server was marked there.
+test("a wrong action that the log has left out gets no time and no mark", () => {
+  const opening = (event: number) => {
+    const script = new Script(3, { left_out: 2 }).wait(5_000_000);
+    script.line("diagnosis", { text: "first wrong action: server 1 erred", wrong_step: true, server: 1, event });
+    const run = runOf(script.also("failure", { text: "no agreement" }).end(false).text);
+    return [framesOf(run)[0]!.label.startsWith("<"), ofFailure(run).marked?.server, ofTimeline(run).marked?.server];
+  };
+  assert.deepEqual(opening(1), [true, undefined, undefined]);
+  assert.deepEqual(opening(2), [false, 1, 1]);
+});

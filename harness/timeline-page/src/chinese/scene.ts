@@ -6,6 +6,7 @@ export const SCENE: Record<string, string> = {
   "Cut the link between servers {} and {}": "切断服务器 {} 和 {} 之间的链路",
   "✖ goes wrong": "✖ 在此出错",
   "✖ the bug shows here": "✖ 错误在此显现",
+  "The run is long, so this page begins after that action.": "这次运行很长，本页从该动作之后开始。",
   "cut off": "已断开",
   "side {}": "分区 {}",
   "reply": "回复",

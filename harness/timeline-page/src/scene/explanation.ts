@@ -3,6 +3,7 @@ import { type Child, h, withCode } from "../dom.ts";
 import { isChinese, tr } from "../language.ts";
 import type { Advice } from "../log.ts";
 import type { Run } from "../model.ts";
+import { lacksAction } from "../witness.ts";
 
 /** A relative address of a page. Nothing else becomes a link, because the code under test may have written the log. */
 const RELATIVE_PAGE = /^(\.\.\/)*[\w~-][\w.~/-]*\.(md|html(\?lesson=[\w-]+)?)$/;
@@ -46,6 +47,7 @@ export function brokenRule(run: Run, hasFiles: boolean): Child[] {
   const sentences = [firstSentence(finding(run) ?? "")[1], stuck ?? ""].filter(text => text !== "");
   return [
     ...sentences.flatMap(text => withCode(capitalized(text).replace(/\.?$/, ". "))),
+    lacksAction(run) && `${tr`The run is long, so this page begins after that action.`} `,
     says !== undefined && h("span", {}, ...withCode(`${tr`The rule: ${isChinese && says_zh || says.replace(/\.?$/, ".")}`} `)),
     hasFiles && linkTo(lesson, tr`Why this rule exists`),
   ];

@@ -6,7 +6,9 @@ import type { Party, Reading, ReportRow } from "../log.ts";
 import type { Message, Run } from "../model.ts";
 import { ownEffects } from "../moment.ts";
 import { labOf } from "../service/lab.ts";
-import { INSTANT, type Witness, beforeInstant, matters, receivedBy, sentBy, stepsOf, witnessOf, witnessOfFailure } from "../witness.ts";
+import {
+  INSTANT, type Witness, beforeInstant, lacksAction, matters, receivedBy, sentBy, stepsOf, witnessOf, witnessOfFailure,
+} from "../witness.ts";
 import { between, content, roughSeconds, stepSentence } from "../words.ts";
 import { firstSentence } from "./explanation.ts";
 
@@ -167,7 +169,9 @@ export function framesOfEvents(run: Run): Frame[] {
   if (failure.core.length > 0) end.label = roughSeconds(failure.line.t);
   if (diagnosis?.line.wrong_step && diagnosis.line.text !== undefined) {
     const [action] = firstSentence(diagnosis.line.sentence ?? diagnosis.line.text);
-    frames.push(faultFrame(run, witnessOf(run)!, action));
+    const frame = faultFrame(run, witnessOf(run)!, action);
+    if (lacksAction(run)) frames.unshift({ ...frame, label: `< ${frame.label}` });
+    else frames.push(frame);
     Object.assign(end, { kind: "plain", hasHeadline: false, messages: [], subject: undefined, faulty: undefined });
   }
   const sorted = [...frames, end].sort((a, b) => a.step - b.step);
