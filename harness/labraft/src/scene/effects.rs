@@ -90,9 +90,27 @@ fn wins(beat: &Beat) -> Vec<Bilingual> {
             "先后选出了 {count} 任领导者"
         )];
     }
-    let win =
-        |(term, server)| both!("server {server} wins term {term}", "服务器 {server} 赢得任期 {term} 的选举");
+    let win = |(term, server)| {
+        if only_claims_to_lead(beat, server, term) {
+            both!(
+                "server {server} says that it leads term {term}",
+                "服务器 {server} 自称是任期 {term} 的领导者"
+            )
+        } else {
+            both!("server {server} wins term {term}", "服务器 {server} 赢得任期 {term} 的选举")
+        }
+    };
     winners.into_iter().map(win).collect()
+}
+
+/// Whether neither a message nor a variable confirms the answer of `state`, which may itself be the bug.
+fn only_claims_to_lead(beat: &Beat, server: usize, term: u64) -> bool {
+    let after = &beat.after[server];
+    let is_of_leader = |sent: &Message| {
+        (sent.from, sent.term) == (server, term) && matches!(sent.kind, Kind::Append | Kind::Snapshot)
+    };
+    let has_role = after.own.as_ref().is_some_and(|own| own.values.role == Some(Role::Leader));
+    after.is_leader && after.term == term && !has_role && !beat.sent.iter().any(is_of_leader)
 }
 
 /// One server in one move.

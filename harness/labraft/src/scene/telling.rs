@@ -353,6 +353,20 @@ mod tests {
         assert_eq!(effects(5), [""; 0]);
     }
 
+    /// Regression test: a candidate whose `state` was wrong was said to win.
+    #[test]
+    fn the_answer_of_state_alone_is_no_victory() {
+        let effects = |sent: Kind| {
+            let mut moves = Moves::new();
+            moves.add("timeout 1", None, &[&message(1, sent, 1, 2, &[])], |views| views[1].is_leader = true);
+            let beat = &mut moves.beats[0];
+            beat.observed.leaders.insert((1, 1));
+            Vec::from_iter(effects::of_move(beat, Some(1)).into_iter().map(|effect| effect.english))
+        };
+        assert_eq!(effects(Kind::Vote), ["server 1 says that it leads term 1"]);
+        assert_eq!(effects(Kind::Append), ["server 1 wins term 1"]);
+    }
+
     #[test]
     fn the_move_that_goes_wrong_has_its_own_line() {
         let mut moves = Moves::new();
