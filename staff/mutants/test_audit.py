@@ -46,6 +46,7 @@ LOG = [
     line("deliver", 140, 8, id=7),
     line("apply", 140, 9, server=0, index=1, command="`a`"),
     variables(140, 10, 0, commit_index=1, last_applied=1),
+    line("apply", 145, 10, server=0, index=2, command=f"`{'b' * 20}...` (99 bytes)"),
     line("op", 150, 10, id=10, client="clerk 0", op="put", key="k", value="x"),
     line("op-end", 160, 11, id=10, value="Maybe at version 1"),
     line("op", 170, 11, id=11, client="clerk 0", op="put", key="j", value="y"),
@@ -76,6 +77,10 @@ PAIRS = [
     ("server 1 has entry 1 of term 1", "server 2 has entry 1 of term 1"),
     ("server 0 has committed index 1", "server 1 has committed index 1"),
     ("    0.140 s  server 0 applies `a` at index 1", "    0.130 s  server 0 applies `a` at index 1"),
+    (
+        f"server 0 applied `{'b' * 24}...` (99 bytes) at index 2",
+        f"server 0 applied `{'c' * 24}...` (99 bytes) at index 2",
+    ),
     ("clerk A's put(k, x) returned Maybe", "clerk A's put(k, x) returned Ok"),
     ("    0.150 s  clerk A's put(k, x) begins", "    0.150 s  clerk B's put(k, x) begins"),
     ("clerk B's get(j) lacks clerk A's put(j, y)", "clerk B's get(j) lacks clerk A's put(j, z)"),
@@ -170,6 +175,11 @@ class Audit(unittest.TestCase):
         for text in NO_CLAIMS:
             with self.subTest(text):
                 self.assertEqual(verdicts(text), set())
+
+    def test_an_answer_of_state_is_open_only_while_a_message_is_on_its_way_to_the_server(self) -> None:
+        table = TABLE.replace("messages", "messages; other roles and terms from `state`")
+        self.assertIn(False, verdicts(table.format("0       leader  2  ~-  ~0 ~-")))
+        self.assertEqual(verdicts(table.format("1       leader  2  ~-  ~0 ~-")), {None})
 
     def test_a_picture_may_show_a_wrong_role_only_as_inferred(self) -> None:
         self.assertEqual(verdicts(tab=tab("follower", is_inferred=False)), {True})

@@ -68,12 +68,17 @@ def ran_at_witness(run: Run, place: Line) -> bool | None:
     return Span.around(dated[1]).last + REACTION_MAX >= witness.first
 
 
+def is_cause(mutant: Mutant, file: str, line: int, deed: str) -> bool | None:
+    """A thread that waits for good has a partner, and the mutant may have changed either of them."""
+    return mutant.has_fault_at(file, line) or (None if re.search(r"is where thread \S+ stopped", deed) else False)
+
+
 def causes(passages: list[Passage], mutant: Mutant) -> Iterator[Statement]:
     """The first location below a heading that calls it the cause, and each one that follows `caused at`."""
     for above, passage in pairwise(passages):
         location = LOCATION.match(passage.text)
         if location and (CAUSE_HEADING.match(above.text) or "caused at" in passage.text):
-            is_true = mutant.has_fault_at(location[1], int(location[2]))
+            is_true = is_cause(mutant, location[1], int(location[2]), passage.text)
             yield Statement("cause", location[0].strip(), is_true, f"{above.text[:150]} / {passage.text.strip()}")
 
 
@@ -82,9 +87,8 @@ def marks(run: Run, mutant: Mutant) -> Iterator[Statement]:
     places, headline = run.failure.get("places"), run.diagnosis.get("sentence") or run.failure.get("text", "")
     if places and run.failure["clear"]:
         file, line = places[0]["at"].split(":")[:2]
-        yield Statement(
-            "cause", f"{file}:{line} `{places[0]['function']}`", mutant.has_fault_at(file, int(line)), headline
-        )
+        is_true = is_cause(mutant, file, int(line), places[0]["did"])
+        yield Statement("cause", f"{file}:{line} `{places[0]['function']}`", is_true, headline)
     for place in places or []:
         if place.get("showed"):
             yield Statement("time", f"the bug showed at {place['at']}", ran_at_witness(run, place), headline)

@@ -70,8 +70,10 @@ def wins(clause: Clause) -> bool | None:
 
 @CLAIMS.add("role", r"^<S> steps down$")
 @of_change
-def steps_down(_: Clause, before: State, after: State) -> bool:
-    has_ended = after.role != "leader" or after.current_term != before.current_term
+def steps_down(clause: Clause, before: State, after: State) -> bool:
+    """The variables of a stalled server are read only after a later move, but `state` may have answered."""
+    says_so = clause.run.select("says", clause.now, server=clause.server, is_leader=False)
+    has_ended = after.role != "leader" or after.current_term != before.current_term or bool(says_so)
     return before.role in ("leader", None) and has_ended
 
 

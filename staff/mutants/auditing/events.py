@@ -1,5 +1,7 @@
 """Claims about what a server has applied or returned, and about the times of its actions."""
 
+import re
+
 from .claims import Claims, Clause, negated
 from .truth import Span
 
@@ -13,8 +15,10 @@ CLAIMS = Claims()
 )
 def applies(clause: Clause) -> bool | None:
     span = clause.tense
-    command = {"command": clause.text("command")} if clause.text("command") else {}
-    return clause.found(span, clause.run.select("apply", span, server=clause.server, index=clause["index"], **command))
+    lines = clause.run.select("apply", span, server=clause.server, index=clause["index"])
+    # The log keeps less of a long command than a failure shows.
+    shown = re.sub(r"^(`.{20}).*(?=\.\.\.` \()", r"\1", clause.text("command"))
+    return clause.found(span, (line for line in lines if shown in ("", line["command"])))
 
 
 def last_applied(clause: Clause, before: int, server: int) -> int:

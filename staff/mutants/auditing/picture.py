@@ -8,7 +8,7 @@ from pathlib import Path
 from . import calls
 from .claims import Statement
 from .passages import Runs
-from .truth import ROUNDING, Line, Run, Span, State, frozen
+from .truth import FOREVER, ROUNDING, Line, Run, Span, State, frozen
 
 # The topic of each value in the picture, and its variable.
 VALUES = {
@@ -36,8 +36,12 @@ def of_headline(tab: Line, run: Run) -> Iterator[tuple[str, str, bool | None]]:
     headline = tab["headline"]
     own = (run.failure.get("text", ""), run.diagnosis.get("text", ""))
     yield "mark", "the headline is that of this tab's run", any(headline[1:60].rstrip(".") in text for text in own)
-    if dated := re.match(r"At (\d+\.\d+) s, ", headline):
-        yield "time", f"the picture is that of {tab['t']} µs", Span.around(dated[1]).has(tab)
+    if run.diagnosis.get("wrong_step") and run.diagnosis.get("event", FOREVER) < run.head["left_out"]:
+        yield "mark", "an action that the log has left out has no mark", not tab["marked"]
+        return
+    if re.match(r"At \d+\.\d+ s, ", headline):
+        moments = map(Span.around, re.findall(r"[Aa]t (\d+\.\d+) s", headline))
+        yield "time", f"the picture is that of {tab['t']} µs", any(moment.has(tab) for moment in moments)
     if not (subject := SUBJECT.match(headline)):
         return
     if tab["marked"] and tab["marked"]["label"] == "goes wrong":
@@ -61,9 +65,10 @@ def of_servers(tab: Line, run: Run) -> Iterator[tuple[str, str, bool | None]]:
 
 
 def is_answer_of_state(run: Run, tab: Line, shown: Line, name: str) -> bool:
-    """Without variables, the picture has the term that `state` has just returned, even if that is the bug."""
-    said = run.select("says", Span(tab["t"] - ROUNDING, tab["t"]), server=shown["server"], term=shown["term"]["value"])
-    return name == "term" and bool(said)
+    """Without variables, the picture has the term and role that `state` has just returned, even if that is the bug."""
+    answers = {"term": {"term": shown["term"]["value"]}, "role": {"is_leader": shown["role"]["value"] == "leader"}}
+    span = Span(tab["t"] - ROUNDING, tab["t"])
+    return name in answers and bool(run.select("says", span, server=shown["server"], **answers[name]))
 
 
 def has_value(states: list[State] | None, variable: str, value: object) -> bool | None:
