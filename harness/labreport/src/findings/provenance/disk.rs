@@ -47,7 +47,12 @@ pub(super) fn erased_snapshot(finding: &Finding, case: &Case<'_>) -> Option<Find
     if start.is_some_and(|start| matches!(start.what, EventKind::Start { snapshot_bytes: 0, .. })) {
         return None; // The crash has undone the earlier save.
     }
-    let last_event = Event { at: save.at, ..case.events.get(save.before.checked_sub(1)?)?.clone() };
+    // A save is no event. The page shows the one that is nearest in time, which may also be the next one.
+    let neighbours = (save.before.checked_sub(1)?..=save.before).filter(|number| number + 1 < finding.event);
+    let nearest = neighbours
+        .filter_map(|number| case.events.get(number))
+        .min_by_key(|event| event.at.abs_diff(save.at))?;
+    let last_event = Event { at: save.at, ..nearest.clone() };
     let action = "replaced the snapshot on its disk by an empty one";
     let paper = "section 7: a server may delete a snapshot only when it has written a newer one";
     let erased = finding.caused_by(server, &last_event, Origin::Save(save.place), action, paper);
