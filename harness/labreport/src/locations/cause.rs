@@ -22,7 +22,8 @@ const PLAIN_TYPES: [&str; 5] = ["usize", "bool", "Instant", "Sender", "Arc"];
 /// Whether the function of a finding's first line has made the whole decision.
 pub(super) fn decides(line: Line, finding: &Finding, execution: &Execution<'_>) -> bool {
     if finding.life.is_some() {
-        return true; // The finders of a service judge the inputs of each stage themselves.
+        // The finders of a service judge the inputs of each stage themselves.
+        return is_known_line(line, execution.sources());
     }
     let handlers = match finding.origin {
         Origin::Write(position, ..) => execution.handlers(&execution.events.inspection().steps[position]),
@@ -48,11 +49,15 @@ fn may_be_deeper(line: Line, origin: &Origin, path: &[Line], sources: &Sources) 
     later.any(|function| function != own && !is_called(function) && !only_reads(function, sources))
 }
 
+/// If only the function is known, it may have left the decision to any code below it, or to another thread.
+fn is_known_line(line: Line, sources: &Sources) -> bool {
+    line != sources.function_of(line).first
+}
+
 fn is_own_decision(line: Line, origin: &Origin, handlers: &[&Function], sources: &Sources) -> bool {
     let function = sources.function_of(line);
     match origin {
-        // Only the function is known. It may have left the decision to any code below it, or to another thread.
-        _ if line == function.first => false,
+        _ if !is_known_line(line, sources) => false,
         Origin::Write(..) if OF_CONTRACT.contains(&&*function.name) => true,
         Origin::Write(.., WriteFault::Value) | Origin::Sender(_) => !is_given_values(function, sources),
         Origin::Write(..) => handlers.contains(&function) && !is_given_values(function, sources),
