@@ -176,10 +176,10 @@ class Audit(unittest.TestCase):
             with self.subTest(text):
                 self.assertEqual(verdicts(text), set())
 
-    def test_an_answer_of_state_is_open_only_while_a_message_is_on_its_way_to_the_server(self) -> None:
-        table = TABLE.replace("messages", "messages; other roles and terms from `state`")
-        self.assertIn(False, verdicts(table.format("0       leader  2  ~-  ~0 ~-")))
-        self.assertEqual(verdicts(table.format("1       leader  2  ~-  ~0 ~-")), {None})
+    def test_only_a_later_answer_of_state_may_differ_from_the_variables(self) -> None:
+        table = TABLE.replace("messages", "messages; other roles and terms from `state`, called after the failure")
+        self.assertEqual(verdicts(table.format("0       leader  2  ~-  ~0 ~-")), {True, None})
+        self.assertIn(False, verdicts(table.format("0       leader  2  1  ~0 ~-")))
 
     def test_a_picture_may_show_a_wrong_role_only_as_inferred(self) -> None:
         self.assertEqual(verdicts(tab=tab("follower", is_inferred=False)), {True})

@@ -8,7 +8,7 @@ from .claims import Statement
 from .collect import Mutant
 from .passages import Passage
 from .states import has_log
-from .truth import FOREVER, ROUNDING, Run, Span, State
+from .truth import FOREVER, ROUNDING, Span, State
 
 HEADING = re.compile(r"server +state +term +vote +commit")
 ROW = re.compile(
@@ -42,19 +42,12 @@ def claimed_columns(row: re.Match[str], legend: str) -> list[str]:
 
 
 def is_true(passage: Passage, row: re.Match[str], column: str, legend: str, mutant: Mutant) -> bool | None:
-    run, server = passage.run, int(row["server"])
-    states = run.states(server, Span(run.failure.get("t", 0) - ROUNDING, FOREVER))
+    states = passage.run.states(int(row["server"]), Span(passage.run.failure.get("t", 0) - ROUNDING, FOREVER))
     if not states:
         return None
     if any(COLUMNS[column](state, row[column]) for state in states):
         return True
-    return None if column in ("role", "term") and "`state`" in legend and may_answer_so(run, server, mutant) else False
-
-
-def may_answer_so(run: Run, server: int, mutant: Mutant) -> bool:
-    """Whether `state` may contradict the variables. It is called after the end of the event log."""
+    # The event log ends before `state` is called. A message or a panic may have changed its answer since.
     is_faulty = any(name == "state" for _, name, _, _ in mutant.faulty)
-    has_panicked = "panicked" in run.failure.get("text", "") and server in run.failure.get("servers", [])
-    ended = {line["id"] for fate in ("deliver", "drop", "hold") for line in run.kinds[fate]}
-    gets_more = any(line["to"] == server for number, line in run.messages.items() if number not in ended)
-    return is_faulty or has_panicked or gets_more
+    is_later = "roles and terms from `state`" in legend or "`state`" in legend and is_faulty
+    return None if is_later and column in ("role", "term") else False

@@ -109,7 +109,7 @@ impl Sources {
     fn legend(&self) -> Option<String> {
         let observed = match (self.has_state, self.has_variables) {
             (true, true) => Some("values from `state` or your own variables"),
-            (true, false) => Some("roles and terms from `state`"),
+            (true, false) => Some("roles and terms from `state`, called after the failure"),
             (false, true) => Some("values from your own variables"),
             (false, false) => None,
         };
@@ -340,7 +340,7 @@ server  state              term  vote  commit  applied  log: index(term)
 2       crashed              ~0    ~-      ~0        0 ~-
 3       ~follower, cut off   ~0    ~-      ~0        0 ~..40(2)
 4       ~leader, frozen      ~0    ~-      ~0        0 ~..7(?)
-(~ inferred from messages; other roles and terms from `state`)
+(~ inferred from messages; other roles and terms from `state`, called after the failure)
 state() of server 1 does not answer
 ";
         assert_eq!(table, expected);
