@@ -22,6 +22,8 @@ pub(crate) struct Finding {
     pub(crate) server: Option<usize>,
     /// The number of the first event after the fact.
     pub(crate) event: Number,
+    /// That of the wrong action in `text`, if `event` and `origin` have moved back to a restart.
+    pub(crate) event_of_action: Option<Number>,
     /// The fact in one sentence.
     pub(crate) text: String,
     /// Further lines: the messages, the values, and the paper's demand.
@@ -239,6 +241,7 @@ impl Finding {
             name,
             server,
             event,
+            event_of_action: None,
             text,
             evidence,
             rule,
