@@ -38,7 +38,9 @@ pub(super) fn snapshot_bytes(server: usize, event: Number, case: &Case<'_>) -> u
 
 /// The save that left the server without its snapshot.
 pub(super) fn erased_snapshot(finding: &Finding, case: &Case<'_>) -> Option<Finding> {
-    let server = finding.server.filter(|_| finding.last_right.is_some())?;
+    let action = "replaced the snapshot on its disk by an empty one";
+    // The result of this function comes here again.
+    let server = finding.server.filter(|_| finding.last_right.is_some() && finding.name != action)?;
     let mut sizes =
         case.events.origins().snapshot_sizes(server).filter(|(save, _)| save.before < finding.event);
     let ((save, 0), (earlier, _)) = (sizes.next_back()?, sizes.next_back()?) else { return None };
@@ -53,7 +55,6 @@ pub(super) fn erased_snapshot(finding: &Finding, case: &Case<'_>) -> Option<Find
         .filter_map(|number| case.events.get(number))
         .min_by_key(|event| event.at.abs_diff(save.at))?;
     let last_event = Event { at: save.at, ..nearest.clone() };
-    let action = "replaced the snapshot on its disk by an empty one";
     let paper = "section 7: a server may delete a snapshot only when it has written a newer one";
     let erased = finding.caused_by(server, &last_event, Origin::Save(save.place), action, paper);
     // The save may have got its data from a copy in memory.
