@@ -75,7 +75,7 @@ check_false_positives: ## checks that no correct solution gets a wrong action, a
 	$(MAKE) bench_counterexamples HALF=correct
 	$(MAKE) bench_counterexamples HALF=correct SERVICES=1
 
-check_reports: ## SHARD=1/2: compares each statement in the reports of all mutants and lessons with its run: two hours or more
+check_reports: ## SHARD=1/2: compares each statement in the reports of all mutants and lessons with its run: about five hours of CPU time
 	staff/mutants/audit all $(addprefix --shard ,$(SHARD))
 
 check_report_sample: ## does that for a few mutants and the lessons, in a clone of the last commit; needs npm
