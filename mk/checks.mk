@@ -7,10 +7,10 @@ test_elsewhere: ## `make test_all` from an archive, not as root, in a path with 
 HOST_TARGET = $(shell rustc -vV | sed -n 's/^host: //p' | tr a-z.- A-Z__)
 
 # Cargo splits a runner at spaces, so PATH names its directory. One test plays a debugger that passes on no signal, so
-# its child would never continue. Another needs a thread that uses no CPU time for 0.3 s, but each signal costs some.
+# its child would never continue.
 check_pauses: ## `make test` as on a very busy machine: each test program stands still for 0.3 s after each 0.1 s
 	PATH="$$PATH:$(CURDIR)/.ci" CARGO_TARGET_$(HOST_TARGET)_RUNNER=paused CARGO="$(CARGO)" \
-	    bash .ci/test --skip stalls_are_the_same_under_a_debugger --skip a_system_call_that_was_inlined_is_shown
+	    bash .ci/test --skip stalls_are_the_same_under_a_debugger
 
 test_fresh: ## tests labcodec with fresh random input; SEED=N repeats an earlier run
 	@seed=$(or $(SEED),$$(od -An -N4 -tu4 /dev/urandom | tr -d ' ')); \
