@@ -22,7 +22,7 @@ pub(crate) struct Finding {
     pub(crate) server: Option<usize>,
     /// The number of the first event after the fact.
     pub(crate) event: Number,
-    /// That of the wrong action in `text`, if `event` and `origin` have moved back to a restart.
+    /// The first event after the wrong action in `text`, if `event` and `origin` have moved back to a restart.
     pub(crate) event_of_action: Option<Number>,
     /// The fact in one sentence.
     pub(crate) text: String,

@@ -39,7 +39,7 @@ pub(super) fn snapshot_bytes(server: usize, event: Number, case: &Case<'_>) -> u
 /// The save that left the server without its snapshot.
 pub(super) fn erased_snapshot(finding: &Finding, case: &Case<'_>) -> Option<Finding> {
     let action = "replaced the snapshot on its disk by an empty one";
-    // The result of this function comes here again.
+    // `trace` checks each result again, and a second pass would move this finding to an earlier event.
     let server = finding.server.filter(|_| finding.last_right.is_some() && finding.name != action)?;
     let mut sizes =
         case.events.origins().snapshot_sizes(server).filter(|(save, _)| save.before < finding.event);
@@ -49,7 +49,7 @@ pub(super) fn erased_snapshot(finding: &Finding, case: &Case<'_>) -> Option<Find
     if start.is_some_and(|start| matches!(start.what, EventKind::Start { snapshot_bytes: 0, .. })) {
         return None; // The crash has undone the earlier save.
     }
-    // A save is no event. The page shows the one that is nearest in time, which may also be the next one.
+    // The page can only open at an event. Take the event before or after the save, whichever is nearer in time.
     let neighbours = (save.before.checked_sub(1)?..=save.before).filter(|number| number + 1 < finding.event);
     let nearest = neighbours
         .filter_map(|number| case.events.get(number))
