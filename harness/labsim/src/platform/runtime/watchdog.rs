@@ -27,6 +27,10 @@ const KNOWN_LOOP_MAX: Duration = Duration::from_millis(100);
 /// limit must be small beside the time of a run.
 const PERIOD_OF_COPY: Duration = Duration::from_millis(2);
 const KNOWN_LOOP_MAX_OF_COPY: Duration = Duration::from_millis(8);
+/// A check that is this late shows that the machine has stopped the process and continued it.
+const STOP_MIN: Duration = Duration::from_millis(100);
+/// The most CPU time that such a stop costs a waiting thread.
+const CPU_OF_STOP: Duration = Duration::from_millis(1);
 /// The time for an interrupted thread to record its stack.
 const STACK_TIMEOUT: Duration = Duration::from_secs(2);
 /// This signal is ignored by default, and few programs use it.
@@ -88,6 +92,20 @@ struct Idle {
     in_a_row: Duration,
     /// The time that the program has spent in [calls that wait](Runtime::waits_outside), in the whole run.
     in_calls: Duration,
+    /// The time of the last check.
+    checked: Option<Instant>,
+    /// The time of the first check after the last stop of the process.
+    continued: Option<Instant>,
+}
+
+impl Idle {
+    /// Notes a check. Returns whether it follows a stop so closely that the thread may still pay for that.
+    fn follows_stop(&mut self, now: Instant) -> bool {
+        if self.checked.replace(now).is_some_and(|last| now - last > STOP_MIN) {
+            self.continued = Some(now);
+        }
+        self.continued.is_some_and(|continued| now - continued < STOP_MIN / 2)
+    }
 }
 
 /// The burst that executes now, its kernel thread, and the CPU clock of that thread. Other threads in the process do
@@ -185,8 +203,11 @@ impl Watchdog {
     /// call that waits. Any other wait must reach the limit in one piece.
     fn check_waits(&mut self, Running { runner, clock, .. }: Running) -> Option<Limit> {
         let Watchdog { runtime, idle, period, .. } = self;
-        let has_computed = std::mem::replace(&mut idle.clock, clock) != clock;
-        if has_computed || runtime.waits_for_copy.load(Ordering::Relaxed) {
+        let used = std::mem::replace(&mut idle.clock, clock).abs_diff(clock);
+        if idle.follows_stop(Instant::now()) && used < CPU_OF_STOP && !used.is_zero() {
+            return None; // This shows neither work nor a wait.
+        }
+        if !used.is_zero() || runtime.waits_for_copy.load(Ordering::Relaxed) {
             idle.in_a_row = Duration::ZERO;
             return None;
         }
