@@ -169,7 +169,8 @@ fn patience_after_vote_2A() {
         let soon = Duration::from_millis(5)..Duration::from_millis(100);
         for _ in 0..10 {
             cfg.sleep(Duration::from_secs(1));
-            if let Some((server, candidate, after)) = stage.candidacy_after_vote(soon.clone()) {
+            if let Some([granted, asked]) = stage.vote_and_candidacy(soon.clone()) {
+                let (server, candidate, after) = (granted.from, granted.to, asked.at - granted.at);
                 let violation = Violation::new(format!(
                     "server {server} granted server {candidate} its vote, and sent a RequestVote of a later term only \
                      {} ms later\n\
@@ -177,6 +178,7 @@ fn patience_after_vote_2A() {
                      for followers)",
                     after.as_millis()
                 ));
+                let violation = violation.shown_by(stage.departures(&[granted, asked]));
                 cfg.fail_under(&rules::ELECTION_TIMEOUT, violation.servers([server, candidate]));
             }
         }
