@@ -253,28 +253,27 @@ fn seen_tail(log: &SeenLog) -> String {
             _ => runs.push((index, index, cell.term)),
         }
     }
-    tail(log.base(), &runs)
+    // Term 0 marks an unknown entry.
+    tail(log.base(), &runs, |term| if term == 0 { "?".to_string() } else { term.to_string() })
 }
 
 fn own_tail(values: &Values) -> String {
     let mut before = values.snapshot_index;
     let runs = values.log.iter().map(|&(last, term)| (std::mem::replace(&mut before, last) + 1, last, term));
-    tail((values.snapshot_index, values.snapshot_term), &Vec::from_iter(runs))
+    tail((values.snapshot_index, values.snapshot_term), &Vec::from_iter(runs), |term| term.to_string())
 }
 
 /// Formats the end of a log, from the last index and term of its snapshot and from its runs of one term, each with the
 /// first and the last index. `..9 10-12(3) 13(4)` means: a snapshot up to index 9, entries 10 to 12 of term 3, and
 /// entry 13 of term 4.
-fn tail((base, term): (u64, u64), runs: &[(u64, u64, u64)]) -> String {
-    // Term 0 marks an unknown entry.
-    let known = |term: u64| if term == 0 { "?".to_string() } else { term.to_string() };
+fn tail((base, term): (u64, u64), runs: &[(u64, u64, u64)], term_text: fn(u64) -> String) -> String {
     let show = |&(first, last, term): &(u64, u64, u64)| {
-        let term = known(term);
+        let term = term_text(term);
         if first == last { format!("{first}({term})") } else { format!("{first}-{last}({term})") }
     };
     let mut shown: Vec<String> = runs.iter().map(show).collect();
     if base > 0 {
-        shown.insert(0, format!("..{base}({})", known(term)));
+        shown.insert(0, format!("..{base}({})", term_text(term)));
     }
     let mut out = String::new();
     for (left, run) in shown.iter().enumerate().rev() {
@@ -374,6 +373,13 @@ server  state              term  vote  commit  log: index(term)
         assert_eq!(table_with_variables(&picture, &[], &inspection), expected);
         inspection.fault = Some("panicked".into());
         assert_eq!(table_with_variables(&picture, &[], &inspection), table(&picture, &[]));
+    }
+
+    /// Regression test: the table hid a term 0 in the student's own log, as if it were unknown.
+    #[test]
+    fn a_wrong_term_0_in_the_variables_is_shown() {
+        let variables = labnode::Variables { snapshot_index: 1, log_terms: vec![0], ..Default::default() };
+        assert_eq!(own_tail(&Values::of(variables)), "..1(0) 2(0)");
     }
 
     /// `? table state 2` asks for a table in which `state` of server 0 has returned term 2, and not `is_leader`.
