@@ -56,7 +56,7 @@ export function stops(run: Run, filter: Filter, folds: Folds = new Set()): numbe
   const out: number[] = [], stays = unfolded(run, folds);
   const isEvent = (kind: string) => OF_ITS_OWN.has(kind) || OF_RAFT.has(kind) && !folds.has("raft");
   for (let step = 0; step < run.times.length; step++) {
-    let other = false;
+    let other = run.silent.has(step) && !folds.has("raft");
     for (let i = run.starts[step]!; i < run.starts[step + 1]! && !other; i++) other = isEvent(run.log.lines[i]!.kind);
     if (other || run.about.get(step)?.some(m => stays(m) && shows(run, filter, m))) out.push(step);
   }

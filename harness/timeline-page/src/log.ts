@@ -121,6 +121,8 @@ export interface DiagnosisLine extends Common {
   sentence?: string; rule?: string; says?: string; says_zh?: string; paper?: string; demand?: string; lesson?: string;
   /** Whether the action's inputs may have been wrong already, and the `id` of the message that its code handled or made. */
   symptom?: boolean; message?: number;
+  /** The time at which the wrong action ended. */
+  at?: number;
   /** Why the variables are missing or were not used, and what to write. */
   advice?: Advice;
 }
@@ -237,7 +239,7 @@ const MUST: Record<Line["kind"], Record<string, Check>> = {
   goal: { milestones: listOf(record({ ...bilingual, done: truth })) },
   diagnosis: {
     event: optional(number), details: optional(listOf(text)), fault: optional(text), sentence: ifPresent(text),
-    demand: ifPresent(text), symptom: ifPresent(truth), message: ifPresent(number),
+    demand: ifPresent(text), symptom: ifPresent(truth), message: ifPresent(number), at: ifPresent(number),
     advice: ifPresent(record({ text, kind: ifPresent(text), reason: ifPresent(text), lines: ifPresent(listOf(text)) })),
   },
   failure: {

@@ -116,6 +116,8 @@ export interface Run {
   numbers: number[];
   times: number[];
   starts: number[];
+  /** The steps in which a server changes its variables without any event, such as on a timeout, each with that server. */
+  silent: Map<number, number>;
   /** The groups of servers that can reach each other. */
   links: Changes<number[][]>;
   phases: { title: string; moment: Moment }[];
@@ -210,11 +212,12 @@ class Builder {
   private readonly reads = new Map<number, { own: Own; acted?: Moment }>();
   /** The time of each answer of `state` that still holds. */
   private readonly answers = new Map<number, number>();
+  private lastSilent = 0;
   private now: Moment = { step: -1, t: 0 };
 
   constructor(log: Log) {
     this.run = {
-      log, servers: [], clients: [], messages: [], calls: new Map(), numbers: [], times: [], starts: [], links: new Changes(),
+      log, servers: [], clients: [], messages: [], calls: new Map(), numbers: [], times: [], starts: [], silent: new Map(), links: new Changes(),
       phases: [], operations: new Map(), operationsOf: new Map(), lines: [], lineTimes: [], about: new Map(), duration: 0, applies: false, raft: false,
       requests: [], membership: false, groups: [], activities: new Map(), topics: [], entries: new Map(), notable: new Set(),
       moves: [], code: new Map(), milestones: [], namedEntries: [], omitted: new Set(),
@@ -229,12 +232,12 @@ class Builder {
     const { lines } = run.log;
     for (let i = 0; i < lines.length; i++) {
       const line = lines[i]!;
-      if (line.kind === "variables") { this.variables(line); continue; }
+      if (line.kind === "variables") { this.variables(line, i); continue; }
       const last = run.times.length - 1;
       // In real time, two threads may record their events in a different order from the one in which they read the
       // clock.
       const t = Math.max(line.t, run.times[last] ?? 0);
-      if (last < 0 || line.n !== run.numbers[last] || line.kind === "move") { run.numbers.push(line.n); run.times.push(t); run.starts.push(i); }
+      if (last < 0 || line.n !== run.numbers[last] || line.kind === "move" || run.silent.has(last)) this.addStep(line.n, t, i);
       else run.times[last] = t;
       this.now = { step: run.times.length - 1, t };
       this.expireAnswers(line);
@@ -257,6 +260,12 @@ class Builder {
       if (run.failure.evidence.length === 0) run.failure.evidence = run.failure.core.map(op => op.from.step);
     }
     return run;
+  }
+
+  private addStep(number: number, t: number, firstLine: number): void {
+    this.run.numbers.push(number);
+    this.run.times.push(t);
+    this.run.starts.push(firstLine);
   }
 
   private server(number: number): Server | undefined {
@@ -307,7 +316,7 @@ class Builder {
       case "entry": run.namedEntries.push(line); break;
       case "line": run.lines.push({ line, moment: now }); run.lineTimes.push(now.t); break;
       case "failure": run.failure = { line, moment: now, evidence: [], core: [] }; break;
-      case "diagnosis": run.diagnosis = { line, step: this.stepBefore(line.event ?? line.n) }; break;
+      case "diagnosis": run.diagnosis = { line, step: this.stepOfAction(line) }; break;
       case "end": run.end = line; break;
       case "says": this.says(line); break;
       case "apply": case "apply-snapshot": this.applies(line); break;
@@ -353,11 +362,24 @@ class Builder {
 
   private stepBefore(event: number): number { return Math.max(0, above(this.run.numbers, event - 1) - 1); }
 
-  /** The line has the number of the next event, but shows the effects of the earlier ones, or of a move without events. */
-  private variables({ kind: _, server, ...changed }: LineOf<"variables">): void {
-    const own = { ...UNSET, ...this.reads.get(server)?.own, ...changed };
+  private stepOfAction({ n, event = n, server, at = Infinity }: LineOf<"diagnosis">): number {
+    const { silent, numbers, times } = this.run;
+    const isOwn = (step: number): boolean => this.run.servers[server ?? -1]?.own.steps.includes(step) === true;
+    return [...silent.keys()].findLast(step => numbers[step] === event && times[step]! <= at && isOwn(step)) ?? this.stepBefore(event);
+  }
+
+  /** The line has the number of the next event, but shows the effects of the earlier ones, or of a step without events. */
+  private variables({ kind: _, server, ...changed }: LineOf<"variables">, position: number): void {
+    const { run } = this, read = this.reads.get(server), own = { ...UNSET, ...read?.own, ...changed };
     this.endRead(server, changed.t);
-    this.server(server)?.own.set(Math.max(this.stepBefore(changed.n), this.run.moves.at(-1)?.step ?? 0), own);
+    let step = Math.max(this.stepBefore(changed.n), run.moves.at(-1)?.step ?? 0, this.lastSilent);
+    const isChanged = Object.keys(changed).some(name => !["t", "n", "time_left"].includes(name));
+    if (read && !read.acted && isChanged && changed.t - run.times[step]! > ACTION_MAX_MICROS) {
+      step = this.lastSilent = run.times.length;
+      this.addStep(changed.n, Math.max(changed.t, run.times.at(-1)!), position);
+      run.silent.set(step, server);
+    }
+    this.server(server)?.own.set(step, own);
     this.reads.set(server, { own });
     this.unread.delete(server);
   }

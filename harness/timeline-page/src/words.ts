@@ -313,6 +313,8 @@ export function eventOf(run: Run, step: number): { line: Line; text: string } | 
 export function stepSentence(run: Run, step: number): string {
   const event = eventOf(run, step);
   if (event) return event.text;
+  const acting = run.silent.get(step);
+  if (acting !== undefined) return tr`${party(run, acting)} changes its variables`;
   const logged = linesOf(run, step).find(line => line.kind === "line");
   if (!logged) return "";
   const who = logged.server === undefined ? logged.thread : party(run, logged.server);

@@ -244,3 +244,21 @@ test("a wrong action that the log has left out gets no time and no mark", () => 
   assert.deepEqual(opening(1), [true, undefined, undefined]);
   assert.deepEqual(opening(2), [false, 1, 1]);
 });
+
+// Regression test: a leader stepped down on a timeout, and the page showed that at the event before, 100 ms too early.
+test("an action without an event has a moment of its own", () => {
+  const openings = (at: number) => {
+    const script = new Script(3), read = (fields: object) => script.also("variables", { n: script.n + 1, server: 1, ...fields });
+    read({ current_term: 1, role: "leader" });
+    script.wait(5000).send(1, 0, "AppendEntries", { term: 1 });
+    read({ commit_index: 1 });
+    script.wait(100_000);
+    read({ role: "follower" });
+    script.wait(50_000).send(0, 2, "RequestVote", { term: 2 });
+    script.line("diagnosis", { text: "first wrong action: server 1 erred", wrong_step: true, server: 1, event: script.n, at });
+    const run = runOf(script.also("failure", { text: "no agreement" }).end(false).text);
+    return [ofFailure(run), ofTimeline(run)].map(({ t, servers }) => `${servers[1]!.role.value} at ${t}`);
+  };
+  assert.deepEqual(openings(5000), ["leader at 5000", "leader at 5000"]);
+  assert.deepEqual(openings(105_000), ["follower at 105000", "follower at 105000"]);
+});

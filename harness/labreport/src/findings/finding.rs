@@ -1,6 +1,7 @@
 //! [`Finding`]: a fact that explains a failure, with its evidence and the code that it points to.
 
 use std::ops::{Range, RangeInclusive};
+use std::time::Duration;
 
 use labcluster::events::{Event, Number, Place};
 use labcluster::oracles::rules;
@@ -22,8 +23,8 @@ pub(crate) struct Finding {
     pub(crate) server: Option<usize>,
     /// The number of the first event after the fact.
     pub(crate) event: Number,
-    /// The first event after the wrong action in `text`, if `event` and `origin` have moved back to a restart.
-    pub(crate) event_of_action: Option<Number>,
+    /// The end of the wrong action in `text`. It stays when `event` and `origin` move to earlier code.
+    pub(crate) action: Option<ActionEnd>,
     /// The fact in one sentence.
     pub(crate) text: String,
     /// Further lines: the messages, the values, and the paper's demand.
@@ -54,6 +55,13 @@ pub(crate) struct Finding {
     pub(crate) waits: Waits,
     /// The events before which the origin's handler ran beside one other, if the failure is about both results.
     pub(crate) overlap: Option<Range<Number>>,
+}
+
+/// The moment at which an action has ended. A timer's action may cause no event, so it needs its own time.
+#[derive(Clone, Copy)]
+pub(crate) struct ActionEnd {
+    pub(crate) at: Duration,
+    pub(crate) next_event: Number,
 }
 
 /// The code in which an operation waits when the run ends.
@@ -241,7 +249,7 @@ impl Finding {
             name,
             server,
             event,
-            event_of_action: None,
+            action: None,
             text,
             evidence,
             rule,
@@ -302,6 +310,7 @@ impl Finding {
         let name = action.replace(|sign: char| sign.is_ascii_digit(), "");
         Finding {
             event: event.number + 1,
+            action: Some(ActionEnd { at: event.at, next_event: event.number + 1 }),
             evidence: vec![paper.to_owned()],
             is_linked: self.is_linked,
             // A counterexample is still recognised by the check that has failed.

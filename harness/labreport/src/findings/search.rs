@@ -226,6 +226,8 @@ pub(super) mod tests {
             let machine = lead.server.map(|server| format!(" on server {server}")).unwrap_or_default();
             let doubt = if lead.is_guess { " (a guess)" } else { "" };
             lines.push(format!("{part}: {}{machine}{doubt}", origin(&lead.origin)));
+            let action = lead.action.filter(|action| action.next_event != lead.event);
+            lines.extend(action.map(|action| format!("the page opens before event {}", action.next_event)));
             let is_shown = |line: &&String| {
                 question.ends_with(" evidence")
                     || line.starts_with("server ")

@@ -133,6 +133,7 @@ export const TIMELINE: Record<string, string> = {
   "FAILURE: {}": "失败：{}",
   "the test has passed": "测试通过",
   "the run ends": "运行结束",
+  "{} changes its variables": "{} 改变了自己的变量",
   "{} prints: {}": "{} 打印：{}",
   "{} logs: {}": "{} 记录：{}",
 

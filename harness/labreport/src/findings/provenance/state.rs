@@ -31,8 +31,7 @@ pub(super) fn restart(finding: &Finding, case: &Case<'_>) -> Option<Finding> {
     list_suspects(&mut moved, case);
     // The text of a decision is about its own function.
     moved.kind = if moved.kind == Kind::Decision { Kind::Cause } else { moved.kind };
-    let event_of_action = (finding.kind == Kind::WrongStep).then_some(finding.event);
-    Some(Finding { last_right: None, event_of_action, ..moved.shown_in(last.server, last.into()) })
+    Some(Finding { last_right: None, ..moved.shown_in(last.server, last.into()) })
 }
 
 /// Adds the actions since the server's last right output. Even if there are none, a timer may have changed its state

@@ -14,7 +14,7 @@ use crate::facts::message_text;
 use crate::facts::variable::{Variable, before_and_after, restored};
 use crate::findings::case::Case;
 use crate::findings::finder::{Finder, Layer, Needs, Rank, Seeks, When};
-use crate::findings::finding::{Finding, Kind, Origin, RejectedStep, WriteFault};
+use crate::findings::finding::{ActionEnd, Finding, Kind, Origin, RejectedStep, WriteFault};
 
 /// How many of a step's inputs are shown.
 const INPUTS: usize = 2;
@@ -189,6 +189,7 @@ fn finding(check: &Check, step: &Step<'_>, action: &str, origin: Origin, events:
     let text = format!("at {}, {sentence}", seconds(step.transition.to.at));
     Finding {
         event: step.transition.to.event,
+        action: Some(ActionEnd { at: step.transition.to.at, next_event: step.transition.to.event }),
         evidence: evidence(check, step, &origin, events),
         rule: Some(check.rule),
         has_right_inputs: !has_unseen_input(check, &origin, step),

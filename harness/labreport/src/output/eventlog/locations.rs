@@ -56,7 +56,8 @@ pub(super) fn diagnosis<'a>(object: Object<'a>, locations: &Locations, end: u64)
     let object = it.server.iter().fold(object, |object, server| object.plain("server", server));
     let object = if it.has_right_inputs { object } else { object.plain("symptom", true) };
     let object = message_of(&it.origin).iter().fold(object, |object, id| object.plain("message", id.0));
-    let event = it.event_of_action.unwrap_or(it.event);
+    let object = it.action.iter().fold(object, |object, action| object.plain("at", action.at.as_micros()));
+    let event = it.action.map_or(it.event, |action| action.next_event);
     object.plain("event", event.min(end)).list("details", &it.evidence, |out, line| quote(out, line))
 }
 

@@ -33,8 +33,8 @@ pub(in crate::findings::steps) fn is_isolated(check: &Check, step: &Step<'_>, or
     if is(&elections::LEADS_WITHOUT_ELECTION) && has_stepped_down {
         return false; // It may have sent the message before it changed its role, or afterwards.
     }
-    if step.arrived.len() > 1 {
-        return false; // One message may have left a wrong value for the next.
+    if step.arrived.len() + usize::from(step.stands) > 1 {
+        return false; // One message or election timeout may have left a wrong value for the next.
     }
     match origin {
         Origin::Write(position, ..) => *position == step.position,
