@@ -29,6 +29,7 @@ PLACES = [
 ]
 # Server 0 wins term 1 and commits an entry. Then it becomes a follower of term 2, and still sends AppendEntries.
 # Server 1 votes in term 2 without entering it. A clerk's put returns `Maybe`.
+ANSWER = {"server": 2, "term": 3, "is_leader": True}
 LOG = [
     {"servers": 3, "left_out": 0},
     *(variables(0, 0, server, role="follower") for server in range(3)),
@@ -61,7 +62,7 @@ LOG = [
     variables(300, 15, 0, role="follower", current_term=2, voted_for=None),
     send(310, 15, 4, 0, 1, "AppendEntries", term=2, **APPEND),
     variables(310, 16, 0),
-    line("failure", 310, 16, text="", evidence=[15], core=[10], clear=False, places=PLACES),
+    line("failure", 310, 16, text="", evidence=[15], core=[10], clear=False, places=PLACES, answers=[ANSWER]),
 ]
 TABLE = "server  state              term  vote  commit  log: index(term)\n{}\n(~ inferred from messages)"
 # Each pair is a true sentence and a false one.
@@ -177,9 +178,10 @@ class Audit(unittest.TestCase):
                 self.assertEqual(verdicts(text), set())
 
     def test_only_a_later_answer_of_state_may_differ_from_the_variables(self) -> None:
-        table = TABLE.replace("messages", "messages; other roles and terms from `state`, called after the failure")
-        self.assertEqual(verdicts(table.format("0       leader  2  ~-  ~0 ~-")), {True, None})
-        self.assertIn(False, verdicts(table.format("0       leader  2  1  ~0 ~-")))
+        self.assertEqual(verdicts(TABLE.format("2       leader  3  ~-  ~0 ~-")), {True})
+        for row in ("2       leader  4  ~-  ~0 ~-", "2       follower  3  ~-  ~0 ~-", "0       leader  3  ~-  ~0 ~-"):
+            with self.subTest(row):
+                self.assertIn(False, verdicts(TABLE.format(row)))
 
     def test_a_picture_may_show_a_wrong_role_only_as_inferred(self) -> None:
         self.assertEqual(verdicts(tab=tab("follower", is_inferred=False)), {True})

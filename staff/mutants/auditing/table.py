@@ -5,7 +5,6 @@ from collections.abc import Callable, Iterator
 from itertools import takewhile
 
 from .claims import Statement
-from .collect import Mutant
 from .passages import Passage
 from .states import has_log
 from .truth import FOREVER, ROUNDING, Span, State
@@ -24,14 +23,14 @@ COLUMNS: dict[str, Callable[[State, str], bool]] = {
 }
 
 
-def statements(passages: list[Passage], mutant: Mutant) -> Iterator[Statement]:
+def statements(passages: list[Passage]) -> Iterator[Statement]:
     for position, passage in enumerate(passages):
         if HEADING.match(passage.heading) and (row := ROW.match(passage.text)):
             below = takewhile(lambda later: not later.text.startswith("what led"), passages[position:])
             legend = next((later.text for later in below if later.text.startswith("(")), "")
             for column in claimed_columns(row, legend):
                 clause = f"table: {column} {row[column].strip()}"
-                yield Statement(column, clause, is_true(passage, row, column, legend, mutant), passage.text)
+                yield Statement(column, clause, is_true(passage, row, column), passage.text)
 
 
 def claimed_columns(row: re.Match[str], legend: str) -> list[str]:
@@ -41,13 +40,13 @@ def claimed_columns(row: re.Match[str], legend: str) -> list[str]:
     return [column for column in COLUMNS if not row[column].startswith("~")]
 
 
-def is_true(passage: Passage, row: re.Match[str], column: str, legend: str, mutant: Mutant) -> bool | None:
-    states = passage.run.states(int(row["server"]), Span(passage.run.failure.get("t", 0) - ROUNDING, FOREVER))
-    if not states:
-        return None
-    if any(COLUMNS[column](state, row[column]) for state in states):
-        return True
-    # The event log ends before `state` is called. A message or a panic may have changed its answer since.
-    is_faulty = any(name == "state" for _, name, _, _ in mutant.faulty)
-    is_later = "roles and terms from `state`" in legend or "`state`" in legend and is_faulty
-    return None if is_later and column in ("role", "term") else False
+def is_true(passage: Passage, row: re.Match[str], column: str) -> bool | None:
+    server, failure = int(row["server"]), passage.run.failure
+    # `state` is called after the failure. A message or a timeout may have changed its answer since.
+    for answer in (answer for answer in failure.get("answers", []) if answer["server"] == server):
+        if column == "term" and answer["term"] == int(row["term"]):
+            return True
+        if column == "role" and row["role"] == ("leader" if answer["is_leader"] else "not leader"):
+            return True
+    states = passage.run.states(server, Span(failure.get("t", 0) - ROUNDING, FOREVER))
+    return any(COLUMNS[column](state, row[column]) for state in states) if states else None

@@ -35,7 +35,7 @@ def all_statements(folder: Path) -> Iterator[Statement]:
     for report in sorted((*folder.glob(f"*{SCREEN}"), *folder.glob("*.report.txt"))):
         passages = list(of_report(report.read_text(encoding="utf-8", errors="replace"), runs))
         yield from sentences(passages)
-        yield from table.statements(passages, mutant)
+        yield from table.statements(passages)
         yield from blame.causes(passages, mutant)
     for run in runs.all():
         yield from sentences(list(of_page(run)))

@@ -610,9 +610,13 @@ impl<N: Node> Subject for Inner<N> {
 
         let answers: Vec<Answer> = states
             .into_iter()
-            .map(|state| match state {
+            .enumerate()
+            .map(|(server, state)| match state {
                 None => Answer::NotAsked,
-                Some(Ok(state)) => Answer::Says(state),
+                Some(Ok(state)) => {
+                    self.run.note_answer(server, state);
+                    Answer::Says(state)
+                }
                 Some(Err(RecvTimeoutError::Timeout)) => Answer::Silent,
                 Some(Err(RecvTimeoutError::Disconnected)) => Answer::Panics,
             })

@@ -63,6 +63,9 @@ pub struct Events {
     /// Internal: the number of the first event after the test's body. The crashes from there on only clean up.
     #[doc(hidden)]
     pub teardown: Option<Number>,
+    /// Internal: the servers' answers of `state` for the table, which they gave after the failure.
+    #[doc(hidden)]
+    pub answers: Vec<(usize, labnode::State)>,
     hook: Option<Hook>,
     /// The state of the servers before the first event that is kept.
     before: ClusterState,

@@ -58,6 +58,11 @@ impl Run {
         })
     }
 
+    /// Keeps an answer that `state` has given after the failure.
+    pub(crate) fn note_answer(&self, server: usize, state: labnode::State) {
+        labsim::observe(|| self.shared.events.lock().answers.push((server, state)));
+    }
+
     /// Ends that record.
     pub fn end_inspection(&self) {
         labsim::observe(|| self.shared.events.lock().inspection.end());

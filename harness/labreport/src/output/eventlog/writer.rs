@@ -588,6 +588,10 @@ impl Writer<'_> {
             Some(term) => object.plain("term", term),
             None => object,
         };
+        let object = object.list("answers", &events.answers, |out, (server, state)| {
+            let object = Object::new(out).plain("server", server);
+            object.plain("term", state.term).plain("is_leader", state.is_leader).close();
+        });
         let mut trail = Trail::of(failure, events);
         trail.iter_mut().for_each(|trail| trail.suspect(locations.arrival()));
         trail.iter_mut().filter(|_| locations.interleaving.is_some()).for_each(Trail::keep_witness);
