@@ -19,6 +19,8 @@ Line = dict[str, Any]
 # Reports print times in milliseconds, and logs in microseconds.
 ROUNDING = 1000
 FOREVER = 1 << 62
+# The kinds of event in which a failure can show.
+CITED_KINDS = ("send", "deliver", "drop", "apply", "apply-snapshot", "says", "accept")
 
 
 @dataclass(frozen=True)
@@ -176,7 +178,7 @@ class Run:
         last = max(self.failure.get("evidence") or [self.lines[-1]["n"]])
         times = [self.failure.get("t", self.lines[-1]["t"])]
         for line in self.lines:
-            if line["n"] == last and line["kind"] in ("send", "deliver", "drop", "apply", "says", "accept"):
+            if line["n"] == last and line["kind"] in CITED_KINDS:
                 times.append(self.messages.get(line.get("id"), line)["t"])
         return Span(min(times), FOREVER)
 
