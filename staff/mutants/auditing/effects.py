@@ -4,7 +4,7 @@ import re
 from collections.abc import Callable
 
 from .claims import Check, Claims, Clause, all_of
-from .truth import State
+from .truth import Span, State
 
 CLAIMS = Claims()
 
@@ -74,7 +74,9 @@ def steps_down(clause: Clause, before: State, after: State) -> bool:
     """The variables of a stalled server are read only after a later move, but `state` may have answered."""
     says_so = clause.run.select("says", clause.now, server=clause.server, is_leader=False)
     has_ended = after.role != "leader" or after.current_term != before.current_term or bool(says_so)
-    return before.role in ("leader", None) and has_ended
+    answers = clause.run.select("says", Span(before.t, clause.now.first), server=clause.server)
+    has_led = before.role in ("leader", None) or any(answer["is_leader"] for answer in answers[-1:])
+    return has_led and has_ended
 
 
 @CLAIMS.add("role", r"^<S> (?:becomes|remains) a (?P<role>follower|candidate) in term <term>$")
