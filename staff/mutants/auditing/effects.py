@@ -22,7 +22,9 @@ def of_change(holds: Change) -> Check:
         if not begins or not samples:
             return None
         end = min((move["n"] for move in moves if move["t"] > clause.now.first), default=samples[-1].n)
-        before, after = ([state for state in samples if state.n <= limit] for limit in (begins[0], end))
+        # An action without an event has the number of the next event, so its time must decide.
+        before = [state for state in samples if state.n <= begins[0] and state.t <= clause.now.first]
+        after = [state for state in samples if state.n <= end]
         return holds(clause, before[-1], after[-1]) if before else None
 
     return check
