@@ -22,6 +22,8 @@ export const allLines = (): LinesWanted => ({ level: LEVELS.length - 1, server: 
 export interface Position {
   /** The number of the event at the cursor. */
   n?: number;
+  /** The time of the cursor, if it is at a silent step before that event. */
+  at?: number;
   /** The times at the left and right end of the view, in microseconds. */
   from?: number;
   to?: number;
@@ -36,7 +38,7 @@ export interface Position {
 
 export function write(position: Position): string {
   const out = new URLSearchParams();
-  for (const name of ["n", "from", "to", "m"] as const) {
+  for (const name of ["n", "at", "from", "to", "m"] as const) {
     const value = position[name];
     if (value !== undefined) out.set(name, String(Math.round(value)));
   }
@@ -60,7 +62,7 @@ export function write(position: Position): string {
 
 export function read(hash: string): Position {
   const given = new URLSearchParams(hash.replace(/^#/, "")), position: Position = { even: given.get("time") === "even" };
-  for (const name of ["n", "from", "to", "m"] as const) {
+  for (const name of ["n", "at", "from", "to", "m"] as const) {
     const text = given.get(name);
     if (text !== null && /^-?\d{1,15}$/.test(text)) position[name] = Number(text);
   }

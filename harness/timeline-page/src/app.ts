@@ -253,12 +253,13 @@ export class App {
     const { run, step, view, selected, filter, lines, axis } = this;
     const n = run.numbers[step];
     return address.write({
-      ...(n !== undefined && { n }), from: axis.t(view.from), to: axis.t(view.to), even: !axis.shortened,
+      ...(n !== undefined && { n }), ...(run.silent.has(step) && { at: run.times[step]! }),
+      from: axis.t(view.from), to: axis.t(view.to), even: !axis.shortened,
       ...(selected && { m: selected.line.id }), filter, lines, folds: this.folds,
     });
   }
   goTo(hash: string): void {
-    const { n, from, to, m, filter, folds, lines, even } = address.read(hash);
+    const { n, at, from, to, m, filter, folds, lines, even } = address.read(hash);
     if (folds || n !== undefined) this.folds = new Set(folds ?? firstFolds(this.run));
     if (!this.allClients) this.clients = this.fewClients();
     this.axis = this.axisOf(!even);
@@ -266,7 +267,8 @@ export class App {
     if (filter || n !== undefined) this.filter = filter ?? everything();
     this.refilter();
     if (lines || n !== undefined) this.lines = lines ?? address.allLines();
-    if (n !== undefined) this.step = Math.max(0, above(this.run.numbers, n) - 1);
+    const { numbers, times, silent } = this.run;
+    if (n !== undefined) this.step = [...silent.keys()].find(step => numbers[step] === n && times[step] === at) ?? Math.max(0, above(numbers, n) - 1);
     if (from !== undefined && to !== undefined && from < to) this.view = fit({ from: this.axis.u(from), to: this.axis.u(to) }, this.axis.length);
     else if (n !== undefined) this.view = reveal(this.view, this.u, this.axis.length);
     if (m !== undefined || n !== undefined) this.selected = this.run.messages.find(message => message.line.id === m);

@@ -374,7 +374,8 @@ class Builder {
     this.endRead(server, changed.t);
     let step = Math.max(this.stepBefore(changed.n), run.moves.at(-1)?.step ?? 0, this.lastSilent);
     const isChanged = Object.keys(changed).some(name => !["t", "n", "time_left"].includes(name));
-    if (read && !read.acted && isChanged && changed.t - run.times[step]! > ACTION_MAX_MICROS) {
+    const isNewAction = changed.t - run.times[step]! > ACTION_MAX_MICROS || this.server(server)?.own.steps.at(-1) === step && changed.t > run.times[step]!;
+    if (read && !read.acted && isChanged && isNewAction) {
       step = this.lastSilent = run.times.length;
       this.addStep(changed.n, Math.max(changed.t, run.times.at(-1)!), position);
       run.silent.set(step, server);

@@ -30,6 +30,12 @@ export function beforeInstant(run: Run, step: number): number {
   return Math.max(first - 1, 0);
 }
 
+/** The number of the last event before the instant of a step. A silent step has the number of the next event. */
+export function eventBeforeInstant(run: Run, step: number): number {
+  const before = beforeInstant(run, step);
+  return (run.numbers[before] ?? 0) - Number(run.silent.has(before));
+}
+
 /** The steps after `since`, up to `step`. */
 export const stepsOf = (since: number, step: number): number[] => Array.from({ length: Math.max(step - since, 0) }, (_, offset) => since + 1 + offset);
 

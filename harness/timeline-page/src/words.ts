@@ -294,6 +294,8 @@ export function sentence(run: Run, step: number, line: Line): string | undefined
       return begun.value == null ? tr`${begun.line.client}: ${callOf(begun)} ends`
         : tr`${begun.line.client}: ${callOf(begun)} ends with ${begun.value || '""'}`;
     }
+    case "variables":
+      return run.silent.has(step) && linesOf(run, step)[0] === line ? tr`${party(run, line.server)} changes its variables` : undefined;
     case "failure": return tr`FAILURE: ${line.text.split("\n", 1)[0]!}`;
     case "end": return line.ok ? tr`the test has passed` : tr`the run ends`;
     default: return undefined;
@@ -313,8 +315,6 @@ export function eventOf(run: Run, step: number): { line: Line; text: string } | 
 export function stepSentence(run: Run, step: number): string {
   const event = eventOf(run, step);
   if (event) return event.text;
-  const acting = run.silent.get(step);
-  if (acting !== undefined) return tr`${party(run, acting)} changes its variables`;
   const logged = linesOf(run, step).find(line => line.kind === "line");
   if (!logged) return "";
   const who = logged.server === undefined ? logged.thread : party(run, logged.server);

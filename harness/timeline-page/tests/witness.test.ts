@@ -15,6 +15,7 @@ import { ownEffects, serverAt } from "../src/moment.ts";
 import { framesOf, framesOfMoves } from "../src/scene/frames.ts";
 import { basisOf } from "../src/scene/list.ts";
 import { ruleBreaker } from "../src/scene/rule_breaker.ts";
+import { eventBeforeInstant } from "../src/witness.ts";
 import { callOf, stepSentence } from "../src/words.ts";
 import { type Statement, ofFailure, ofTimeline } from "./openings.ts";
 import { Script } from "./script.ts";
@@ -245,20 +246,32 @@ test("a wrong action that the log has left out gets no time and no mark", () => 
   assert.deepEqual(opening(2), [false, 1, 1]);
 });
 
+/** Server 1 sends event 4, and steps down without an event after `pause`. The wrong action has ended at the time `at`. */
+function silentStepDown(pause: number, at: number): Run {
+  const script = new Script(3), read = (fields: object) => script.also("variables", { n: script.n + 1, server: 1, ...fields });
+  read({ current_term: 1, role: "leader" });
+  script.wait(5000).send(1, 0, "AppendEntries", { term: 1 });
+  read({ commit_index: 1 });
+  script.wait(pause);
+  read({ role: "follower" });
+  script.wait(50_000).send(0, 2, "RequestVote", { term: 2 });
+  script.line("diagnosis", { text: "first wrong action: server 1 erred", wrong_step: true, server: 1, event: script.n, at });
+  return runOf(script.also("failure", { text: "no agreement" }).end(false).text);
+}
+
 // Regression test: a leader stepped down on a timeout, and the page showed that at the event before, 100 ms too early.
 test("an action without an event has a moment of its own", () => {
-  const openings = (at: number) => {
-    const script = new Script(3), read = (fields: object) => script.also("variables", { n: script.n + 1, server: 1, ...fields });
-    read({ current_term: 1, role: "leader" });
-    script.wait(5000).send(1, 0, "AppendEntries", { term: 1 });
-    read({ commit_index: 1 });
-    script.wait(100_000);
-    read({ role: "follower" });
-    script.wait(50_000).send(0, 2, "RequestVote", { term: 2 });
-    script.line("diagnosis", { text: "first wrong action: server 1 erred", wrong_step: true, server: 1, event: script.n, at });
-    const run = runOf(script.also("failure", { text: "no agreement" }).end(false).text);
-    return [ofFailure(run), ofTimeline(run)].map(({ t, servers }) => `${servers[1]!.role.value} at ${t}`);
-  };
-  assert.deepEqual(openings(5000), ["leader at 5000", "leader at 5000"]);
-  assert.deepEqual(openings(105_000), ["follower at 105000", "follower at 105000"]);
+  const openings = (run: Run) => [ofFailure(run), ofTimeline(run)].map(({ t, servers }) => `${servers[1]!.role.value} at ${t}`);
+  assert.deepEqual(openings(silentStepDown(100_000, 5000)), ["leader at 5000", "leader at 5000"]);
+  assert.deepEqual(openings(silentStepDown(100_000, 105_000)), ["follower at 105000", "follower at 105000"]);
+  assert.deepEqual(openings(silentStepDown(200, 5200)), ["follower at 5200", "follower at 5200"]);
+});
+
+test("a silent step has a sentence and an address, and is not taken for the next event", () => {
+  const run = silentStepDown(100_000, 105_000), app = new App(run), { step } = app, address = app.address();
+  assert.equal(stepSentence(run, step), "server 1 changes its variables");
+  app.goTo("#n=5");
+  assert.deepEqual([app.step, eventBeforeInstant(run, app.step)], [step + 1, 4]);
+  app.goTo(address);
+  assert.equal(app.step, step);
 });

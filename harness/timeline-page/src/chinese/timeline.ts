@@ -188,6 +188,7 @@ export const TIMELINE: Record<string, string> = {
 
   // The event at the cursor.
   "The event": "事件",
+  "Before event {}, {}": "事件 {} 之前，{}",
   "Event {}, {}": "事件 {}，{}",
   "your variables here: ": "查看你此刻的变量：",
   "your variables changed": "你的变量的变化",

@@ -3,7 +3,7 @@ import type { App } from "../app.ts";
 import { h } from "../dom.ts";
 import { tr } from "../language.ts";
 import type { Run } from "../model.ts";
-import { beforeInstant } from "../witness.ts";
+import { eventBeforeInstant } from "../witness.ts";
 import { grouped, seconds, stepSentence, withCommas } from "../words.ts";
 
 export function summary({ log: { head }, duration }: Run): string {
@@ -46,7 +46,7 @@ function meaning(run: Run, step: number): string {
 function takeOver(app: App): HTMLElement {
   const { run } = app, command = h("code", { id: "take-over" });
   const update = (): void => {
-    const text = `${run.log.head.play} ${run.numbers[beforeInstant(run, app.step)] ?? 0}`;
+    const text = `${run.log.head.play} ${eventBeforeInstant(run, app.step)}`;
     if (command.textContent !== text) command.textContent = text;
   };
   app.watch(update);

@@ -9,7 +9,7 @@ import { card } from "./card.ts";
 
 export function detail(element: HTMLElement, app: App): void {
   const { run, step } = app, { debug } = run.log.head, event = run.numbers[step] ?? 0;
-  const fails = run.failure?.moment.step === step;
+  const fails = run.failure?.moment.step === step, isSilent = run.silent.has(step);
   const evidence = fails ? run.failure!.evidence.toReversed() : [];
   const about = [step, ...evidence].flatMap(seen => run.about.get(seen) ?? [])[0];
   // What a server applies is among the sentences already.
@@ -21,10 +21,11 @@ export function detail(element: HTMLElement, app: App): void {
   };
   const command = h("code", {}, `${debug} --print --at ${event}`), [title, shown] = messageToShow(app, fails, about);
   element.replaceChildren(
-    h("h2", {}, tr`Event ${event}, ${seconds(app.t)}`),
+    h("h2", {}, isSilent ? tr`Before event ${event}, ${seconds(app.t)}` : tr`Event ${event}, ${seconds(app.t)}`),
     h("ul", {}, ...sentences(app, fails)),
     ...changes(tr`your variables changed`, server => ownEffects(server, step, app.since)),
-    ...(debug === "" ? [] : [h("div", { class: "soft" }, tr`your variables here: `, command)]),
+    // The debugger can stop only at an event.
+    ...(debug === "" || isSilent ? [] : [h("div", { class: "soft" }, tr`your variables here: `, command)]),
     ...changes(tr`it changed (inferred)`, server => effects(run, step, server.number, lines)),
     ...(fails && !about ? before(app) : []),
     ...(shown ? [h("h3", { class: "soft" }, title), card(run, shown, true)] : []),

@@ -4,7 +4,7 @@ import { tr } from "../language.ts";
 import type { Run } from "../model.ts";
 import { isService } from "../service/lab.ts";
 import { observations } from "../service/picture.ts";
-import { beforeInstant } from "../witness.ts";
+import { eventBeforeInstant } from "../witness.ts";
 import { executedLines, locations, prints } from "./code.ts";
 import { differences } from "./differences.ts";
 import { paperRule, reportDetails } from "./explanation.ts";
@@ -29,7 +29,7 @@ export function explanationOf(run: Run, frame: Frame, frames: Frame[]): Child[] 
 /** The command that opens `cargo lab play` after a frame. */
 function commandFor(run: Run, frame: Frame): string | undefined {
   const { setup, play } = run.log.head, last = frame.moves.at(-1);
-  if (last === undefined) return play && PLAIN_WORDS.test(play) ? `${play} ${run.numbers[beforeInstant(run, frame.step)]}` : undefined;
+  if (last === undefined) return play && PLAIN_WORDS.test(play) ? `${play} ${eventBeforeInstant(run, frame.step)}` : undefined;
   const made = run.moves.filter(({ line }) => line.number <= last && !line.skipped).map(({ line }) => line.statement);
   const moves = [setup, ...made].join("; ");
   return setup !== "" && PLAIN_WORDS.test(moves) ? `cargo lab play --moves "${moves}"` : undefined;
