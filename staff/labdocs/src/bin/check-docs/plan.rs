@@ -47,6 +47,7 @@ const LEFT_OUT: &[(&str, &str)] = &[
     ("cargo check", "is what an editor runs"),
     ("cargo clean", "throws away what was built"),
     ("cargo lab container", "needs a container, as in `make check_container`"),
+    ("make image", "needs a container, as in `make check_container`"),
     ("cargo lab run own_scenarios", "needs a saved counterexample, which `make check_counterexamples` has"),
     ("cargo uninstall", "removes another project's program"),
     ("cargo fetch", "needs the network"),
