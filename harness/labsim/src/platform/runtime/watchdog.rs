@@ -27,9 +27,9 @@ const KNOWN_LOOP_MAX: Duration = Duration::from_millis(100);
 /// limit must be small beside the time of a run.
 const PERIOD_OF_COPY: Duration = Duration::from_millis(2);
 const KNOWN_LOOP_MAX_OF_COPY: Duration = Duration::from_millis(8);
-/// A check that is this late shows that the machine has stopped the process and continued it.
+/// A check that is this late counts as a stop of the process. A very busy machine can cause that delay too.
 const STOP_MIN: Duration = Duration::from_millis(100);
-/// The most CPU time that such a stop costs a waiting thread.
+/// The CPU time that a waiting thread may use for a stop. We have measured up to 0.24 ms.
 const CPU_OF_STOP: Duration = Duration::from_millis(1);
 /// The time for an interrupted thread to record its stack.
 const STACK_TIMEOUT: Duration = Duration::from_secs(2);
@@ -99,7 +99,7 @@ struct Idle {
 }
 
 impl Idle {
-    /// Notes a check. Returns whether it follows a stop so closely that the thread may still pay for that.
+    /// Notes a check. Returns whether it follows a stop so closely that the thread may still handle its signals.
     fn follows_stop(&mut self, now: Instant) -> bool {
         if self.checked.replace(now).is_some_and(|last| now - last > STOP_MIN) {
             self.continued = Some(now);
