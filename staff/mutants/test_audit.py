@@ -7,7 +7,7 @@ import unittest
 from pathlib import Path
 
 from auditing.truth import Line
-from auditing.verdicts import statements_of, statements_of_lesson
+from auditing.verdicts import statements_of, statements_of_lesson, statements_of_log
 
 
 def line(kind: str, ms: int, n: int, **fields: object) -> Line:
@@ -139,11 +139,31 @@ def verdicts_of_lesson(name: str, old: str, new: str) -> set[bool | None]:
         return {statement.is_true for statement in statements_of_lesson(changed) if new in statement.sentence}
 
 
-def verdicts(report: str = "", tab: Line | None = None) -> set[bool | None]:
+def verdicts_of_stepping_down(*before: Line) -> set[bool | None]:
+    """The verdicts on an effect of a move at 0.2 s, in which server 0 is found a follower without an event."""
+    effect = "server 0 steps down"
+    log = [
+        LOG[0],
+        *before,
+        line("move", 200, 3, number=1, text="time passes", effects=[{"text": effect}]),
+        variables(250, 3, 0, role="follower"),
+    ]
+    statements = statements_of_log("\n".join(map(json.dumps, log)))
+    return {statement.is_true for statement in statements if statement.sentence == effect}
+
+
+def verdicts_of_location(cited: Line, ran_at: str) -> set[bool | None]:
+    """The verdicts on a location of a failure that cites one event, and that the test has noticed only at 0.9 s."""
+    places = [{"at": "a.rs:5:1", "call": {"occasion": f"server 0 at {ran_at} s"}}]
+    failure = line("failure", 900, 2, text="", evidence=[cited["n"]], clear=False, places=places)
+    return verdicts("  the bug showed at a.rs:5", log=[LOG[0], cited, failure])
+
+
+def verdicts(report: str = "", tab: Line | None = None, log: list[Line] = LOG) -> set[bool | None]:
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         (folder / "mutant.json").write_text(json.dumps({"name": "", "lab": "2B", "faulty": [["a.rs", "vote", 1, 9]]}))
-        (folder / "lab.one_2B-seed-1.ndjson").write_text("\n".join(map(json.dumps, LOG)))
+        (folder / "lab.one_2B-seed-1.ndjson").write_text("\n".join(map(json.dumps, log)))
         (folder / "screen.txt").write_text(f"one_2B FAILED with seed 1:\n{report}")
         if tab:
             (folder / "tabs.jsonl").write_text(json.dumps(tab))
@@ -171,6 +191,20 @@ class Audit(unittest.TestCase):
                 self.assertEqual(verdicts_of_lesson(lesson, true, true), {True})
             with self.subTest(false):
                 self.assertIn(False, verdicts_of_lesson(lesson, true, false))
+
+    def test_only_a_server_that_led_before_the_move_steps_down(self) -> None:
+        leader, candidate = (variables(100, 1, 0, role=role, current_term=1) for role in ("leader", "candidate"))
+        leads, follows = (line("says", 150, 2, server=0, term=1, is_leader=answer) for answer in (True, False))
+        self.assertEqual(verdicts_of_stepping_down(leader), {True})
+        self.assertEqual(verdicts_of_stepping_down(candidate, leads), {True})
+        self.assertEqual(verdicts_of_stepping_down(candidate), {False})
+        self.assertEqual(verdicts_of_stepping_down(candidate, follows), {False})
+        self.assertEqual(verdicts_of_stepping_down(leader, variables(150, 3, 0, role="follower")), {False})
+
+    def test_code_that_ran_before_a_cited_snapshot_is_not_where_the_bug_showed(self) -> None:
+        applied = line("apply-snapshot", 500, 1, server=0, index=5, term=1)
+        self.assertEqual(verdicts_of_location(applied, ran_at="0.500"), {True})
+        self.assertIn(False, verdicts_of_location(applied, ran_at="0.100"))
 
     def test_rules_advice_and_marked_inferences_are_no_statements(self) -> None:
         for text in NO_CLAIMS:
