@@ -2,6 +2,7 @@
 
 use labkit::kv::{self, Expected, WrongRead, appends};
 use labkit::{ClerkLog, Host, Pending, Recordable, Request, call_text, clerk_name};
+use labrpc::Client;
 use labtest::{Rule, rules};
 use linearizability::models::{KvInput, KvStore};
 
@@ -20,14 +21,26 @@ pub(crate) struct Supervised {
 impl Config {
     /// Makes a clerk of the store.
     pub(crate) fn clerk(&self) -> TestClerk {
-        TestClerk::new(self.supervised(None))
+        TestClerk::new(self.supervised(|servers| adapter::store(servers, |server| server)))
     }
 
-    /// With the id of a group, the clerk's requests go there, whichever group it means to ask.
-    pub(super) fn supervised(&self, group: Option<u64>) -> Supervised {
-        let host = self.clerk_host(&Vec::from_iter(self.all()));
+    /// Makes a clerk for a scenario. With the id of a group, its requests go there, whichever group it means to ask.
+    ///
+    /// Its first operation calls `Clerk::new`. That may wait for the controller, while the scenario must go on.
+    pub(super) fn clerk_of_scenario(&self, group: Option<u64>) -> Supervised {
         let route = move |server: usize| group.map_or(server, |id| members(id).start + server % EACH);
-        let clerk = adapter::store(host.clients().to_vec(), route);
+        self.supervised(|servers| {
+            let mut made = None;
+            Box::new(move |input| {
+                let execute = made.get_or_insert_with(|| adapter::store(servers.clone(), route));
+                execute(input)
+            })
+        })
+    }
+
+    fn supervised(&self, make: impl FnOnce(Vec<Client>) -> adapter::Store) -> Supervised {
+        let host = self.clerk_host(&Vec::from_iter(self.all()));
+        let clerk = make(host.clients().to_vec());
         Supervised { cfg: self.clone(), log: self.history.log(host.number()), host, clerk }
     }
 

@@ -22,7 +22,7 @@ pub(crate) fn start(run: &Run, name: TestName, _: &Lab, limit: Option<usize>) ->
     let configuration = adapter::configuration(&cfg.join(&GROUPS[..1]));
     let (testbed, of_clerks) = (cfg.testbed.clone(), cfg.clone());
     let clerk = move |group| {
-        let mut clerk = of_clerks.supervised(group);
+        let mut clerk = of_clerks.clerk_of_scenario(group);
         StoreClerk::Appends(Box::new(move |input| clerk.execute(input)))
     };
     let administrator = move |_| {
