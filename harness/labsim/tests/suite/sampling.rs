@@ -1,6 +1,7 @@
 //! An observer reads a node's state without changing the run.
 
 use std::sync::Mutex;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::thread;
 use std::time::Duration;
 
@@ -48,6 +49,27 @@ fn only_a_copy_reads_through_held_locks() {
             SEEN.lock().unwrap().clone()
         });
         assert_eq!(seen.unwrap().unwrap(), [7]);
+        String::new()
+    });
+}
+
+/// The watchdog samples the stack of a thread that computes for long, also during a read. A sample that did not end
+/// would fail the run as a busy loop.
+#[test]
+fn a_sample_of_the_stack_ends_even_if_it_interrupts_a_read() {
+    /// The reads of one rest take long enough for a sample. Even in an emulator, they are no busy loop.
+    const READS: u32 = 20_000;
+    const RESTS: u32 = 10;
+    static DONE: AtomicU32 = AtomicU32::new(0);
+    Test::new(&name_of(&|| ())).run(|_| {
+        sampling::on_rest(|_| {
+            for _ in 0..READS {
+                sampling::try_read(&mut || _ = DONE.fetch_add(1, Ordering::Relaxed));
+            }
+        });
+        let rest = || (0..RESTS).for_each(|_| thread::sleep(Duration::from_millis(1)));
+        Node::new("a").spawn("sleeper".into(), rest).unwrap().join().unwrap();
+        assert!(DONE.load(Ordering::Relaxed) >= RESTS * READS);
         String::new()
     });
 }

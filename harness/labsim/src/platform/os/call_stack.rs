@@ -9,6 +9,8 @@ use super::machine_code;
 
 /// Calls further out are left out.
 const DEPTH_MAX: usize = 64;
+/// The same limit for all frames, with those of shared libraries. A wrong unwind table there can form a cycle.
+const FRAMES_MAX: usize = 4 * DEPTH_MAX;
 /// Addresses within this many bytes count as one, so that a few samples cover a loop.
 const GRAIN: usize = 16;
 
@@ -29,6 +31,7 @@ pub(crate) struct CallStack {
 struct Walk {
     stack: CallStack,
     code: Range<usize>,
+    frames: usize,
 }
 
 impl CallStack {
@@ -37,7 +40,7 @@ impl CallStack {
     pub(crate) fn capture() -> CallStack {
         let code = machine_code::text().map_or(&[][..], |(code, _)| code).as_ptr_range();
         let stack = CallStack { positions: [0; DEPTH_MAX], depth: 0 };
-        let mut walk = Walk { stack, code: code.start.addr()..code.end.addr() };
+        let mut walk = Walk { stack, code: code.start.addr()..code.end.addr(), frames: 0 };
         // SAFETY: `add_frame` expects a `Walk`, which outlives the call.
         unsafe { _Unwind_Backtrace(add_frame, ptr::from_mut(&mut walk).cast()) };
         walk.stack
@@ -52,7 +55,7 @@ impl CallStack {
 extern "C" fn add_frame(context: *mut c_void, walk: *mut c_void) -> c_int {
     let mut was_interrupted = 0;
     // SAFETY: the unwinder passes its own context, and the data that `capture` gave it.
-    let (address, Walk { stack, code }) =
+    let (address, Walk { stack, code, frames }) =
         unsafe { (_Unwind_GetIPInfo(context, &mut was_interrupted), &mut *walk.cast::<Walk>()) };
     if was_interrupted != 0 {
         // The frames so far were those of the handler.
@@ -62,5 +65,29 @@ extern "C" fn add_frame(context: *mut c_void, walk: *mut c_void) -> c_int {
         stack.positions[stack.depth] = ((address - code.start) / GRAIN) as u32;
         stack.depth += 1;
     }
-    c_int::from(stack.depth == DEPTH_MAX)
+    *frames += 1;
+    c_int::from(stack.depth == DEPTH_MAX || *frames == FRAMES_MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the number of frames that a walk visits below so many calls, if none of them is the executable's own.
+    fn foreign_frames_below(calls: usize) -> usize {
+        if calls > 0 {
+            // The result is used after the call, so that each call keeps its frame.
+            return std::hint::black_box(foreign_frames_below(calls - 1));
+        }
+        let stack = CallStack { positions: [0; DEPTH_MAX], depth: 0 };
+        let mut walk = Walk { stack, code: 0..0, frames: 0 };
+        // SAFETY: as in `capture`.
+        unsafe { _Unwind_Backtrace(add_frame, ptr::from_mut(&mut walk).cast()) };
+        walk.frames
+    }
+
+    #[test]
+    fn a_walk_ends_even_if_it_records_no_frame() {
+        assert_eq!(foreign_frames_below(10 * FRAMES_MAX), FRAMES_MAX);
+    }
 }

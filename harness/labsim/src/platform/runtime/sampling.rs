@@ -2,6 +2,9 @@
 //!
 //! Invariant: a read runs on a stack of its own, which is never used again once a read on it was abandoned. So its
 //! frames stay valid, as those of a thread that was stopped for good.
+//!
+//! Invariant: a thread is inside the runtime while it changes stacks, so that no signal handler unwinds it there. The
+//! unwind tables of the C library's `swapcontext` are wrong: on aarch64, the function appears to be its own caller.
 
 use std::cell::{Cell, OnceCell, RefCell};
 use std::ffi::c_void;
@@ -112,12 +115,15 @@ pub(crate) fn try_read(function: &mut dyn FnMut(), frees_locks: bool) -> bool {
 
 fn attempt(sampler: &Sampler, mut function: &mut dyn FnMut(), frees_locks: bool) -> bool {
     extern "C" fn enter() {
-        if let Some(read) = Thread::current().and_then(|thread| thread.runtime.sampler.read.get()) {
-            // SAFETY: `attempt` keeps the closure borrowed until this stack is left.
-            unsafe { (*read.function.cast::<&mut dyn FnMut()>())() };
-        }
+        let Some(thread) = Thread::current() else { return };
+        let Some(read) = thread.runtime.sampler.read.get() else { return };
+        thread.inside.set(false);
+        // SAFETY: `attempt` keeps the closure borrowed until this stack is left.
+        unsafe { (*read.function.cast::<&mut dyn FnMut()>())() };
+        thread.inside.set(true);
     }
     let Some(stack) = sampler.spare_stack.take().or_else(new_stack) else { return false };
+    let _inside = Inside::enter();
     // SAFETY: zeroed contexts are valid, and neither moves. The call of `swapcontext` returns once: when `enter`
     // returns, or through `before_switch`. No other code uses the stack.
     unsafe {
@@ -166,7 +172,6 @@ pub(super) fn before_switch(inside: &Inside, futex: Option<usize>) {
     }
     sampler.read.set(None);
     sampler.abandoned.set(sampler.abandoned.get() + 1);
-    inside.thread.inside.set(false);
-    // SAFETY: `attempt` has saved this context, and has not returned.
+    // SAFETY: `attempt` has saved this context, and has not returned. It leaves the runtime when it does.
     unsafe { libc::setcontext(read.caller) };
 }
