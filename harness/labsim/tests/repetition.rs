@@ -227,6 +227,31 @@ fn bad_kind(name: &'static str) {
     Test::new(name).finding(finding).run(|_| labsim::fail(String::new()));
 }
 
+/// The run that is to write its report loses its process.
+#[test]
+fn bad_without_report() {
+    if !is_inner() {
+        return;
+    }
+    labsim::retell_with(|_, _| Some("moves".to_owned()));
+    let finding = || {
+        if labsim::retelling().is_some() {
+            kill_this_process();
+        }
+        let (symptom, excerpt) = ("lost".to_owned(), Some("the first excerpt".to_owned()));
+        Some(Finding { symptom, excerpt, is_root: true, ..Finding::default() })
+    };
+    Test::new("bad_without_report").finding(finding).run(|_| labsim::fail(String::new()));
+}
+
+#[test]
+fn an_excerpt_says_that_a_second_run_was_lost() {
+    if labsim::unsupported().is_none() {
+        let [out, _] = output_of(&["bad_without_report", "bad_lost_process"]);
+        assert!(out.contains("the first excerpt\nnote: a second run of this seed differed"), "{out}");
+    }
+}
+
 #[test]
 fn bad_kind_bare() {
     bad_kind("bad_kind_bare");

@@ -164,7 +164,7 @@ impl Seeds<'_> {
                 None if take_report(first, again, Some(asked)) => continue,
                 None => match fallback.filter(|_| !is_cut_off) {
                     Some(fallback) => (fallback, None),
-                    None => return first.text += DIFFERED,
+                    None => return note_difference(first),
                 },
             };
             if let Some(finding) = &mut first.finding {
@@ -205,7 +205,7 @@ impl Seeds<'_> {
         let is_same = take_report(first, again.finished, repetition);
         // The note is still true if the text was replaced, and has become true if it was not.
         if is_same == has_differed {
-            first.text += DIFFERED;
+            note_difference(first);
         }
     }
 
@@ -237,6 +237,14 @@ impl Seeds<'_> {
             }
         }
         ended
+    }
+}
+
+/// Says in the report and in its excerpt that a repetition was of no use. Either may be all that the user sees.
+fn note_difference(first: &mut Finished) {
+    first.text += DIFFERED;
+    if let Some(excerpt) = first.finding.as_mut().and_then(|finding| finding.excerpt.as_mut()) {
+        *excerpt += DIFFERED;
     }
 }
 
