@@ -51,6 +51,24 @@ impl CallStack {
     }
 }
 
+/// Whether a signal handler with this context may call [`CallStack::capture`].
+///
+/// On aarch64, it may not if the signal has interrupted the return from another handler. The unwinder of libgcc then
+/// looks for that handler's saved registers at a wrong address, and crashes.
+#[cfg(target_arch = "aarch64")]
+pub(crate) fn can_unwind_from(context: &libc::ucontext_t) -> bool {
+    /// `mov x8, #SYS_rt_sigreturn`, by which the unwinder recognises that code too.
+    const RETURN_FROM_SIGNAL: u32 = 0xd280_1168;
+    // SAFETY: the thread was about to execute this instruction, and executable memory is readable.
+    unsafe { *(context.uc_mcontext.pc as *const u32) != RETURN_FROM_SIGNAL }
+}
+
+/// The C library has an unwind table for the return from a handler.
+#[cfg(target_arch = "x86_64")]
+pub(crate) fn can_unwind_from(_: &libc::ucontext_t) -> bool {
+    true
+}
+
 /// Returns 0 to ask for the next frame.
 extern "C" fn add_frame(context: *mut c_void, walk: *mut c_void) -> c_int {
     let mut was_interrupted = 0;

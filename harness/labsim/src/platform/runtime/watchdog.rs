@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 use super::bursts::{self, Burst, BurstId, Bursts};
 use super::state::{Ending, Runtime};
 use super::thread::Thread;
-use crate::platform::os::{heap, raw, signal_heap, slowness};
+use crate::platform::os::{call_stack, heap, raw, signal_heap, slowness};
 use crate::platform::runaway::{KNOWN_WAIT, known_loops};
 use crate::sim::ids::ThreadId;
 
@@ -263,19 +263,21 @@ fn install() {
 }
 
 extern "C" fn handler(_: c_int, _: *mut libc::siginfo_t, context: *mut libc::c_void) {
+    // SAFETY: with SA_SIGINFO, the kernel passes the context of this thread.
+    let context = unsafe { &mut *context.cast::<libc::ucontext_t>() };
     if let Some(thread) = Thread::current() {
         // The run's state must stay consistent for the report. If the thread is inside the runtime, it stops
         // when it leaves.
         if stop_is_asked(thread) && !thread.inside.get() {
-            // SAFETY: with SA_SIGINFO, the kernel passes the context of this thread, which will not continue
-            // from it.
-            unsafe { correct_program_counter(&mut *context.cast::<libc::ucontext_t>()) };
+            // SAFETY: the thread will not continue from this context.
+            unsafe { correct_program_counter(context) };
             stop_here(thread);
         }
         // The unwinder must not interrupt itself. It runs in a panic, and under a shield while it holds a lock of the C
         // library. A thread that is inside the runtime leaves its sample when it comes out.
         let may_unwind = std::thread::panicking() || thread.shield.get() > 0;
-        if bursts::sample_is_asked() && !may_unwind && !thread.inside.replace(true) {
+        let takes_sample = bursts::sample_is_asked() && !may_unwind && call_stack::can_unwind_from(context);
+        if takes_sample && !thread.inside.replace(true) {
             // SAFETY: a thread that executes the program's code holds the baton.
             unsafe { bursts::leave_sample(thread.runtime.progress.load(Ordering::Relaxed)) };
             thread.inside.set(false);
