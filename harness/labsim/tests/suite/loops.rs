@@ -2,11 +2,10 @@
 
 use std::hint::black_box;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 use std::{env, fs, thread};
 
-use labsim::{NoAnswer, Options, Test, name_of, observe, preflight_has_crashed, preflight_result};
+use labsim::{NoAnswer, Options, Test, observe, preflight_has_crashed, preflight_result};
 use parking_lot::Mutex;
 
 use crate::common::{fails_saying, inner, is_inner};
@@ -149,29 +148,6 @@ fn a_preflight_whose_copy_runs_away_keeps_its_result() {
     test.options(options).preflight("runs away".to_owned(), preflight).run(|_| {
         let seen = observe(|| (preflight_result(), preflight_has_crashed()));
         assert_eq!(seen, (Some("memory limit, Ok([7])".to_owned()), false));
-        String::new()
-    });
-}
-
-/// Breakpoints make a thread handle signals all the time, so a sample may interrupt any part of a handler.
-#[test]
-fn a_sample_of_the_stack_may_interrupt_another_signal_handler() {
-    /// The signals of one burst take long enough for a sample. Even in an emulator, they are no busy loop.
-    const SIGNALS: u32 = 10_000;
-    const BURSTS: u32 = 10;
-    static HANDLED: AtomicU32 = AtomicU32::new(0);
-    extern "C" fn count(_: libc::c_int) {
-        HANDLED.fetch_add(1, Ordering::Relaxed);
-    }
-    Test::new(&name_of(&|| ())).run(|_| {
-        // SAFETY: the handler only changes an atomic value, and this process has only this run.
-        unsafe { libc::signal(libc::SIGUSR1, count as extern "C" fn(libc::c_int) as usize) };
-        for _ in 0..BURSTS {
-            // SAFETY: the signal has a handler.
-            (0..SIGNALS).for_each(|_| _ = unsafe { libc::raise(libc::SIGUSR1) });
-            thread::sleep(Duration::from_millis(1));
-        }
-        assert_eq!(HANDLED.load(Ordering::Relaxed), BURSTS * SIGNALS);
         String::new()
     });
 }

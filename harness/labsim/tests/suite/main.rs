@@ -5,6 +5,7 @@
 static ALLOC: labsim::Alloc = labsim::Alloc;
 
 mod blocking_holds;
+mod breakpoints;
 #[path = "../common/mod.rs"]
 mod common;
 mod compat;

@@ -5,7 +5,7 @@ use std::ffi::{c_int, c_void};
 use std::ops::Range;
 use std::ptr;
 
-use super::machine_code;
+use super::{line_breakpoints, machine_code};
 
 /// Calls further out are left out.
 const DEPTH_MAX: usize = 64;
@@ -37,6 +37,8 @@ struct Walk {
 impl CallStack {
     /// The stack of the calling thread; in a signal handler, that of the interrupted code. The first call in a process
     /// prepares the unwinder, and must not be made in a handler. Nor may a handler call this while its thread unwinds.
+    ///
+    /// The stack is empty if its callers cannot be found.
     pub(crate) fn capture() -> CallStack {
         let code = machine_code::text().map_or(&[][..], |(code, _)| code).as_ptr_range();
         let stack = CallStack { positions: [0; DEPTH_MAX], depth: 0 };
@@ -84,7 +86,13 @@ extern "C" fn add_frame(context: *mut c_void, walk: *mut c_void) -> c_int {
         stack.depth += 1;
     }
     *frames += 1;
-    c_int::from(stack.depth == DEPTH_MAX || *frames == FRAMES_MAX)
+    // The unwinder would assume that the replaced instruction has run. If that is a `push`, it would crash.
+    let hides_caller = was_interrupted != 0 && line_breakpoints::may_follow_breakpoint(address);
+    if hides_caller || *frames == FRAMES_MAX {
+        stack.depth = 0;
+        return 1;
+    }
+    c_int::from(stack.depth == DEPTH_MAX)
 }
 
 #[cfg(test)]

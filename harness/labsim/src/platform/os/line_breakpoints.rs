@@ -63,6 +63,13 @@ struct Installed {
     at_site: fn(usize),
 }
 
+impl Installed {
+    /// The number of the site at this address.
+    fn site_at(&self, address: usize) -> Option<usize> {
+        self.sites.binary_search_by_key(&address, |(at, _)| *at).ok()
+    }
+}
+
 /// Finds the *sites* for the wanted lines, and returns the lines that begin at each. None is armed yet.
 pub(crate) fn install(
     wanted: Wanted<'_>,
@@ -87,6 +94,13 @@ pub(super) fn are_installed() -> bool {
     INSTALLED.get().is_some()
 }
 
+/// Whether a thread that a signal has interrupted at this address may have run a breakpoint in place of the
+/// instruction before it. That lasts until [`handle`] has set the address back.
+pub(super) fn may_follow_breakpoint(address: usize) -> bool {
+    let is_site = |at| INSTALLED.get().is_some_and(|installed| installed.site_at(at).is_some());
+    ADVANCE != 0 && is_site(address.wrapping_sub(ADVANCE))
+}
+
 /// Sets or removes the breakpoint of a site.
 pub(crate) fn set(site: usize, armed: bool) {
     let Some(&(at, original)) = INSTALLED.get().and_then(|it| it.sites.get(site)) else { return };
@@ -100,7 +114,7 @@ pub(crate) fn set(site: usize, armed: bool) {
 pub(super) fn handle(context: &mut libc::ucontext_t) -> bool {
     let (Some(installed), counter) = (INSTALLED.get(), processor::counter(context)) else { return false };
     let at = *counter as usize - ADVANCE;
-    let Ok(site) = installed.sites.binary_search_by_key(&at, |(at, _)| *at) else { return false };
+    let Some(site) = installed.site_at(at) else { return false };
     set(site, false);
     *counter = at as _;
     (installed.at_site)(site);

@@ -122,7 +122,8 @@ impl Bursts {
     fn collect_sample(&mut self) {
         let Some(sample) = take_sample() else { return };
         let burst = &mut self.latest[slot_of(sample.burst)];
-        if burst.id != Some(sample.burst) {
+        // An empty stack shares no caller with the others, so the loop would seem to be the thread's first function.
+        if burst.id != Some(sample.burst) || sample.stack.positions().is_empty() {
             return;
         }
         let since_last = burst.cpu - std::mem::replace(&mut burst.sampled_at, burst.cpu);
