@@ -9,7 +9,7 @@ use super::{line_breakpoints, machine_code};
 
 /// Calls further out are left out.
 const DEPTH_MAX: usize = 64;
-/// The same limit for all frames, with those of shared libraries. A wrong unwind table there can form a cycle.
+/// A walk gives up after this many frames, with those of shared libraries. A wrong unwind table there can form a cycle.
 const FRAMES_MAX: usize = 4 * DEPTH_MAX;
 /// Addresses within this many bytes count as one, so that a few samples cover a loop.
 const GRAIN: usize = 16;
@@ -38,7 +38,7 @@ impl CallStack {
     /// The stack of the calling thread; in a signal handler, that of the interrupted code. The first call in a process
     /// prepares the unwinder, and must not be made in a handler. Nor may a handler call this while its thread unwinds.
     ///
-    /// The stack is empty if its callers cannot be found.
+    /// The stack is empty if the walk reaches [`FRAMES_MAX`], or if a breakpoint hides a caller.
     pub(crate) fn capture() -> CallStack {
         let code = machine_code::text().map_or(&[][..], |(code, _)| code).as_ptr_range();
         let stack = CallStack { positions: [0; DEPTH_MAX], depth: 0 };
@@ -69,6 +69,13 @@ pub(crate) fn can_unwind_from(context: &libc::ucontext_t) -> bool {
 #[cfg(target_arch = "x86_64")]
 pub(crate) fn can_unwind_from(_: &libc::ucontext_t) -> bool {
     true
+}
+
+/// Whether a signal has interrupted the breakpoint of a line at a moment when a `Backtrace` would crash. Call it as
+/// [`CallStack::capture`], in the handler that has this context.
+pub(crate) fn is_hidden_by_breakpoint(context: &libc::ucontext_t) -> bool {
+    line_breakpoints::are_installed()
+        && (!can_unwind_from(context) || CallStack::capture().positions().is_empty())
 }
 
 /// Returns 0 to ask for the next frame.

@@ -89,7 +89,6 @@ pub(crate) fn install(
     Ok(addresses.into_values().collect())
 }
 
-#[cfg(target_arch = "x86_64")]
 pub(super) fn are_installed() -> bool {
     INSTALLED.get().is_some()
 }

@@ -9,6 +9,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, AtomicUsize};
 use std::time::Duration;
 
+use super::runtime_ops::Inside;
 use super::scope::Scope;
 use super::state::Runtime;
 use super::thread::Thread;
@@ -134,6 +135,8 @@ fn at_site(site: usize) {
     }
     recorder.sites[site].hits.fetch_add(1, Relaxed);
     let in_copy = thread.runtime.end_of_copy.get().is_some();
+    // The watchdog must not stop the thread while it has borrowed the scheduler.
+    let inside = Inside::enter();
     let Ok(scheduler) = thread.runtime.scheduler.try_borrow() else { return };
     let needs_details = in_copy || recorder.on_line.is_some();
     if thread.quiet.get() > 0 || needs_details && !recorder.is_detailed.load(Relaxed) {
@@ -147,6 +150,7 @@ fn at_site(site: usize) {
     hit.thread.store(thread.id.0, Relaxed);
     hit.node.store(if in_copy { IN_COPY } else { scheduler.thread(thread.id).node.0 }, Relaxed);
     drop(scheduler);
+    drop(inside);
     if let Some(on_line) = recorder.on_line.filter(|_| !in_copy) {
         let _quiet = Scope::observe();
         on_line(&recorder.sites[site].lines);

@@ -237,9 +237,10 @@ fn interrupt(runtime: &'static Runtime) -> (ThreadId, Option<Backtrace>) {
     STOP.store(ptr::from_ref(runtime).cast_mut(), Ordering::Relaxed);
     for even_in_observer in [false, true] {
         EVEN_IN_OBSERVER.store(even_in_observer, Ordering::Relaxed);
-        raw::signal_thread(runtime.runner.load(Ordering::Relaxed), SIGNAL);
         let start = Instant::now();
         while SHOWN.load(Ordering::Acquire) == 0 && start.elapsed() < STACK_TIMEOUT {
+            // The thread ignores a signal that arrives while it cannot be unwound.
+            raw::signal_thread(runtime.runner.load(Ordering::Relaxed), SIGNAL);
             raw::futex_wait(&SHOWN, 0, Some(PERIOD));
         }
     }
@@ -268,15 +269,20 @@ extern "C" fn handler(_: c_int, _: *mut libc::siginfo_t, context: *mut libc::c_v
     if let Some(thread) = Thread::current() {
         // The run's state must stay consistent for the report. If the thread is inside the runtime, it stops
         // when it leaves.
-        if stop_is_asked(thread) && !thread.inside.get() {
+        if stop_is_asked(thread) && !thread.inside.replace(true) {
+            if call_stack::is_hidden_by_breakpoint(context) {
+                thread.inside.set(false);
+                return;
+            }
             // SAFETY: the thread will not continue from this context.
             unsafe { correct_program_counter(context) };
             stop_here(thread);
         }
         // The unwinder must not interrupt itself. It runs in a panic, and under a shield while it holds a lock of the C
         // library. A thread that is inside the runtime leaves its sample when it comes out.
-        let may_unwind = std::thread::panicking() || thread.shield.get() > 0;
-        let takes_sample = bursts::sample_is_asked() && !may_unwind && call_stack::can_unwind_from(context);
+        let may_be_unwinding = std::thread::panicking() || thread.shield.get() > 0;
+        let takes_sample =
+            bursts::sample_is_asked() && !may_be_unwinding && call_stack::can_unwind_from(context);
         if takes_sample && !thread.inside.replace(true) {
             // SAFETY: a thread that executes the program's code holds the baton.
             unsafe { bursts::leave_sample(thread.runtime.progress.load(Ordering::Relaxed)) };
@@ -302,8 +308,8 @@ unsafe fn correct_program_counter(context: &mut libc::ucontext_t) {
         let counter = &mut context.uc_mcontext.gregs[libc::REG_RIP as usize];
         // SAFETY: executable memory is readable.
         let instruction = unsafe { *(*counter as *const u8) };
-        // push and pop, pushf, popf, ret, leave
-        let moves_the_stack = matches!(instruction, 0x50..=0x5f | 0x9c | 0x9d | 0xc3 | 0xc9);
+        // push and pop, pushf, popf, ret, leave; and a breakpoint, which may stand for any of them
+        let moves_the_stack = matches!(instruction, 0x50..=0x5f | 0x9c | 0x9d | 0xc3 | 0xc9 | 0xcc);
         let follows_a_system_call = raw::read_memory(*counter as usize - 2) == Some([0x0f, 0x05]);
         if !moves_the_stack && !follows_a_system_call {
             *counter += 1;
