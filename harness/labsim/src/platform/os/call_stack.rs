@@ -106,7 +106,7 @@ extern "C" fn add_frame(context: *mut c_void, walk: *mut c_void) -> c_int {
 mod tests {
     use super::*;
 
-    /// Returns the number of frames that a walk visits below so many calls, if none of them is the executable's own.
+    /// Calls itself `calls` times, and returns the number of frames that a walk then visits without recording any.
     fn foreign_frames_below(calls: usize) -> usize {
         if calls > 0 {
             // The result is used after the call, so that each call keeps its frame.
