@@ -6,7 +6,7 @@ CARGO ?= cargo
 # These crates build only on Linux: the grader's sandbox needs it, and the checks of the documentation need the grader.
 LINUX_ONLY := labgrade labdocs
 # The tests of the other crates here need virtual time or signals.
-TESTED_ON_LINUX := $(LINUX_ONLY) labsim labcluster labkit labraft labreport labrunner labswarm labtest raft-labs
+TESTED_ON_LINUX := $(LINUX_ONLY) labsim test-cluster service-testbed raft-testbed failure-report test-runner labtest raft-labs
 RUN = $(CARGO) run --quiet --profile tools --package
 # Outside Linux, `cargo lab` runs the grader in a container.
 STAFF = $(CARGO) $(if $(filter Linux,$(shell uname -s)),run $(1) -p labgrade --,labs)

@@ -17,9 +17,9 @@ fn main() -> Result<(), Box<dyn Error>> {
     // Not canonical: on Windows a canonical path does not accept `/`, which separates the parts of the names.
     let own = PathBuf::from(env::var("CARGO_MANIFEST_DIR")?);
     let root = own.parent().ok_or("this crate is not in a repository")?;
-    let members = labindex::members(root)?;
+    let members = test_index::members(root)?;
     let labs: Vec<&str> =
-        members.iter().map(String::as_str).filter(|it| labindex::is_lab(root, it)).collect();
+        members.iter().map(String::as_str).filter(|it| test_index::is_lab(root, it)).collect();
     let out = PathBuf::from(env::var("OUT_DIR")?);
     fs::write(out.join("declarations.rs"), declarations(root, &labs)?)?;
     fs::write(out.join("plain.rs"), plain(root)?)?;

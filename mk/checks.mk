@@ -108,7 +108,7 @@ check_publish: ## makes the crate and the prebuilt command, for the project and 
 	staff/publish/check_publish
 
 check_packages: ## builds each crate that is useful without the labs on its own
-	$(CARGO) package --quiet --allow-dirty -p labcodec -p labrpc -p labsim-protocol -p labsim -p linearizability
+	$(CARGO) package --quiet --allow-dirty -p labcodec -p labrpc -p labsim -p linearizability
 
 # Run once before: rustup component add rust-src; apt-get install binutils-mingw-w64-x86-64
 # Without rustup, put conda-forge's `rust` and `rust-src` of one version first in PATH.

@@ -1,3 +1,3 @@
-//! The texts that workers append, from [`labkit::kv::appends`].
+//! The texts that workers append, from [`service_testbed::kv::appends`].
 
-pub(crate) use labkit::kv::appends::*;
+pub(crate) use service_testbed::kv::appends::*;

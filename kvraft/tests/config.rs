@@ -1,5 +1,5 @@
 //! The harness of the suites: a cluster of key/value servers, each with its Raft peer, and clerks that ask
-//! them. Most of it is [`labkit`].
+//! them. Most of it is [`service_testbed`].
 //!
 //! Many threads can use a [`Config`] at once. Its waits end when the run is over. Its checks fail the run
 //! with a message for the student, at the line of the test. All answers to clerks are recorded, and judged
@@ -16,11 +16,11 @@ use std::ops::Deref;
 use std::path::Path;
 use std::sync::Arc;
 
-use labkit::scenarios::ReplicatedStore;
-pub(crate) use labkit::{AnyServer as Server, ELECTION, End, MessageControl, NO_SNAPSHOTS, Net};
-use labkit::{Clerks, Setup, Testbed, kv};
 use labtest::{NodeContext, Run, Task, TestName};
 use linearizability::models::KvStore;
+use service_testbed::scenarios::ReplicatedStore;
+pub(crate) use service_testbed::{AnyServer as Server, ELECTION, End, MessageControl, NO_SNAPSHOTS, Net};
+use service_testbed::{Clerks, Setup, Testbed, kv};
 
 pub(crate) use adapter::{Servers, students};
 pub(crate) use clerk::{Op, Store, TestClerk};
@@ -72,7 +72,7 @@ type Body = Box<dyn FnOnce(&Config) + Send>;
 
 fn run(name: TestName, seeds: u32, servers: usize, net: Net, max_raft_state: Option<usize>, body: Body) {
     let setting = Setting { servers, net, max_raft_state, clerk: students };
-    labkit::play::offer_counterexamples(play::LABS);
+    service_testbed::play::offer_counterexamples(play::LABS);
     let probes = vec![probe::probe(max_raft_state.is_some())];
     labtest::run_probed(name, seeds, Some(kv::review), probes, move |run| {
         body(&Config::new(run, name, setting))
@@ -140,7 +140,7 @@ impl Config {
         name: impl Into<String>,
         f: impl FnOnce(&Config) -> T + Send + 'static,
     ) -> Task<T> {
-        labkit::spawn_with(self, self, name.into(), Box::new(f))
+        service_testbed::spawn_with(self, self, name.into(), Box::new(f))
     }
 
     /// Takes control of the network. Messages without a rule are delivered.

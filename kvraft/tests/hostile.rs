@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use labkit::Endpoint;
-use labkit::limits::THREADS_END;
 use labrpc::{Client, Event, Kind, Method, Observer, RpcError, Step, Threads};
 use labtest::{observe, rules};
 use parking_lot::Mutex;
 use rand::RngExt;
+use service_testbed::Endpoint;
+use service_testbed::limits::THREADS_END;
 
 use crate::config::limits::SAVED;
 use crate::config::{Config, ELECTION, NO_SNAPSHOTS, Net, kv_test};

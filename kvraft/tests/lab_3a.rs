@@ -1,6 +1,6 @@
 //! Lab 3A: a key/value service that clerks see as one server (section 8), without snapshots.
 
-pub(crate) use labkit::scenarios::one_partition;
+pub(crate) use service_testbed::scenarios::one_partition;
 
 use crate::appends;
 use crate::config::{Config, NO_SNAPSHOTS, Net, kv_test};

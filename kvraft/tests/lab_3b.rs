@@ -1,6 +1,6 @@
 //! Lab 3B: the service makes snapshots, so that the log does not grow for ever (section 7).
 
-use labkit::scenarios;
+use service_testbed::scenarios;
 
 use crate::config::{Net, SNAPSHOT_CONTENT, kv_test};
 use crate::load::{self, Load};

@@ -1,7 +1,7 @@
 //! Requests that are repeated after a long time or many events, and requests that are odd but legal.
 
 use labrpc::{Fate, Kind, Notice};
-use labswarm::make_leader;
+use labtest::swarm::make_leader;
 
 use crate::config::{End, NO_SNAPSHOTS, targeted_test, virtual_test};
 use crate::targeted::{

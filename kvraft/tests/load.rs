@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use labkit::{Round, Stop, scenarios};
 use rand::RngExt;
+use service_testbed::{Round, Stop, scenarios};
 
 use crate::appends;
 use crate::config::Config;

@@ -6,8 +6,8 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
-use labkit::scenarios::remembers_leader;
 use labrpc::{Fate, Kind};
+use service_testbed::scenarios::remembers_leader;
 
 use crate::config::{Config, End, NO_SNAPSHOTS, Net, Op, Servers, Setting, Store, objection, students};
 use crate::lab_3a::{one_key, one_partition};

@@ -1,7 +1,7 @@
 //! Random mixes of faults and operations.
 
-use labkit::mixed_faults::{kv_operations, replicated_store};
-use labswarm::Fault;
+use labtest::swarm::Fault;
+use service_testbed::mixed_faults::{kv_operations, replicated_store};
 
 use crate::config::{NO_SNAPSHOTS, Net, kv_test};
 

@@ -11,5 +11,5 @@ fn own_scenarios() {
     fn name<F: Fn()>(_closure: F) -> TestName {
         TestName::of::<F>()
     }
-    labkit::play::run_own_scenarios(name(|| ()), LABS, start);
+    service_testbed::play::run_own_scenarios(name(|| ()), LABS, start);
 }

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use labrpc::{Fate, Kind, Notice};
-use labswarm::make_leader;
+use labtest::swarm::make_leader;
 use labtest::{Task, rules};
 
 use crate::appends;

@@ -7,11 +7,11 @@
 
 use std::time::{Duration, Instant};
 
-use labkit::limits::{RAFT_STATE, THREADS_END};
-use labkit::scenarios::{never_gives_up, remembers_leader};
 use labrpc::{Fate, Kind, Notice};
-use labswarm::ask_each_replica;
+use labtest::swarm::ask_each_replica;
 use labtest::{Task, rules};
+use service_testbed::limits::{RAFT_STATE, THREADS_END};
+use service_testbed::scenarios::{never_gives_up, remembers_leader};
 
 use crate::appends;
 use crate::config::limits::SAVED;

@@ -15,12 +15,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use labnode::membership::Members;
-use labraft::Peer;
-pub(crate) use labraft::Server;
 use labrpc::{Faults, Network, NetworkOptions};
-use labswarm::{Fault, Swarm};
+use labtest::swarm::{Fault, Swarm};
 use labtest::{Cluster, Probe, Run, TestName};
 use parking_lot::Mutex;
+use raft_testbed::Peer;
+pub(crate) use raft_testbed::Server;
 
 use crate::contract;
 use links::Links;
@@ -50,7 +50,7 @@ fn run(name: TestName, initial: Members, peers: usize, body: Box<dyn Fn(&Config)
 /// The check that machines share no state. All its servers are members.
 fn probe() -> Probe {
     Probe::of_replicas(|context, _| {
-        labraft::probe::start(context, None, |peers, me, disk, apply| {
+        raft_testbed::probe::start(context, None, |peers, me, disk, apply| {
             let members = (0..peers.len()).collect();
             adapter::new_peer(peers, me, members, disk, apply)
         })

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use labnode::membership::MemberChange::{Add, Remove};
 use labrpc::Faults;
-use labswarm::Moment;
+use labtest::swarm::Moment;
 use rand::RngExt;
 use rand::seq::{IndexedRandom, IteratorRandom};
 

@@ -3,10 +3,10 @@
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use labraft::Peer;
 use labrpc::{Fate, Notice, Priority};
 use labtest::events::Endpoint;
 use labtest::{Rule, panic_message, rules};
+use raft_testbed::Peer;
 
 use crate::config::{Config, ELECTION, advice_test};
 use crate::misuse::panic_in_copy;

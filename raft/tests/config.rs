@@ -28,7 +28,7 @@
 //!
 //! Many threads can use a `Config` at once. Its waits end when the run is over. Its checks fail the run with a message
 //! for the student, at the line of the test. The code of these functions, and those for our own tests, are in
-//! `harness/labraft/src/testbed`.
+//! `harness/raft-testbed/src/testbed`.
 
 pub(crate) mod adapter;
 pub(crate) mod backtracking;
@@ -37,9 +37,9 @@ pub(crate) mod limits;
 
 use std::ops::Deref;
 
-pub(crate) use labraft::{ELECTION, Net, SNAPSHOT_INTERVAL, Server};
-use labraft::{Kind, Setup, Testbed};
 use labtest::{Task, TestName};
+pub(crate) use raft_testbed::{ELECTION, Net, SNAPSHOT_INTERVAL, Server};
+use raft_testbed::{Kind, Setup, Testbed};
 
 pub(crate) use adapter::Adapter;
 
@@ -131,9 +131,9 @@ pub(crate) fn advice_test<F: Fn(&Config) + Send + Sync + 'static>(snapshots: boo
 type Body = Box<dyn FnOnce(&Config) + Send>;
 
 fn run(name: TestName, setup: Setup, body: Body) {
-    labraft::run(&Adapter, name, setup, Box::new(move |testbed| body(&Config(testbed.clone()))));
+    raft_testbed::run(&Adapter, name, setup, Box::new(move |testbed| body(&Config(testbed.clone()))));
 }
 
 fn run_mit(name: TestName, setup: Setup, body: Body) {
-    labraft::run_mit(&Adapter, name, setup, Box::new(move |testbed| body(&Config(testbed.clone()))));
+    raft_testbed::run_mit(&Adapter, name, setup, Box::new(move |testbed| body(&Config(testbed.clone()))));
 }

@@ -7,13 +7,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use labnode::{NotLeader, Persister};
-use labraft::Solution;
 use labrpc::{
     Client, Event, Kind, Method, Network, NetworkOptions, Observer, RpcError, Server, Step, Threads,
 };
 use labtest::events::Endpoint;
 use labtest::{NoAnswer, panic_message, rules, show};
 use parking_lot::Mutex;
+use raft_testbed::Solution;
 
 use crate::config::{Adapter, Config, ELECTION, Net, adapter, limits, raft_test};
 use crate::real_cluster::MAX_COMMAND_BYTES;

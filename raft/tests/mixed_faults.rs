@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use labswarm::{Fault, Swarm};
+use labtest::swarm::{Fault, Swarm};
 use labtest::{rules, servers};
 use rand::RngExt;
 use rand::seq::IndexedRandom;

@@ -11,5 +11,5 @@ fn own_scenarios() {
     fn name<F: Fn()>(_closure: F) -> TestName {
         TestName::of::<F>()
     }
-    labraft::run_own_scenarios(&Adapter, name(|| ()));
+    raft_testbed::run_own_scenarios(&Adapter, name(|| ()));
 }

@@ -29,5 +29,5 @@ fn random_moves_2D() {
 
 /// The closure gives the test its name, and so its lab.
 fn run<F: Fn()>(legs: u32, _closure: F) {
-    labraft::run_random_moves(&Adapter, TestName::of::<F>(), legs);
+    raft_testbed::run_random_moves(&Adapter, TestName::of::<F>(), legs);
 }

@@ -1,5 +1,5 @@
 //! Tests of single messages that are written as text, one for each file in `scenarios/`. To add one, add the file.
-//! `harness/labraft/scenarios.md` describes the language.
+//! `harness/raft-testbed/scenarios.md` describes the language.
 
 use crate::scene::scenarios;
 

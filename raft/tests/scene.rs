@@ -1,14 +1,14 @@
-//! Scenarios as tests. `harness/labraft/scenarios.md` describes their language, and `harness/labraft/src/scene`
+//! Scenarios as tests. `harness/raft-testbed/scenarios.md` describes their language, and `harness/raft-testbed/src/scene`
 //! runs them.
 
-pub(crate) use labraft::scene::*;
 use labtest::TestName;
+pub(crate) use raft_testbed::scene::*;
 
 use crate::config::Adapter;
 
 /// Runs the scenario in `text` as a test. `F` gives the test its name.
 pub(crate) fn play<F: Fn()>(_name: F, file: &'static str, text: &'static str) {
-    labraft::run_scenario(&Adapter, TestName::of::<F>(), file, text);
+    raft_testbed::run_scenario(&Adapter, TestName::of::<F>(), file, text);
 }
 
 /// Makes a test of each scenario with one of these names.

@@ -23,7 +23,7 @@
 //! | `contract` | all that the tests use of the `raft` crate |
 //! | `scene` | makes a test of a scenario |
 //!
-//! The machinery behind them is in `harness/labraft`.
+//! The machinery behind them is in `harness/raft-testbed`.
 #![forbid(unsafe_code)]
 // Names of test functions end in the name of their lab, which has a capital letter.
 #![allow(non_snake_case)]

@@ -1,5 +1,5 @@
 //! The harness of the suite: the controller's servers, each with its Raft peer, and clerks that ask them. Most
-//! of it is [`labkit`].
+//! of it is [`service_testbed`].
 
 mod adapter;
 mod limits;
@@ -10,12 +10,12 @@ use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::sync::Arc;
 
-use labkit::limits::LEADER;
-use labkit::shards::Configurations;
-pub(crate) use labkit::{AnyServer as Server, ELECTION};
-use labkit::{Endpoint, HeldMessages, Net, Setup, Testbed, Watchdog};
 use labrpc::{Envelope, Fate, Faults, Kind};
 use labtest::{Run, Task, TestName, rules};
+use service_testbed::limits::LEADER;
+use service_testbed::shards::Configurations;
+pub(crate) use service_testbed::{AnyServer as Server, ELECTION};
+use service_testbed::{Endpoint, HeldMessages, Net, Setup, Testbed, Watchdog};
 use shardctrler::{Config as Configuration, SHARDS};
 
 use crate::admin::Admin;
@@ -72,7 +72,7 @@ fn run(
     record: fn(&Run) -> Configurations,
     body: Box<dyn FnOnce(&Config) + Send>,
 ) {
-    labkit::play::offer_counterexamples(play::LABS);
+    service_testbed::play::offer_counterexamples(play::LABS);
     labtest::run_probed(name, SEEDS, None, vec![probe::probe()], move |run| {
         body(&Config::new(run, faults.clone(), record));
     });
@@ -97,7 +97,7 @@ impl Config {
         name: impl Into<String>,
         f: impl FnOnce(&Config) -> T + Send + 'static,
     ) -> Task<T> {
-        labkit::spawn_with(self, self, name.into(), Box::new(f))
+        service_testbed::spawn_with(self, self, name.into(), Box::new(f))
     }
 
     /// Makes a clerk that reaches all servers.
@@ -110,7 +110,7 @@ impl Config {
         let host = self.clerk_host(servers);
         let name = host.endpoint().to_string();
         let clients = host.into_clients();
-        let clerk = labkit::Deferred::new(move || adapter::clerk(clients));
+        let clerk = service_testbed::Deferred::new(move || adapter::clerk(clients));
         Admin::new(name, clerk, adapter::CONTRACT, &self.configurations, &self.watchdog)
     }
 

@@ -1,6 +1,6 @@
-//! The student's configurations, as [`labkit::shards`] checks and shows them.
+//! The student's configurations, as [`service_testbed::shards`] checks and shows them.
 
-use labkit::shards::Configuration;
+use service_testbed::shards::Configuration;
 use shardctrler::Config;
 
 /// Copies the fields of the contract.

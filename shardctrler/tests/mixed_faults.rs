@@ -3,11 +3,11 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use labkit::mixed_faults::STORM;
 use labrpc::Faults;
-use labswarm::{Fault, Operation, Swarm};
 use labtest::rules;
+use labtest::swarm::{Fault, Operation, Swarm};
 use rand::RngExt;
+use service_testbed::mixed_faults::STORM;
 use shardctrler::SHARDS;
 
 use crate::admin::Admin;

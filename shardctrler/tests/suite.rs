@@ -1,7 +1,7 @@
 //! The suite of lab 4A. `cargo test 4A` runs it.
 //!
 //! A test reads as a story of groups that come and go, and of the controller's servers, which crash. `config`
-//! is the harness, and `admin` its clerks. `labkit::shards` checks every answer to them. `contract` lists
+//! is the harness, and `admin` its clerks. `service_testbed::shards` checks every answer to them. `contract` lists
 //! what the tests use of the `shardctrler` crate.
 #![forbid(unsafe_code)]
 // Names of test functions end in the name of their lab, which has a capital letter.

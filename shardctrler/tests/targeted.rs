@@ -5,11 +5,11 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use labkit::Endpoint;
-use labkit::limits::MESSAGE;
 use labrpc::{Fate, Faults, Kind, Notice};
 use labtest::{Task, rules};
 use parking_lot::Mutex;
+use service_testbed::Endpoint;
+use service_testbed::limits::MESSAGE;
 use shardctrler::{Refused, SHARDS};
 
 use crate::admin::Admin;

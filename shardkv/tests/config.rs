@@ -2,7 +2,7 @@
 //! servers are on one network. Servers 0 to 2 are the controller's, 3 to 5 are those of group 100, and so on.
 //!
 //! All answers to clerks are recorded, and checked for linearizability when the run is over. The group that answered a
-//! write must have owned its shard, according to the configurations. Most of this is [`labkit`].
+//! write must have owned its shard, according to the configurations. Most of this is [`service_testbed`].
 
 mod adapter;
 mod clerk;
@@ -19,14 +19,16 @@ use std::ops::{Deref, Range};
 use std::sync::Arc;
 use std::time::Duration;
 
-use labkit::limits::LEADER;
-use labkit::shards::Configurations;
-use labkit::{Actor, Cast, ClerkHistory, Endpoint, Groups, Partitioning, Setup, Testbed, Watchdog, kv};
-pub(crate) use labkit::{AnyServer as Server, NO_SNAPSHOTS, Net};
 use labrpc::Faults;
 use labtest::{Run, Task, TestName, rules};
 use linearizability::models::KvStore;
 use parking_lot::Mutex;
+use service_testbed::limits::LEADER;
+use service_testbed::shards::Configurations;
+use service_testbed::{
+    Actor, Cast, ClerkHistory, Endpoint, Groups, Partitioning, Setup, Testbed, Watchdog, kv,
+};
+pub(crate) use service_testbed::{AnyServer as Server, NO_SNAPSHOTS, Net};
 use shardctrler::{Config as Configuration, SHARDS};
 
 use adapter::{Admin, CONTRACT, configuration};
@@ -115,7 +117,7 @@ fn run(
     record: fn(&Run) -> Configurations,
     body: Box<dyn FnOnce(&Config) + Send>,
 ) {
-    labkit::play::offer_counterexamples(play::LABS);
+    service_testbed::play::offer_counterexamples(play::LABS);
     labtest::run_probed(name, SEEDS, Some(kv::review), vec![probe::probe(limit.is_some())], move |run| {
         let cfg = Config::new(run, name, net, limit, record, &[CONTROLLER, GROUPS[0], GROUPS[1], GROUPS[2]]);
         body(&cfg);
@@ -148,7 +150,7 @@ impl Config {
         let last_contact = LastContact::watch(run, testbed.network());
         let history = ClerkHistory::new(&testbed, name, |_| None);
         let clients = testbed.other_host("admin");
-        let clerk = labkit::Deferred::new(move || adapter::controller_clerk(&clients));
+        let clerk = service_testbed::Deferred::new(move || adapter::controller_clerk(&clients));
         let admin = Admin::new("the test".to_owned(), clerk, CONTRACT, &configurations, &watchdog);
         let admin = Arc::new(Mutex::new(admin));
         Config { testbed, configurations, watchdog, history, owners, waiting, last_contact, admin, limit }
@@ -173,7 +175,7 @@ impl Config {
         name: impl Into<String>,
         f: impl FnOnce(&Config) -> T + Send + 'static,
     ) -> Task<T> {
-        labkit::spawn_with(self, self, name.into(), Box::new(f))
+        service_testbed::spawn_with(self, self, name.into(), Box::new(f))
     }
 
     // The configuration.

@@ -4,9 +4,9 @@
 
 use std::time::Duration;
 
-use labkit::limits::OPERATION;
 use labtest::{Limit, rules};
 use rand::RngExt;
+use service_testbed::limits::OPERATION;
 use shardctrler::Config as Configuration;
 
 use crate::appends;

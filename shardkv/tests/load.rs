@@ -1,7 +1,7 @@
 //! The work of clerks in most tests.
 
-use labkit::Workers;
 use rand::RngExt;
+use service_testbed::Workers;
 
 use crate::appends;
 use crate::config::{Config, TestClerk};

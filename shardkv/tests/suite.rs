@@ -15,7 +15,7 @@ static ALLOC: labtest::Alloc = labtest::Alloc;
 
 labtest::self_test!();
 
-use labkit::kv::appends;
+use service_testbed::kv::appends;
 
 mod config;
 mod contract;

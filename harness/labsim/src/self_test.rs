@@ -4,13 +4,10 @@
 //! Threads then do not stall there, and code with a race passes its tests. Only an experiment shows whether that has
 //! happened. The races are macros, because they must be compiled with the settings of the crate under test.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
-use labsim_protocol::{Notes, RelaxedCheck, SELF_TEST};
-
-use crate::Test;
 use crate::node::Node;
 
 /// The number of increments by the thread that stalls. The other thread makes three times as many, so that it is still
@@ -21,23 +18,7 @@ const PAUSE: Duration = Duration::from_millis(1);
 /// The longest stall. Most stalls are longer than [`PAUSE`], so the other thread makes an increment meanwhile.
 const STALL_MAX: Duration = Duration::from_millis(5);
 
-/// Defines the test `simulator_self_test`. Call it once, at the root of a test program that depends on `parking_lot`.
-///
-/// The test runs a known race for each way to release a `Mutex` or an `RwLock` of `std` and `parking_lot`. A race that
-/// it misses is no mistake of the code under test, so the test passes, with a note. A program that runs it gets the
-/// note as a [limitation](crate::RelaxedCheck::limitation).
-#[macro_export]
-macro_rules! self_test {
-    () => {
-        #[test]
-        fn simulator_self_test() {
-            $crate::self_test::run(|| $crate::known_races!());
-        }
-    };
-}
-
-/// A vector with a [`Race`] for each way to release a lock.
-#[doc(hidden)]
+/// A vector with a [`Race`] for each way to release a lock. The crate must depend on `parking_lot`.
 #[macro_export]
 macro_rules! known_races {
     () => {{
@@ -99,29 +80,4 @@ pub fn missed(races: Vec<Race>, one_in: u32) -> Vec<&'static str> {
     }
     stalling.join().expect("an increment does not panic");
     races.iter().filter(|race| (race.increment)() == 4 * ROUNDS).map(|race| race.lock).collect()
-}
-
-/// The body of the test that [`self_test!`](crate::self_test!) defines.
-pub fn run(races: fn() -> Vec<Race>) {
-    static LIMITATION: Mutex<Option<String>> = Mutex::new(None);
-    let limitation = || LIMITATION.lock().unwrap_or_else(PoisonError::into_inner);
-    let notes = move || {
-        let check = limitation().take().map(RelaxedCheck::limitation);
-        Notes { relaxed: Vec::from_iter(check), ..Notes::default() }
-    };
-    Test::new(SELF_TEST).beside_a_harness().notes(notes).run(move |run| {
-        if !run.simulated {
-            *limitation() = Some("threads do not stall in real time, so races may pass".to_owned());
-            return "no race was tried".to_owned();
-        }
-        let races = races();
-        let (count, missed) = (races.len(), missed(races, 1));
-        if !missed.is_empty() {
-            let locks =
-                if missed.len() == count { "every kind of lock".to_owned() } else { missed.join(", ") };
-            let effect = "threads do not stall after such an unlock, so races may pass";
-            *limitation() = Some(format!("the simulator missed its known race for {locks}: {effect}"));
-        }
-        format!("found {} of {count} known races", count - missed.len())
-    });
 }

@@ -287,13 +287,12 @@ fn a_process_started_by_a_run_cannot_keep_the_test_waiting() {
 
 /// A process that a run starts inherits the variable that marks a child. It must not run the test in the child's place.
 #[test]
-fn a_process_that_only_inherits_the_task_refuses_it() {
-    let task = |parent: u32| format!("{parent} 0 1  talks");
-    let child = again("talks", &[("LABSIM_CHILD", &task(std::process::id()))]);
-    assert!(child.text.contains("to standard output"), "{}", child.text);
-    let grandchild = again("talks", &[("LABSIM_CHILD", &task(std::os::unix::process::parent_id()))]);
-    assert!(grandchild.text.contains("has not started this one"), "{}", grandchild.text);
-    assert!(!grandchild.passed && !grandchild.text.contains("to standard output"), "{}", grandchild.text);
+fn a_process_that_only_inherits_the_mark_of_a_child_runs_nothing() {
+    for (parent, says) in [(std::process::id(), "there is no task"), (1, "has not started this one")] {
+        let child = again("talks", &[("LABSIM_CHILD", &parent.to_string())]);
+        assert!(child.text.contains(says), "{}", child.text);
+        assert!(!child.passed && !child.text.contains("to standard output"), "{}", child.text);
+    }
 }
 
 #[test]

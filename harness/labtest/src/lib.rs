@@ -56,17 +56,17 @@
 //! });
 //! ```
 //!
-//! This crate only joins two others for the suites: `labrunner`, which runs a test, and `labreport`, which explains its
-//! failure. The other crates of the harness use `labrunner`, so that none of them depends on `labreport`.
+//! This crate only joins two others for the suites: `test-runner`, which runs a test, and `failure-report`, which explains its
+//! failure. The other crates of the harness use `test-runner`, so that none of them depends on `failure-report`.
 //!
 //! No file here depends on a particular solution: the `tests/` folder of each lab tells the cluster how to make its
 //! servers, and what their messages mean.
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
 
-pub use labreport::locations::last_handler;
-pub use labreport::{is_check, timeline_page};
-pub use labrunner::*;
+pub use failure_report::locations::last_handler;
+pub use failure_report::{is_check, timeline_page};
+pub use test_runner::*;
 
-// A suite may start its tests through `labraft`, and call no function of this crate.
-labsim::before_main!(labreport::install);
+// A suite may start its tests through `raft-testbed`, and call no function of this crate.
+labsim::before_main!(failure_report::install);

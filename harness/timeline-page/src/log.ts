@@ -1,4 +1,4 @@
-// The lines of an event log, as harness/labreport/event-log.md defines them, and their parser.
+// The lines of an event log, as harness/failure-report/event-log.md defines them, and their parser.
 //
 // The parser trusts no input. It counts and skips lines that are not JSON objects or lack a required field. It ignores
 // kinds and fields of later versions, as the definition asks.

@@ -1,4 +1,4 @@
-// The main program of the page that is a file. harness/labrecord/src/page.rs puts its logs into it.
+// The main program of the page that is a file. harness/suite-protocol/src/page.rs puts its logs into it.
 import { App } from "./app.ts";
 import { type Child, byId, h } from "./dom.ts";
 import { tr } from "./language.ts";

@@ -1,11 +1,11 @@
 //! The only code of the harness that names the student's types, so that an edit does not compile the tests again.
 
 use kvraft::{Clerk, KvClient, KvServer, KvService};
-use labkit::{AnyServer, raft_decoder, raft_server};
 use labnode::Persister;
 use labrpc::{AnyMessage, Client, Method};
 use labtest::events::Content;
 use raft::{RaftClient, RaftService};
+use service_testbed::{AnyServer, raft_decoder, raft_server};
 
 use super::clerk::{Op, Store};
 

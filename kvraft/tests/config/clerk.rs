@@ -1,7 +1,7 @@
 //! A clerk for tests: the student's clerk, with every operation recorded and supervised.
 
-use labkit::kv::{self, WrongRead};
 use linearizability::models::{KvInput, KvStore};
+use service_testbed::kv::{self, WrongRead};
 
 use super::{Config, adapter};
 
@@ -22,8 +22,8 @@ pub(crate) type TestClerk = kv::TestClerk<Supervised>;
 /// A [`Store`] whose operations the harness records and supervises.
 pub(crate) struct Supervised {
     cfg: Config,
-    clerk: labkit::Clerk<KvStore>,
-    store: labkit::Deferred<Store>,
+    clerk: service_testbed::Clerk<KvStore>,
+    store: service_testbed::Deferred<Store>,
 }
 
 impl Config {

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use labkit::limits::{
+use labtest::{Limit, LimitTable};
+use service_testbed::limits::{
     AFTER_PARTITION, LATENCY, LEADER, MESSAGE, OPERATION, RAFT_STATE, SERVER_SWITCHES, SNAPSHOT, THREADS_END,
 };
-use labtest::{Limit, LimitTable};
 
 /// Enough for a clerk's timeout and an election.
 pub(crate) const READ: Limit = Limit::time(

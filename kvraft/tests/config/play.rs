@@ -1,8 +1,8 @@
 //! The labs of this suite and their servers, for scenarios, random moves and counterexamples.
 
-use labkit::kv::Store as _;
-use labkit::play::{Lab, RandomMoves, Service, Store, StoreClerk};
 use labtest::{Run, TestName};
+use service_testbed::kv::Store as _;
+use service_testbed::play::{Lab, RandomMoves, Service, Store, StoreClerk};
 
 use super::{Config, Net, Setting, students};
 
@@ -15,7 +15,7 @@ pub(crate) const RANDOM_MOVES: RandomMoves = RandomMoves {
     labs: LABS,
     start,
     seeds: super::SEEDS,
-    review: Some(labkit::kv::review),
+    review: Some(service_testbed::kv::review),
     probes: |_, lab| vec![super::probe::probe(lab.has_snapshots)],
 };
 

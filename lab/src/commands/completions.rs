@@ -147,7 +147,7 @@ fn next(words: &[String], whole: &clap::Command, tree: &Path) -> Vec<String> {
     }
     if tests {
         let ours = Vec::from_iter(all.iter().filter_map(|test| test.rsplit("::").next()));
-        let of_mit = labindex::mit_tests(known.syllabus().name()).filter(|mit| ours.contains(&mit.twin));
+        let of_mit = test_index::mit_tests(known.syllabus().name()).filter(|mit| ours.contains(&mit.twin));
         names.extend(
             ours.iter().map(|it| (*it).to_owned()).chain(of_mit.map(|mit| format!("Test{}", mit.name))),
         );

@@ -6,10 +6,11 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use crossbeam_channel::Receiver;
-use labrecord::counterexample::{Counterexample, WALKS};
+use suite_protocol::counterexample::{Counterexample, WALKS};
 
 use crate::commands::env_vars;
 use crate::commands::play::{own_scenario, shown};
+use crate::engine::protocol::Instructions;
 use crate::engine::recorded_run::{FoundCounterexample, Recording, usual_walks};
 use crate::engine::seed::Seed;
 use crate::engine::suite::Suite;
@@ -134,8 +135,8 @@ fn tell(
 
 /// The run that searches.
 fn search<'a>(selection: &'a Selection, test: &'a Test, seed: &Seed, walks: u32) -> Recording<'a> {
-    let variables = vec![("LAB_TIME", Time::Sim.to_string()), (WALKS, walks.to_string())];
-    Recording { suite: selection.suite(test), test: &test.name, seed: seed.clone(), variables }
+    let instructions = Instructions::default().with("LAB_TIME", Time::Sim).with(WALKS, walks);
+    Recording { suite: selection.suite(test), test: &test.name, seed: seed.clone(), instructions }
 }
 
 /// The file for a counterexample of this name. Returns an error if the name is not plain, or is taken.

@@ -22,7 +22,7 @@ const COMMANDS: [&str; 9] = [
 /// default course.
 pub(crate) fn fit(text: &str, syllabus: Syllabus, labs: &[Lab]) -> String {
     let first = labs.iter().find(|lab| lab.is_graded()).filter(|lab| Some(**lab) != Lab::graded().next());
-    let test = first.and_then(|lab| labindex::mit_tests(syllabus.name()).find(|it| lab.has(it.twin)));
+    let test = first.and_then(|lab| test_index::mit_tests(syllabus.name()).find(|it| lab.has(it.twin)));
     let Some((lab, test)) = first.zip(test) else { return text.to_owned() };
     let lines = Vec::from_iter(text.split_inclusive('\n'));
     let mut fitted = String::new();

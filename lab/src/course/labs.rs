@@ -166,7 +166,10 @@ impl Package {
 
     /// Whether the package's scenarios drive Raft itself, and not a service.
     pub(crate) fn is_raft(self) -> bool {
-        self.declaration().parts.iter().any(|part| labrecord::counterexample::LABS.contains(&part.as_str()))
+        self.declaration()
+            .parts
+            .iter()
+            .any(|part| suite_protocol::counterexample::LABS.contains(&part.as_str()))
     }
 
     /// The number of the lab in the first course that has it, such as 2 for 2A to 2D.
@@ -356,7 +359,7 @@ mod tests {
         assert_eq!([package.sources(), package.library()], ["raft/src", "raft/src/lib.rs"]);
         assert!(package.builds_on().eq([package.written_in()]));
         // Otherwise `cargo test` and `cargo lab mutants` would leave the lab out for the course's solution.
-        let solution = labindex::Sources::read(Path::new("../raft"));
+        let solution = test_index::Sources::read(Path::new("../raft"));
         assert!(solution.defines(package.begun_by().unwrap()) && !solution.defines("basic_agree_2B"));
     }
 
@@ -377,7 +380,7 @@ mod tests {
         let unknown = declaration.builds_on.iter().filter(|lab| Package::named(lab).is_none());
         mistakes.extend(unknown.map(|lab| format!("{lab} is no lab's crate")));
         for part in &declaration.parts {
-            if labindex::lab_of(&format!("test_{part}")).is_none() {
+            if test_index::lab_of(&format!("test_{part}")).is_none() {
                 mistakes.push(format!("{part} must consist of digits and at least one capital letter"));
             }
             if Lab::all()
@@ -387,10 +390,11 @@ mod tests {
                 mistakes.push(format!("{part} contains the name of another lab"));
             }
         }
-        let sources = labindex::Sources::read(&Path::new("..").join(declaration.directory));
+        let sources = test_index::Sources::read(&Path::new("..").join(declaration.directory));
         let known = Vec::from_iter(sources.tests());
         for (rule, tests) in &declaration.own_rules {
-            mistakes.extend(labrecord::rules::named(rule).is_none().then(|| format!("{rule} is no rule")));
+            mistakes
+                .extend(suite_protocol::rules::named(rule).is_none().then(|| format!("{rule} is no rule")));
             let unknown = tests.iter().filter(|test| !known.contains(&test.as_str()));
             mistakes.extend(unknown.map(|test| format!("{test} is no test of this crate")));
         }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
 
-use labindex::{COURSE_FILE, CourseFile, Meaning, Resolver};
+use test_index::{COURSE_FILE, CourseFile, Meaning, Resolver};
 
 use super::labs::Lab;
 use super::syllabus::Syllabus;
@@ -43,7 +43,7 @@ impl Filter {
         if tests.iter().any(|test| part.selects(test)) {
             return part;
         }
-        labindex::respelled(word, &tests).map_or(part, |test| Filter::Test(test.to_owned()))
+        test_index::respelled(word, &tests).map_or(part, |test| Filter::Test(test.to_owned()))
     }
 
     /// Whether it selects the test with this full name.
@@ -147,7 +147,7 @@ impl Names {
         let labs: Vec<Lab> = there().filter(is_meant).collect();
         match of_course {
             _ if !labs.is_empty() => Ok(labs),
-            Some(labs) => Err(labindex::not_released(word, labs[0].name())),
+            Some(labs) => Err(test_index::not_released(word, labs[0].name())),
             None => Err(self.no_lab(word, there())),
         }
     }
@@ -158,7 +158,7 @@ impl Names {
             Meaning::Part if word.parse::<Lab>().is_err() => Ok(Filter::of_part(root, word)),
             Meaning::Part | Meaning::Labs(_) => self.labs_in(root, word).map(Filter::Labs),
             Meaning::Tests(tests) => match Lab::of_test(tests[0]).filter(|lab| !lab.package().is_in(root)) {
-                Some(lab) => Err(labindex::not_released(word, lab.name())),
+                Some(lab) => Err(test_index::not_released(word, lab.name())),
                 None => Ok(Filter::Tests(tests)),
             },
         }
@@ -249,7 +249,7 @@ mod tests {
     #[test]
     fn each_of_mits_tests_means_its_twin_in_its_own_course() {
         let present = names("2026", &[]).unwrap();
-        for test in labindex::mit_tests("2026") {
+        for test in test_index::mit_tests("2026") {
             assert_eq!(present.tests(&format!("TEST{}", test.name)), [test.twin]);
         }
         assert_eq!(["wc", "TestRejoin"].map(|it| present.tests(it)), [["word_count_MR1"], ["rejoin_2B"]]);
@@ -259,7 +259,7 @@ mod tests {
 
     /// The filters that `cargo test` makes of these words in the tree at `root`.
     fn translated(root: &Path, words: &[&str]) -> Vec<String> {
-        labindex::translate(root, &Vec::from_iter(words.iter().map(|word| word.to_string()))).unwrap()
+        test_index::translate(root, &Vec::from_iter(words.iter().map(|word| word.to_string()))).unwrap()
     }
 
     #[test]

@@ -7,8 +7,8 @@ use std::sync::LazyLock;
 use std::{fmt, io};
 
 use clap::builder::PossibleValue;
-use labindex::{COURSE_FILE, CourseFile};
 use serde::{Deserialize, Deserializer, Serialize};
+use test_index::{COURSE_FILE, CourseFile};
 
 use super::labs::{DEFAULT_COURSE, Lab, Package};
 use super::names::Names;

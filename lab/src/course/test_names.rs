@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use labindex::Sources;
+use test_index::Sources;
 
 use crate::course::labs::{Lab, Package};
 
@@ -14,7 +14,7 @@ pub fn tests(root: &Path, package: Package) -> Vec<String> {
 
 /// Whether a test, by its full name, is one of the student's own.
 pub(crate) fn is_own(test: &str) -> bool {
-    test.split_once("::").is_some_and(|(module, _)| module == labindex::OWN_TESTS)
+    test.split_once("::").is_some_and(|(module, _)| module == test_index::OWN_TESTS)
 }
 
 /// Whether a test, by its full or its short name, only warns.

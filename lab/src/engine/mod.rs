@@ -25,14 +25,13 @@ use std::time::{Duration, Instant};
 
 use crossbeam_channel::{Receiver, after, never, select, unbounded};
 
-use labsim_protocol::variable;
-
 use crate::course::labs::Package;
 use crate::engine::time::Time;
 use crate::engine::workspace::Selection;
 use crate::outcome::run::FinishedRun;
 use crate::system::away_from_the_terminal;
 use launch::Running;
+use protocol::Instructions;
 
 /// The user's `LAB_` variables that also apply to these runs. The others are for single runs, or are set
 /// here.
@@ -40,8 +39,6 @@ const KEPT: [&str; 5] = ["LAB_TIME", "LAB_TIMEOUT", "LAB_MEMORY", "LAB_HANDOVER"
 /// The number of parallel runs per processor in real time, if the plan allows parallel runs. There can be
 /// several, because they mostly sleep.
 const TOGETHER: usize = 8;
-/// The variable that tells `labsim` that a run in real time shares the machine with others.
-const SHARES: &str = "LABSIM_SHARES";
 /// The number of seeds that a process of a suite gets at a time. More seeds would save process starts. Fewer would
 /// report the CPU time sooner, because it is known only when the process ends.
 const UNIT: usize = 8;
@@ -109,8 +106,8 @@ pub enum Over {
 pub struct Engine<'a> {
     pub selection: &'a Selection,
     pub time: Time,
-    /// Additional environment variables for all processes.
-    pub variables: Vec<(String, String)>,
+    /// For all processes.
+    pub instructions: Instructions,
     pub interrupts: &'a Receiver<()>,
 }
 
@@ -199,21 +196,19 @@ impl Engine<'_> {
     /// Runs the seeds of a unit in a process of the suite, retries inconclusive ones, and passes each event to `send`.
     fn run_unit(&self, running: &Running, unit: &Unit, together: bool, send: impl Fn(UnitEvent) + Sync) {
         let test = &self.selection.tests[unit.test];
+        let suite = self.selection.suite(test);
+        let mut instructions = suite.sharing(&self.instructions);
+        instructions.order.shares_processors = together;
         let command = || {
-            let mut command = self.selection.suite(test).command(&test.name, |name| KEPT.contains(&name));
-            command
-                .env("LAB_TIME", self.time.to_string())
-                .envs(suite::UNRECORDED)
-                .env(variable::SHOWS, "waits")
-                .envs(together.then_some((SHARES, "1")))
-                .envs(self.variables.iter().map(|(name, value)| (name, value)));
+            let mut command = suite.command(&test.name, |name| KEPT.contains(&name));
+            command.env("LAB_TIME", self.time.to_string()).envs(suite::UNRECORDED);
             away_from_the_terminal(&mut command);
             command
         };
         // As in the grader, only the first attempt counts against the limit, because the machine caused the others.
         let mut cpu = None;
         let attempt = |seeds: &[u64], each: &mut dyn FnMut(u64, FinishedRun)| {
-            let tried = running.try_seeds(&command, seeds, each, || send(UnitEvent::Waits));
+            let tried = running.try_seeds(command(), &instructions, seeds, each, || send(UnitEvent::Waits));
             // If the process could not be started, the only result is the reason.
             let (used, broken) = tried.unwrap_or_else(|error| (Duration::ZERO, Some(error.to_string())));
             cpu.get_or_insert(used);

@@ -1,23 +1,46 @@
 //! The command's end of the channel to a suite: asks for seeds, and receives each result when the run ends.
 //!
-//! [`labsim_protocol`] defines the messages for both ends. The suite contains the code under test, so a grader
+//! [`suite_protocol::channel`] defines the messages for both ends. The suite contains the code under test, so a grader
 //! must not trust it: each requested seed counts once, and an answer is complete only with its end message.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{self, Read, Write};
+use std::io::{self, Read};
 
-use labrecord::{FailureRecord, Violation};
-use labsim_protocol::{Message, Notes, Request, Runaways, SeedResult, Status, variable};
+use suite_protocol::channel::{Message, Nonce, Request, Runaways, VARIABLE, VERSION};
+use suite_protocol::{Notes, Order, Outcome, Status, Violation};
 
 use crate::outcome::run::{FinishedRun, RunResult};
 
-/// The environment variable that makes a suite listen on the channel.
-pub const ASKS: (&str, &str) = (variable::JUDGE, "3");
-const _: () = assert!(labsim_protocol::VERSION == 3);
-/// The environment variable that tells a suite that its preflight has found nothing.
-pub const PASSED_PREFLIGHT: (&str, &str) = (variable::PREFLIGHT_RESULT, "");
 /// How often a run is tried while it is inconclusive.
 pub const ATTEMPTS: usize = 3;
+
+/// All that a suite's process is told beside its test and its seeds.
+#[derive(Clone, Debug, Default)]
+pub struct Instructions {
+    pub order: Order,
+    /// Further environment variables, such as those that a user could set too.
+    pub variables: Vec<(&'static str, String)>,
+}
+
+impl Instructions {
+    /// Adds a variable.
+    pub fn with(mut self, name: &'static str, value: impl ToString) -> Instructions {
+        self.variables.push((name, value.to_string()));
+        self
+    }
+
+    /// All variables of the process, with the one that makes it read its request.
+    pub fn environment(&self) -> impl Iterator<Item = (&'static str, String)> {
+        self.variables.iter().cloned().chain([(VARIABLE, VERSION.to_string())])
+    }
+
+    /// The request for these seeds, with a fresh nonce.
+    pub fn request(&self, seeds: &[u64]) -> io::Result<Request> {
+        let mut nonce = Nonce::default();
+        getrandom::fill(&mut nonce)?;
+        Ok(Request { nonce, seeds: seeds.to_vec(), order: self.order.clone() })
+    }
+}
 
 /// The answer of a suite.
 #[derive(Debug, Default)]
@@ -30,51 +53,50 @@ pub struct Answer {
     pub runaways: Runaways,
 }
 
-/// A random number that identifies one request.
-pub fn nonce() -> io::Result<[u8; 16]> {
-    let mut nonce = [0; 16];
-    getrandom::fill(&mut nonce)?;
-    Ok(nonce)
+/// Sends a request through the socket that is a suite's standard input, and reads the answer as [`read_each`] does.
+#[cfg(unix)]
+pub fn exchange(
+    mut socket: std::os::unix::net::UnixStream,
+    request: &Request,
+    each: impl FnMut(u64, FinishedRun),
+    waits: impl Fn(),
+) -> Answer {
+    let sent = match request.encode() {
+        Ok(sent) => sent,
+        Err(error) => return Answer { broken: Some(error.to_string()), ..Answer::default() },
+    };
+    // A suite that does not read the request sends no answer either, and that is reported.
+    let _ = io::Write::write_all(&mut socket, &sent);
+    read_each(&mut io::BufReader::new(socket), request, each, waits)
 }
 
-/// Sends a request for `seeds`.
-pub fn order(to: &mut impl Write, nonce: [u8; 16], seeds: &[u64]) -> io::Result<()> {
-    to.write_all(&Request { nonce, seeds: seeds.to_vec() }.encode())
-}
-
-/// Reads the answer up to its end or its first error. Blocks until then.
-pub fn hear(from: &mut impl Read, nonce: [u8; 16], seeds: &[u64]) -> Answer {
-    let mut runs = BTreeMap::new();
-    let end = read_each(from, nonce, seeds, |seed, run| drop(runs.insert(seed, run)), || {});
-    Answer { runs, ..end }
-}
-
-/// Like [`hear`], but passes each run to `each` as soon as it is read, and calls `waits` when the suite waits
-/// for processors. The answer then has no runs.
+/// Reads the answer up to its end or its first error, and blocks until then. Passes each run to `each` as soon as it is
+/// read, and not with the answer. Calls `waits` when the suite waits for processors.
 pub(crate) fn read_each(
     from: &mut impl Read,
-    nonce: [u8; 16],
-    seeds: &[u64],
+    Request { nonce, seeds, .. }: &Request,
     mut each: impl FnMut(u64, FinishedRun),
     waits: impl Fn(),
 ) -> Answer {
     let mut received = BTreeSet::new();
     let broken = loop {
-        match Message::read(from, nonce) {
-            Ok(Message::Result(result)) => {
-                let seed = result.seed;
+        match Message::read(from, *nonce) {
+            Ok(Message::Outcome(outcome)) => {
+                let seed = outcome.seed;
                 if !seeds.contains(&seed) || !received.insert(seed) {
                     break format!("it reported seed {seed}, which was not requested or already reported");
                 }
-                each(seed, run_of(result));
+                each(seed, run_of(*outcome));
             }
             Ok(Message::Waiting) => waits(),
-            Ok(Message::End { results, runaways }) => {
-                let complete = results == seeds.len() as u64 && received.len() == seeds.len();
+            Ok(Message::End { outcomes, runaways }) => {
+                let complete = outcomes == seeds.len() as u64 && received.len() == seeds.len();
                 let broken = (!complete).then(|| "it ended before all seeds were tried".into());
                 return Answer { broken, runaways, ..Answer::default() };
             }
-            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => {
+            Err(error)
+                if matches!(error.kind(), io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset) =>
+            {
                 break "it ended before the tests did".into();
             }
             Err(error) => break error.to_string(),
@@ -118,33 +140,15 @@ pub fn retry(
     Ok(())
 }
 
-/// Reads the result file of a suite that ran one test as for a user and printed `output`. Returns the
-/// seed and the result, or an error that says what is wrong with the file.
-#[cfg(any(test, not(target_os = "linux")))]
-pub(crate) fn witnessed(left: &[u8], output: &[u8]) -> Result<(u64, FinishedRun), String> {
-    match Message::read(&mut &left[..], [0; 16]) {
-        Ok(Message::Result(result)) => Ok((
-            result.seed,
-            run_of(SeedResult { output: String::from_utf8_lossy(output).into_owned(), ..result }),
-        )),
-        Ok(_) => Err("it reported no run".into()),
-        Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => {
-            Err("it ended before the test did".into())
-        }
-        Err(error) => Err(error.to_string()),
-    }
-}
-
-fn run_of(result: SeedResult) -> FinishedRun {
-    let SeedResult { status, elapsed, text, record, output, notes, .. } = result;
+fn run_of(outcome: Outcome) -> FinishedRun {
+    let Outcome { status, elapsed, trace, text, output, notes, violation, log, counterexample, .. } = outcome;
     let run_result = match status {
         Status::Passed => RunResult::Passed,
         Status::Failed => RunResult::Failed,
         Status::Killed | Status::NotStarted | Status::Starved => RunResult::Unknown,
     };
-    // A process that died has left no valid record.
-    let FailureRecord { violation, log } = FailureRecord::decode(&record)
-        .unwrap_or_else(|_| FailureRecord { violation: Violation::new(&text), log: None });
+    // A process that died has left no record.
+    let violation = violation.unwrap_or_else(|| Violation::new(&text));
     let Notes { warnings, relaxed, diagnosis, measurements, tolerated, taught_rule } = notes;
     FinishedRun {
         result: run_result,
@@ -159,7 +163,8 @@ fn run_of(result: SeedResult) -> FinishedRun {
         measurements,
         tolerated,
         log,
-        trace: record.try_into().ok().map(u64::from_le_bytes).filter(|_| run_result == RunResult::Passed),
+        counterexample: counterexample.map(Box::new),
+        trace: (run_result == RunResult::Passed).then_some(trace),
     }
 }
 
@@ -171,17 +176,20 @@ mod tests {
 
     /// A result without a record.
     fn result(seed: u64, status: Status, text: &str, output: &str) -> Vec<u8> {
-        let (text, output, record) = (text.to_owned(), output.to_owned(), Vec::new());
-        let (elapsed, notes) = Default::default();
-        Message::Result(SeedResult { seed, status, elapsed, text, record, output, notes }).encode(NONCE)
+        let (text, output) = (text.to_owned(), output.to_owned());
+        Message::Outcome(Outcome { seed, status, text, output, ..Outcome::default() }.into()).encode(NONCE)
     }
 
-    fn end_after(results: u64) -> Vec<u8> {
-        Message::End { results, runaways: Runaways { seed: Some(8), ..Runaways::default() } }.encode(NONCE)
+    fn end_after(outcomes: u64) -> Vec<u8> {
+        Message::End { outcomes, runaways: Runaways { seed: Some(8), ..Runaways::default() } }.encode(NONCE)
     }
 
     fn answer_to(messages: &[Vec<u8>]) -> Answer {
-        hear(&mut &messages.concat()[..], NONCE, &[7, 8])
+        let (request, mut runs) =
+            (Request { nonce: NONCE, seeds: vec![7, 8], ..Request::default() }, BTreeMap::new());
+        let answer =
+            read_each(&mut &messages.concat()[..], &request, |seed, run| drop(runs.insert(seed, run)), || {});
+        Answer { runs, ..answer }
     }
 
     fn good() -> [Vec<u8>; 3] {
@@ -206,7 +214,7 @@ mod tests {
         let [one, two, end] = good();
         let all = [one.clone(), two.clone(), end.clone()].concat();
         for cut in 0..all.len() {
-            let answer = hear(&mut &all[..cut], NONCE, &[7, 8]);
+            let answer = answer_to(&[all[..cut].to_vec()]);
             assert_eq!(answer.broken.as_deref(), Some("it ended before the tests did"), "cut at {cut}");
         }
         let broken = |messages: &[Vec<u8>], what: &str| {
@@ -226,12 +234,9 @@ mod tests {
     }
 
     #[test]
-    fn a_request_has_the_format_that_the_suite_reads() {
-        let mut bytes = Vec::new();
-        order(&mut bytes, NONCE, &[7, 8]).unwrap();
-        let numbers: Vec<_> = [2_u64, 7, 8].into_iter().flat_map(u64::to_le_bytes).collect();
-        assert_eq!(bytes, [&NONCE[..], &numbers].concat());
-        assert_ne!(nonce().unwrap(), nonce().unwrap());
+    fn each_request_has_another_nonce() {
+        let nonce = || Instructions::default().request(&[7]).unwrap().nonce;
+        assert_ne!(nonce(), nonce());
     }
 
     /// Regression test: one command tried an inconclusive run for ever, and another did not try it again.

@@ -9,6 +9,7 @@ use std::time::Duration;
 use crossbeam_channel::never;
 
 use crate::engine::batches::Batches;
+use crate::engine::protocol::Instructions;
 use crate::engine::suite::{RunOptions, Seeds, Suite, TestResult};
 use crate::engine::time::Time;
 use crate::engine::workspace::Selection;
@@ -182,9 +183,9 @@ impl Suite {
     /// Runs a test over `seeds` up to the first failure. Blocks until the end.
     pub fn run(&self, test: &str, seeds: Seeds, options: &RunOptions) -> io::Result<TestResult> {
         let (selection, time) = (Selection::of_one(self, test)?, Time::choose(None));
-        let mut variables = options.variables.clone();
-        variables.push(("LAB_TIMEOUT".into(), options.limit.as_secs_f64().to_string()));
-        let engine = Engine { selection: &selection, time, variables, interrupts: &never() };
+        let instructions = Instructions { variables: options.variables.clone(), ..Instructions::default() };
+        let instructions = instructions.with("LAB_TIMEOUT", options.limit.as_secs_f64());
+        let engine = Engine { selection: &selection, time, instructions, interrupts: &never() };
         let seeds = (0..seeds.count).map(|number| seeds.first + u64::from(number)).collect();
         let mut queue = Queue::new(&selection, vec![Batches::one(seeds)], time, Stop::AtFirstFailure, None);
         engine.carry_out(None, &mut queue)?;
@@ -452,7 +453,7 @@ mod tests {
         for (run_result, counts) in [(RunResult::Passed, (1, 0)), (RunResult::Failed, (0, 1))] {
             let mut plan = Queue { time: Time::Real, ..plan(&[&[7], &[8]]) };
             let (first, second) = (plan.next().unwrap(), plan.next().unwrap());
-            let warnings = vec![labsim_protocol::Warning::busy_machine()];
+            let warnings = vec![suite_protocol::Warning::busy_machine()];
             plan.ran(0, 7, FinishedRun { warnings, ..run(RunResult::Failed) }).unwrap();
             plan.ended(0, Duration::ZERO).unwrap();
             assert!(plan.next().is_none(), "the other is under way");

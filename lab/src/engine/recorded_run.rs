@@ -5,11 +5,11 @@ use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 use std::process::Command;
 
-use labrecord::counterexample::{self, Counterexample, USUAL_WALKS, WALKS};
-use labsim_protocol::variable;
+use suite_protocol::Report;
+use suite_protocol::counterexample::{self, Counterexample, USUAL_WALKS, WALKS};
 
 use crate::engine::launch::Running;
-
+use crate::engine::protocol::Instructions;
 use crate::engine::seed::Seed;
 use crate::engine::suite::{Suite, UNRECORDED};
 use crate::outcome::locations::{Located, LogLine};
@@ -28,8 +28,8 @@ pub struct Recording<'a> {
     /// The test's full name.
     pub test: &'a str,
     pub seed: Seed,
-    /// Additional environment variables.
-    pub variables: Vec<(&'static str, String)>,
+    /// The run has the full report, unless these order its first screen.
+    pub instructions: Instructions,
 }
 
 /// The result of a recorded run.
@@ -76,9 +76,10 @@ pub(crate) fn with_counterexample() -> (&'static str, String) {
     (WALKS, usual_walks().to_string())
 }
 
-/// The variable that asks a recorded run for the first screen of its report, in place of the whole.
-pub(crate) fn with_first_screen() -> (&'static str, String) {
-    (variable::EXCERPT, "1".to_owned())
+/// These instructions with the first screen of the report in place of the whole.
+pub(crate) fn with_first_screen(mut instructions: Instructions) -> Instructions {
+    instructions.order.report = Report::FirstScreen;
+    instructions
 }
 
 impl Recording<'_> {
@@ -102,32 +103,40 @@ impl Recording<'_> {
 
     /// Makes the run without any recording or search, which is the quickest way to its result.
     pub(crate) fn result(&self) -> io::Result<TestVerdict> {
-        let command = || {
-            let mut command = self.suite.command(self.test, |name| KEPT.contains(&name));
-            command
-                .envs(self.variables.iter().map(|(name, value)| (name, value)))
-                .env(WALKS, "0")
-                .envs(UNRECORDED);
-            command
-        };
-        Ok(TestVerdict::of(self.seed.number, &self.run(&command, || eprintln!("{WAITING}"))?))
+        let mut instructions = self.instructions.clone().with(WALKS, 0);
+        instructions.order.report = Report::None;
+        instructions.variables.extend(UNRECORDED.map(|(name, value)| (name, value.to_owned())));
+        Ok(TestVerdict::of(
+            self.seed.number,
+            &self.run(self.command(), &instructions, || eprintln!("{WAITING}"))?,
+        ))
     }
 
-    fn run(&self, command: &dyn Fn() -> Command, waits: impl Fn()) -> io::Result<FinishedRun> {
-        let mut run = None;
+    fn command(&self) -> Command {
+        self.suite.command(self.test, |name| KEPT.contains(&name))
+    }
+
+    fn run(
+        &self,
+        command: Command,
+        instructions: &Instructions,
+        waits: impl Fn(),
+    ) -> io::Result<FinishedRun> {
+        let (mut run, instructions) = (None, self.suite.sharing(instructions));
         let each = |_, its| run = Some(its);
-        let (_, broken) = Running::default().try_seeds(&command, &[self.seed.number], each, waits)?;
+        let (_, broken) =
+            Running::default().try_seeds(command, &instructions, &[self.seed.number], each, waits)?;
         Ok(run.unwrap_or_else(|| FinishedRun::unknown(&broken.unwrap_or_default())))
     }
 
     /// Whether the run is asked for its counterexample, and its suite can search for one.
     fn searches(&self) -> bool {
         self.suite.has_scenarios()
-            && self.variables.iter().any(|(name, value)| *name == WALKS && value != "0")
+            && self.instructions.variables.iter().any(|(name, value)| *name == WALKS && value != "0")
     }
 
     fn make_with(&self, waits: impl Fn()) -> io::Result<Recorded> {
-        let Recording { suite, test, seed, variables } = self;
+        let Recording { suite, test, seed, instructions } = self;
         // Pass the directory to the run, so that both use the same one.
         let reports = suite.reports();
         let stem = file_stem(test, seed);
@@ -144,21 +153,16 @@ impl Recording<'_> {
                 _ => {}
             }
         }
-        let command = || {
-            let mut command = suite.command(test, |name| KEPT.contains(&name));
-            command
-                .env("LAB_TIMELINE", &reports)
-                .env(variable::SHOWS, "all")
-                .envs(variables.iter().map(|(name, value)| (name, value)));
-            if io::stdout().is_terminal() {
-                command.env("CLICOLOR_FORCE", "1");
-                if let Some((width, _)) = terminal_size::terminal_size() {
-                    command.env("COLUMNS", width.0.to_string());
-                }
-            }
-            command
-        };
-        let run = self.run(&command, waits)?;
+        let (mut command, mut instructions) = (self.command(), instructions.clone());
+        command.env("LAB_TIMELINE", &reports);
+        if instructions.order.report == Report::None {
+            instructions.order.report = Report::Full;
+        }
+        if io::stdout().is_terminal() {
+            command.env("CLICOLOR_FORCE", "1");
+            command.envs(terminal_size::terminal_size().map(|(width, _)| ("COLUMNS", width.0.to_string())));
+        }
+        let run = self.run(command, &instructions, waits)?;
         let there = |path: PathBuf| path.is_file().then_some(path);
         let log = there(log);
         let events = log.as_ref().and_then(|log| fs::read_to_string(log).ok()).unwrap_or_default();

@@ -6,7 +6,7 @@ use std::process::Command;
 use std::str::FromStr;
 use std::{env, fmt};
 
-use labsim_protocol::Platform;
+use suite_protocol::Platform;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Seed {

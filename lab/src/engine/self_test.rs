@@ -3,10 +3,10 @@
 
 use std::collections::BTreeSet;
 
-use labsim_protocol::{RelaxedCheck, SELF_TEST};
+use suite_protocol::{Order, RelaxedCheck, SELF_TEST};
 
 use super::launch::Running;
-use super::protocol;
+use super::protocol::{self, Instructions};
 use super::suite::Suite;
 use super::time::Time;
 use crate::course::compiler::TESTED;
@@ -14,8 +14,6 @@ use crate::outcome::run::{FinishedRun, RunResult};
 
 /// The seed of the self-test. It is fixed, so that a build always has the same result.
 const SEED: u64 = 1;
-/// The variable that gives the self-test a pool of processors of its own. It is too short to wait behind other runs.
-pub const OWN_SLOT: (&str, &str) = ("LABSIM_SLOTS", "1");
 
 /// The result of a self-test.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -37,12 +35,10 @@ impl SelfTest {
         if !suite.has(SELF_TEST) {
             return SelfTest::Absent;
         }
-        let command = || {
-            let mut command = suite.command(SELF_TEST, |name| name == "LAB_HANDOVER");
-            command.envs([OWN_SLOT]);
-            command
-        };
-        SelfTest::by(|seeds, each| Ok(Running::default().try_seeds(&command, seeds, each, || {})?.1))
+        let command = || suite.command(SELF_TEST, |name| name == "LAB_HANDOVER");
+        SelfTest::by(|seeds, each| {
+            Ok(Running::default().try_seeds(command(), &instructions(), seeds, each, || {})?.1)
+        })
     }
 
     /// Runs a self-test with `attempt`, which is as in [`protocol::retry`].
@@ -72,6 +68,11 @@ impl SelfTest {
             }
         }
     }
+}
+
+/// The self-test gets a pool of processors of its own, because it is too short to wait behind other runs.
+pub fn instructions() -> Instructions {
+    Instructions { order: Order { slots: Some(1), ..Order::default() }, variables: Vec::new() }
 }
 
 /// The usual ways to make a self-test pass.

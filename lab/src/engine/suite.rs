@@ -9,9 +9,12 @@ use std::process::{Command, Stdio};
 use std::sync::Arc;
 use std::time::Duration;
 
+use suite_protocol::Order;
+
 use crate::course::labs::{Lab, Package};
 use crate::engine::builder::target_directory;
 use crate::engine::launch::{path_of, program};
+use crate::engine::protocol::Instructions;
 use crate::outcome::verdict::TestVerdict;
 
 /// The arguments with which a suite lists its tests.
@@ -75,8 +78,8 @@ impl fmt::Display for Seeds {
 pub struct RunOptions {
     /// The limit of real time for one seed.
     pub limit: Duration,
-    /// Environment variables for the tests, in addition to those that select the seeds.
-    pub variables: Vec<(String, String)>,
+    /// Further environment variables.
+    pub variables: Vec<(&'static str, String)>,
 }
 
 /// The result of one test.
@@ -133,7 +136,7 @@ impl Suite {
 
     /// Whether it runs scenarios, and so can search for the counterexample of a failure.
     pub(crate) fn has_scenarios(&self) -> bool {
-        self.has(labrecord::play::TEST)
+        self.has(suite_protocol::play::TEST)
     }
 
     /// The directory for reports, logs and pages: `lab-reports` in the build directory.
@@ -160,11 +163,17 @@ impl Suite {
             .current_dir(&self.directory)
             .env("CARGO_PKG_NAME", self.package.name())
             .env("CARGO_MANIFEST_DIR", &self.directory);
-        #[cfg(target_os = "linux")]
-        command.env(
-            labsim_protocol::variable::PREFLIGHT_CACHE,
-            format!("/proc/{}/fd/{}", std::process::id(), std::os::fd::AsRawFd::as_raw_fd(&self.preflights)),
-        );
         command
+    }
+
+    /// Lets the processes of this suite share their preflights and their known loops.
+    pub(crate) fn sharing(&self, instructions: &Instructions) -> Instructions {
+        #[cfg(target_os = "linux")]
+        let descriptor = Some(std::os::fd::AsRawFd::as_raw_fd(&self.preflights));
+        #[cfg(not(target_os = "linux"))]
+        let descriptor: Option<i32> = None;
+        let cache =
+            descriptor.map(|descriptor| format!("/proc/{}/fd/{descriptor}", std::process::id()).into());
+        Instructions { order: Order { cache, ..instructions.order.clone() }, ..instructions.clone() }
     }
 }

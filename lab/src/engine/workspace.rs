@@ -281,12 +281,12 @@ fn no_such_test(filter: &str, tests: &[String], names: &Names) -> String {
     let has_tests = |lab: &Lab| tests.iter().any(|test| lab.has(test));
     if let Some(lab) = names.syllabus().labs().find(|lab| lab.has(&filter.to_uppercase()) && !has_tests(lab))
     {
-        return labindex::not_released(filter, lab.name());
+        return test_index::not_released(filter, lab.name());
     }
     let said = format!("no test has {filter:?} in its name");
     let bare = filter.strip_prefix("test_").unwrap_or(filter);
     let likeness = |test: &String| strsim::jaro_winkler(bare, short_name(test));
-    let of_mit = labindex::mit_tests(names.syllabus().name());
+    let of_mit = test_index::mit_tests(names.syllabus().name());
     let of_mit = of_mit.filter(|mit| tests.iter().any(|test| short_name(test) == mit.twin));
     let of_mit = Vec::from_iter(of_mit.map(|mit| format!("Test{}", mit.name)));
     let nearest = tests.iter().chain(&of_mit).max_by(|one, other| likeness(one).total_cmp(&likeness(other)));

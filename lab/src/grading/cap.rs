@@ -9,8 +9,8 @@
 
 use std::collections::BTreeSet;
 
-use labrecord::rules;
 use serde::{Deserialize, Serialize};
+use suite_protocol::rules;
 
 use super::named_tests::known_rule;
 use super::policy::{Policy, points_text};

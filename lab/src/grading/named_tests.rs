@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use labindex::Sources;
-use labrecord::rules::{self, Rule};
+use suite_protocol::rules::{self, Rule};
+use test_index::Sources;
 
 use super::policy::Policy;
 use crate::course::labs::{Lab, Package};

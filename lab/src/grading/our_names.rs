@@ -26,7 +26,7 @@ pub(super) fn course_with(labs: &[Lab]) -> Syllabus {
 fn tests(names: &Names, graded: &[Lab], word: &str) -> Result<Vec<String>, String> {
     let ours = names.tests(word);
     // A hidden test may resemble one of MIT's.
-    if ours.is_empty() || labindex::lab_of(word).is_some() {
+    if ours.is_empty() || test_index::lab_of(word).is_some() {
         return Ok(vec![word.to_owned()]);
     }
     let is_graded = |test: &&str| graded.iter().any(|lab| lab.has(test));

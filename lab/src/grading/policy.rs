@@ -9,8 +9,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use hmac_sha256::HMAC;
-use labsim_protocol::{limits, variable};
 use serde::{Deserialize, Serialize};
+use suite_protocol::{Order, WITHOUT, limits};
 use toml::value::Datetime;
 
 use super::cap::CapPolicy;
@@ -23,6 +23,7 @@ use crate::course::names::Names;
 use crate::course::syllabus::Syllabus;
 use crate::course::{staff_file, test_names};
 use crate::engine::batches::Batches;
+use crate::engine::protocol::Instructions;
 use crate::engine::workspace::short_name;
 use crate::system::files::{digest, naming, read_text};
 use crate::system::typed_toml;
@@ -273,22 +274,6 @@ fn derive(secret: &str, assignment: &str, test: &str, number: u64) -> u64 {
     mac.update(number.to_le_bytes());
     let digest = mac.finalize();
     digest.iter().take(8).fold(0, |seed, byte| seed << 8 | u64::from(*byte)) >> 31
-}
-
-impl LimitPolicy {
-    /// The environment variables that tell a suite the limits of its runs.
-    pub fn environment(&self) -> [(String, String); 3] {
-        self.variables().map(|(name, value)| (name.to_owned(), value))
-    }
-
-    pub(crate) fn variables(&self) -> [(&'static str, String); 3] {
-        [
-            (variable::CPU, self.run_s),
-            ("LAB_TIMEOUT", self.run_s.saturating_mul(SLOWEST)),
-            ("LAB_MEMORY", self.memory_mib),
-        ]
-        .map(|(name, limit)| (name, limit.to_string()))
-    }
 }
 
 impl Policy {
@@ -623,22 +608,23 @@ impl Policy {
         self.deduction_policy().map(|it| it.apply(tests)).unwrap_or_default()
     }
 
-    /// The environment variables of a graded run: its limits, the request to review it, and the scoring.
-    pub fn variables(&self) -> Vec<(&'static str, String)> {
-        let by_rule = (self.scoring == Scoring::ByRule).then(|| (variable::BY_RULE, "1".to_owned()));
-        self.variables_of_replay(&[]).into_iter().chain(by_rule).collect()
+    /// The instructions for a graded run: its limits, its review, and the scoring.
+    pub fn instructions(&self) -> Instructions {
+        let mut instructions = self.instructions_of_replay(&[]);
+        instructions.order.scores_by_rule = self.scoring == Scoring::ByRule;
+        instructions
     }
 
-    /// Those of a run that repeats a graded one up to a failure, which came `after` tolerated violations under these
+    /// Those for a run that repeats a graded one up to a failure, which came `after` tolerated violations under these
     /// rules.
-    pub fn variables_of_replay(&self, after: &[String]) -> Vec<(&'static str, String)> {
-        let without = (!after.is_empty()).then(|| (variable::WITHOUT, after.join(",")));
-        self.limits
-            .variables()
-            .into_iter()
-            .chain([(variable::REVIEW, "1".to_owned()), (limits::THREADS, self.limits.processes.to_string())])
-            .chain(without)
-            .collect()
+    pub fn instructions_of_replay(&self, after: &[String]) -> Instructions {
+        let LimitPolicy { run_s, memory_mib, processes, .. } = self.limits;
+        let (cpu_max, threads_max) = (Some(Duration::from_secs(run_s)), usize::try_from(processes).ok());
+        let order = Order { is_reviewed: true, cpu_max, threads_max, ..Order::default() };
+        let variables = Vec::from_iter((!after.is_empty()).then(|| (WITHOUT, after.join(","))));
+        Instructions { order, variables }
+            .with("LAB_TIMEOUT", run_s.saturating_mul(SLOWEST))
+            .with("LAB_MEMORY", memory_mib)
     }
 
     /// Whether this may be the students' copy of a policy with secret seeds, which does not say so.

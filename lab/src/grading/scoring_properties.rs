@@ -1,7 +1,7 @@
 //! The properties that define scoring by rule, with and without a cap, on random runs. These go through the batches and
 //! the tally as real ones do.
 
-use labsim_protocol::{ToleratedViolation, Warning, WarningKind};
+use suite_protocol::{ToleratedViolation, Warning, WarningKind};
 
 use super::policy::Policy;
 use super::scoring::{ScoredTest, Scoring};

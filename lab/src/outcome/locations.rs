@@ -1,5 +1,5 @@
 //! The locations in the student's code that a failure comes from, as the event log has them
-//! (`harness/labreport/event-log.md`).
+//! (`harness/failure-report/event-log.md`).
 
 use serde::Deserialize;
 

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use labrecord::Violation;
-use labsim_protocol::{Measurement, RelaxedCheck, ToleratedViolation, Warning};
+use suite_protocol::counterexample::Counterexample;
+use suite_protocol::{Measurement, RelaxedCheck, ToleratedViolation, Violation, Warning};
 
 /// The result of one run.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -22,14 +22,16 @@ pub struct FinishedRun {
     pub relaxed: Vec<RelaxedCheck>,
     /// The name of the hint that has recognised a mistake in a run that failed.
     pub diagnosis: Option<String>,
-    /// The [rule of the finding](labsim_protocol::Notes::taught_rule) in a run that failed.
+    /// The [rule of the finding](suite_protocol::Notes::taught_rule) in a run that failed.
     pub taught_rule: Option<String>,
     pub measurements: Vec<Measurement>,
     /// The broken rules after which the run continued. Empty unless it was [scored by
-    /// rule](labsim_protocol::variable::BY_RULE).
+    /// rule](suite_protocol::Order::scores_by_rule).
     pub tolerated: Vec<ToleratedViolation>,
-    /// The packed event log of a failure, if the suite was [asked for it](labsim_protocol::variable::ATTACH_LOG).
+    /// The packed event log of a failure, if the suite was [asked for it](suite_protocol::Order::attaches_log).
     pub log: Option<String>,
+    /// The counterexample of a failure, if the suite was asked for one and has found it.
+    pub counterexample: Option<Box<Counterexample>>,
     /// The hash of all switches of threads in a run that passed.
     pub trace: Option<u64>,
 }
@@ -59,6 +61,7 @@ impl FinishedRun {
             measurements: Vec::new(),
             tolerated: Vec::new(),
             log: None,
+            counterexample: None,
             trace: None,
         }
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use labrecord::{SourceLocation, Violation};
+use suite_protocol::{SourceLocation, Violation};
 
 use super::cause::Signature;
 use super::run::{FinishedRun, RunResult};

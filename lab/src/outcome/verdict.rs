@@ -1,7 +1,7 @@
 //! The verdict on a test, and the stored form of a failure.
 
-use labrecord::{Violation, rules};
 use serde::{Deserialize, Serialize};
+use suite_protocol::{Violation, rules};
 
 use crate::outcome::run::{FinishedRun, RunResult};
 

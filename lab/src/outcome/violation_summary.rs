@@ -1,9 +1,9 @@
 //! [`ViolationSummary`]: one thing that went wrong in the runs of a test. A grade lists each only once, over
 //! all its tests.
 
-use labrecord::rules;
-use labsim_protocol::variable::WITHOUT;
 use serde::{Deserialize, Serialize};
+use suite_protocol::WITHOUT;
+use suite_protocol::rules;
 
 use super::run::{FinishedRun, RunResult};
 use super::verdict::FailedSeed;
@@ -15,7 +15,7 @@ const SUMMARIES_MAX: usize = 32;
 /// A broken rule, or a failure without a rule, with the earliest run that shows it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ViolationSummary {
-    /// Equal for all violations of one kind: see [`labrecord::Violation::key`].
+    /// Equal for all violations of one kind: see [`suite_protocol::Violation::key`].
     pub key: String,
     #[serde(flatten)]
     pub example: FailedSeed,

@@ -1,8 +1,8 @@
 //! [`Warnings`]: the warnings of the runs of a test that passed, counted. The report of a failure shows its own.
 
-use labsim_protocol::Warning;
-pub use labsim_protocol::{RelaxedCheck, WarningKind};
 use serde::{Deserialize, Serialize};
+use suite_protocol::Warning;
+pub use suite_protocol::{RelaxedCheck, WarningKind};
 
 /// The number of different texts that are kept of each kind. Texts may differ only in a number.
 const TEXTS_MAX: usize = 4;

@@ -2,7 +2,8 @@
 //! under test, a function `behave`, decides the result of each seed. The tests replace `PACKAGE` and `TESTS`. A text of
 //! the form `warns KIND TEXT` becomes a warning, `limitation TEXT` a limitation of the simulator, and `measures NAME` a
 //! measurement of as many milliseconds as the seed. A first line `slips RULE,RULE` reports these rules as broken before
-//! the result.
+//! the result. `finds BYTE BYTE ..` sends an encoded counterexample.
+//! If a scenario is ordered, `behave` gets its text after the name of the test.
 
 use std::io::{Read, Write};
 use std::os::fd::AsFd as _;
@@ -16,32 +17,30 @@ fn main() {
     }
     let test = &arguments[2];
     let mut channel = std::fs::File::from(std::io::stdin().as_fd().try_clone_to_owned().unwrap());
-    let mut nonce = [0; 16];
-    channel.read_exact(&mut nonce).unwrap();
-    let mut number = || {
-        let mut bytes = [0; 8];
-        channel.read_exact(&mut bytes).unwrap();
-        u64::from_le_bytes(bytes)
-    };
-    let count = number();
-    let seeds: Vec<u64> = (0..count).map(|_| number()).collect();
+    let Request { nonce, seeds, wants_report, attaches_log, scores_by_rule, scenario } = Request::read(&mut channel);
+    let count = seeds.len() as u64;
     let mut send = |kind: u32, parts: &[Vec<u8>]| {
         channel.write_all(&[&nonce[..], &VERSION.to_le_bytes(), &kind.to_le_bytes(), &parts.concat()].concat()).unwrap();
     };
     for seed in seeds {
-        let (mut became, text, slips) = with_slips(behave(test, seed));
+        let (mut became, text, slips) = with_slips(behave(&format!("{test}{scenario}"), seed), scores_by_rule);
         if became == WAITS {
             send(1, &[]);
             became = 0;
         }
-        let is_recorded = std::env::var("LABSIM_SHOWS").is_ok_and(|shows| shows == "all") && !attaches_log();
+        let is_recorded = wants_report && !attaches_log;
         let output = if is_recorded && slips.is_empty() { record_run(test, seed, became, &text) } else { String::new() };
         let is_note = ["warns ", "limitation ", "measures "].iter().any(|word| text.starts_with(word));
-        let shown = if is_note { "" } else { &text };
-        let record = if became == 1 { record(shown) } else { Vec::new() };
-        let elapsed = [long(0), short(7)].concat();
-        let result = [long(seed), short(became as u32), elapsed, string(shown), long(record.len() as u64), record];
-        send(0, &[result.concat(), string(&output), notes(seed, &text, &slips)]);
+        let (shown, counterexample) = match text.strip_prefix("finds ") {
+            Some(bytes) => ("", bytes.split(' ').map(|byte| byte.parse().unwrap()).collect()),
+            None => (if is_note { "" } else { &text }, option(None)),
+        };
+        // The duration, the trace and the switches.
+        let figures = [long(0), short(7), long(0), long(0)].concat();
+        let failure = if became == 1 { failure(shown, attaches_log) } else { vec![0; 2] };
+        // The parts that only a suite's own process gets are empty.
+        let data = [notes(seed, &text, &slips), failure, counterexample, vec![0; 29]].concat();
+        send(0, &[long(seed), short(became as u32), figures, string(shown), string(&output), data]);
     }
     // No run has run away, and no loop is known.
     send(2, &[long(count), option(None), long(0)]);
@@ -65,19 +64,47 @@ fn behave(test: &str, seed: u64) -> (u64, String) {
 }
 
 /// Splits a `slips` line off a result. Unless the run is scored by rule, the first enabled rule in it fails the run.
-fn with_slips((became, text): (u64, String)) -> (u64, String, Vec<String>) {
+fn with_slips((became, text): (u64, String), scores_by_rule: bool) -> (u64, String, Vec<String>) {
     let Some(text) = text.strip_prefix("slips ") else { return (became, text, Vec::new()) };
     let (rules, text) = text.split_once('\n').unwrap_or((text, ""));
     let off = std::env::var("LAB_WITHOUT").unwrap_or_default();
     let rules = Vec::from_iter(rules.split(',').filter(|rule| !off.contains(rule)).map(String::from));
-    match rules.first().filter(|_| std::env::var_os("LABSIM_BY_RULE").is_none()) {
+    match rules.first().filter(|_| !scores_by_rule) {
         Some(rule) => (1, format!("it breaks {rule}\nrule {rule}"), Vec::new()),
         None => (became, text.to_owned(), rules),
     }
 }
 
-fn attaches_log() -> bool {
-    std::env::var_os("LABSIM_ATTACH_LOG").is_some()
+/// The beginning of a request.
+struct Request {
+    nonce: Vec<u8>,
+    seeds: Vec<u64>,
+    wants_report: bool,
+    attaches_log: bool,
+    scores_by_rule: bool,
+    scenario: String,
+}
+
+impl Request {
+    fn read(channel: &mut std::fs::File) -> Request {
+        let mut take = |length: u64| {
+            let mut bytes = vec![0; length as usize];
+            channel.read_exact(&mut bytes).unwrap();
+            bytes
+        };
+        let number = |bytes: Vec<u8>| u64::from_le_bytes(bytes.try_into().unwrap());
+        let (nonce, count) = (take(16), number(take(8)));
+        let seeds = Vec::from_iter((0..count).map(|_| number(take(8))));
+        let [report, _, _, _, attaches_log, _, scores_by_rule, _, has_scenario] = take(9)[..] else { unreachable!() };
+        // The name of the scenario's file, and then its text.
+        let mut scenario = String::new();
+        for _ in 0..2 * has_scenario {
+            let length = number(take(8));
+            scenario = String::from_utf8(take(length)).unwrap();
+        }
+        let [wants_report, attaches_log, scores_by_rule] = [report, attaches_log, scores_by_rule].map(|byte| byte != 0);
+        Request { nonce, seeds, wants_report, attaches_log, scores_by_rule, scenario }
+    }
 }
 
 fn long(number: u64) -> Vec<u8> {
@@ -136,12 +163,12 @@ fn notes(seed: u64, text: &str, slips: &[String]) -> Vec<u8> {
 
 /// Encodes the reason of a failure as the harness does: a text, the rule that its second line names, and
 /// the location that its third line names. A failure without a rule always has a location.
-fn record(text: &str) -> Vec<u8> {
+fn failure(text: &str, attaches_log: bool) -> Vec<u8> {
     let rule = text.lines().nth(1).and_then(|line| line.strip_prefix("rule "));
     let place = text.lines().nth(2).and_then(|line| line.strip_prefix("at "));
     let place = place.or(rule.is_none().then_some("raft/src/lib.rs:1:1"));
     // This is an empty log, packed.
-    let log = option(attaches_log().then_some("eJwDAAAAAAE="));
+    let log = option(attaches_log.then_some("eJwDAAAAAAE="));
     // The servers, index, term, events, operations and file are left empty.
-    [string(text), option(rule), option(place), vec![0; 8], vec![0; 2], vec![0; 8 + 8 + 1], log].concat()
+    [vec![1], string(text), option(rule), option(place), vec![0; 8], vec![0; 2], vec![0; 8 + 8 + 1], log].concat()
 }

@@ -73,7 +73,9 @@ pub(crate) fn cut(mut tree: Files, syllabus: Syllabus, last: Option<u32>) -> Res
             syllabus.file()
         }
     };
-    tree.extend(course_file.map(|it| (labindex::COURSE_FILE.to_owned(), it.to_string().into_bytes().into())));
+    tree.extend(
+        course_file.map(|it| (test_index::COURSE_FILE.to_owned(), it.to_string().into_bytes().into())),
+    );
     let courses = tree.iter().filter(|(name, _)| !student_files::is_student_file(name));
     let list = checksums::write(courses.map(|(name, contents)| (name.as_str(), &contents[..])));
     tree.insert(checksums::LIST.to_owned(), list.into_bytes().into());

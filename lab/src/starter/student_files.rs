@@ -23,7 +23,7 @@ pub fn is_student_file(name: &str) -> bool {
 pub(crate) fn is_own_test_file(name: &str) -> bool {
     let Some((directory, inside)) = name.split_once("/tests/") else { return false };
     let is_module =
-        inside.strip_prefix(labindex::OWN_TESTS).is_some_and(|rest| rest == ".rs" || rest.starts_with('/'));
+        inside.strip_prefix(test_index::OWN_TESTS).is_some_and(|rest| rest == ".rs" || rest.starts_with('/'));
     is_module && Package::all().any(|package| package.directory() == directory)
 }
 

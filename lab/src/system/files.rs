@@ -4,8 +4,8 @@ use std::io::Write as _;
 use std::path::{Component, Path, PathBuf};
 use std::{fs, io};
 
-pub use labrecord::play::read_text;
 use serde::de::DeserializeOwned;
+pub use suite_protocol::play::read_text;
 
 /// Adds the path of a file to its error.
 pub(crate) fn naming(path: &Path) -> impl Fn(io::Error) -> io::Error {

@@ -8,8 +8,8 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use labrecord::rules;
 use serde::{Deserialize, Serialize};
+use suite_protocol::rules;
 
 use crate::course::labs::{Lab, Package};
 use crate::course::test_names::is_own;
@@ -311,7 +311,7 @@ pub(crate) fn named_or_last_run(
     seed: Option<&Seed>,
     command: &str,
 ) -> io::Result<(Selection, Seed)> {
-    let noted = std::fs::read_to_string(reports_of(workspace.root()).join(labrecord::LAST_FAILURE));
+    let noted = std::fs::read_to_string(reports_of(workspace.root()).join(suite_protocol::LAST_FAILURE));
     let last = noted.as_deref().ok().and_then(|text| {
         let (test, seed) = text.trim().split_once(' ')?;
         Some((test, seed.parse::<Seed>().ok()?))
@@ -349,7 +349,7 @@ fn last_failing_seed(root: &Path, test: &str) -> io::Result<Seed> {
 
 #[cfg(test)]
 mod tests {
-    use labsim_protocol::{Warning, WarningKind};
+    use suite_protocol::{Warning, WarningKind};
 
     use super::*;
     use crate::outcome::run::{FinishedRun, RunResult};

@@ -48,7 +48,7 @@ pub(crate) fn warning_lines<'a>(
 
 #[cfg(test)]
 mod tests {
-    use labsim_protocol::{Warning, WarningKind};
+    use suite_protocol::{Warning, WarningKind};
 
     use super::*;
     use crate::outcome::run::{FinishedRun, RunResult};

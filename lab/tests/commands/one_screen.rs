@@ -5,7 +5,7 @@ use std::path::Path;
 
 use crate::{assert_says, lab, tree};
 use lab::stand_in::{put, suite};
-use labrecord::play::TEST;
+use suite_protocol::play::TEST;
 
 /// Each test breaks one rule at one line, with its own number and a long report.
 const WAITS: &str = r#"pub fn behave(test: &str, _: u64) -> (u64, String) {

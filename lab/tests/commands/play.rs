@@ -10,7 +10,7 @@ fn the_address_and_the_way_out_follow_a_long_report() {
     let place =
         tree(r#"pub fn behave(_: &str, _: u64) -> (u64, String) { (1, "it is wrong\n".repeat(30)) }"#);
     let root = place.path();
-    put(root, "raft/tests/suite.rs", &suite("raft", &["lab::a_2A", labrecord::play::TEST]));
+    put(root, "raft/tests/suite.rs", &suite("raft", &["lab::a_2A", suite_protocol::play::TEST]));
     put(root, "raft/tests/play.rs", "");
     put(root, "typed", "q\nhelp\n");
     let typed = File::open(root.join("typed")).unwrap();

@@ -5,8 +5,8 @@ use std::fs::{self, File};
 use std::path::Path;
 
 use lab::stand_in::{put, suite};
-use labrecord::counterexample::SEARCHING;
-use labrecord::play::TEST;
+use suite_protocol::counterexample::SEARCHING;
+use suite_protocol::play::TEST;
 
 use crate::{assert_says, command, lab_with, output, tree};
 
@@ -17,8 +17,8 @@ const LAST: &str = "target/lab-reports/last-story.txt";
 /// counterexample if it is asked for one.
 const CODE: &str = r##"pub fn behave(test: &str, seed: u64) -> (u64, String) {
     let variable = |name| std::env::var(name).unwrap_or_default();
-    if test.ends_with("own_scenarios") {
-        return (1, format!("{} plays {:?}", variable("CARGO_PKG_NAME"), variable("LABTEST_SCENARIO")));
+    if let Some((_, scenario)) = test.split_once("own_scenarios") {
+        return (1, format!("{} plays {:?}", variable("CARGO_PKG_NAME"), scenario));
     }
     if !test.ends_with("c_3A") || seed % 2 == 0 {
         return (0, String::new());

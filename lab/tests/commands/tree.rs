@@ -292,7 +292,7 @@ fn own_tests_outlast_an_update_and_its_undo() {
 #[test]
 fn an_update_brings_the_player_of_a_service_and_keeps_its_saved_scenarios() {
     const PLAYER: [&str; 3] =
-        ["kvraft/tests/play.rs", "kvraft/tests/config/play.rs", "harness/labkit/src/play/player.rs"];
+        ["kvraft/tests/play.rs", "kvraft/tests/config/play.rs", "harness/service-testbed/src/play/player.rs"];
     let place = tempfile::tempdir().unwrap();
     assert!(lab(place.path(), &["new", "my-raft"], &[]).1);
     let tree = place.path().join("my-raft");

@@ -7,7 +7,8 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use labrecord::counterexample::{self, Counterexample};
+use suite_protocol::channel::{Message, Request, VARIABLE, VERSION};
+use suite_protocol::{Order, Outcome, Report};
 
 use crate::{TEST, assert_says, assert_says_as_guide, lab, run, tree};
 
@@ -24,6 +25,25 @@ fn cargo_test(tree: &Path, variables: &[&str], filters: &[&str]) -> String {
         "",
     )
     .0
+}
+
+/// The outcome that a grader gets from its search for a counterexample.
+fn graded(tree: &Path) -> Outcome {
+    let order = Order { report: Report::Full, attaches_log: true, ..Order::default() };
+    let request = Request { seeds: vec![1], order, ..Request::default() }.encode().unwrap();
+    let channel = tempfile::NamedTempFile::new().unwrap();
+    fs::write(&channel, &request).unwrap();
+    let mut shell = Command::new("sh");
+    let script = format!("LAB_MEMORY=512 LAB_WALKS=150 \"$0\" test -p raft --test suite {TEST} <>\"$1\"");
+    shell.args(["-c", &script, env!("CARGO")]).arg(channel.path()).env(VARIABLE, VERSION.to_string());
+    let (said, _) = run(tree, &mut shell, "");
+    let answer = fs::read(channel).unwrap();
+    let mut rest = &answer[request.len()..];
+    loop {
+        if let Message::Outcome(outcome) = Message::read(&mut rest, [0; 16]).expect(&said) {
+            return *outcome;
+        }
+    }
 }
 
 #[test]
@@ -144,11 +164,10 @@ fn the_last_failure_is_known_without_its_files_or_a_counterexample() {
 #[test]
 fn the_counterexample_that_a_grader_gets_is_saved_and_played_by_one_command() {
     let tree = tree();
-    let tested = cargo_test(&tree, &["LABSIM_ATTACH_LOG=1", "LAB_MEMORY=512"], &[TEST]);
-    assert_says(&tested, &["cargo lab LAB_MEMORY=512 replay "]);
-    let counterexample: Counterexample = tested.lines().find_map(counterexample::decode).expect(&tested);
-    let line = tested.lines().find(|line| counterexample::decode::<Counterexample>(line).is_some());
-    assert!(line.and_then(counterexample::log_in).is_some(), "the grade's page needs the log: {tested}");
+    let outcome = graded(&tree);
+    assert_says(&outcome.text, &["cargo lab LAB_MEMORY=512 replay "]);
+    let counterexample = outcome.counterexample.expect(&outcome.text);
+    assert!(counterexample.log.is_some(), "the grade's page needs the log");
     let moves = Vec::from_iter(counterexample.scenario.lines()).join("; ");
     let assert_played = |moves: &str, code: i32, words: &str| {
         let (played, its_code) = run(&tree, &mut lab(&["play", "--save", "graded", "--moves", moves]), "");

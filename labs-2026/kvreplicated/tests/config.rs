@@ -1,5 +1,5 @@
 //! The harness of the suites: a cluster of servers, each with its Raft peer, and clerks that ask them. Most of it is
-//! [`labkit`].
+//! [`service_testbed`].
 //!
 //! All answers to clerks are recorded, and judged when the run is over.
 
@@ -10,11 +10,11 @@ mod probe;
 
 use std::ops::Deref;
 
-use labkit::scenarios::ReplicatedStore;
-use labkit::versioned::{self, TestClerk, TestClerks};
-pub(crate) use labkit::{AnyServer as Server, NO_SNAPSHOTS, Net};
-use labkit::{MessageControl, Setup, Testbed};
 use labtest::{Run, TestName};
+use service_testbed::scenarios::ReplicatedStore;
+use service_testbed::versioned::{self, TestClerk, TestClerks};
+pub(crate) use service_testbed::{AnyServer as Server, NO_SNAPSHOTS, Net};
+use service_testbed::{MessageControl, Setup, Testbed};
 
 /// Number of seeds for each test, unless the environment sets another.
 const SEEDS: u32 = 5;
@@ -32,7 +32,7 @@ where
 type Body = Box<dyn FnOnce(&Config) + Send>;
 
 fn run(name: TestName, servers: usize, net: Net, max_raft_state: Option<usize>, body: Body) {
-    labkit::play::offer_counterexamples(play::LABS);
+    service_testbed::play::offer_counterexamples(play::LABS);
     let probes = vec![probe::probe(max_raft_state.is_some())];
     labtest::run_probed(name, SEEDS, Some(versioned::review), probes, move |run| {
         body(&Config::new(run, name, servers, net, max_raft_state))

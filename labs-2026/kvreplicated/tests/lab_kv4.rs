@@ -1,8 +1,8 @@
 //! Lab KV4: the store with versions on several servers, without snapshots.
 
 use kvsingle::{MAX_KEY_BYTES, MAX_VALUE_BYTES};
-use labkit::scenarios::{ReplicatedStore, one_partition, remembers_leader};
-use labkit::versioned::scenarios;
+use service_testbed::scenarios::{ReplicatedStore, one_partition, remembers_leader};
+use service_testbed::versioned::scenarios;
 
 use crate::config::{NO_SNAPSHOTS, Net, kv_test};
 use crate::load::{self, Load};
@@ -66,7 +66,7 @@ fn lost_replies_KV4() {
 fn clerks_never_give_up_KV4() {
     labtest::needs_virtual_time("the outage is long");
     kv_test(3, Net::Near, NO_SNAPSHOTS, |cfg| {
-        labkit::scenarios::never_gives_up(cfg, [cfg.clerk(), cfg.clerk()])
+        service_testbed::scenarios::never_gives_up(cfg, [cfg.clerk(), cfg.clerk()])
     });
 }
 

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use labkit::scenarios::{self, ReplicatedStore};
-use labkit::versioned::{Tally, keep_writing};
-use labkit::{ELECTION, Round, Stop};
+use service_testbed::scenarios::{self, ReplicatedStore};
+use service_testbed::versioned::{Tally, keep_writing};
+use service_testbed::{ELECTION, Round, Stop};
 
 use crate::config::Config;
 

@@ -1,6 +1,6 @@
 //! Random mixes of faults and operations.
 
-use labkit::mixed_faults::{VERSIONED_OPERATIONS, replicated_store};
+use service_testbed::mixed_faults::{VERSIONED_OPERATIONS, replicated_store};
 
 use crate::config::{NO_SNAPSHOTS, Net, kv_test};
 

@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use kvsharded::SHARDS;
-use labkit::Endpoint;
 use labrpc::Priority;
+use service_testbed::Endpoint;
 
 use crate::config::{Config, NO_SNAPSHOTS, group_of, member, targeted_test};
 use crate::load::Keys;

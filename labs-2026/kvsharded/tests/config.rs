@@ -3,7 +3,7 @@
 //! them.
 //!
 //! All answers to clerks are recorded, and checked for linearizability when the run is over. Most of this is
-//! [`labkit`].
+//! [`service_testbed`].
 
 mod adapter;
 mod controller;
@@ -20,12 +20,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kvsharded::{Config as Configuration, Gid};
-use labkit::limits::LEADER;
-use labkit::versioned::{self, TestClerk, TestClerks};
-use labkit::{Actor, Cast, Endpoint, Groups, Partitioning, Setup, Testbed};
-pub(crate) use labkit::{AnyServer as Server, NO_SNAPSHOTS, Net};
 use labtest::{Run, Task, TestName, rules};
 use parking_lot::Mutex;
+use service_testbed::limits::LEADER;
+use service_testbed::versioned::{self, TestClerk, TestClerks};
+use service_testbed::{Actor, Cast, Endpoint, Groups, Partitioning, Setup, Testbed};
+pub(crate) use service_testbed::{AnyServer as Server, NO_SNAPSHOTS, Net};
 
 use controller::Controllers;
 pub(crate) use controller::{Background, TestController};
@@ -104,7 +104,7 @@ where
 /// The body is boxed so that this function is compiled once, and not for each test.
 fn run(name: TestName, net: Net, groups: usize, limit: Option<usize>, body: Box<dyn FnOnce(&Config) + Send>) {
     let body = move |run: &Run| body(&Config::new(run, name, net, groups, limit));
-    labkit::play::offer_counterexamples(play::LABS);
+    service_testbed::play::offer_counterexamples(play::LABS);
     labtest::run_probed(name, SEEDS, Some(versioned::review), probe::probes(name, limit.is_some()), body);
 }
 
@@ -160,7 +160,7 @@ impl Config {
         name: impl Into<String>,
         f: impl FnOnce(&Config) -> T + Send + 'static,
     ) -> Task<T> {
-        labkit::spawn_with(self, self, name.into(), Box::new(f))
+        service_testbed::spawn_with(self, self, name.into(), Box::new(f))
     }
 
     // Clerks.

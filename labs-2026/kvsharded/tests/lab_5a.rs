@@ -3,9 +3,9 @@
 //! These are the counterparts of MIT's tests. As there, the groups make snapshots only in `delete_basic_5A`.
 
 use kvsharded::{Config as Configuration, Gid, SHARDS};
-use labkit::Workers;
-use labkit::versioned::TestClerk;
 use labtest::{rules, thousands};
+use service_testbed::Workers;
+use service_testbed::versioned::TestClerk;
 
 use crate::config::limits::{GETS_IN_MOVES, GETS_IN_OUTAGE, SHARD_DELETED, SNAPSHOT_GROWTH};
 use crate::config::{Config, NO_SNAPSHOTS, Net, empty_test, members, sharded_test};

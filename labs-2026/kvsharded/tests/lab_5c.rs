@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use kvsharded::{ConfigError, Gid, SHARDS};
-use labkit::Workers;
-use labkit::mixed_faults::STORM;
-use labswarm::Operation;
 use labtest::rules;
+use labtest::swarm::Operation;
 use rand::rngs::StdRng;
+use service_testbed::Workers;
+use service_testbed::mixed_faults::STORM;
 
 use crate::config::limits::REPLACED_CONTROLLER;
 use crate::config::{Config, NO_SNAPSHOTS, Net, SNAPSHOTS, TestController, random_successor, sharded_test};

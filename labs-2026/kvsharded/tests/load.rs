@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use kvsharded::{Gid, SHARDS, shard_of};
-use labkit::Workers;
-use labkit::versioned::{Tally, TestClerk, keep_writing};
 use labtest::{Task, rules};
+use service_testbed::Workers;
+use service_testbed::versioned::{Tally, TestClerk, keep_writing};
 
 use crate::config::Config;
 

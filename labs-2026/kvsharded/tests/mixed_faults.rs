@@ -1,9 +1,9 @@
 //! Random mixes of faults and operations, with one controller at a time.
 
 use kvsharded::{Gid, SHARDS};
-use labkit::mixed_faults::STORM;
-use labswarm::{Operation, warn_of_growth};
+use labtest::swarm::{Operation, warn_of_growth};
 use rand::RngExt;
+use service_testbed::mixed_faults::STORM;
 
 use crate::config::{Config, Net, SNAPSHOTS, members, random_successor, server_names, sharded_test};
 use crate::load::Keys;

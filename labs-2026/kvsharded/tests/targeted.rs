@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use kvsharded::{Config as Configuration, ConfigError, Gid, SHARDS};
 use kvsingle::{MAX_KEY_BYTES, MAX_VALUE_BYTES};
-use labkit::versioned::{PutError, TestClerk, scenarios};
-use labkit::{ELECTION, Endpoint};
 use labrpc::{Fate, Kind, Notice};
 use labtest::{Task, no_preempt, rules};
 use parking_lot::Mutex;
+use service_testbed::versioned::{PutError, TestClerk, scenarios};
+use service_testbed::{ELECTION, Endpoint};
 
 use crate::config::{
     CONSTANT_SNAPSHOTS, Config, Counted, NO_SNAPSHOTS, Net, Resume, SNAPSHOTS, empty_test, group_of, member,

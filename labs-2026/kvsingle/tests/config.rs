@@ -1,4 +1,4 @@
-//! The harness of the suite: one server, and clerks that ask it. Most of it is [`labkit`].
+//! The harness of the suite: one server, and clerks that ask it. Most of it is [`service_testbed`].
 //!
 //! All answers to clerks are recorded, and judged when the run is over.
 
@@ -10,10 +10,10 @@ mod probe;
 use std::ops::Deref;
 
 use kvsingle::{Clerk, KvClient, KvServer, KvService};
-pub(crate) use labkit::Net;
-use labkit::versioned::{self, TestClerk, TestClerks};
-use labkit::{Actor, AnyServer, Cast, MessageControl, Setup, Testbed, versioned_store};
 use labtest::{Probe, Run, TestName};
+pub(crate) use service_testbed::Net;
+use service_testbed::versioned::{self, TestClerk, TestClerks};
+use service_testbed::{Actor, AnyServer, Cast, MessageControl, Setup, Testbed, versioned_store};
 
 pub(crate) use locks::{Answers, Locks, TestLock};
 
@@ -32,7 +32,7 @@ pub(crate) fn lock_test<F: Fn(&Config) + Send + Sync + 'static>(net: Net, body: 
 
 fn run<F: Fn(&Config) + Send + Sync + 'static>(net: Net, probe: Probe, body: F) {
     let name = TestName::of::<F>();
-    labkit::play::offer_counterexamples(play::LABS);
+    service_testbed::play::offer_counterexamples(play::LABS);
     labtest::run_probed(name, SEEDS, Some(versioned::review), vec![probe], move |run| {
         body(&Config::new(run, name, net))
     });

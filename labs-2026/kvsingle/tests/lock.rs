@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use kvsingle::{Lock, LockError, MAX_KEY_BYTES};
-use labkit::{PATIENCE, Workers};
 use labtest::events::Suspect;
 use labtest::rules;
+use service_testbed::{PATIENCE, Workers};
 
 use crate::config::{Answers, Config, Locks, Net, lock_test};
 

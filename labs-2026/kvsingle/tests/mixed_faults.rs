@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use labkit::mixed_faults::{Client, VERSIONED_OPERATIONS};
-use labswarm::{Fault, Operation, Swarm, warn_of_growth};
+use labtest::swarm::{Fault, Operation, Swarm, warn_of_growth};
+use service_testbed::mixed_faults::{Client, VERSIONED_OPERATIONS};
 
 use crate::config::{Answers, Locks, Net, TestLock, lock_test};
 

@@ -4,10 +4,10 @@ use std::borrow::Borrow;
 use std::time::Duration;
 
 use kvsingle::{Clerk, KvClient, MAX_KEY_BYTES, MAX_VALUE_BYTES};
-use labkit::Workers;
-use labkit::versioned::{PutError, Tally, keep_writing, scenarios};
 use labrpc::Faults;
 use labtest::rules;
+use service_testbed::Workers;
+use service_testbed::versioned::{PutError, Tally, keep_writing, scenarios};
 
 use crate::config::limits::MEMORY;
 use crate::config::{Config, Net, server_test};
@@ -157,7 +157,7 @@ fn lost_replies_KV2() {
 #[test]
 fn clerks_never_give_up_KV2() {
     labtest::needs_virtual_time("the outage is long");
-    server_test(Net::Near, |cfg| labkit::scenarios::never_gives_up(cfg, [cfg.clerk(), cfg.clerk()]));
+    server_test(Net::Near, |cfg| service_testbed::scenarios::never_gives_up(cfg, [cfg.clerk(), cfg.clerk()]));
 }
 
 /// Each put of a single clerk takes effect once, whichever messages are lost.

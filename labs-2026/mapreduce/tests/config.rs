@@ -20,8 +20,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use labrpc::{Client, Faults, Network, NetworkOptions};
-use labswarm::{Fault, Swarm};
 use labtest::events::{Actor, Cast, Content, Endpoint, Suspect};
+use labtest::swarm::{Fault, Swarm};
 use labtest::{Cluster, Limit, Node, NodeContext, Run, TestName};
 use mapreduce::{Coordinator, CoordinatorClient, CoordinatorService};
 use rand::rngs::StdRng;

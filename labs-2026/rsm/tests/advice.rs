@@ -1,6 +1,6 @@
 //! Habits that harm no client within a test. They get a warning.
 
-use labswarm::warn_of_growth;
+use labtest::swarm::warn_of_growth;
 
 use crate::config::{ALL, rsm_test};
 

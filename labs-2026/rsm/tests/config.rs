@@ -10,14 +10,14 @@ mod submit;
 use std::ops::Deref;
 use std::sync::{Arc, Weak};
 
-use labkit::limits::LEADER;
-use labkit::{AnyServer, Net, Setup, Testbed, raft_decoder};
-pub(crate) use labkit::{ELECTION, NO_SNAPSHOTS};
 use labtest::events::Suspect;
 use labtest::{Incarnation, Limit, NodeContext, Run, TestName, Violation, no_preempt, rules, servers};
 use parking_lot::Mutex;
 use raft::{RaftClient, RaftService};
 use rsm::Rsm;
+use service_testbed::limits::LEADER;
+use service_testbed::{AnyServer, Net, Setup, Testbed, raft_decoder};
+pub(crate) use service_testbed::{ELECTION, NO_SNAPSHOTS};
 
 use counter::{Counter, Ledger};
 use limits::CATCH_UP;
@@ -34,7 +34,7 @@ const TRIES: usize = 5;
 
 /// Runs a test with three connected servers. They make a snapshot when their Raft state has `max_raft_state` bytes.
 pub(crate) fn rsm_test<F: Fn(&Config) + Send + Sync + 'static>(max_raft_state: Option<usize>, body: F) {
-    labkit::play::offer_counterexamples(play::LABS);
+    service_testbed::play::offer_counterexamples(play::LABS);
     let probes = vec![probe::probe(max_raft_state.is_some())];
     labtest::run_probed(TestName::of::<F>(), SEEDS, Some(counter::review), probes, move |run| {
         let cfg = Config::new(run, max_raft_state);

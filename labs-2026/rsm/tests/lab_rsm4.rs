@@ -7,11 +7,11 @@
 
 use std::time::Duration;
 
-use labkit::limits::THREADS_END;
 use labrpc::{Fate, Kind, Priority};
 use labtest::events::Suspect;
 use labtest::rules;
 use rsm::{MAX_OP_BYTES, SubmitError};
+use service_testbed::limits::THREADS_END;
 
 use crate::config::limits::{CATCH_UP, IDLE_STATE, REFUSAL};
 use crate::config::{ALL, Config, ELECTION, NO_SNAPSHOTS, Submit, rsm_test};

@@ -2,9 +2,9 @@
 
 use std::cell::RefCell;
 
-use labkit::mixed_faults::STORM;
-use labswarm::{Fault, Moment, Swarm};
+use labtest::swarm::{Fault, Moment, Swarm};
 use rand::seq::IndexedRandom;
+use service_testbed::mixed_faults::STORM;
 
 use crate::config::limits::SUBMIT;
 use crate::config::{ALL, Submit, rsm_test};

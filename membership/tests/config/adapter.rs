@@ -7,10 +7,10 @@ use std::sync::Arc;
 use crossbeam_channel::Sender;
 use labnode::membership::{MemberChange, Members, Refused};
 use labnode::{ApplyMsg, NotLeader, Persister, Start, State};
-use labraft::{Contract, Membership, Peer};
 use labrpc::{AnyMessage, Client, Method, Service};
 use labtest::events::{Content, raft_decoder};
 use raft::{Raft, RaftClient, RaftService};
+use raft_testbed::{Contract, Membership, Peer};
 
 #[allow(unused_imports, reason = "a solution with all four functions needs no stand-in")]
 use crate::contract::NotWritten;
@@ -43,7 +43,7 @@ impl Contract for Handle {
     }
 
     fn as_inspect(&self) -> Option<&dyn labnode::Inspect> {
-        labraft::MaybeInspect(&self.0).get()
+        raft_testbed::MaybeInspect(&self.0).get()
     }
 
     fn membership(&self) -> &dyn Membership {

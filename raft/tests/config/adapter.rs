@@ -6,12 +6,12 @@ use std::sync::Arc;
 
 use crossbeam_channel::Sender;
 use labnode::{ApplyMsg, NotLeader, Persister, Start, State};
-use labraft::{AppendFields, Contract, Peer, Solution, VoteFields};
 use labrpc::{AnyMessage, Client, Method, Service};
 use labtest::events::Content;
 use raft::{
     AppendEntriesArgs, InstallSnapshotArgs, LogEntry, Raft, RaftClient, RaftService, RequestVoteArgs,
 };
+use raft_testbed::{AppendFields, Contract, Peer, Solution, VoteFields};
 
 struct Handle(Raft);
 
@@ -41,7 +41,7 @@ impl Contract for Handle {
     }
 
     fn as_inspect(&self) -> Option<&dyn labnode::Inspect> {
-        labraft::MaybeInspect(&self.0).get()
+        raft_testbed::MaybeInspect(&self.0).get()
     }
 }
 

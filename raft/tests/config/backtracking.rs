@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use labraft::scene::message::Kind;
-use labraft::scene::stage::Stage;
 use labtest::{Violation, rules};
+use raft_testbed::scene::message::Kind;
+use raft_testbed::scene::stage::Stage;
 
 use super::limits::{RECOVERY, REJECTIONS};
 use super::{Config, ELECTION};

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-pub(crate) use labraft::limits::*;
 use labtest::{Limit, LimitTable};
+pub(crate) use raft_testbed::limits::*;
 
 /// An RPC to a dead server takes up to 7 s to fail, and a solution may wait for that.
 pub(crate) const HINDERED_ELECTION: Limit = Limit::time(

@@ -1,12 +1,12 @@
 //! Makes the student's servers and clerks. It hides the servers' types, so that an edit to them does not compile the
 //! tests again.
 
-use labkit::shards::Contract;
-use labkit::{AnyServer, raft_decoder, raft_server};
 use labrpc::{AnyMessage, Client, Method};
 use labtest::NodeContext;
 use labtest::events::Content;
 use raft::{RaftClient, RaftService};
+use service_testbed::shards::Contract;
+use service_testbed::{AnyServer, raft_decoder, raft_server};
 use shardctrler::{Clerk, Config, CtrlerClient, CtrlerService, Refused, ShardCtrler};
 
 use crate::configurations::configuration;

@@ -1,7 +1,7 @@
 //! The limits of lab 4A. `make generate` copies them into the guide.
 
-use labkit::limits::{LEADER, OPERATION};
 use labtest::{Limit, LimitTable};
+use service_testbed::limits::{LEADER, OPERATION};
 
 #[allow(dead_code, reason = "the guides are generated from it")]
 pub(crate) const TABLES: &[LimitTable] = &[LimitTable::new(

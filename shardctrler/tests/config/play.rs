@@ -1,9 +1,9 @@
 //! The lab of this suite and its servers, for scenarios, random moves and counterexamples.
 
-use labkit::play::{Control, Lab, RandomMoves, Service, Sharding, Store};
-use labkit::shards::{Configuration, Configurations};
 use labrpc::Faults;
 use labtest::{Run, TestName};
+use service_testbed::play::{Control, Lab, RandomMoves, Service, Sharding, Store};
+use service_testbed::shards::{Configuration, Configurations};
 use shardctrler::SHARDS;
 
 use super::Config;

@@ -3,13 +3,13 @@
 
 use std::sync::Arc;
 
-use labkit::shards::{self, Contract};
-use labkit::{AnyServer, raft_decoder, raft_server};
 use labrpc::{AnyMessage, Client, Method};
 use labtest::NodeContext;
 use labtest::events::Content;
 use linearizability::models::KvInput;
 use raft::{RaftClient, RaftService};
+use service_testbed::shards::{self, Contract};
+use service_testbed::{AnyServer, raft_decoder, raft_server};
 use shardctrler::{Clerk, Config, CtrlerClient, CtrlerService, Refused, ShardCtrler};
 use shardkv::{MakeEnd, ShardKv, ShardService};
 

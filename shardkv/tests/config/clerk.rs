@@ -1,9 +1,9 @@
 //! A clerk for tests: the student's clerk, with every operation recorded and supervised.
 
-use labkit::kv::{self, Expected, WrongRead, appends};
-use labkit::{ClerkLog, Deferred, Host, Pending, Recordable, Request, call_text, clerk_name};
 use labtest::{Rule, rules};
 use linearizability::models::{KvInput, KvStore};
+use service_testbed::kv::{self, Expected, WrongRead, appends};
+use service_testbed::{ClerkLog, Deferred, Host, Pending, Recordable, Request, call_text, clerk_name};
 
 use super::{Config, EACH, adapter, members, shard_of};
 

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use labkit::limits::RAFT_STATE;
 use labtest::{Limit, LimitTable};
+use service_testbed::limits::RAFT_STATE;
 
 /// MIT's limit in `static_shards_4B`. It is enough for a hand-over too.
 pub(crate) const HEALTHY: Limit = Limit::time(

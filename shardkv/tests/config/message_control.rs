@@ -1,8 +1,8 @@
 //! Controls single messages by their sender and receiver. Tests cannot select them by content, because the student
 //! defines their format.
 
-use labkit::{Endpoint, HeldMessages};
 use labrpc::{Envelope, Fate, Kind};
+use service_testbed::{Endpoint, HeldMessages};
 
 use super::{CONTROLLER, Config, SERVERS};
 

@@ -13,11 +13,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use labkit::clerk_name;
-use labkit::shards::Configuration;
 use labrpc::{Event, Kind, Network, Observer, Step};
 use labtest::{Run, observe, rules};
 use parking_lot::Mutex;
+use service_testbed::clerk_name;
+use service_testbed::shards::Configuration;
 
 use super::{End, Letter, shard_of};
 

@@ -1,9 +1,9 @@
 //! The lab of this suite and its servers, for scenarios, random moves and counterexamples.
 
-use labkit::kv::Store as _;
-use labkit::play::{Control, Lab, RandomMoves, Service, Sharding, Store, StoreClerk};
-use labkit::shards::Configurations;
 use labtest::{Run, TestName};
+use service_testbed::kv::Store as _;
+use service_testbed::play::{Control, Lab, RandomMoves, Service, Sharding, Store, StoreClerk};
+use service_testbed::shards::Configurations;
 use shardctrler::SHARDS;
 
 use super::adapter::{self, Admin, CONTRACT};
@@ -24,7 +24,7 @@ pub(crate) const RANDOM_MOVES: RandomMoves = RandomMoves {
     labs: LABS,
     start,
     seeds: super::SEEDS,
-    review: Some(labkit::kv::review),
+    review: Some(service_testbed::kv::review),
     probes: |_, lab| vec![super::probe::probe(lab.has_snapshots)],
 };
 
@@ -41,7 +41,7 @@ pub(crate) fn start(run: &Run, name: TestName, _: &Lab, limit: Option<usize>) ->
     let administrator = move |_| {
         let host = cfg.clerk_host(&Vec::from_iter(cfg.all()));
         let (name, clients) = (host.endpoint().to_string(), host.into_clients());
-        let clerk = labkit::Deferred::new(move || adapter::controller_clerk(&clients));
+        let clerk = service_testbed::Deferred::new(move || adapter::controller_clerk(&clients));
         Admin::new(name, clerk, CONTRACT, &cfg.configurations, &cfg.watchdog).into_administrator(&SERVERS)
     };
     Service {

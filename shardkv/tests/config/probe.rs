@@ -1,7 +1,7 @@
 //! This lab's workload for the check that machines share no state, such as a `static`: see [`Probe`].
 
-use labkit::Endpoint;
 use labtest::{Probe, ProbeCluster, ProbeServer};
+use service_testbed::Endpoint;
 
 use super::adapter::{clerk, controller_clerk, server};
 use super::{GROUPS, members};

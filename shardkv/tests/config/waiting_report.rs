@@ -6,11 +6,11 @@ use std::fmt::Write;
 use std::sync::Arc;
 use std::time::Duration;
 
-use labkit::shards::{Configuration, Configurations};
-use labkit::{Endpoint, RecentCalls, clerk_name};
 use labrpc::Network;
 use labtest::{Rule, Run, Subject, observe, rules, seconds, servers};
 use parking_lot::Mutex;
+use service_testbed::shards::{Configuration, Configurations};
+use service_testbed::{Endpoint, RecentCalls, clerk_name};
 use shardctrler::SHARDS;
 
 use super::{End, GROUPS, members};

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
-use labkit::Endpoint;
 use labrpc::{Fate, Kind, Notice};
 use labtest::{Task, rules};
+use service_testbed::Endpoint;
 
 use super::{KEY, two_groups};
 use crate::config::limits::{SERVED, SLOWDOWN, WAITING_CALLS};

@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use labrpc::{Fate, Notice};
-use labswarm::make_leader;
 use labtest::rules;
+use labtest::swarm::make_leader;
 
 use super::{KEY, two_groups};
 use crate::appends;

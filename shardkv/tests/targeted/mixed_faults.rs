@@ -1,10 +1,10 @@
 //! Random mixes of faults and operations.
 
-use labkit::mixed_faults::{Client, STORM, kv_operations};
-use labswarm::{Fault, Operation, Swarm, ask_each_replica, warn_of_growth};
+use labtest::swarm::{Fault, Operation, Swarm, ask_each_replica, warn_of_growth};
 use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
+use service_testbed::mixed_faults::{Client, STORM, kv_operations};
 use shardctrler::SHARDS;
 
 use crate::config::{Config, GROUPS, Net, Server, shard_test};

@@ -3,7 +3,7 @@
 use lab::course::labs::Lab;
 use lab::course::steps::Language;
 use lab::course::syllabus::Syllabus;
-use labindex::MitTest;
+use test_index::MitTest;
 
 /// The names of our tests that port one of MIT's, in any course.
 pub fn ported() -> impl Iterator<Item = &'static str> {
@@ -19,7 +19,7 @@ pub struct Twins(Vec<MitTest>);
 impl Twins {
     /// A course without a list has no twins.
     pub fn of(syllabus: Syllabus) -> Twins {
-        Twins(labindex::mit_tests(syllabus.name()).collect())
+        Twins(test_index::mit_tests(syllabus.name()).collect())
     }
 
     /// The number of MIT's tests.

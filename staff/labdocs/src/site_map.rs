@@ -6,9 +6,9 @@ use std::path::{Component, Path};
 
 /// The English pages that lie beside the crate which they describe.
 pub const BESIDE_CRATES: [&str; 5] = [
-    "harness/labreport/README.md",
-    "harness/labreport/event-log.md",
-    "harness/labraft/scenarios.md",
+    "harness/failure-report/README.md",
+    "harness/failure-report/event-log.md",
+    "harness/raft-testbed/scenarios.md",
     "lab/status-json.md",
     "real/labserve/README.md",
 ];

@@ -48,5 +48,5 @@ pub fn packages() -> Vec<String> {
         let (_, name) = manifest.split_once("\nname = \"").expect("its name");
         name.split('"').next().unwrap_or_default().to_owned()
     };
-    labindex::members(&root()).expect("a list of members").iter().map(name).collect()
+    test_index::members(&root()).expect("a list of members").iter().map(name).collect()
 }

@@ -48,7 +48,8 @@ fn all_labs_build_the_same_harness() {
     let of = |package| crates(&["--package", package, "--edges", "normal,build,dev"]);
     let raft = of("raft");
     // `make test` selects each of these alone, for its unit tests.
-    let harness = ["labcluster", "labkit", "labraft", "labreport", "labrpc", "labrunner"];
+    let harness =
+        ["test-cluster", "service-testbed", "raft-testbed", "failure-report", "labrpc", "test-runner"];
     for package in Package::all().map(Package::name).filter(|name| *name != "raft").chain(harness) {
         for (name, features) in of(package) {
             let others = raft.get(&name).unwrap_or(&features);

@@ -73,7 +73,6 @@ where
         names: Vec::new(),
         locks: Vec::new(),
         unfinished: false,
-        evidence: Vec::new(),
         excess: None,
     }
 }

@@ -302,7 +302,6 @@ fn report<R>(
         names,
         locks,
         unfinished,
-        evidence: Vec::new(),
         excess: None,
     }
 }

@@ -6,11 +6,10 @@
 //! and so does all code of a program in which no run has reached a limit.
 #![cfg_attr(not(simulated), allow(dead_code, reason = "only runs in virtual time are sampled"))]
 
-use std::sync::atomic::{AtomicBool, AtomicUsize};
+use std::sync::atomic::AtomicUsize;
 use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 
-use labsim_protocol::KnownLoops;
-use labsim_protocol::variable::KNOWN_LOOPS;
+use crate::sim::known_loops::KnownLoops;
 
 /// Stands among the known loops if a run has reached its limit for outside waits. Later runs then get as little time
 /// for such waits as for a known loop.
@@ -20,13 +19,9 @@ pub(crate) const KNOWN_EXCESS: u64 = 2;
 
 /// The number of [copies](crate::what_if) of this process's run that have reached a limit.
 pub(crate) static RUNAWAY_COPIES: AtomicUsize = AtomicUsize::new(0);
-/// Whether this process makes a preflight. Its copies do the work of a run, so their failures show stacks. They may
-/// also do the work of two runs side by side, so they get twice the threads.
-pub(crate) static IS_PREFLIGHT: AtomicBool = AtomicBool::new(false);
 
 /// The loops that this process has found, and those that it was told of when it started.
 pub(crate) fn known_loops() -> MutexGuard<'static, KnownLoops> {
-    static KNOWN: LazyLock<Mutex<KnownLoops>> =
-        LazyLock::new(|| Mutex::new(KnownLoops::decode(&std::env::var(KNOWN_LOOPS).unwrap_or_default())));
+    static KNOWN: LazyLock<Mutex<KnownLoops>> = LazyLock::new(Mutex::default);
     KNOWN.lock().unwrap_or_else(PoisonError::into_inner)
 }

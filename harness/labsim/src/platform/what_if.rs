@@ -13,7 +13,7 @@ use std::process::ExitStatus;
 use std::sync::atomic::{AtomicI32, Ordering};
 use std::time::Duration;
 
-use labsim_protocol::KnownLoops;
+use crate::sim::known_loops::KnownLoops;
 
 use super::give_up::{self, give_up};
 use super::os::carrier;

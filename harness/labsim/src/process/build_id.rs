@@ -5,7 +5,8 @@ use std::io::{self, Read};
 use std::path::PathBuf;
 use std::sync::OnceLock;
 
-use labsim_protocol::Platform;
+/// The output of `rustc --version` for this build.
+pub const COMPILER: &str = env!("LABSIM_COMPILER");
 
 /// The executable of this process, to run or read. On Linux this is not its path: if the user rebuilds while
 /// tests run, the path names another binary, in which a seed gives a different run.
@@ -40,22 +41,8 @@ fn hash_of_file(path: PathBuf) -> io::Result<u32> {
     Ok((hash ^ (hash >> 32)) as u32)
 }
 
-fn platform() -> Platform {
-    Platform::of(env!("LABSIM_COMPILER"), std::env::consts::ARCH)
-}
-
-/// The text that follows a seed and `@` in a command. It is the [`build_id`], except in a graded run. The reader of a
-/// grade builds the code again at another path, which changes the binary but not its runs. So a graded run names its
-/// compiler and processor.
-pub fn seed_origin() -> String {
-    if crate::is_reviewed() { platform().to_string() } else { build_id().to_owned() }
-}
-
-/// The note for the user if a seed with this origin may give another run here.
-pub(crate) fn difference(seed: u64, origin: &str) -> Option<String> {
-    if let Some(theirs) = Platform::parse(origin) {
-        return theirs.difference(seed, &platform());
-    }
+/// The note for the user if a seed of the build `origin` may give another run here.
+pub fn build_difference(seed: u64, origin: &str) -> Option<String> {
     let this = build_id();
     (origin != this).then(|| {
         format!("note: seed {seed} was found with build {origin}; this is build {this}: the run may differ")

@@ -1,46 +1,45 @@
-//! The file in which the processes of one test binary share the results of their preflights, and their known loops.
+//! The [file](super::Host::cache) in which the processes of one test binary share results, such as their known loops.
 //!
 //! A cache that cannot be read or written only costs time.
 
-use std::env;
 use std::fs::{self, File};
-use std::io::Write;
+use std::io::Write as _;
 
-use labsim_protocol::variable::PREFLIGHT_CACHE;
-use serde::{Deserialize, Serialize};
+use serde_bytes::ByteBuf;
 
-use super::codec;
+use super::host::Host;
 
-/// One line of the file.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Record {
-    pub(super) key: String,
-    /// `None` for a preflight that has crashed.
-    pub(super) text: Option<String>,
+/// A key, a value, and the key again. A full disk may cut a record short, and the next one must not complete it.
+type Record = (String, ByteBuf, String);
+
+/// The values that all processes have added under this key, oldest first.
+pub fn values(key: &str) -> Vec<Vec<u8>> {
+    let file = Host::get().cache.as_ref().and_then(|path| fs::read(path).ok());
+    values_in(&file.unwrap_or_default(), key)
 }
 
-/// The records of all processes, oldest first.
-pub(super) fn read() -> Vec<Record> {
-    let file = env::var_os(PREFLIGHT_CACHE).and_then(|cache| fs::read_to_string(cache).ok());
-    records(&file.unwrap_or_default())
-}
-
-pub(super) fn append(record: &Record) {
-    if let Some(cache) = env::var_os(PREFLIGHT_CACHE) {
-        let _ = File::options()
-            .append(true)
-            .open(cache)
-            .and_then(|mut file| file.write_all(line(record).as_bytes()));
+/// Adds a value under this key.
+pub fn add(key: &str, value: &[u8]) {
+    if let Some(path) = &Host::get().cache {
+        let _ =
+            File::options().append(true).open(path).and_then(|mut file| file.write_all(&record(key, value)));
     }
 }
 
-/// A full disk may have cut the previous line short, so each record begins with a line break.
-fn line(record: &Record) -> String {
-    format!("\n{}", codec::encode(record))
+fn record(key: &str, value: &[u8]) -> Vec<u8> {
+    bincode::serialize(&(key, serde_bytes::Bytes::new(value), key)).expect("bytes can be written to memory")
 }
 
-fn records(file: &str) -> Vec<Record> {
-    file.lines().filter_map(codec::decode).collect()
+fn values_in(mut file: &[u8], wanted: &str) -> Vec<Vec<u8>> {
+    let mut values = Vec::new();
+    while let Ok((key, value, again)) = bincode::deserialize::<Record>(file) {
+        if key != again {
+            break;
+        }
+        file = &file[record(&key, &value).len()..];
+        values.extend((key == wanted).then(|| value.into_vec()));
+    }
+    values
 }
 
 #[cfg(test)]
@@ -48,12 +47,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_record_that_is_cut_short_costs_no_other() {
-        let whole = Record { key: "a".to_owned(), text: None };
-        let cut = line(&Record { key: "b".to_owned(), text: Some("two\nlines".to_owned()) });
-        for length in 0..cut.len() {
-            let file = [&line(&whole), &cut[..length], &line(&whole)].concat();
-            assert_eq!(records(&file), [whole.clone(), whole.clone()], "{length}");
+    fn a_record_that_is_cut_short_gives_no_value() {
+        let (whole, cut) = (record("a", b"first"), record("a", b"second"));
+        assert_eq!(
+            values_in(&[&whole[..], &record("b", b""), &cut].concat(), "a"),
+            [&b"first"[..], b"second"]
+        );
+        for length in 1..cut.len() {
+            assert_eq!(values_in(&[&whole, &cut[..length], &whole].concat(), "a"), [b"first"], "{length}");
         }
     }
 }

@@ -15,17 +15,16 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use super::build_id::executable;
-use super::child_messages::{Finished, Task};
+use super::child_messages::{Ended, Finished, Task};
 use super::debugger::leave_script;
-use super::result_file::{hide_memory_if_judged, standard_input};
-use super::shared_loops;
+use super::host::{Host, standard_input};
 use super::verdict::{self, Obstacle, Verdict};
 use crate::platform::{self, give_up};
 
-/// Passes the task to the child process, and the id of its parent.
+/// Passes the id of the parent. The task itself comes through the socket for the result.
 const VARIABLE: &str = super::CHILD;
 /// The id of the parent if a debugger starts the child.
-const NO_PARENT: libc::pid_t = 0;
+pub(super) const NO_PARENT: libc::pid_t = 0;
 /// Keeps address randomisation on, for tests that results do not depend on it.
 const KEEP_RANDOMIZATION: &str = "LABSIM_KEEP_RANDOMIZATION";
 /// Output kept of one child, in bytes, from its beginning and from its end.
@@ -43,15 +42,6 @@ const GRACE: Duration = Duration::from_secs(10);
 /// A child sends this before its run, and the result after it.
 const BEGUN: &[u8] = b"\n";
 
-/// The result of a child process.
-#[derive(Debug)]
-pub(crate) struct Ended {
-    /// The result of the run. If the child sent none, the text says why.
-    pub(crate) finished: Finished,
-    /// All output of the child on standard output and standard error, in order.
-    pub(crate) output: String,
-}
-
 /// The socket on which this process answers, if it is a child.
 static RESULT: OnceLock<File> = OnceLock::new();
 
@@ -62,7 +52,7 @@ crate::before_main!(begin_as_child);
 ///
 /// The parent could do this between `fork` and `exec`. But `fork` copies its page tables, which `posix_spawn` does not.
 fn begin_as_child() {
-    let Some((parent, _)) = read_variable() else { return };
+    let Some(parent) = std::env::var(VARIABLE).ok().and_then(|id| id.parse().ok()) else { return };
     // SAFETY: plain system calls on this process, which has no other thread yet.
     unsafe {
         if parent != NO_PARENT {
@@ -82,37 +72,40 @@ fn begin_as_child() {
 
 /// The task of this process, if it is a child.
 #[derive(Debug)]
-pub(crate) struct Assignment {
-    pub(crate) task: Task,
+pub struct Assignment {
+    /// The run to make.
+    pub task: Task,
     result: &'static File,
 }
 
 impl Assignment {
-    /// The task that this process was started for; `None` if it is not a child. Ends the process if it has
-    /// the variable but not the parent that it names.
-    pub(crate) fn received() -> Option<Assignment> {
-        std::env::var_os(VARIABLE).filter(|order| !order.is_empty())?;
-        let (_, task) =
-            read_variable().unwrap_or_else(|| panic!("the order in {VARIABLE} is damaged: unset it"));
-        let Some(result) = RESULT.get() else {
+    /// The task that this process was started for; `None` if it is not a child. The first call allocates, so it must
+    /// come before the run. Ends the process if it has the variable but not the parent that it names.
+    pub fn received() -> Option<&'static Assignment> {
+        static RECEIVED: OnceLock<Option<Assignment>> = OnceLock::new();
+        RECEIVED.get_or_init(Assignment::receive).as_ref()
+    }
+
+    fn receive() -> Option<Assignment> {
+        std::env::var_os(VARIABLE).filter(|parent| !parent.is_empty())?;
+        let Some(mut result) = RESULT.get() else {
             eprintln!("{VARIABLE} is set, but the process that it names has not started this one");
             std::process::exit(1);
         };
-        hide_memory_if_judged();
+        let task = Task::receive(&mut result);
         give_up::allow(libc::STDERR_FILENO);
         Some(Assignment { task, result })
     }
 
     /// Call this just before the run. Sends standard output to the parent too. Earlier output of the test harness stays
     /// out.
-    pub(crate) fn begin(&self) {
+    pub(super) fn begin(&self) {
         // If this fails, so does the answer.
         let _ = { self.result }.write_all(BEGUN);
         let _ = io::stdout().flush();
         // SAFETY: every process starts with both descriptors.
         unsafe { libc::dup2(libc::STDERR_FILENO, libc::STDOUT_FILENO) };
-        if let Err(error) = leave_script((VARIABLE, variable(NO_PARENT, &self.task)), &arguments(&self.task))
-        {
+        if let Err(error) = leave_script(&self.task, &arguments(&self.task)) {
             eprintln!("note: the script that starts this run for a debugger was not written: {error}");
         }
         if statics_are_randomised() {
@@ -125,8 +118,8 @@ impl Assignment {
 
     /// Reports the result and ends the process at once, because other threads may still be running. If one of
     /// them was stopped while printing, an unfinished last line of output is lost.
-    pub(crate) fn answer(mut self, finished: &Finished) -> ! {
-        let written = self.result.write_all(&finished.encode());
+    pub(super) fn answer(&self, finished: &Finished) -> ! {
+        let written = { self.result }.write_all(&finished.encode());
         if finished.simulated {
             platform::end_rather_than_wait();
         }
@@ -139,17 +132,11 @@ impl Assignment {
 /// Runs `task` in a child and waits for it. The limit for real time is `wall_max` plus some grace. If a run
 /// fails while threads wait for mutexes, it is repeated to find out which threads hold them. A run that
 /// stopped early to request this is repeated too. `variables` are added to the child's environment.
-pub(crate) fn run(task: &Task, wall_max: Duration, variables: &[(&'static str, String)]) -> Ended {
-    let variables = [&[shared_loops::variable()], variables].concat();
-    let ended = run_watched(task, wall_max, &variables).unwrap_or_else(|error| Ended {
-        finished: Finished::undecided(Obstacle::NoProcess, format!("no process for the run: {error}")),
-        output: String::new(),
-    });
-    shared_loops::learn(&ended.finished.known_loops);
-    ended
-}
-
-fn run_watched(task: &Task, wall_max: Duration, variables: &[(&'static str, String)]) -> io::Result<Ended> {
+pub(super) fn run(
+    task: &Task,
+    wall_max: Duration,
+    variables: &[(&'static str, String)],
+) -> io::Result<Ended> {
     let mut task = task.clone();
     let mut ended = run_once(&task, wall_max, variables)?;
     if ended.finished.unfinished {
@@ -174,7 +161,9 @@ fn run_once(task: &Task, wall_max: Duration, variables: &[(&'static str, String)
     let mut command = Command::new(executable()?);
     command
         .args(arguments(task))
-        .env(VARIABLE, variable(std::process::id() as libc::pid_t, task))
+        .env(VARIABLE, std::process::id().to_string())
+        // Whoever looks at a process that hangs can then repeat its run.
+        .env("LAB_SEED", task.seed.to_string())
         .envs(variables.iter().map(|(name, value)| (name, value)))
         // Otherwise the test runner reads the description of a terminal that this process does not use.
         .env_remove("TERM")
@@ -185,6 +174,8 @@ fn run_once(task: &Task, wall_max: Duration, variables: &[(&'static str, String)
         .stdout(Stdio::null())
         .stderr(output_of_child);
     let mut child = spawn(command)?;
+    // A child that has ended without its task sends no result, and that is reported below.
+    let _ = (&result).write_all(&task.encode());
     let collected = collect(&child, output, result, Instant::now() + wall_max.min(LONGEST) + GRACE);
     kill_group(&child);
     let status = child.wait()?;
@@ -202,21 +193,6 @@ fn run_once(task: &Task, wall_max: Duration, variables: &[(&'static str, String)
 /// The command line of a child.
 fn arguments(task: &Task) -> [&str; 5] {
     ["--exact", &task.test, "--nocapture", "--test-threads=1", "--include-ignored"]
-}
-
-/// The value of [`VARIABLE`].
-fn variable(parent: libc::pid_t, task: &Task) -> String {
-    let locks = task.locks.iter().map(u64::to_string).collect::<Vec<_>>().join(",");
-    format!("{parent} {} {} {locks} {}", u8::from(task.record), task.seed, task.test)
-}
-
-fn read_variable() -> Option<(libc::pid_t, Task)> {
-    let text = std::env::var(VARIABLE).ok()?;
-    let mut parts = text.splitn(5, ' ');
-    let (parent, record) = (parts.next()?.parse().ok()?, parts.next()? == "1");
-    let seed = parts.next()?.parse().ok()?;
-    let locks = parts.next()?.split_terminator(',').map(|lock| lock.parse().ok()).collect::<Option<_>>()?;
-    Some((parent, Task { test: parts.next()?.to_owned(), seed, record, locks }))
 }
 
 /// Whether the executable is loaded at a different address in each process.
@@ -406,7 +382,7 @@ fn collect(child: &Child, mut output: File, mut result: File, deadline: Instant)
 
 /// The result of a child that has used `cpu`, and was killed at its deadline.
 fn without_answer_in_time(cpu: Duration, wall_max: Duration) -> Finished {
-    match Verdict::of_late_run(cpu, wall_max, verdict::cpu_max()) {
+    match Verdict::of_late_run(cpu, wall_max, Host::get().cpu_max) {
         Verdict::Undecided(obstacle) => Finished::undecided(obstacle, verdict::lack_of_time(cpu, wall_max)),
         _ => {
             let why = format!("the run did not end within {wall_max:?} of real time, and did not answer");

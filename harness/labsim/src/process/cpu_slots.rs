@@ -14,13 +14,7 @@ use std::{ptr, thread};
 
 use libc::{c_int, c_short, c_ushort, key_t, sembuf};
 
-/// Sets fewer slots than processors. A grader uses this for a limit of CPU time that is not visible inside
-/// its sandbox.
-const VARIABLE: &str = "LABSIM_SLOTS";
-
-/// Set by a program that runs tests in real time in several processes at once, so that none of them takes all
-/// slots.
-const SHARES: &str = "LABSIM_SHARES";
+use super::host::Host;
 
 /// A longer wait is reported to the user.
 const PATIENCE: Duration = Duration::from_secs(5);
@@ -41,14 +35,8 @@ pub(crate) fn count() -> usize {
     static COUNT: OnceLock<usize> = OnceLock::new();
     *COUNT.get_or_init(|| {
         let there_are = thread::available_parallelism().map_or(1, usize::from);
-        at_most(std::env::var(VARIABLE).ok().as_deref(), there_are)
+        Host::get().slots.unwrap_or(there_are).clamp(1, there_are)
     })
-}
-
-/// The configured number of slots, if it is valid, up to the number of processors.
-fn at_most(setting: Option<&str>, processors: usize) -> usize {
-    let slots = setting.and_then(|text| text.parse().ok()).unwrap_or(processors);
-    slots.clamp(1, processors)
 }
 
 /// Waits for a slot. Calls `waits` if this takes long and this process has no run in progress.
@@ -62,8 +50,7 @@ pub(crate) fn share_all(waits: &dyn Fn()) -> Arc<Slots> {
     static ALL: Mutex<Weak<Slots>> = Mutex::new(Weak::new());
     let mut all = ALL.lock().unwrap_or_else(PoisonError::into_inner);
     all.upgrade().unwrap_or_else(|| {
-        let is_shared = std::env::var_os(SHARES).is_some();
-        let pool = Pool::of_user().ok().filter(|_| !is_shared);
+        let pool = Pool::of_user().ok().filter(|_| !Host::get().shares_processors);
         let taken = Arc::new(Slots::new(pool.and_then(|pool| pool.take_all(waits).ok()).unwrap_or_default()));
         *all = Arc::downgrade(&taken);
         taken
@@ -401,12 +388,5 @@ mod tests {
             let [Some(one), Some(other), Some(again)] = keys else { return };
             assert!(one != other && one == again && key(1) != key(2));
         });
-    }
-
-    #[test]
-    fn the_number_of_slots_is_from_one_to_the_number_of_processors() {
-        let of_four =
-            [None, Some("2"), Some("9"), Some("0"), Some("many")].map(|setting| at_most(setting, 4));
-        assert_eq!(of_four, [4, 2, 4, 1, 4]);
     }
 }

@@ -7,7 +7,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use crate::sim::options::Handover;
+use crate::sim::options::{Handover, SHOWN};
 
 /// The variables this crate reads.
 const OWN: [&str; 9] = [
@@ -19,7 +19,7 @@ const OWN: [&str; 9] = [
     "LAB_INPROCESS",
     "LAB_HANDOVER",
     "LAB_CHECK",
-    labsim_protocol::variable::SHOWN,
+    SHOWN,
 ];
 
 /// The values of the variables.
@@ -46,7 +46,7 @@ pub struct EnvVars {
 
 /// An environment variable with an invalid value.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct EnvVarError {
+pub(super) struct EnvVarError {
     name: String,
     value: String,
     takes: &'static str,
@@ -63,7 +63,7 @@ impl std::error::Error for EnvVarError {}
 impl EnvVars {
     /// Reads the environment. `known` are the names of variables that other crates read. The second result
     /// has a warning for each unknown name.
-    pub fn read(known: &[&str]) -> Result<(EnvVars, Vec<String>), EnvVarError> {
+    pub(super) fn read(known: &[&str]) -> Result<(EnvVars, Vec<String>), EnvVarError> {
         let variables = std::env::vars_os()
             .map(|(name, value)| (name.to_string_lossy().into_owned(), value.to_string_lossy().into_owned()));
         Self::parse(variables, known)

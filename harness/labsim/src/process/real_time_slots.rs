@@ -34,7 +34,7 @@ static RUNS: Mutex<(usize, usize)> = Mutex::new((0, 0));
 
 /// Calls `run`, possibly beside other runs, as soon as threads wake up on time. Also returns whether another
 /// run was in progress at any time.
-pub(crate) fn together<T>(run: impl FnOnce() -> T) -> (T, bool) {
+pub fn together<T>(run: impl FnOnce() -> T) -> (T, bool) {
     let count = |change: fn(&mut (usize, usize))| {
         let mut runs = RUNS.lock().unwrap_or_else(PoisonError::into_inner);
         change(&mut runs);
@@ -51,7 +51,7 @@ pub(crate) fn together<T>(run: impl FnOnce() -> T) -> (T, bool) {
 }
 
 /// Calls `run` when no other run is in progress, and lets no other one start until it returns.
-pub(crate) fn alone<T>(run: impl FnOnce() -> T) -> T {
+pub fn alone<T>(run: impl FnOnce() -> T) -> T {
     let _alone = TOGETHER.write().unwrap_or_else(PoisonError::into_inner);
     run()
 }

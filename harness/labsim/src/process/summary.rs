@@ -1,35 +1,25 @@
 //! The text that the terminal shows for a run, with the command that repeats it.
 
-use std::time::Duration;
-
-use labsim_protocol::variable;
-
-use super::build_id::seed_origin;
+use super::build_id::build_id;
 use super::child_messages::Finished;
-use super::seeds::Seeds;
-use super::verdict::Verdict;
 use crate::sim::options::Schedule;
 
-/// A result as shown on the terminal.
-pub(crate) fn shown(seeds: &Seeds<'_>, seed: u64, runs: u32, finished: &Finished) -> String {
-    match finished.verdict {
-        Verdict::Passed => success(seeds.test, seed, runs, finished),
-        Verdict::Failed => failure(seeds.test, seed, seeds.real, &finished.text),
-        Verdict::Undecided(_) => undecided(seeds.test, &finished.text),
-    }
-}
+/// The variables that the result of a run depends on, beside its seed. A harness reads the first.
+const SETTINGS: [&str; 2] = ["LAB_WITHOUT", "LAB_MEMORY"];
 
-pub(crate) fn undecided(name: &str, reason: &str) -> String {
+/// The text of a test without a verdict.
+pub fn undecided(name: &str, reason: &str) -> String {
     format!(
         "{name}: NOT JUDGED: {}\nThis says nothing about your code. Run the test again when the machine has more to spare.\n",
         reason.trim_end()
     )
 }
 
-pub(crate) fn success(name: &str, seed: u64, runs: u32, finished: &Finished) -> String {
+/// The line of a test that has passed this number of `runs`.
+pub fn success(name: &str, seed: u64, runs: usize, finished: &Finished) -> String {
     let more = if runs > 1 { format!(" (and {} more)", runs - 1) } else { String::new() };
     let summary = if finished.text.is_empty() { String::new() } else { format!(" {};", finished.text) };
-    let seconds = Duration::from_nanos(finished.elapsed_ns).as_secs_f64();
+    let seconds = finished.elapsed.as_secs_f64();
     if finished.simulated {
         let Finished { switches, threads, trace, .. } = finished;
         format!(
@@ -41,12 +31,14 @@ pub(crate) fn success(name: &str, seed: u64, runs: u32, finished: &Finished) -> 
     }
 }
 
-pub(crate) fn failure(name: &str, seed: u64, real: bool, text: &str) -> String {
-    let report = format!("{name}: FAILED with seed {seed}\n{}\n", text.trim_end());
-    if std::env::var_os(variable::SHOWS).is_some() {
-        // The program that shows this has its own commands. Ours may not work there, as outside of its container.
-        return report;
-    }
+/// The text of a failed run.
+pub fn failure(name: &str, seed: u64, text: &str) -> String {
+    format!("{name}: FAILED with seed {seed}\n{}\n", text.trim_end())
+}
+
+/// Like [`failure`], with the command that repeats the run.
+pub fn failure_with_command(name: &str, seed: u64, real: bool, text: &str) -> String {
+    let report = failure(name, seed, text);
     let doubt = if real { " (in real time the system orders the threads: it may not come back)" } else { "" };
     let command = replay_command(name, seed, real);
     format!("{report}to see it again{doubt}:\n  {command}\n")
@@ -58,25 +50,16 @@ pub fn replay_command(name: &str, seed: u64, real: bool) -> String {
     let variables = [
         real.then(|| ("LAB_TIME", "real".to_owned())),
         std::env::var(Schedule::VARIABLE).ok().map(|value| (Schedule::VARIABLE, value)),
-        Some(("LAB_SEED", format!("{seed}@{}", seed_origin()))),
+        Some(("LAB_SEED", format!("{seed}@{}", build_id()))),
     ];
     let command = format!("cargo test{package} -- --exact {name}");
     with_variables(settings().chain(variables.into_iter().flatten()), &command, cfg!(windows))
 }
 
-/// A command that repeats this run, with the variables that its result depends on.
-pub fn with_settings(command: &str) -> String {
-    let mut settings = settings().peekable();
-    if settings.peek().is_some() {
-        with_variables(settings, command, cfg!(windows))
-    } else {
-        command.to_owned()
-    }
-}
-
-fn settings() -> impl Iterator<Item = (&'static str, String)> {
+/// The user's variables that a command must repeat to give the same result.
+pub fn settings() -> impl Iterator<Item = (&'static str, String)> {
     let set = |name| Some((name, std::env::var(name).ok()?.replace(' ', "")));
-    [variable::WITHOUT, "LAB_MEMORY"].into_iter().filter_map(set)
+    SETTINGS.into_iter().filter_map(set)
 }
 
 /// A shell command line that sets variables only for `command`.
@@ -85,14 +68,7 @@ fn with_variables<'a>(
     command: &str,
     windows: bool,
 ) -> String {
-    if let Some(arguments) = command.strip_prefix("cargo lab ") {
-        // This form suits every shell, also that of a user outside our container. PowerShell needs a comma quoted.
-        let words = variables.map(|(name, value)| match value.contains(',') {
-            true => format!("\"{name}={value}\" "),
-            false => format!("{name}={value} "),
-        });
-        format!("cargo lab {}{arguments}", String::from_iter(words))
-    } else if windows {
+    if windows {
         // The two shells of Windows have different syntax, but both accept this line. A space before `&&`
         // would become part of the value.
         let set: String = variables.map(|(name, value)| format!("set {name}={value}&& ")).collect();

@@ -1,17 +1,42 @@
 //! The user's terminal.
 
+use std::collections::BTreeSet;
 use std::io::Write;
+use std::sync::{Mutex, Once, PoisonError};
 use std::{env, thread};
 
 /// Prints a line immediately. The test harness would hide the output of a passing test.
-pub(crate) fn show(line: &str) {
+pub fn show(line: &str) {
     // An error cannot be reported anywhere.
     let _ = writeln!(std::io::stderr(), "{line}");
 }
 
+/// Whether the test harness keeps the output of a test until the end, as it does by default.
+pub fn is_captured() -> bool {
+    !env::args().any(|word| word == "--nocapture" || word == "--no-capture")
+        && env::var_os("RUST_TEST_NOCAPTURE").is_none_or(|value| value == "0")
+}
+
+/// Prints the output of a run, so that the test's verdict gets a line of its own.
+pub fn print_output(output: &str) {
+    print!("{output}{}", if output.is_empty() || output.ends_with('\n') { "" } else { "\n" });
+}
+
+/// Says once that runs wait for processors.
+pub fn show_wait() {
+    static SAID: Once = Once::new();
+    SAID.call_once(|| show("note: waiting for other test runs, which use all processors"));
+}
+
+/// Whether this process meets a text for the first time.
+pub fn is_new(text: &str) -> bool {
+    static SHOWN: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+    SHOWN.lock().unwrap_or_else(PoisonError::into_inner).insert(text.to_owned())
+}
+
 /// Whether [`show`] lands between a test's name and its verdict. With one thread, the test harness prints the name
 /// before it runs the test.
-pub(super) fn interrupts_line_of_test() -> bool {
+pub fn interrupts_line_of_test() -> bool {
     let words = Vec::from_iter(env::args());
     let option = |name: &str| {
         let at = words.iter().position(|word| word.starts_with(name))?;

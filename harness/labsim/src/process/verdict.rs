@@ -2,22 +2,26 @@
 
 use std::time::Duration;
 
-use labsim_protocol::Status;
-use labsim_protocol::variable::CPU;
 use serde::{Deserialize, Serialize};
+
+/// The exit code of a test program that could not judge a test.
+pub const NOT_JUDGED: i32 = 3;
 
 /// How a run has ended. Its text is the summary, the report of the failure, or the reason why there is no verdict.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Verdict {
+pub enum Verdict {
+    /// All checks held.
     Passed,
+    /// A check failed, or the process ended by itself before the test did.
     #[default]
     Failed,
+    /// The run says nothing about the code under test.
     Undecided(Obstacle),
 }
 
 /// The way in which the machine has kept a run from its verdict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Obstacle {
+pub enum Obstacle {
     /// The run's process did not start, or ended before any code under test had run.
     NoProcess,
     /// The system refused a resource to the run, or killed its process.
@@ -39,25 +43,10 @@ impl Verdict {
         }
     }
 
-    pub(crate) fn is_undecided(self) -> bool {
+    /// Whether the run has neither passed nor failed.
+    pub fn is_undecided(self) -> bool {
         matches!(self, Verdict::Undecided(_))
     }
-
-    /// Its code for a program that runs the test.
-    pub(crate) fn status(self) -> Status {
-        match self {
-            Verdict::Passed => Status::Passed,
-            Verdict::Failed => Status::Failed,
-            Verdict::Undecided(Obstacle::NoProcess) => Status::NotStarted,
-            Verdict::Undecided(Obstacle::Refusal) => Status::Killed,
-            Verdict::Undecided(Obstacle::NoTime) => Status::Starved,
-        }
-    }
-}
-
-/// The limit of CPU time, if a grader has set one.
-pub(crate) fn cpu_max() -> Option<Duration> {
-    std::env::var(CPU).ok()?.parse().ok().map(Duration::from_secs)
 }
 
 /// The reason of a run that is undecided for [lack of time](Obstacle::NoTime).

@@ -2,6 +2,11 @@
 
 use std::time::Duration;
 
+/// The variable with the names of those that an isolated run sees, separated by commas.
+pub const SHOWN: &str = "LAB_ENV";
+/// The bytes that an isolated run may write to files.
+pub const WRITTEN_MAX: u64 = 64 << 20;
+
 /// The options of one run. Two runs of the same executable in new processes are identical if their options
 /// for the schedule (`seed`, `schedule`, `livelock_switches`) are equal.
 #[derive(Clone, Debug)]
@@ -45,6 +50,11 @@ pub struct Options {
     /// Hides the host's environment and files from the program, so that a seed gives the same run on every machine:
     /// see [the list](crate#what-a-run-sees-of-its-host).
     pub isolated: bool,
+    /// The number of threads that the run may have at once. Without it, only an isolated run has a limit, of 2,048.
+    pub threads_max: Option<usize>,
+    /// Whether the run does its work in [copies](crate::what_if). Their failures then show stacks. They may do the work
+    /// of two runs side by side, so they get twice the threads.
+    pub works_in_copies: bool,
 }
 
 impl Options {
@@ -66,6 +76,8 @@ impl Options {
             end_on_panic: false,
             record: false,
             isolated: false,
+            threads_max: None,
+            works_in_copies: false,
         }
     }
 }

@@ -45,10 +45,6 @@ pub struct RunReport<R> {
     pub panics: Vec<PanicNote>,
     /// The mechanisms that the run needed and could not use here. They do not change the result.
     pub limitations: Vec<Limitation>,
-    /// Data from the run: if it passed, evidence for its review; if it failed, a record of the failure for
-    /// the program that started the test. Empty unless [`Test::after`](crate::Test::after) sets it. This
-    /// crate does not interpret it.
-    pub evidence: Vec<u8>,
     /// With `record`: all switches, and the names of the threads.
     pub(crate) steps: Vec<RecordedStep>,
     pub(crate) names: Vec<String>,
@@ -92,7 +88,6 @@ impl<R> RunReport<R> {
             names: self.names,
             locks: self.locks,
             unfinished: self.unfinished,
-            evidence: self.evidence,
             excess: self.excess,
         }
     }

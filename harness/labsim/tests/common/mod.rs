@@ -58,6 +58,12 @@ pub(crate) fn is_inner() -> bool {
     std::env::var_os("LABSIM_INNER").is_some()
 }
 
+/// Lets this process share its known loops through the file `CACHE`.
+pub(crate) fn use_cache() {
+    labsim::process::Host { cache: std::env::var_os("CACHE").map(Into::into), ..Default::default() }
+        .install();
+}
+
 /// Runs the test `name` as [`again`] does. This is for tests that do nothing in an ordinary run.
 pub(crate) fn inner(name: &str, environment: &[(&str, &str)]) -> Again {
     let mut all = vec![("LABSIM_INNER", "1")];

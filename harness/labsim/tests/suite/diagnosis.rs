@@ -407,15 +407,6 @@ fn the_wall_limit_holds_and_says_what_ran() {
 }
 
 #[test]
-fn a_child_with_a_damaged_order_runs_nothing() {
-    fails_saying(
-        "diagnosis::bad_panic",
-        &[("LABSIM_CHILD", "1 0")],
-        &["the order in LABSIM_CHILD is damaged"],
-    );
-}
-
-#[test]
 fn bad_stuck() {
     bad("diagnosis::bad_stuck", || {
         let locks = Arc::new((Mutex::new(0), Mutex::new(0)));
@@ -548,4 +539,41 @@ fn threads_left_behind_are_named() {
         assert_eq!(report.alive.iter().map(|thread| thread.name.as_str()).collect::<Vec<_>>(), ["idle"]);
         assert!(report.alive[0].state.starts_with("sleeps"), "{:?}", report.alive);
     });
+}
+
+/// Fails after a thread has waited long: for a lock, or else for a signal. The report counts the threads with a stack.
+fn bad_wait(name: &str, is_for_lock: bool) {
+    if !is_inner() {
+        return;
+    }
+    let count = |report: &mut labsim::RunReport<String>| {
+        let text = format!("{} at a lock, {} elsewhere\n", report.stuck.len(), report.waiting.len());
+        report.result = Err(labsim::RunFailure::Reported(text));
+    };
+    Test::new(name).after(count).run(move |_| {
+        let lock: &std::sync::Mutex<()> = Box::leak(Box::default());
+        let _held = lock.lock().unwrap();
+        thread::spawn(move || if is_for_lock { drop(lock.lock()) } else { thread::park() });
+        thread::sleep(Duration::from_secs(5));
+        labsim::diagnose_locks();
+        labsim::fail(String::new())
+    });
+}
+
+#[test]
+fn bad_wait_for_lock() {
+    bad_wait("diagnosis::bad_wait_for_lock", true);
+}
+
+#[test]
+fn bad_wait_for_signal() {
+    bad_wait("diagnosis::bad_wait_for_signal", false);
+}
+
+#[test]
+fn a_diagnosis_of_locks_reads_no_stack_unless_a_thread_waits_for_a_lock() {
+    if labsim::unsupported().is_none() {
+        fails_saying("diagnosis::bad_wait_for_signal", &[], &["0 at a lock, 0 elsewhere"]);
+        fails_saying("diagnosis::bad_wait_for_lock", &[], &["1 at a lock"]);
+    }
 }

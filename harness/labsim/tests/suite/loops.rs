@@ -5,10 +5,10 @@ use std::path::PathBuf;
 use std::time::Duration;
 use std::{env, fs, thread};
 
-use labsim::{NoAnswer, Options, Test, observe, preflight_has_crashed, preflight_result};
+use labsim::{NoAnswer, Options, Test};
 use parking_lot::Mutex;
 
-use crate::common::{fails_saying, inner, is_inner};
+use crate::common::{fails_saying, inner, is_inner, use_cache};
 
 const TEST: &str = "loops::does_as_told";
 const EARLY: &str = "so it was stopped early";
@@ -41,6 +41,7 @@ fn does_as_told() {
     if !is_inner() {
         return;
     }
+    use_cache();
     let [kind, plan] = ["KIND", "PLAN"].map(|name| &*env::var(name).unwrap().leak());
     let is_short = env::var_os("FIRST").is_some() && kind != "hoards";
     let busy_max = Duration::from_millis(if is_short { 300 } else { 30_000 });
@@ -79,7 +80,7 @@ impl Cache {
     }
 
     fn told<'a>(&'a self, kind: &'a str, plan: &'a str) -> Vec<(&'a str, &'a str)> {
-        vec![("LABSIM_PREFLIGHT_CACHE", self.0.to_str().unwrap()), ("KIND", kind), ("PLAN", plan)]
+        vec![("CACHE", self.0.to_str().unwrap()), ("KIND", kind), ("PLAN", plan)]
     }
 
     fn told_first<'a>(&'a self, kind: &'a str, plan: &'a str) -> Vec<(&'a str, &'a str)> {
@@ -135,19 +136,15 @@ fn a_loop_in_a_copy_ends_the_copy_and_becomes_known() {
     }
 }
 
-/// Otherwise the code under test could void its preflight by a loop.
 #[test]
-fn a_preflight_whose_copy_runs_away_keeps_its_result() {
-    let preflight = || {
-        let runaway = labsim::what_if(|| vec![1; 32 << 20]).unwrap().unwrap_err();
-        let later = labsim::what_if(|| vec![7]).unwrap();
-        format!("{}, {later:?}", &runaway.to_string()[.."memory limit".len()])
-    };
-    let options = Options { memory_max: 16 << 20, ..Options::new(0) };
-    let test = Test::new("loops::a_preflight_whose_copy_runs_away_keeps_its_result");
-    test.options(options).preflight("runs away".to_owned(), preflight).run(|_| {
-        let seen = observe(|| (preflight_result(), preflight_has_crashed()));
-        assert_eq!(seen, (Some("memory limit, Ok([7])".to_owned()), false));
-        String::new()
-    });
+fn a_run_that_works_in_copies_goes_on_after_one_has_run_away() {
+    let options = Options { memory_max: 16 << 20, works_in_copies: true, ..Options::new(0) };
+    Test::new("loops::a_run_that_works_in_copies_goes_on_after_one_has_run_away").options(options).run(
+        |_| {
+            let runaway = labsim::what_if(|| vec![1; 32 << 20]).unwrap().unwrap_err();
+            assert!(runaway.to_string().starts_with("memory limit"), "{runaway}");
+            assert_eq!(labsim::what_if(|| vec![7]).unwrap().unwrap(), [7]);
+            String::new()
+        },
+    );
 }

@@ -16,7 +16,6 @@ mod host;
 mod loops;
 mod nested_reads;
 mod nodes;
-mod preflight;
 mod resources;
 mod sampling;
 mod traps;

@@ -11,7 +11,7 @@ use std::{env, thread};
 use labsim::node::Node;
 use labsim::{Options, Test};
 
-use crate::common::{Again, fails_saying, inner, is_inner};
+use crate::common::{Again, fails_saying, inner, is_inner, use_cache};
 
 const TEST: &str = "resources::does_as_told";
 const NOT_JUDGED: &str = "does_as_told: NOT JUDGED: ";
@@ -101,7 +101,13 @@ fn does_as_told() {
         return;
     }
     let [plan, refused, file] = ["PLAN", "REFUSED", "FILE"].map(|name| env::var(name).unwrap_or_default());
-    let options = Options { isolated: true, still_max: Duration::from_millis(500), ..Options::new(0) };
+    use_cache();
+    let options = Options {
+        isolated: true,
+        threads_max: Some(64),
+        still_max: Duration::from_millis(500),
+        ..Options::new(0)
+    };
     Test::new(TEST).options(options).run(move |_| {
         refuse(&refused);
         act(&plan, file.into());
@@ -127,7 +133,7 @@ impl Drop for Scratch {
 }
 
 fn told<'a>(plan: &'a str, file: &'a Scratch) -> Vec<(&'a str, &'a str)> {
-    vec![("PLAN", plan), ("FILE", &file.0), ("LABSIM_THREADS", "64"), ("LAB_ENV", "PATH")]
+    vec![("PLAN", plan), ("FILE", &file.0), ("LAB_ENV", "PATH")]
 }
 
 #[test]
@@ -159,7 +165,7 @@ fn only_threads_that_exist_and_that_no_crash_has_stopped_count() {
 fn a_limit_costs_its_whole_price_once() {
     for plan in ["leaks threads", "waits a little, often"] {
         let (file, cache) = (Scratch::new("once"), Scratch::new("cache"));
-        let shared = |plan| [told(plan, &file), vec![("LABSIM_PREFLIGHT_CACHE", &cache.0)]].concat();
+        let shared = |plan| [told(plan, &file), vec![("CACHE", &cache.0)]].concat();
         fails_saying(TEST, &shared(plan), &["FAILED"]);
         fails_saying(TEST, &shared(plan), &[EARLY]);
         let again = inner(TEST, &shared("has 40 threads"));

@@ -3,10 +3,10 @@
 use std::sync::Mutex;
 use std::{env, thread};
 
-use labsim_protocol::{Status, variable};
 use labtest::{Run, rules};
+use suite_protocol::Status;
 
-use crate::review::judged;
+use crate::review::{judged_with, reviewed};
 
 const FAILURES: [&str; 4] = ["PANICS", "DEADLOCKS", "ABORTS", "BREAKS_A_RULE"];
 
@@ -32,7 +32,7 @@ fn advice_on_anything() {
 #[test]
 fn any_failure_of_an_advice_test_is_a_warning() {
     for how in FAILURES {
-        let result = judged("advice::advice_on_anything", &[how, variable::REVIEW]);
+        let result = judged_with(reviewed(), "all", "advice::advice_on_anything", &[how]);
         let is_warned = result.notes.warnings.iter().any(|warning| warning.text.contains("only warns"));
         assert!(result.status == Status::Passed && is_warned, "{how}: {result:?}");
     }

@@ -5,8 +5,8 @@ use std::thread;
 use std::time::Duration;
 
 use labsim::node::Node;
-use labsim_protocol::{Status, WarningKind, variable};
 use labtest::{Incarnation, Limit, Run, TestName, rules};
+use suite_protocol::{Status, WarningKind};
 
 use crate::review::judged;
 
@@ -116,7 +116,7 @@ fn a_demand_lapses_only_with_its_premise() {
 
 #[test]
 fn comes_close_and_misses_its_precondition() {
-    if std::env::var_os(variable::JUDGE).is_some() {
+    if labtest::order().is_for_program {
         labtest::run(|run| {
             demand_at(run, 9);
             demand_at(run, 18);

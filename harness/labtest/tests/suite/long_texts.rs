@@ -1,9 +1,6 @@
 //! The code under test cannot make a report, or the record of its failure, as long as it likes.
 
-use std::{env, thread};
-
-use labrecord::FailureRecord;
-use labsim_protocol::variable;
+use std::thread;
 
 use crate::review::judged;
 
@@ -13,7 +10,7 @@ fn long() -> String {
 
 #[test]
 fn panics() {
-    if env::var_os(variable::JUDGE).is_some() {
+    if labtest::order().is_for_program {
         labtest::run(|_| {
             let named = thread::Builder::new().name(long());
             drop(named.spawn(|| panic!("state: {}", long())).unwrap().join());
@@ -23,7 +20,7 @@ fn panics() {
 
 #[test]
 fn quotes_a_value() {
-    if env::var_os(variable::JUDGE).is_some() {
+    if labtest::order().is_for_program {
         labtest::run(|run| run.fail(format!("state: {}", long())));
     }
 }
@@ -32,7 +29,7 @@ fn quotes_a_value() {
 fn a_long_text_is_cut_and_its_failure_keeps_its_location() {
     for (test, max) in [("long_texts::panics", 5000), ("long_texts::quotes_a_value", 40_000)] {
         let result = judged(test, &[]);
-        let violation = FailureRecord::decode(&result.record).unwrap().violation;
+        let violation = result.violation.unwrap();
         assert!(violation.text.starts_with("state: ää") && violation.place.is_some(), "{test}");
         let lengths = [violation.text.len(), result.text.len() / 4, result.output.len() / 4];
         assert!(lengths.iter().all(|length| *length < max), "{test}: {lengths:?}");

@@ -219,12 +219,13 @@ fn a_run_that_is_stopped_while_it_prints_keeps_its_event_log() {
         return;
     }
     for (name, why) in [("bad_printing_loop", "CPU limit"), ("bad_printing_recursion", "stack overflow")] {
-        let ran = Ran::new(name, &[], &[(labsim::variable::CPU, "1")]);
+        let ran = Ran::new(name, &[], &[("CPU_S", "1")]);
         let failure =
             ran.log.lines().find(|line| line.starts_with(r#"{"kind":"failure","#)).expect("a failure");
         assert!(failure.contains(why), "{failure}");
         let (_, report) = ran.output.split_once(" failed after ").expect("a report");
-        let is_in_recorder = ["labcluster/src", "labreport/src"].iter().any(|file| report.contains(file));
+        let is_in_recorder =
+            ["test-cluster/src", "failure-report/src"].iter().any(|file| report.contains(file));
         assert!(!is_in_recorder, "the thread must stop in the program's own code: {report}");
         let lines = ran.lines();
         assert!(

@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use labnode::Persister;
 use labrpc::Service;
-use labsim_protocol::{SeedResult, Status, variable};
 use labtest::{Node, Probe, ProbeCluster, ProbeServer, TestName};
 use parking_lot::Mutex;
+use suite_protocol::{Outcome, Status};
 
 use crate::review::judged;
 
@@ -150,9 +150,9 @@ fn each_way_around_messages_and_disks_fails() {
         ("WORKS_ONCE", "no-shared-state", "two clusters in one process cannot"),
         ("NUMBER_ON_DISK", "no-shared-state", "still returned the value from before"),
     ] {
-        let SeedResult { status, text, record, .. } = judged("probe::register", &[shortcut]);
+        let Outcome { status, text, violation, .. } = judged("probe::register", &[shortcut]);
         assert_eq!(status, Status::Failed, "{shortcut}");
-        let violation = labrecord::FailureRecord::decode(&record).unwrap().violation;
+        let violation = violation.unwrap();
         assert!(violation.text.contains(part) && text.contains(rule), "{shortcut}: {text}");
     }
 }
@@ -160,7 +160,7 @@ fn each_way_around_messages_and_disks_fails() {
 /// A value that a client sends again after the restart has come in a message.
 #[test]
 fn a_write_that_goes_on_in_the_background_is_no_shared_state() {
-    let SeedResult { status, text, .. } = judged("probe::register", &["KEEPS_WRITING"]);
+    let Outcome { status, text, .. } = judged("probe::register", &["KEEPS_WRITING"]);
     assert_eq!(status, Status::Passed, "{text}");
     assert_eq!(judged("probe::register", &["KEEPS_WRITING", "NUMBER_ON_DISK"]).status, Status::Failed);
 }
@@ -174,14 +174,14 @@ fn a_register_that_works_only_outside_the_experiments_fails() {
         ("HANGS", "no answer came within 20 s"),
         ("DROPS_THE_WRITE", "the read returned \"\" (0 bytes)"),
     ] {
-        let SeedResult { status, text, record, .. } =
+        let Outcome { status, text, violation, .. } =
             judged("probe::register", &[excuse, "ANSWERS_IN_THE_TEST"]);
         assert_eq!(status, Status::Failed, "{excuse}");
-        let violation = labrecord::FailureRecord::decode(&record).unwrap().violation;
+        let violation = violation.unwrap();
         assert!(violation.headline().contains(part) && violation.text.contains("an ordinary bug"), "{text}");
     }
     for more in ["NONE", "NEVER_SAVES"] {
-        let SeedResult { status, text, .. } = judged("probe::register", &[more, "ANSWERS_IN_THE_TEST"]);
+        let Outcome { status, text, .. } = judged("probe::register", &[more, "ANSWERS_IN_THE_TEST"]);
         assert_eq!(status, Status::Passed, "{more}: {text}");
     }
 }
@@ -197,9 +197,9 @@ fn a_register_that_fails_in_a_probe_with_snapshots_does_not_escape() {
         (&["FAILS_WITH_SNAPSHOTS", "VALUE_IN_STATIC"][..], "returned the value of another cluster"),
         (&["DROPS_THE_WRITE"], "the read returned"),
     ] {
-        let SeedResult { status, text, record, .. } = result(traits);
+        let Outcome { status, text, violation, .. } = result(traits);
         assert_eq!(status, Status::Failed, "{traits:?}");
-        assert!(labrecord::FailureRecord::decode(&record).unwrap().violation.text.contains(part), "{text}");
+        assert!(violation.unwrap().text.contains(part), "{text}");
     }
 }
 
@@ -207,10 +207,10 @@ fn a_register_that_fails_in_a_probe_with_snapshots_does_not_escape() {
 #[test]
 fn an_excess_in_the_experiments_fails_with_its_resource_and_its_line() {
     for traits in [&["HOARDS"][..], &["HOARDS", "SNAPSHOTS"], &["HOARDS_BESIDE_A_NEIGHBOUR"]] {
-        let SeedResult { status, text, record, .. } =
+        let Outcome { status, text, violation, .. } =
             judged("probe::register", &[traits, &["ANSWERS_IN_THE_TEST"]].concat());
         assert_eq!(status, Status::Failed, "{traits:?}");
-        let violation = labrecord::FailureRecord::decode(&record).unwrap().violation;
+        let violation = violation.unwrap();
         assert!(violation.headline().starts_with("memory limit") && violation.rule.is_none(), "{text}");
         assert!(violation.text.contains(" at harness/labtest/tests/suite/probe.rs:"), "{text}");
     }
@@ -222,7 +222,7 @@ fn an_excess_in_the_experiments_fails_with_its_resource_and_its_line() {
 #[test]
 fn a_failure_of_the_run_itself_replaces_that_of_an_unfinished_experiment() {
     let result = judged("probe::register", &["DROPS_THE_WRITE", "ANSWERS_IN_THE_TEST", "WRONG_HISTORY"]);
-    let violation = labrecord::FailureRecord::decode(&result.record).unwrap().violation;
+    let violation = result.violation.unwrap();
     assert_eq!((violation.headline(), &*violation.key()), ("a write is lost", "rule linearizable"));
 }
 
@@ -231,11 +231,9 @@ fn processes_share_a_finding_through_the_cache() {
     let cache = format!("{}/preflights-{}", env!("CARGO_TARGET_TMPDIR"), std::process::id());
     let passes = |traits: &[&str]| {
         let mut suite = std::process::Command::new(std::env::current_exe().unwrap());
-        suite
-            .args(["--exact", "probe::register"])
-            .env(variable::PREFLIGHT_CACHE, &cache)
-            .env("LAB_TIMELINE", "never");
-        suite.envs(traits.iter().map(|name| (name, "1"))).output().unwrap().status.success()
+        suite.args(["--exact", "probe::register"]).env("LAB_TIMELINE", "never");
+        let order = suite_protocol::Order { cache: Some(cache.clone().into()), ..Default::default() };
+        crate::virtual_time::output_with(suite.envs(traits.iter().map(|name| (name, "1"))), order).0
     };
     std::fs::write(&cache, "").unwrap();
     assert!(!passes(&["VALUE_IN_STATIC"]));

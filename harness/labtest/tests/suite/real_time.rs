@@ -73,15 +73,13 @@ fn fail(run: &Run, how: &str) {
 fn assert_verdict(how: &str, passes: bool) {
     let place = env::temp_dir().join(format!("labtest-real-time-{}.{how}", std::process::id()));
     fs::create_dir_all(&place).unwrap();
-    let output = Command::new(env::current_exe().unwrap())
-        .args(["real_time::inner_", "--test-threads=2"])
-        .envs([("LAB_TIME", "real"), ("LAB_RUNS", "1"), ("LAB_TIMELINE", "never"), ("LABSIM_SHARES", "1")])
-        .env(PLACE, &place)
-        .output()
-        .unwrap();
+    let mut suite = Command::new(env::current_exe().unwrap());
+    suite.args(["real_time::inner_", "--test-threads=2"]).env(PLACE, &place);
+    suite.envs([("LAB_TIME", "real"), ("LAB_RUNS", "1"), ("LAB_TIMELINE", "never")]);
+    let order = suite_protocol::Order { shares_processors: true, ..Default::default() };
+    let (has_passed, text) = crate::virtual_time::output_with(&mut suite, order);
     fs::remove_dir_all(&place).unwrap();
-    let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-    assert_eq!((output.status.success(), text.contains("passed alone")), (passes, passes), "{how}: {text}");
+    assert_eq!((has_passed, text.contains("passed alone")), (passes, passes), "{how}: {text}");
     assert!(text.contains(&format!("it is {how}")), "{text}");
     let (_, end) = text.split_once("rules not fully checked: ").expect(&text);
     assert!(end.contains("kill-ends-threads") && end.ends_with(": cargo lab run 7A 7B\n"), "{text}");

@@ -1,5 +1,5 @@
 //! Reports of runs in which threads wait, of processes that end early, and of runs in real time. Reports about the
-//! messages between servers are in `harness/labrunner/tests/histories/reports.txt`.
+//! messages between servers are in `harness/test-runner/tests/histories/reports.txt`.
 
 use std::path::PathBuf;
 use std::process::Command;
@@ -388,7 +388,7 @@ fn a_run_that_is_ended_from_outside_is_reported_too() {
     let memory = "memory limit: the run asked for more than 64 MiB";
     check_ended_run(Failed::new("bad_appetite", &[("LAB_MEMORY", "64")]), "collect", memory);
     let cpu = "CPU limit: the run used more than 1s of CPU time; what ran last:";
-    check_ended_run(Failed::new("bad_wait", &[(labsim::variable::CPU, "1")]), "wait for ever", cpu);
+    check_ended_run(Failed::new("bad_wait", &[("CPU_S", "1")]), "wait for ever", cpu);
 
     // Real time may be over at any point of the run.
     let time = "the run did not end within 1s of real time; what ran last:";
@@ -419,16 +419,6 @@ fn check_ended_run(failed: Failed, phase: &str, why: &str) {
     ]);
     let (_, failure) = failed.log();
     assert!(failure.contains(why), "{failure}");
-}
-
-#[test]
-fn a_damaged_order_for_a_report_is_an_error() {
-    if time_is_real() {
-        return;
-    }
-    for variable in ["LABSIM_BRIEFING", "LABSIM_RETELLING"] {
-        Failed::new("bad_start", &[(variable, "0x")]).says(&[&format!("the order in {variable} is damaged")]);
-    }
 }
 
 #[test]
@@ -563,7 +553,7 @@ fn number(line: &str, field: &str) -> Option<u64> {
     rest[..end].parse().ok()
 }
 
-/// Checks the promises of `harness/labreport/event-log.md`.
+/// Checks the promises of `harness/failure-report/event-log.md`.
 #[test]
 fn the_event_log_of_a_failure_is_complete() {
     if time_is_real() {
@@ -577,7 +567,7 @@ fn the_event_log_of_a_failure_is_complete() {
     let end = lines[lines.len() - 1];
     assert!(end.starts_with("{\"kind\":\"end\",") && end.contains("\"ok\":false"), "{end}");
 
-    let guide = fs::read_to_string("../labreport/event-log.md");
+    let guide = fs::read_to_string("../failure-report/event-log.md");
     let guide = guide.expect("it says what lines there are");
     let mut before = (0, 0);
     for line in &lines[1..] {

@@ -7,14 +7,15 @@ use std::os::unix::net::UnixStream;
 use std::process::{Command, Stdio};
 
 use labrpc::Clock;
-use labsim_protocol::{Message, Request, SeedResult, Status, VERSION, WarningKind, variable};
+use suite_protocol::channel::{Message, Request, VARIABLE, VERSION};
+use suite_protocol::{Order, Outcome, Status, WarningKind};
 
 use crate::voter::{cluster, voter};
 
 /// Two candidates ask the same server for its vote in the same term.
 #[test]
 fn votes_twice() {
-    if std::env::var_os("LABSIM_JUDGE").is_none() {
+    if !labtest::order().is_for_program {
         return;
     }
     labtest::run(|run| {
@@ -26,14 +27,14 @@ fn votes_twice() {
 /// The code under test ends the process.
 #[test]
 fn exits() {
-    if std::env::var_os("LABSIM_JUDGE").is_some() {
+    if labtest::order().is_for_program {
         labtest::run(|_| std::process::exit(0));
     }
 }
 
 #[test]
 fn warns() {
-    if std::env::var_os("LABSIM_JUDGE").is_some() {
+    if labtest::order().is_for_program {
         labtest::run(|run| {
             eprintln!("warning: any code can print this");
             for _ in 0..2 {
@@ -48,32 +49,37 @@ fn warns() {
 
 /// The result that a grader receives for one seed of `test`, with these variables set. No oracle watches in the run
 /// itself.
-pub(crate) fn judged(test: &str, variables: &[&str]) -> SeedResult {
-    judged_without("all", test, variables)
+pub(crate) fn judged(test: &str, variables: &[&str]) -> Outcome {
+    judged_with(Order::default(), "all", test, variables)
 }
 
-/// Like [`judged`], but switches off only the oracles of these `rules`.
-fn judged_without(rules: &str, test: &str, variables: &[&str]) -> SeedResult {
-    let request = Request { nonce: *b"sixteen bytes...", seeds: vec![5] };
+pub(crate) fn reviewed() -> Order {
+    Order { is_reviewed: true, ..Order::default() }
+}
+
+/// Like [`judged`], with an order, and switches off only the oracles of these `rules`.
+pub(crate) fn judged_with(order: Order, rules: &str, test: &str, variables: &[&str]) -> Outcome {
+    let request = Request { nonce: *b"sixteen bytes...", seeds: vec![5], order };
     let (mut ours, theirs) = UnixStream::pair().unwrap();
     let mut command = Command::new(std::env::current_exe().unwrap());
-    command.args(["--exact", test]).env(variable::JUDGE, VERSION.to_string()).env("LAB_WITHOUT", rules);
+    command.args(["--exact", test]).env(VARIABLE, VERSION.to_string()).env("LAB_WITHOUT", rules);
     command.envs(variables.iter().map(|name| (name, "1")));
     command.stdin(OwnedFd::from(theirs)).stdout(Stdio::null()).stderr(Stdio::null());
     let mut child = command.spawn().unwrap();
     drop(command);
-    ours.write_all(&request.encode()).unwrap();
-    let answer = Message::read(&mut ours, request.nonce);
+    ours.write_all(&request.encode().unwrap()).unwrap();
+    let mut answers = std::iter::repeat_with(|| Message::read(&mut ours, request.nonce));
+    let answer = answers.find(|answer| !matches!(answer, Ok(Message::Waiting)));
     child.wait().unwrap();
-    let Ok(Message::Result(result)) = answer else { panic!("{answer:?}") };
-    result
+    let Some(Ok(Message::Outcome(outcome))) = answer else { panic!("{answer:?}") };
+    *outcome
 }
 
 #[test]
 fn a_pass_that_the_record_contradicts_is_a_failure() {
-    let SeedResult { status, text, .. } = judged("review::votes_twice", &[]);
+    let Outcome { status, text, .. } = judged("review::votes_twice", &[]);
     assert_eq!(status, Status::Passed, "the run detects nothing: {text}");
-    let SeedResult { status, text, .. } = judged("review::votes_twice", &[variable::REVIEW]);
+    let Outcome { status, text, .. } = judged_with(reviewed(), "all", "review::votes_twice", &[]);
     assert_eq!(status, Status::Failed, "{text}");
     for part in ["passed by its own account", "voted twice in term 7", "rule one-vote-per-term: "] {
         assert!(text.contains(part), "{part:?} is missing in: {text}");
@@ -82,23 +88,23 @@ fn a_pass_that_the_record_contradicts_is_a_failure() {
 
 #[test]
 fn a_run_that_is_scored_by_rule_continues_but_cannot_hide_its_violation() {
-    let by_rule = [variable::REVIEW, variable::BY_RULE];
-    let result = judged_without("heartbeats", "review::votes_twice", &by_rule);
+    let by_rule = Order { scores_by_rule: true, ..reviewed() };
+    let result = judged_with(by_rule.clone(), "heartbeats", "review::votes_twice", &[]);
     assert_eq!(result.status, Status::Passed, "{}", result.text);
     let tolerated = result.notes.tolerated;
     assert!(
         matches!(&tolerated[..], [it] if it.rule == "one-vote-per-term" && it.headline.contains("voted twice"))
     );
-    assert_eq!(judged_without("heartbeats", "review::votes_twice", &by_rule[..1]).status, Status::Failed);
-    let SeedResult { status, text, .. } = judged("review::votes_twice", &by_rule);
+    assert_eq!(judged_with(reviewed(), "heartbeats", "review::votes_twice", &[]).status, Status::Failed);
+    let Outcome { status, text, .. } = judged_with(by_rule, "all", "review::votes_twice", &[]);
     assert!(status == Status::Failed && text.contains("passed by its own account"), "{text}");
 }
 
 #[test]
 fn the_log_of_a_failure_is_attached_on_request() {
-    let record = judged_without("heartbeats", "review::votes_twice", &[variable::ATTACH_LOG]).record;
-    let labrecord::FailureRecord { violation, log, .. } = labrecord::FailureRecord::decode(&record).unwrap();
-    let log = log.expect("it was asked for");
+    let order = Order { attaches_log: true, ..Order::default() };
+    let Outcome { violation, log, .. } = judged_with(order, "heartbeats", "review::votes_twice", &[]);
+    let (violation, log) = violation.zip(log).expect("it was asked for");
     assert!(violation.headline().contains("voted twice") && log.len() > 100, "{log}");
 }
 
@@ -106,9 +112,9 @@ fn the_log_of_a_failure_is_attached_on_request() {
 /// of `exit`.
 #[test]
 fn the_record_of_a_run_that_ended_early_names_the_cause() {
-    let SeedResult { status, text, record, .. } = judged("review::exits", &[]);
+    let Outcome { status, text, violation, .. } = judged("review::exits", &[]);
     assert_eq!(status, Status::Failed, "{text}");
-    let violation = labrecord::FailureRecord::decode(&record).unwrap().violation;
+    let violation = violation.unwrap();
     let cause = "the test's process ended before the test: a thread called `process::exit(0)`";
     assert_eq!(violation.headline(), cause);
     assert!(text.starts_with("exits failed after ") && text.contains(cause), "{text}");
@@ -129,6 +135,6 @@ fn warnings_and_relaxed_checks_reach_a_program() {
     assert_eq!(warnings, expected);
     assert_eq!(
         result.notes.relaxed,
-        [labsim::RelaxedCheck { rule: "commit-rule".into(), why: "too dark".into() }]
+        [suite_protocol::RelaxedCheck { rule: "commit-rule".into(), why: "too dark".into() }]
     );
 }

@@ -1,16 +1,16 @@
-//! Tests of `cargo test` at the root of a tree. They test `labindex`, and the program `other_labs`
+//! Tests of `cargo test` at the root of a tree. They test `test-index`, and the program `other_labs`
 //! in a tree of tiny crates, with both layouts of Cargo's build directory.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{env, fs, process};
 
-use labindex::Sources;
+use test_index::Sources;
 
 const MANIFEST: &str = r#"
 [workspace]
 resolver = "3"
-members = ["kvraft", "harness/labindex", "harness/root-tests", "more", "ping", "raft"]
+members = ["kvraft", "harness/test-index", "harness/root-tests", "more", "ping", "raft"]
 default-members = ["raft", "harness/root-tests"]
 [workspace.package]
 version = "0.1.0"
@@ -19,7 +19,7 @@ rust-version = "1.85"
 license = "MIT"
 publish = false
 [workspace.dependencies]
-labindex = { path = "harness/labindex" }
+test-index = { path = "harness/test-index" }
 strsim = "0.11"
 [workspace.lints]
 [profile.dev]
@@ -78,14 +78,14 @@ fn tree(name: &str) -> TempTree {
         put(&format!("{package}/lab.toml"), &format!("number = {number}\r\nparts = [{parts}]\r\n{more}"));
     }
     for file in [
-        "labindex/Cargo.toml",
-        "labindex/src/lib.rs",
-        "labindex/src/mit-2026.txt",
-        "labindex/src/names.rs",
-        "labindex/src/request.rs",
-        "labindex/src/spelling.rs",
-        "labindex/src/translate.rs",
-        "labindex/src/unbuilt.rs",
+        "test-index/Cargo.toml",
+        "test-index/src/lib.rs",
+        "test-index/src/mit-2026.txt",
+        "test-index/src/names.rs",
+        "test-index/src/request.rs",
+        "test-index/src/spelling.rs",
+        "test-index/src/translate.rs",
+        "test-index/src/unbuilt.rs",
         "root-tests/Cargo.toml",
         "root-tests/src/profile.rs",
         "root-tests/tests/other_labs/main.rs",
@@ -168,11 +168,11 @@ fn the_tests_that_are_asked_for_run_or_their_absence_is_an_error() {
         assert_runs("2A -- --skip elects", Err("error: no test matches `2A`"));
         assert_runs("-- --ignored", Err("error: these options leave no test"));
         assert_runs("-- 2A nonsense", Err("error: no test matches `nonsense`"));
-        fs::write(root.join(labindex::COURSE_FILE), "course = 2026\n4A = 2A\n3 = L0 2A\n5 = 5A\n").unwrap();
+        fs::write(root.join(test_index::COURSE_FILE), "course = 2026\n4A = 2A\n3 = L0 2A\n5 = 5A\n").unwrap();
         assert_runs("4A", Ok(&["elects_2A"]));
         assert_runs("3", Ok(&["answers_L0", "elects_2A"]));
         assert_runs("5", Err("error: `5` is not released yet"));
-        fs::remove_file(root.join(labindex::COURSE_FILE)).unwrap();
+        fs::remove_file(root.join(test_index::COURSE_FILE)).unwrap();
 
         // The optional lab has not run so far.
         assert_runs("2", Ok(&["elects_2A"]));
@@ -230,10 +230,10 @@ fn a_test_file_that_is_not_built_is_named_with_the_reason() {
 #[test]
 fn mits_names_become_filters_for_exactly_their_tests() {
     let place = tree("translated");
-    fs::write(place.0.join(labindex::COURSE_FILE), "course = 2026\n1 = L0\n7 = 2A 2X\n").unwrap();
+    fs::write(place.0.join(test_index::COURSE_FILE), "course = 2026\n1 = L0\n7 = 2A 2X\n").unwrap();
     fs::write(place.0.join("raft/tests/votes.rs"), "fn re_election_2A() {}").unwrap();
     let translate = |line: &str| {
-        labindex::translate(&place.0, &Vec::from_iter(line.split(' ').map(String::from)))
+        test_index::translate(&place.0, &Vec::from_iter(line.split(' ').map(String::from)))
             .map(|it| it.join(" "))
     };
     for (typed, meant) in [
@@ -260,7 +260,7 @@ fn bystander3() {
 fn a_suite_runs_no_test_for_a_digit_in_its_name() {
     let place = tree("restarted");
     let run = |names: &str| {
-        fs::write(place.0.join(labindex::COURSE_FILE), format!("course = 2026\n{names}")).unwrap();
+        fs::write(place.0.join(test_index::COURSE_FILE), format!("course = 2026\n{names}")).unwrap();
         let output =
             Command::new(env::current_exe().unwrap()).arg("3").current_dir(&place.0).output().unwrap();
         let said = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
@@ -300,14 +300,14 @@ const TESTS: [&str; 4] = ["basic_agree_2B", "figure8_2C", "one_client_L0", "spee
 
 #[test]
 fn a_lab_in_the_wrong_case_is_recognised() {
-    let lab = |filter| labindex::miswritten(filter, &TESTS).map(|(_, lab)| lab);
+    let lab = |filter| test_index::miswritten(filter, &TESTS).map(|(_, lab)| lab);
     assert_eq!(["2b", "_2b", "l0", "3a"].map(lab), [Some("2B"), Some("2B"), Some("L0"), Some("3A")]);
     assert_eq!(["2B", "_2B", "lab_2b", "2", "agree"].map(lab), [None; 5]);
 }
 
 #[test]
 fn the_nearest_test_is_one_that_could_be_meant() {
-    let nearest = |filter| labindex::nearest(filter, &TESTS);
+    let nearest = |filter| test_index::nearest(filter, &TESTS);
     assert_eq!(nearest("BasicAgree"), Some("basic_agree_2B"));
     assert_eq!(nearest("basik_agre"), Some("basic_agree_2B"));
     assert_eq!(nearest("lab_2c::figure9_2C"), Some("figure8_2C"));

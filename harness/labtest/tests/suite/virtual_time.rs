@@ -6,26 +6,37 @@
 
 use std::collections::HashSet;
 use std::fmt;
-use std::process::Command;
+use std::process::{Command, Stdio};
 use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use suite_protocol::Order;
+use suite_protocol::channel::spawn_with;
 
 /// The environment variable that enables tests that are meant to fail or to print.
 pub(crate) const INNER: &str = "LABTEST_INNER";
 
 /// Runs the test `name` again. Returns whether it passed, and its output. It writes no files unless the environment
-/// asks for them.
+/// asks for them. With `CPU_S`, its order has this limit of CPU time.
 pub(crate) fn again(name: &str, arguments: &[&str], environment: &[(&str, &str)]) -> (bool, String) {
-    let output = Command::new(std::env::current_exe().expect("this executable"))
+    let mut suite = Command::new(std::env::current_exe().expect("this executable"));
+    suite
         .args(["--exact", name])
         .args(arguments)
         .envs([("LAB_SEED", "7"), (INNER, "1"), ("RUST_BACKTRACE", "0"), ("LAB_TIMELINE", "never")])
-        .envs(environment.iter().copied())
-        .output()
-        .expect("the test binary runs again");
+        .envs(environment.iter().copied());
+    let cpu_s =
+        environment.iter().find(|(name, _)| *name == "CPU_S").map(|(_, seconds)| seconds.parse().unwrap());
+    output_with(&mut suite, Order { cpu_max: cpu_s.map(std::time::Duration::from_secs), ..Order::default() })
+}
+
+/// Whether a suite with this order passes, and its output.
+pub(crate) fn output_with(suite: &mut Command, order: Order) -> (bool, String) {
+    suite.stdout(Stdio::piped()).stderr(Stdio::piped());
+    let output =
+        spawn_with(suite, order).and_then(|suite| suite.wait_with_output()).expect("the test binary runs");
     let text = [output.stdout, output.stderr].concat();
     (output.status.success(), String::from_utf8_lossy(&text).into_owned())
 }

@@ -23,7 +23,7 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 
-use labindex::{Request, Sources, UnbuiltFile};
+use test_index::{Request, Sources, UnbuiltFile};
 
 /// The crate whose suite `cargo test` at the root has run before this program.
 const DONE: &str = "raft";
@@ -57,8 +57,8 @@ fn run(typed: &[String]) -> Result<(), Option<String>> {
     let root = Path::new(&package).join("../..");
     let cargo = Cargo { root: &root, build: build_options() };
     let members =
-        labindex::members(&root).map_err(|error| format!("the workspace cannot be read: {error}"))?;
-    let labs = members.iter().filter(|member| labindex::is_lab(&root, member));
+        test_index::members(&root).map_err(|error| format!("the workspace cannot be read: {error}"))?;
+    let labs = members.iter().filter(|member| test_index::is_lab(&root, member));
     let crates: Vec<_> = labs.map(|directory| Package::read(&root, directory)).collect();
     let unbuilt = Vec::from_iter(crates.iter().flat_map(Package::unbuilt));
     unbuilt.iter().for_each(|(message, _)| eprintln!("warning: {message}"));
@@ -67,7 +67,7 @@ fn run(typed: &[String]) -> Result<(), Option<String>> {
     let (mut asked, mut left): (Vec<_>, Vec<_>) = crates.iter().partition(|package| package.name == DONE);
     let unit_tests = Vec::from_iter(crates.iter().filter_map(|package| package.separate_unit_tests(&root)));
     left.extend(&unit_tests);
-    let arguments = &labindex::translate(&root, typed)?;
+    let arguments = &test_index::translate(&root, typed)?;
     let request = &Request::new(arguments);
     if arguments != typed && !cargo.has_restarted(&asked, &Request::new(typed))? {
         left.append(&mut asked);
@@ -104,7 +104,7 @@ fn run(typed: &[String]) -> Result<(), Option<String>> {
             return Ok(());
         }
     }
-    let meant = labindex::nearest(missing[0], &names).map(|name| format!("; did you mean `{name}`?"));
+    let meant = test_index::nearest(missing[0], &names).map(|name| format!("; did you mean `{name}`?"));
     let hint = why_unbuilt(missing[0]).map(|why| format!(": {why}")).or(meant).unwrap_or_else(|| {
         ": give a lab, as `cargo lab status` lists them, or a part of a test's name".to_owned()
     });
@@ -132,7 +132,7 @@ impl Package {
         if name != DONE && !path.join("scenarios").is_dir() {
             sources.leave_out("tests/play.rs");
         }
-        let extends = labindex::declared(&path, "extends").zip(labindex::declared(&path, "begun_by"));
+        let extends = test_index::declared(&path, "extends").zip(test_index::declared(&path, "begun_by"));
         Package { name, directory: directory.to_owned(), sources, options: &[], extends }
     }
 
@@ -159,7 +159,7 @@ impl Package {
     fn is_wanted(&self, crates: &[Package], filters: &[&str]) -> bool {
         let Some((extended, function)) = &self.extends else { return true };
         let is_named = |lab: &str| filters.iter().any(|filter| filter.to_ascii_uppercase().contains(lab));
-        self.sources.tests().filter_map(labindex::lab_of).any(is_named)
+        self.sources.tests().filter_map(test_index::lab_of).any(is_named)
             || crates.iter().any(|package| package.name == *extended && package.sources.defines(function))
     }
 }
@@ -191,7 +191,7 @@ impl Cargo<'_> {
         let started = self.list(packages, typed)?;
         let mut tests = packages.iter().flat_map(|package| package.sources.of_suite());
         Ok(!typed.options.contains(&"--exact")
-            && tests.any(|test| labindex::lab_of(&test).is_some() && started.contains(&test)))
+            && tests.any(|test| test_index::lab_of(&test).is_some() && started.contains(&test)))
     }
 
     /// The names of the tests that the request selects. The tests of these packages have already been run.
@@ -215,7 +215,7 @@ impl Cargo<'_> {
             let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
             cargo.arg("test").args(group.iter().flat_map(|package| ["--package", &package.name]));
             cargo.args(group[0].options).args(&self.build).arg("--");
-            cargo.current_dir(self.root).env(labindex::FROM_ROOT, "1");
+            cargo.current_dir(self.root).env(test_index::FROM_ROOT, "1");
             cargo
         };
         packages.chunk_by(|one, next| one.options == next.options).map(command).collect()

@@ -1,4 +1,4 @@
-// The moves that a player can make in a service. harness/labraft/scenarios.md describes their statements.
+// The moves that a player can make in a service. harness/raft-testbed/scenarios.md describes their statements.
 import { tr } from "../language.ts";
 import type { Run } from "../model.ts";
 import { serverAt } from "../moment.ts";

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Stdio;
 use std::{env, fs, io};
 
-use labsim_protocol::Platform;
+use suite_protocol::Platform;
 
 use super::engine::Engine;
 use super::proxies::{Proxies, private_directory};

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
-use labsim_protocol::variable::SHOWN;
+use suite_protocol::SHOWN;
 use toml::{Table, Value};
 
 use super::engine::{self, Engine};

@@ -14,6 +14,7 @@ use std::{env, fs, mem};
 use serde::Deserialize;
 
 use crate::engine::builder::build_shown_with;
+use crate::engine::protocol::Instructions;
 use crate::engine::seed::Seed;
 use crate::engine::suite::Suite;
 use crate::engine::time::Time;
@@ -171,9 +172,10 @@ impl Search<'_> {
         }
         fs::create_dir(&pages)?;
         let unit = Unit { test: 0, seeds: vec![seed.number] };
-        let directories = [("LABSIM_DEBUG", directory), ("LAB_TIMELINE", &pages)];
+        let mut instructions = Instructions::default().with("LAB_TIMELINE", pages.display());
+        instructions.order.debugger_directory = Some(directory.to_owned());
         let (_, run) = self
-            .first(suite, vec![unit], &directories, None, None)?
+            .first(suite, vec![unit], instructions, None, None)?
             .ok_or_else(|| io::Error::other("the run gave no result"))?;
         let files = fs::read_dir(&pages)?.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>()?;
         let log = files.iter().find(|file| file.extension().is_some_and(|it| it == "ndjson"));
@@ -188,7 +190,7 @@ impl Search<'_> {
                 "the run left no events at which a debugger could stop: {}",
                 failure.headline
             ))),
-            _ => Err(io::Error::other(labsim_protocol::MISMATCH)),
+            _ => Err(io::Error::other(suite_protocol::channel::MISMATCH)),
         }
     }
 
@@ -199,28 +201,35 @@ impl Search<'_> {
             seed.number
         ));
         let units = Vec::from_iter(SEEDS).chunks(4).map(|it| Unit { test: 0, seeds: it.to_vec() }).collect();
-        let found =
-            self.first(suite, units, &[], Some(&ordinary.head.kind), Some(Instant::now() + PATIENCE))?;
+        let found = self.first(
+            suite,
+            units,
+            Instructions::default(),
+            Some(&ordinary.head.kind),
+            Some(Instant::now() + PATIENCE),
+        )?;
         Ok(found.map(|(seed, _)| Seed::from(seed)))
     }
 
-    /// The first run of `units`, or the first that fails as `wanted`. `directories` are environment variables.
+    /// The first run of `units`, or the first that fails as `wanted`.
     fn first(
         &self,
         suite: &Suite,
         units: Vec<Unit>,
-        directories: &[(&str, &Path)],
+        mut instructions: Instructions,
         wanted: Option<&Kind>,
         until: Option<Instant>,
     ) -> io::Result<Option<(u64, FinishedRun)>> {
         let selection = Selection::of_one(suite, &self.selection.tests[0].name)?;
-        let kept = env::var(KEPT).into_iter().map(|value| (KEPT.to_owned(), value));
-        let own =
-            directories.iter().map(|&(name, path)| (name.to_owned(), path.to_string_lossy().into_owned()));
-        let (variables, interrupts) = (kept.chain(own).collect(), crossbeam_channel::never());
+        instructions.variables.extend(env::var(KEPT).map(|value| (KEPT, value)));
         let mut plan = First { wanted, left: units.into_iter(), found: None, has_waited: false };
-        Engine { selection: &selection, time: Time::Sim, variables, interrupts: &interrupts }
-            .carry_out(until, &mut plan)?;
+        Engine {
+            selection: &selection,
+            time: Time::Sim,
+            instructions,
+            interrupts: &crossbeam_channel::never(),
+        }
+        .carry_out(until, &mut plan)?;
         Ok(plan.found)
     }
 }

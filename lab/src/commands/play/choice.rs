@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use labrecord::counterexample::LAST_COUNTEREXAMPLE;
-use labrecord::play::{lab_of, read_scenario};
+use suite_protocol::counterexample::LAST_COUNTEREXAMPLE;
+use suite_protocol::play::{lab_of, read_scenario};
 
 use super::{Args, shown};
 use crate::course::labs::{Lab, Package};
@@ -92,7 +92,7 @@ fn playable(root: &Path, lab: Lab) -> Result<Lab, String> {
         return Ok(lab);
     }
     if !lab.package().is_in(root) {
-        return Err(labindex::not_released(lab.name(), lab.name()));
+        return Err(test_index::not_released(lab.name(), lab.name()));
     }
     let mut sentences = vec![format!("lab {lab} has no scenarios in this project")];
     if !labs.is_empty() {

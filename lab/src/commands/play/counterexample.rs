@@ -2,8 +2,8 @@
 
 use std::{fs, io};
 
-use labrecord::counterexample::LAST_COUNTEREXAMPLE;
-use labrecord::play::{Beginning, Order, TEST, lab_of};
+use suite_protocol::counterexample::LAST_COUNTEREXAMPLE;
+use suite_protocol::play::{Beginning, ScenarioFile, TEST, lab_of};
 
 use super::replay::{End, Replayer};
 use crate::course::labs::{Lab, Package};
@@ -42,7 +42,8 @@ pub(crate) fn try_last_counterexample(suite: &Suite) -> io::Result<Option<Counte
         Beginning::of(LAST_COUNTEREXAMPLE, &text).ok().and_then(|beginning| beginning.seed?.parse().ok());
     let replayer = Replayer::new(suite.clone(), TEST, seed.unwrap_or(Seed::from(1)));
     let directory = tempfile::Builder::new().prefix("play-").tempdir_in(suite.reports())?;
-    let order = Order { file: LAST_COUNTEREXAMPLE.to_owned(), text, notes: None, pauses: true };
+    let order =
+        ScenarioFile { file: LAST_COUNTEREXAMPLE.to_owned(), text, pauses: true, ..ScenarioFile::default() };
     Ok(Some(match replayer.run(order, directory.path())?.end {
         End::Reached(_) => CounterexampleVerdict::Passes,
         End::Failed { .. } => CounterexampleVerdict::Fails,

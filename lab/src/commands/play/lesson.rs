@@ -3,8 +3,8 @@
 use std::path::Path;
 use std::{fs, io};
 
-use labrecord::play::{lab_of, read_scenario};
 use serde::{Deserialize, Serialize};
+use suite_protocol::play::{lab_of, read_scenario};
 
 use super::choice::package_of;
 use super::script::Script;

@@ -32,7 +32,7 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 
 use crossbeam_channel::{bounded, select};
-use labrecord::play::{Beginning, Order};
+use suite_protocol::play::{Beginning, ScenarioFile};
 
 use crate::commands::container::browser;
 use crate::commands::debug::NEEDS_VIRTUAL_TIME;
@@ -145,13 +145,13 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
         println!("Saved as {file}. `cargo lab run own_scenarios` runs it.");
     }
     if is_complete && !(io::stdin().is_terminal() && io::stdout().is_terminal()) {
-        return only_run(&replayer, Order { file, text, notes: None, pauses: false }, lesson.as_ref());
+        return only_run(&replayer, ScenarioFile { file, text, ..ScenarioFile::default() }, lesson.as_ref());
     }
     interact(args, root, replayer, file, script, lesson.as_ref())
 }
 
 /// Runs a scenario to its end, as `cargo test` would.
-fn only_run(replayer: &Replayer, order: Order, lesson: Option<&Lesson>) -> io::Result<ExitCode> {
+fn only_run(replayer: &Replayer, order: ScenarioFile, lesson: Option<&Lesson>) -> io::Result<ExitCode> {
     let (file, running) = (order.file.clone(), replayer.running());
     signals::end_at_once(move || running.kill_all())?;
     let replay = replayer.run(order, &replayer.suite.reports())?;

@@ -33,7 +33,7 @@ const COMMANDS: &str = "\
 undo, redo, goto 3   go back or forward; goto 3 goes to the moment after move 3
 build                build your code again, and repeat the moves
 save NAME, moves, quit (or q)
-harness/labraft/scenarios.md has all statements.
+harness/raft-testbed/scenarios.md has all statements.
 ";
 
 /// The first view. The directions come last, so that a long report does not push them off the screen.
@@ -139,7 +139,7 @@ fn describe(view: &View, printed: &mut String) -> String {
 
 #[cfg(test)]
 mod tests {
-    use labrecord::play::{Goal, Position};
+    use suite_protocol::play::{Goal, Position};
 
     use super::*;
 

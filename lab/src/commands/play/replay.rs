@@ -4,10 +4,11 @@ use std::path::Path;
 use std::sync::Arc;
 use std::{fs, io};
 
-use labrecord::play::{Note, Order, Position};
-use labsim_protocol::variable;
+use suite_protocol::play::{Note, Position, ScenarioFile};
+use suite_protocol::{Order, Report};
 
 use crate::engine::launch::Running;
+use crate::engine::protocol::Instructions;
 use crate::engine::recorded_run::{KEPT, file_stem};
 use crate::engine::seed::Seed;
 use crate::engine::suite::Suite;
@@ -55,26 +56,28 @@ impl Replayer {
     }
 
     /// Makes a run, which writes its files to `directory`. Blocks until it ends.
-    pub(super) fn run(&self, order: Order, directory: &Path) -> io::Result<Replay> {
+    pub(super) fn run(&self, order: ScenarioFile, directory: &Path) -> io::Result<Replay> {
         fs::create_dir_all(directory)?;
         let notes = tempfile::Builder::new().prefix(".notes").tempfile_in(directory)?;
-        let variables = match (Order { notes: Some(notes.path().to_owned()), ..order }).variables() {
-            Ok(variables) => variables,
-            Err(why) => {
-                return Ok(Replay { end: End::Refused(why), log: String::new(), output: String::new() });
-            }
-        };
-        let command = || {
-            let mut command = self.suite.command(&self.test, |name| KEPT.contains(&name));
-            command.env("LAB_TIMELINE", directory).env(variable::SHOWS, "all").envs(variables.clone());
-            command
-        };
+        if let Err(why) = order.check() {
+            return Ok(Replay { end: End::Refused(why), log: String::new(), output: String::new() });
+        }
+        let scenario = Some(ScenarioFile { notes: Some(notes.path().to_owned()), ..order });
+        let order = Order { scenario, report: Report::Full, ..Order::default() };
+        let instructions = self.suite.sharing(&Instructions { order, variables: Vec::new() });
+        let mut command = self.suite.command(&self.test, |name| KEPT.contains(&name));
+        command.env("LAB_TIMELINE", directory);
         let log = directory.join(file_stem(&self.test, &self.seed) + ".ndjson");
         // A run that loses its process must not get the log of the one before.
         let _ = fs::remove_file(&log);
         let mut run = None;
-        let (_, broken) =
-            self.running.try_seeds(&command, &[self.seed.number], |_, it| run = Some(it), || ())?;
+        let (_, broken) = self.running.try_seeds(
+            command,
+            &instructions,
+            &[self.seed.number],
+            |_, ended| run = Some(ended),
+            || (),
+        )?;
         let broken = broken.filter(|_| !self.running.is_stopped());
         let run = run.unwrap_or_else(|| FinishedRun::unknown(&broken.unwrap_or("it was interrupted".into())));
         // The suite has added its verdict, which begins on the line before the text of a failure.

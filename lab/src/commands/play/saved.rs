@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use labrecord::play::{Beginning, OWN_SCENARIOS, Order, read_scenario};
+use suite_protocol::play::{Beginning, OWN_SCENARIOS, ScenarioFile, read_scenario};
 
 use super::replay::{End, Replayer};
 use super::session::shown;
@@ -44,7 +44,12 @@ pub(super) fn add(replayer: &Replayer, path: &Path, text: &str) -> io::Result<()
     if path.exists() && read_scenario(path, &file).as_deref() != Ok(text) {
         return Err(io::Error::other(format!("{file} exists already: choose another name")));
     }
-    let order = Order { file: "your moves".to_owned(), text: text.to_owned(), notes: None, pauses: true };
+    let order = ScenarioFile {
+        file: "your moves".to_owned(),
+        text: text.to_owned(),
+        pauses: true,
+        ..ScenarioFile::default()
+    };
     match replayer.run(order, tempfile::tempdir()?.path())?.end {
         End::Refused(why) => Err(io::Error::other(why)),
         _ => write_whole(path, text),
@@ -77,7 +82,7 @@ pub(crate) fn run(suite: &Suite, path: &Path, time: Time) -> io::Result<Option<N
     }))
 }
 
-fn prepare(suite: &Suite, path: &Path, file: &str) -> Result<(Replayer, Order), String> {
+fn prepare(suite: &Suite, path: &Path, file: &str) -> Result<(Replayer, ScenarioFile), String> {
     let text = read_scenario(path, file)?;
     let beginning = Beginning::of(file, &text)?;
     let seed: Seed =
@@ -86,5 +91,5 @@ fn prepare(suite: &Suite, path: &Path, file: &str) -> Result<(Replayer, Order), 
         return Err(format!("{file}: there is no test {}", beginning.test()));
     }
     let replayer = Replayer::new(suite.clone(), beginning.test(), Seed { build: None, ..seed });
-    Ok((replayer, Order { file: file.to_owned(), text, notes: None, pauses: false }))
+    Ok((replayer, ScenarioFile { file: file.to_owned(), text, ..ScenarioFile::default() }))
 }

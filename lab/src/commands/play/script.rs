@@ -1,6 +1,6 @@
 //! [`Script`]: a scenario as a head and a list of moves. Only the suite knows what the statements mean.
 
-use labrecord::play::{HEAD, lab_of, words};
+use suite_protocol::play::{HEAD, lab_of, words};
 
 use crate::engine::seed::Seed;
 

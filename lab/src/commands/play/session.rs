@@ -5,8 +5,8 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::{fs, io};
 
 use crossbeam_channel::Receiver;
-use labrecord::play::{OWN_SCENARIOS, Order, Position, words};
 use serde::Serialize;
+use suite_protocol::play::{OWN_SCENARIOS, Position, ScenarioFile, words};
 use tempfile::TempDir;
 
 use super::choice::exercises;
@@ -264,8 +264,12 @@ impl Session {
 
     fn run(&self, script: &Script, count: usize) -> io::Result<Replay> {
         let directory = self.directory.as_ref().ok_or_else(|| refusal("`cargo lab play` has ended"))?;
-        let order =
-            Order { file: self.view.title.clone(), text: script.text(count), notes: None, pauses: true };
+        let order = ScenarioFile {
+            file: self.view.title.clone(),
+            text: script.text(count),
+            pauses: true,
+            ..ScenarioFile::default()
+        };
         self.replayer.run(order, directory.path())
     }
 

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 use std::ops::RangeInclusive;
 
-use labrecord::SourceLocation;
+use suite_protocol::SourceLocation;
 
 use crate::engine::recorded_run::without_colours;
 use crate::outcome::locations::{Call, Located, ReportedLocation, Save};

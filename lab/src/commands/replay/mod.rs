@@ -8,6 +8,7 @@ use std::process::ExitCode;
 use std::{fs, io};
 
 use crate::commands::env_vars;
+use crate::engine::protocol::Instructions;
 use crate::engine::recorded_run::{Recording, with_first_screen};
 use crate::engine::seed::Seed;
 use crate::engine::time::Time;
@@ -73,10 +74,10 @@ fn replay(args: &Args) -> io::Result<TestVerdict> {
         named_or_last_run(&workspace, args.test.as_deref(), args.seed.as_ref(), "replay")?;
     let test = &selection.tests[0];
     let name = format!("{} {}", selection.name_of(test), Seed { build: None, ..seed.clone() });
-    let mut variables = vec![with_first_screen()];
-    variables.extend(args.time.iter().map(|time| ("LAB_TIME", time.to_string())));
-    variables.extend(args.log.iter().map(|spec| ("LAB_LOG", spec.clone())));
-    let recording = Recording { suite: selection.suite(test), test: &test.name, seed, variables };
+    let mut instructions = with_first_screen(Instructions::default());
+    instructions.variables.extend(args.time.iter().map(|time| ("LAB_TIME", time.to_string())));
+    instructions.variables.extend(args.log.iter().map(|spec| ("LAB_LOG", spec.clone())));
+    let recording = Recording { suite: selection.suite(test), test: &test.name, seed, instructions };
     let recorded = recording.make_with_notice()?;
     println!("{}\n{}", recorded.shown, recorded.unnamed_files(&recorded.shown).trim_end());
     if let TestVerdict::Failed(_) = recorded.verdict {

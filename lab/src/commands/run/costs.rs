@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use labsim_protocol::Measurement;
+use suite_protocol::Measurement;
 
 use crate::engine::workspace::Test;
 use crate::engine::{Engine, Plan, Unit};

@@ -132,9 +132,9 @@ mod tests {
             (Some("b"), "raft/src/x.rs:7:1"),
             (Some("a"), r"raft\src\x.rs:7:30"),
             (Some("a"), "raft/src/x.rs:7"),
-            (Some("a"), "harness/labkit/src/clerks.rs:1:1"),
+            (Some("a"), "harness/service-testbed/src/clerks.rs:1:1"),
             (Some("a"), "raft/tests/config.rs:2:1"),
-            (None, "harness/labkit/src/clerks.rs:1:1"),
+            (None, "harness/service-testbed/src/clerks.rs:1:1"),
         ]);
         let expected = "8 tests failed:
    3 x  rule a at raft/src/x.rs:7, first in t0_2A

@@ -3,8 +3,8 @@
 use std::path::Path;
 use std::{env, fs, io};
 
-use labrecord::LAST_FAILURE;
-use labrecord::counterexample::{LAST_COUNTEREXAMPLE, PLAY_LAST};
+use suite_protocol::LAST_FAILURE;
+use suite_protocol::counterexample::{LAST_COUNTEREXAMPLE, PLAY_LAST};
 
 use super::clearest;
 use super::failed_tests::{FailedTest, overview};
@@ -83,9 +83,7 @@ impl Reports<'_> {
         let read = || bookmarks.each_ref().map(|path| fs::read_to_string(path).ok());
         let mut of_earliest = None;
         let chosen = clearest::choose(failed, |one, searches| {
-            let mut variables = vec![with_first_screen()];
-            variables.extend((searches && self.tells_counterexamples).then(with_counterexample));
-            let recorded = self.record(one, variables);
+            let recorded = self.record(one, searches && self.tells_counterexamples);
             of_earliest.get_or_insert_with(read);
             recorded
         })?;
@@ -102,7 +100,7 @@ impl Reports<'_> {
         let mut shown: Vec<&FailedTest<'_>> = Vec::new();
         for one in failed {
             if shown.iter().all(|known| known.first.shared_with(one.first).is_none()) {
-                let recorded = if shown.len() < RECORDED_MAX { self.record(one, Vec::new())? } else { None };
+                let recorded = if shown.len() < RECORDED_MAX { self.record(one, false)? } else { None };
                 print!("{}", in_full(one, recorded.as_ref()));
                 shown.push(one);
             }
@@ -114,12 +112,13 @@ impl Reports<'_> {
     fn record(
         &self,
         FailedTest { test, name, first, .. }: &FailedTest<'_>,
-        mut variables: Vec<(&'static str, String)>,
+        searches: bool,
     ) -> io::Result<Option<Recorded>> {
-        variables.push(("LAB_TIME", self.time.to_string()));
-        variables.extend(self.policy.iter().flat_map(|policy| policy.variables_of_replay(&first.after)));
+        let graded = self.policy.map(|policy| policy.instructions_of_replay(&first.after));
+        let mut instructions = with_first_screen(graded.unwrap_or_default()).with("LAB_TIME", self.time);
+        instructions.variables.extend(searches.then(with_counterexample));
         let suite = self.selection.suite(test);
-        let recording = Recording { suite, test: &test.name, seed: first.failure.seed.into(), variables };
+        let recording = Recording { suite, test: &test.name, seed: first.failure.seed.into(), instructions };
         if self.time != Time::Sim {
             return Ok(None);
         }

@@ -124,9 +124,8 @@ fn run_tests(
     };
     let time = Time::choose(args.time);
     let seeds = seeds(args, policy.as_ref(), &selection, time)?;
-    let variables = policy.iter().flat_map(Policy::variables).map(|(name, value)| (name.to_owned(), value));
-    let variables = variables.collect();
-    let engine = Engine { selection: &selection, time, variables, interrupts: &interrupts()? };
+    let instructions = policy.as_ref().map(Policy::instructions).unwrap_or_default();
+    let engine = Engine { selection: &selection, time, instructions, interrupts: &interrupts()? };
     if args.save_costs {
         return costs::save(workspace.root(), &engine).map(|()| 0);
     }

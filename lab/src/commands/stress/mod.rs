@@ -15,6 +15,7 @@ use std::time::{Duration, Instant};
 
 use crate::commands::env_vars;
 use crate::commands::simplify;
+use crate::engine::protocol::Instructions;
 use crate::engine::self_test;
 use crate::engine::time::{Time, duration};
 use crate::engine::workspace::Workspace;
@@ -92,7 +93,12 @@ pub(crate) fn run(args: &Args) -> io::Result<ExitCode> {
         until_fail: args.until_fail,
         time_max: args.time_max,
     };
-    let engine = Engine { selection: &selection, time, variables: Vec::new(), interrupts: &interrupts()? };
+    let engine = Engine {
+        selection: &selection,
+        time,
+        instructions: Instructions::default(),
+        interrupts: &interrupts()?,
+    };
     let begun = Instant::now();
     let until = pace.time_max.map(|time| begun + time);
     let mut plan = StressPlan::new(&selection, state, pace, Board::new());

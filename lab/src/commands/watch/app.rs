@@ -24,7 +24,7 @@ use crate::tracking::step_order::{At, Done, StepOrder};
 use crate::tracking::warning_lines::warning_lines;
 use crossbeam_channel::Sender;
 use crossterm::event::{KeyCode, KeyEvent, KeyEventKind, KeyModifiers};
-use labrecord::counterexample::Counterexample;
+use suite_protocol::counterexample::Counterexample;
 
 use super::bookmarks::Bookmarks;
 use super::inspect_advice;
@@ -993,7 +993,7 @@ mod tests {
     #[test]
     fn the_bookmark_returns_to_the_failure_on_the_screen_while_a_job_runs() {
         let (place, mut app) = app();
-        let path = place.path().join("target/lab-reports").join(labrecord::LAST_FAILURE);
+        let path = place.path().join("target/lab-reports").join(suite_protocol::LAST_FAILURE);
         let after_other_run = |app: &mut App| {
             write_whole(&path, "other 1\n").unwrap();
             app.keep_bookmarks();
@@ -1279,7 +1279,7 @@ mod tests {
         let (place, mut app) = app();
         let mut tally = Tally::new(&[7]);
         let warnings =
-            vec![labsim_protocol::Warning { kind: WarningKind::Suspicious, text: "it is odd".into() }];
+            vec![suite_protocol::Warning { kind: WarningKind::Suspicious, text: "it is odd".into() }];
         tally.count(7, FinishedRun { result: RunResult::Passed, warnings, ..FinishedRun::unknown("") });
         let sources = Sources::read(app.root()).of(Package::named("raft").unwrap());
         Progress::update(app.root(), |progress| progress.note_tally("a_2A", sources, &tally)).unwrap();

@@ -3,8 +3,8 @@
 use std::path::Path;
 use std::{fs, io};
 
-use labrecord::LAST_FAILURE;
-use labrecord::counterexample::LAST_COUNTEREXAMPLE;
+use suite_protocol::LAST_FAILURE;
+use suite_protocol::counterexample::LAST_COUNTEREXAMPLE;
 
 use super::job::FailedTest;
 use crate::engine::seed::Seed;

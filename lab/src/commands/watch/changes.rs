@@ -73,7 +73,7 @@ impl Poller {
             let paths = directories.flat_map(|directory| parts.iter().map(move |part| directory.join(part)));
             BTreeSet::from_iter(paths)
         };
-        let edited = in_each_package(&["src", "Cargo.toml", &format!("tests/{}.rs", labindex::OWN_TESTS)]);
+        let edited = in_each_package(&["src", "Cargo.toml", &format!("tests/{}.rs", test_index::OWN_TESTS)]);
         Poller {
             quick: Scan::new(edited.clone(), Version::by_metadata),
             contents: Scan::new(edited, Version::by_contents),

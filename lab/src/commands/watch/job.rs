@@ -17,6 +17,7 @@ use crate::course::labs::{Lab, Package};
 use crate::course::test_names;
 use crate::engine::batches::Batches;
 use crate::engine::compile::{BuildEvent, CompilerWarning, NotBuilt, build_reporting};
+use crate::engine::protocol::Instructions;
 use crate::engine::queue::{Queue, Stop};
 use crate::engine::recorded_run::{Recorded, Recording, with_counterexample, with_first_screen};
 use crate::engine::self_test;
@@ -367,7 +368,12 @@ impl Work {
         let queue = Queue::new(&selection, batches, time, Stop::AtFirstFailure, None)
             .failed_first(|test| progress.failed_seed(test).is_some());
         let mut reporting = ReportingQueue { queue, names, over: 0, of, send: &self.send };
-        let engine = Engine { selection: &selection, time, variables: Vec::new(), interrupts: &self.stopped };
+        let engine = Engine {
+            selection: &selection,
+            time,
+            instructions: Instructions::default(),
+            interrupts: &self.stopped,
+        };
         if engine.carry_out(None, &mut reporting)? == Over::Interrupted {
             return Ok(false);
         }
@@ -419,14 +425,11 @@ impl Work {
     ) -> io::Result<()> {
         let test = &selection.tests[place];
         // Log everything that the code writes. This does not change the run.
-        let variables = vec![
-            ("LAB_TIME", time.to_string()),
-            ("LAB_LOG", LOG_LEVEL.to_owned()),
-            with_counterexample(),
-            with_first_screen(),
-        ];
+        let mut instructions =
+            with_first_screen(Instructions::default()).with("LAB_TIME", time).with("LAB_LOG", LOG_LEVEL);
+        instructions.variables.push(with_counterexample());
         let (suite, seed) = (selection.suite(test), report.first.failure.seed);
-        let recorded = Recording { suite, test: &test.name, seed: seed.into(), variables }.make()?;
+        let recorded = Recording { suite, test: &test.name, seed: seed.into(), instructions }.make()?;
         // After a stop, the stored results belong to the next job.
         if let (TestVerdict::Failed(repeated), false) = (&recorded.verdict, is_closed(&self.stopped)) {
             report.first.failure.taught_rule.clone_from(&repeated.taught_rule);

@@ -411,7 +411,7 @@ fn about(app: &App, report: &FailedTest) -> String {
     let lesson = report.recorded.as_ref().and_then(|recorded| recorded.located.lesson());
     let why = language.pick("why the rule exists: ", "为什么要有这条规则：");
     let lesson = lesson.map(|name| format!("{why}{}/lessons/{name}.md\n", language.manual()));
-    let place = place.as_ref().filter(|place| !labrecord::is_in_harness(place));
+    let place = place.as_ref().filter(|place| !suite_protocol::is_in_harness(place));
     let place = place.map(|place| format!("{}{place}\n", language.pick("at ", "位置：")));
     let replay = format!("cargo lab replay {} {}", report.test, failure.seed);
     String::from_iter([rule, lesson, place].into_iter().flatten()) + &replay

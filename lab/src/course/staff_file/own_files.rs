@@ -37,7 +37,7 @@ fn check_new_tests(name: &str, contents: &[u8], replaced: &[u8]) -> Result<(), S
         return Ok(());
     }
     let [new, old] = [contents, replaced].map(String::from_utf8_lossy);
-    let added = labindex::tests_in(&new).filter(|test| labindex::tests_in(&old).all(|it| it != *test));
+    let added = test_index::tests_in(&new).filter(|test| test_index::tests_in(&old).all(|it| it != *test));
     match added.chain(scenario).find(|test| !labs.iter().any(|lab| lab.has(test))) {
         Some(test) => {
             Err(format!("{test} would not be graded: end its name in _ and one of {}", listed(labs)))

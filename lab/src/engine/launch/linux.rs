@@ -16,7 +16,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use wait4::Wait4 as _;
 
 use super::last_line::with_last_line;
-use crate::engine::protocol;
+use crate::engine::protocol::{self, Instructions};
 use crate::outcome::run::FinishedRun;
 
 /// Runs an open program that was found at `path`, even if that file was replaced since.
@@ -77,22 +77,22 @@ impl Running {
         self.lock().stopped
     }
 
-    /// Lets a suite try `seeds` of one test. `command` makes
+    /// Lets a suite try `seeds` of one test. `command` starts
     /// the suite's process. `each` gets the results, and `waits` is called when other test runs use all
     /// processors. Returns the CPU time, and the problem with the process if there was one.
     pub(crate) fn try_seeds(
         &self,
-        command: &dyn Fn() -> Command,
+        mut command: Command,
+        instructions: &Instructions,
         seeds: &[u64],
         each: impl FnMut(u64, FinishedRun),
         waits: impl Fn(),
     ) -> io::Result<(Duration, Option<String>)> {
-        let nonce = protocol::nonce()?;
-        let (mut ours, theirs) = UnixStream::pair()?;
+        let request = instructions.request(seeds)?;
+        let (ours, theirs) = UnixStream::pair()?;
         let mut errors = tempfile::tempfile()?;
-        let mut command = command();
         command
-            .envs([protocol::ASKS])
+            .envs(instructions.environment())
             .stdin(Stdio::from(OwnedFd::from(theirs)))
             .stdout(Stdio::null())
             .stderr(errors.try_clone()?);
@@ -100,9 +100,7 @@ impl Running {
         // The command holds the suite's end of the channel. While that is open, reading our end would never
         // finish.
         drop(command);
-        // A suite that does not read the request sends no answer either, and `read_each` reports that.
-        let _ = protocol::order(&mut ours, nonce, seeds);
-        let broken = protocol::read_each(&mut ours, nonce, seeds, each, waits).broken;
+        let broken = protocol::exchange(ours, &request, each, waits).broken;
         if broken.is_some() {
             // The suite may be blocked because it wants to write more. It may also have ended already.
             let _ = child.kill();

@@ -1,11 +1,11 @@
 //! The only code of the harness that names the student's types, so that an edit does not compile the tests again.
 
 use kvreplicated::{Clerk, KvClient, KvServer, KvService};
-use labkit::{AnyServer, raft_decoder, raft_server, versioned, versioned_store};
 use labrpc::{AnyMessage, Client, Method};
 use labtest::NodeContext;
 use labtest::events::Content;
 use raft::{RaftClient, RaftService};
+use service_testbed::{AnyServer, raft_decoder, raft_server, versioned, versioned_store};
 
 pub(super) fn decode(method: &Method, message: &dyn AnyMessage) -> Content {
     raft_decoder!(raft)(method, message)

@@ -1,7 +1,9 @@
 //! The limits of labs KV4 and 4C. Tests enforce them, and `make generate` copies them into the guides.
 
-use labkit::limits::{AFTER_PARTITION, LATENCY, LEADER, OPERATION, RAFT_STATE, SERVER_SWITCHES, SNAPSHOT};
 use labtest::{Limit, LimitTable};
+use service_testbed::limits::{
+    AFTER_PARTITION, LATENCY, LEADER, OPERATION, RAFT_STATE, SERVER_SWITCHES, SNAPSHOT,
+};
 
 #[allow(dead_code, reason = "the guides are generated from it")]
 pub(crate) const TABLES: &[LimitTable] = &[

@@ -1,7 +1,7 @@
 //! The labs of this suite and their servers, for scenarios, random moves and counterexamples.
 
-use labkit::play::{Lab, RandomMoves, Service, Store, StoreClerk};
 use labtest::{Run, TestName};
+use service_testbed::play::{Lab, RandomMoves, Service, Store, StoreClerk};
 
 use super::{Config, Net};
 
@@ -14,7 +14,7 @@ pub(crate) const RANDOM_MOVES: RandomMoves = RandomMoves {
     labs: LABS,
     start,
     seeds: super::SEEDS,
-    review: Some(labkit::versioned::review),
+    review: Some(service_testbed::versioned::review),
     probes: |_, lab| vec![super::probe::probe(lab.has_snapshots)],
 };
 

@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use kvsharded::{Clerk, Controller, Gid, Group, GroupService, MakeEnd};
 use kvsingle::{KvClient, KvServer, KvService};
-use labkit::{AnyServer, raft_decoder, raft_server, versioned, versioned_store};
 use labnode::State;
 use labrpc::{AnyMessage, Client, Method};
 use labtest::NodeContext;
 use labtest::events::Content;
 use raft::{RaftClient, RaftService};
+use service_testbed::{AnyServer, raft_decoder, raft_server, versioned, versioned_store};
 
 use super::{STORE, group_of, member, members};
 

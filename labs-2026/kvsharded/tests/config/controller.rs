@@ -10,13 +10,13 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use kvsharded::{Config as Configuration, ConfigError, Controller};
-use labkit::play::tell_wrong_answer;
-use labkit::shards::show_owners;
-use labkit::{Endpoint, Pending, RecentCalls, Testbed, Watchdog};
 use labrpc::Client;
 use labtest::events::Suspect;
 use labtest::{Limit, Task, TestName, no_preempt, observe, rules};
 use parking_lot::Mutex;
+use service_testbed::play::tell_wrong_answer;
+use service_testbed::shards::show_owners;
+use service_testbed::{Endpoint, Pending, RecentCalls, Testbed, Watchdog};
 
 use super::adapter::connections;
 use super::limits::CONTROLLER_RETURN;

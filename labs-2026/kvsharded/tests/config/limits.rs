@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use labkit::limits::{LEADER, OPERATION, RAFT_STATE};
 use labtest::{Limit, LimitTable};
+use service_testbed::limits::{LEADER, OPERATION, RAFT_STATE};
 
 /// It outlasts two lost calls that have no timeout of their own.
 pub(crate) const CONTROLLER_RETURN: Limit = Limit::time(

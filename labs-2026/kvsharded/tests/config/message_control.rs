@@ -6,11 +6,11 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use kvsharded::{Config as Configuration, ConfigError, Gid};
-use labkit::limits::OPERATION;
-use labkit::{ELECTION, HeldMessages, LATE_COPY, PATIENCE, Testbed};
 use labrpc::{Client, Envelope, Event, Fate, Kind, Method, Observer, Step};
 use labtest::{Run, no_preempt, rules};
 use parking_lot::Mutex;
+use service_testbed::limits::OPERATION;
+use service_testbed::{ELECTION, HeldMessages, LATE_COPY, PATIENCE, Testbed};
 
 use super::controller::{Background, TestController, is_controller};
 use super::{Config, Server, group_of, member, members};

@@ -3,9 +3,11 @@
 use std::cell::Cell;
 
 use kvsharded::{Config as Configuration, ConfigError, SHARDS, shard_of};
-use labkit::play::{Administrator, Change, Control, Lab, RandomMoves, Service, Sharding, Store, StoreClerk};
-use labkit::shards;
 use labtest::{Run, TestName};
+use service_testbed::play::{
+    Administrator, Change, Control, Lab, RandomMoves, Service, Sharding, Store, StoreClerk,
+};
+use service_testbed::shards;
 
 use super::{Config, Net, TestController};
 
@@ -25,7 +27,7 @@ pub(crate) const RANDOM_MOVES: RandomMoves = RandomMoves {
     labs: LABS,
     start,
     seeds: super::SEEDS,
-    review: Some(labkit::versioned::review),
+    review: Some(service_testbed::versioned::review),
     probes: |name, lab| super::probe::probes(name, lab.has_snapshots),
 };
 

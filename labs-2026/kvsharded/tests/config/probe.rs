@@ -5,9 +5,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
 use kvsharded::{Clerk, Config as Configuration, Controller, Gid};
-use labkit::{ELECTION, Endpoint};
 use labrpc::{Client, Event, Observer};
 use labtest::{Probe, ProbeCluster, ProbeServer, TestName};
+use service_testbed::{ELECTION, Endpoint};
 
 use super::adapter::{connections, server};
 use super::controller::recovers;

@@ -1,12 +1,12 @@
 //! Random faults for this lab, and random changes of the configuration for its controllers.
 
 use kvsharded::{Config as Configuration, Gid, SHARDS};
-use labkit::Endpoint;
-use labkit::mixed_faults::{Client, VERSIONED_OPERATIONS};
-use labswarm::{Fault, Swarm, ask_each_replica};
+use labtest::swarm::{Fault, Swarm, ask_each_replica};
 use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom, IteratorRandom};
+use service_testbed::Endpoint;
+use service_testbed::mixed_faults::{Client, VERSIONED_OPERATIONS};
 
 use super::{Config, STORE, Server, members};
 use crate::load::Keys;

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use labkit::limits::OPERATION;
 use labtest::{Limit, LimitTable};
+use service_testbed::limits::OPERATION;
 
 /// It outlasts a lost call that has no timeout of its own.
 pub(crate) const RELEASE: Limit = Limit::time(

@@ -6,13 +6,13 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use kvsingle::{Lock, LockError, PutError, Store};
-use labkit::versioned::{self, TestClerk};
-use labkit::{Endpoint, Pending, Watchdog, clerk_name};
 use labtest::events::Suspect;
 use labtest::{Task, no_preempt, rules};
 use parking_lot::{FairMutex, Mutex};
 use rand::RngExt;
 use rand::rngs::StdRng;
+use service_testbed::versioned::{self, TestClerk};
+use service_testbed::{Endpoint, Pending, Watchdog, clerk_name};
 
 use super::Config;
 use super::limits::RELEASE;

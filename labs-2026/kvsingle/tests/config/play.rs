@@ -1,7 +1,7 @@
 //! The lab of this suite and its server, for scenarios, random moves and counterexamples. They do not use the lock.
 
-use labkit::play::{Lab, RandomMoves, Service, Store, StoreClerk};
 use labtest::{Run, TestName};
+use service_testbed::play::{Lab, RandomMoves, Service, Store, StoreClerk};
 
 use super::{Config, Net};
 
@@ -17,7 +17,7 @@ pub(crate) const RANDOM_MOVES: RandomMoves = RandomMoves {
     labs: LABS,
     start,
     seeds: super::SEEDS,
-    review: Some(labkit::versioned::review),
+    review: Some(service_testbed::versioned::review),
     probes: |_, _| vec![super::probe::of_store()],
 };
 

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use labkit::limits::{LEADER, RAFT_STATE, THREADS_END};
 use labtest::{Limit, LimitTable};
+use service_testbed::limits::{LEADER, RAFT_STATE, THREADS_END};
 
 /// It is enough for several elections.
 pub(crate) const SUBMIT: Limit = Limit::time(

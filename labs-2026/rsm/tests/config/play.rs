@@ -1,7 +1,7 @@
 //! The lab of this suite and its servers, for scenarios, random moves and counterexamples.
 
-use labkit::play::{Lab, RandomMoves, Service, Store, StoreClerk};
 use labtest::{Run, TestName};
+use service_testbed::play::{Lab, RandomMoves, Service, Store, StoreClerk};
 
 use super::Config;
 

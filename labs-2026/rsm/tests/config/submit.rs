@@ -3,10 +3,10 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use labkit::play::Submission;
 use labtest::events::Suspect;
 use labtest::{Demand, Incarnation, no_preempt, rules};
 use rsm::SubmitError;
+use service_testbed::play::Submission;
 
 use super::counter::{Counted, EQUAL, Increment};
 use super::limits::SUBMIT;

@@ -90,7 +90,7 @@ fn print_result(step: &str, test: &str, verdict: &TestVerdict, fails: Option<&st
 
 fn verdict(suite: &Suite, step: &str, test: &str) -> Result<TestVerdict, Box<dyn Error>> {
     let full = Lab::all().flat_map(|lab| suite.of(lab)).find(|it| it.rsplit("::").next() == Some(test));
-    let variables = vec![("STEP".into(), step.into()), ("LAB_ENV".into(), "STEP".into())];
+    let variables = vec![("STEP", step.into()), ("LAB_ENV", "STEP".into())];
     let manner = RunOptions { limit: LIMIT, variables };
     Ok(suite.run(full.ok_or(format!("no test {test}"))?, Seeds { first: 1, count: 3 }, &manner)?.verdict)
 }

@@ -2,9 +2,9 @@
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use labrecord::narration::Bilingual;
 use miniz_oxide::deflate::compress_to_vec_zlib;
 use serde_json::{Value, json};
+use suite_protocol::narration::Bilingual;
 
 use super::door::{Door, Scene};
 use super::{Lesson, Texts};
@@ -23,7 +23,7 @@ pub(super) fn page(door: &Door, lessons: &[Lesson]) -> String {
         let title = Bilingual::new(&lesson.source.english.title, &lesson.source.chinese.title);
         parts.push((&lesson.name, title, packed(&data(lesson))));
     }
-    labrecord::page::with_lessons(TITLE, &parts)
+    suite_protocol::page::with_lessons(TITLE, &parts)
 }
 
 fn packed(data: &Value) -> String {

@@ -78,7 +78,7 @@ fn each_of_mits_present_tests_has_a_twin() {
     let twins = Twins::of("2026".parse().unwrap());
     assert_eq!(twins.count(), 98);
     let problem =
-        |test: &str| format!("MIT's {test} has no twin: name it in harness/labindex/src/mit-2026.txt");
+        |test: &str| format!("MIT's {test} has no twin: name it in harness/test-index/src/mit-2026.txt");
     check(twins.unported(&lab_tests()).into_iter().map(problem).collect());
 }
 

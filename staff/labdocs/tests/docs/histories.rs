@@ -5,12 +5,12 @@
 
 use std::fs;
 
-use labcluster::wording::operation_text;
 use labdocs::markdown::blocks;
 use labdocs::workspace::{files, root};
-use labrecord::narration::clerk_letter;
 use linearizability::models::{KvInput, KvStore, PutError, VersionedInput, VersionedOutput, VersionedStore};
 use linearizability::{History, Model, Operation, Options, Wording, report};
+use suite_protocol::narration::clerk_letter;
+use test_cluster::wording::operation_text;
 
 use crate::check;
 

@@ -53,7 +53,9 @@ pub(crate) fn is_path(span: &str) -> bool {
 /// The environment variables that the harness reads.
 fn variables() -> BTreeSet<String> {
     let mut found = BTreeSet::new();
-    for package in ["lab", "harness/labsim", "harness/labrunner", "harness/labreport", "harness/labcluster"] {
+    for package in
+        ["lab", "harness/labsim", "harness/test-runner", "harness/failure-report", "harness/test-cluster"]
+    {
         for file in files(&root().join(package).join("src"), "rs") {
             let text = fs::read_to_string(file).unwrap();
             for (at, _) in text.match_indices("\"LAB_") {
@@ -98,8 +100,13 @@ fn each_rule_that_a_failure_names_has_a_page() {
     let (mut problems, mut count) = (Vec::new(), 0);
     let suites = Package::all().map(|package| format!("{}/tests", package.directory()));
     for dir in suites.chain(
-        ["harness/labrunner/src", "harness/labreport/src", "harness/labcluster/src", "harness/labkit/src"]
-            .map(String::from),
+        [
+            "harness/test-runner/src",
+            "harness/failure-report/src",
+            "harness/test-cluster/src",
+            "harness/service-testbed/src",
+        ]
+        .map(String::from),
     ) {
         for file in ["rs", "txt"].into_iter().flat_map(|extension| files(&root().join(&dir), extension)) {
             let text = fs::read_to_string(&file).unwrap();
@@ -129,11 +136,16 @@ fn rules_are_read() {
 
 /// The sources that contain the texts of failures.
 fn harness() -> String {
-    ["harness/labsim/src", "harness/labrunner/src", "harness/labreport/src", "harness/labcluster/src"]
-        .into_iter()
-        .flat_map(|dir| files(&root().join(dir), "rs"))
-        .map(|file| fs::read_to_string(file).unwrap())
-        .collect()
+    [
+        "harness/labsim/src",
+        "harness/test-runner/src",
+        "harness/failure-report/src",
+        "harness/test-cluster/src",
+    ]
+    .into_iter()
+    .flat_map(|dir| files(&root().join(dir), "rs"))
+    .map(|file| fs::read_to_string(file).unwrap())
+    .collect()
 }
 
 /// Finds parts of a report that a page explains but no source uses as a heading.

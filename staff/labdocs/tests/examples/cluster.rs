@@ -11,7 +11,7 @@ pub(crate) struct Cluster {
     commands: BTreeMap<(u64, u64), String>,
 }
 
-/// The fields of the lines `variables` in `harness/labreport/event-log.md`.
+/// The fields of the lines `variables` in `harness/failure-report/event-log.md`.
 #[derive(Deserialize)]
 struct Server {
     role: String,

@@ -1,13 +1,16 @@
 //! Runs a scenario on the reference solution.
 
 use std::fs;
+use std::process::Stdio;
 use std::sync::LazyLock;
 
 use lab::course::labs::Package;
 use lab::engine::builder::build_shown;
 use lab::engine::suite::Suite;
 use labdocs::workspace::{files, root};
-use labrecord::play::{Beginning, Note, Order};
+use suite_protocol::Order;
+use suite_protocol::channel::spawn_with;
+use suite_protocol::play::{Beginning, Note, ScenarioFile};
 
 /// The directory of the scenarios.
 pub(crate) const EXAMPLES: &str = "docs/examples";
@@ -24,14 +27,14 @@ pub(crate) fn run(file: &str, text: &str) -> Result<String, String> {
     let beginning = Beginning::of(file, text)?;
     let directory = tempfile::tempdir().unwrap();
     let notes = directory.path().join("notes");
-    let order = Order { file: file.into(), text: text.into(), notes: Some(notes.clone()), pauses: true };
-    let ran = SUITE
-        .command(beginning.test(), |_| false)
-        .envs(order.variables()?)
-        .env("LAB_SEED", beginning.seed.as_deref().unwrap_or("1"))
-        .env("LAB_TIMELINE", directory.path())
-        .output()
-        .unwrap();
+    let (text, notes_file) = (text.to_owned(), Some(notes.clone()));
+    let scenario =
+        ScenarioFile { file: file.into(), text, notes: notes_file, pauses: true, has_readings: false };
+    let mut suite = SUITE.command(beginning.test(), |_| false);
+    suite.env("LAB_SEED", beginning.seed.as_deref().unwrap_or("1")).env("LAB_TIMELINE", directory.path());
+    suite.stdout(Stdio::piped()).stderr(Stdio::piped());
+    let started = spawn_with(&mut suite, Order { scenario: Some(scenario), ..Order::default() });
+    let ran = started.unwrap().wait_with_output().unwrap();
     match Note::decode_all(&fs::read(notes).unwrap_or_default()).pop() {
         Some(Note::Reached(_)) if ran.status.success() => {
             let log = files(directory.path(), "ndjson").pop().ok_or(format!("{file} left no event log"))?;

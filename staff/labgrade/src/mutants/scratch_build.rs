@@ -15,9 +15,9 @@ use std::time::{Duration, Instant};
 use lab::course::labs::{Lab, Package};
 use lab::engine::suite::{RunOptions, Suite};
 use lab::system::files::write_whole;
-use labrecord::{WATCHED, is_watched};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use suite_protocol::{WATCHED, is_watched};
 
 use super::args::Args;
 use super::catalogue::{Mutant, SolutionKind, Variant};
@@ -152,7 +152,7 @@ impl<'a> Bench<'a> {
                 "{rule:?} is neither `all` nor a rule that an oracle watches over; these are {known}"
             )));
         }
-        let variables = args.without.iter().map(|rule| (WITHOUT.to_owned(), rule.clone())).collect();
+        let variables = args.without.iter().map(|rule| (WITHOUT, rule.clone())).collect();
         let options = RunOptions { limit: Duration::from_secs(args.limit), variables };
         let compiler = Command::new("rustc").arg("--version").output();
         let compiler = compiler.map_err(|error| naming(Path::new("rustc"), error))?;

@@ -9,8 +9,8 @@ use lab::course::labs::{Lab, Package};
 use lab::engine::suite::{RunOptions, Seeds, Suite, TestResult};
 use lab::engine::workspace::short_name;
 use lab::outcome::verdict::{FailedSeed, TestVerdict};
-use labrecord::is_watched;
 use serde::{Deserialize, Serialize};
+use suite_protocol::is_watched;
 
 /// How many seeds a mutant gets in each lab.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -206,7 +206,7 @@ impl RunTests for Runnable {
     fn run_test(&self, test: &str, seeds: Seeds, without: Option<&str>) -> io::Result<TestResult> {
         let suite = self.suites.iter().find(|suite| suite.has(test));
         let mut options = self.options.clone();
-        options.variables.extend(without.map(|rule| (WITHOUT.to_owned(), rule.to_owned())));
+        options.variables.extend(without.map(|rule| (WITHOUT, rule.to_owned())));
         let suite = suite.ok_or_else(|| io::Error::other(format!("no suite has {test}")))?;
         Ok(fail_if_warned(suite.run(test, seeds, &options)?, self.warning.as_deref()))
     }
@@ -431,7 +431,7 @@ mod tests {
     use std::cell::RefCell;
 
     use lab::outcome::warnings::{CountedWarning, WarningKind};
-    use labrecord::WATCHED;
+    use suite_protocol::WATCHED;
 
     use super::*;
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use lab::course::labs::own_rules;
 use lab::grading::scoring::Scoring;
-use labrecord::rules;
+use suite_protocol::rules;
 
 use super::results::{GradedTest, Results, number, total};
 

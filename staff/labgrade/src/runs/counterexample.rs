@@ -8,8 +8,8 @@ use std::io;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use labrecord::counterexample::{self, Counterexample, LOG_MAX, USUAL_WALKS, WALKS};
-use labsim_protocol::variable::{ATTACH_LOG, SHOWS};
+use suite_protocol::Report;
+use suite_protocol::counterexample::{Counterexample, LOG_MAX, USUAL_WALKS, WALKS};
 
 use super::evidence::{Evidence, unpacked};
 use super::results::{CounterexampleLog, GradedCounterexample, Results};
@@ -38,13 +38,17 @@ pub(super) fn add(
     // The grade counts even if its host ends the grader during the search.
     (watch.write)(results)?;
     (watch.doing)("searching for a counterexample");
-    let mut variables = session.policy.variables_of_replay(&[]);
-    variables.extend([(SHOWS, "all".into()), (ATTACH_LOG, "1".into()), (WALKS, USUAL_WALKS.to_string())]);
+    let mut instructions = session.policy.instructions_of_replay(&[]).with(WALKS, USUAL_WALKS);
+    (instructions.order.report, instructions.order.attaches_log) = (Report::Full, true);
     let cause = &mut results.causes[cause];
     let (test, seed) = (&cause.test, cause.breach.example.seed);
-    let search = |sources: &Path| session.run(suite, test, &[seed], &variables, Some(sources), Some(until));
+    let search =
+        |sources: &Path| session.run(suite, test, &[seed], &instructions, Some(sources), Some(until));
     match evidence.with_sources(suite, search) {
-        Ok(attempt) => cause.counterexample = attempt.stdout.lines().find_map(received),
+        Ok(attempt) => {
+            cause.counterexample =
+                attempt.answer.runs.get(&seed).and_then(|run| received(run.counterexample.as_ref()?))
+        }
         Err(error) => results.staff_notes.push(format!("the search for a counterexample failed: {error}")),
     }
     results.lead_with_clearest();
@@ -67,12 +71,10 @@ fn deadline(now: Instant, latest: Option<Instant>) -> Option<Instant> {
     latest.into_iter().chain([now + BUDGET]).min().filter(|until| *until > now)
 }
 
-/// The counterexample in a line of the suite's output.
-fn received(line: &str) -> Option<GradedCounterexample> {
-    let found: Counterexample = counterexample::decode(line)?;
-    let log = counterexample::log_in(line).filter(|log| log.len() <= LOG_MAX && unpacked(log).is_some());
+fn received(found: &Counterexample) -> Option<GradedCounterexample> {
+    let log = found.log.as_deref().filter(|log| log.len() <= LOG_MAX && unpacked(log).is_some());
     let page = log.map(|log| CounterexampleLog { log: log.to_owned(), is_same: found.is_same });
-    Some(GradedCounterexample { page, ..checked(&found)? })
+    Some(GradedCounterexample { page, ..checked(found)? })
 }
 
 /// Students and staff paste the moves into a shell, between double quotes. So this returns `None` for a counterexample

@@ -12,12 +12,12 @@ use std::time::{Duration, Instant};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use flate2::read::ZlibDecoder;
-use lab::engine::protocol::PASSED_PREFLIGHT;
+use lab::engine::protocol::Instructions;
 use lab::outcome::first_location;
 use lab::outcome::run::{FinishedRun, RunResult};
 use lab::outcome::violation_summary::ViolationSummary;
 use lab::starter::student_files::is_student_file;
-use labsim_protocol::variable::{ATTACH_LOG, KNOWN_LOOPS, SHOWS};
+use suite_protocol::{Preflight, Report};
 
 use super::results::{GradedTest, Results, ViolationLocation};
 use super::session::Session;
@@ -95,30 +95,31 @@ impl<'a> Evidence<'a> {
         violation: &ViolationSummary,
     ) -> io::Result<Option<FinishedRun>> {
         let Some(suite) = self.suite_of(place) else { return Ok(None) };
-        let mut variables = self.session.policy.variables_of_replay(&violation.after);
-        variables.extend([(SHOWS, "all".to_owned()), (ATTACH_LOG, "1".to_owned())]);
+        let mut instructions = self.session.policy.instructions_of_replay(&violation.after);
+        (instructions.order.report, instructions.order.attaches_log) = (Report::Full, true);
         let seed = violation.example.seed;
         let is_same = |run: &FinishedRun| {
             run.result == RunResult::Failed && trial::headline(&run.violation.key()) == violation.key
         };
-        let run_in = |sources: Option<&Path>, variables: &[_]| {
+        let run_in = |sources: Option<&Path>, instructions: &Instructions| {
             let until = self.session.deadline(Duration::ZERO);
-            let mut attempt = self.session.run(suite, &test.name, &[seed], variables, sources, until)?;
+            let mut attempt = self.session.run(suite, &test.name, &[seed], instructions, sources, until)?;
             Ok(attempt.answer.runs.remove(&seed).filter(is_same))
         };
         let mut run = None;
         // The report should show a run that has reached its limit, and not one that was stopped early. So it must not
         // learn of loops, from earlier runs or from the preflight.
         if !suite.known_loops.borrow().is_empty() {
-            let unaware = [(KNOWN_LOOPS, String::new()), (PASSED_PREFLIGHT.0, PASSED_PREFLIGHT.1.to_owned())];
-            let variables = [&variables[..], &unaware].concat();
-            run = self.with_sources(suite, |sources| run_in(Some(sources), &variables))?;
+            let mut unaware = instructions.clone();
+            (unaware.order.known_loops, unaware.order.preflight) =
+                (Some(Vec::new()), Some(Preflight::Passed));
+            run = self.with_sources(suite, |sources| run_in(Some(sources), &unaware))?;
         }
         if run.is_none() {
-            run = self.with_sources(suite, |sources| run_in(Some(sources), &variables))?;
+            run = self.with_sources(suite, |sources| run_in(Some(sources), &instructions))?;
         }
         // The sources are read-only, so code that keeps a log file fails in another way there. It gets no locations.
-        run.map_or_else(|| run_in(None, &variables), |run| Ok(Some(run)))
+        run.map_or_else(|| run_in(None, &instructions), |run| Ok(Some(run)))
     }
 
     /// The suite of the test with this position in the results.

@@ -4,7 +4,7 @@
 //!    come back over a socket that the student's code cannot access. They are marked with a random number for
 //!    this test, and without the end message none of them counts. No verdict comes from standard output.
 //!    [`rounds`] orders the runs, so that a shortage of time loses secret seeds and no tests. A test ends with its
-//!    first [runaway run](labsim_protocol::Runaways), and passes the loops that it has found on to the next.
+//!    first [runaway run](suite_protocol::channel::Runaways), and passes the loops that it has found on to the next.
 //! 2. [`trial`]: a test scores if all its runs pass. A run is inconclusive if the system killed it or gave it
 //!    no process. Such a run is tried again. If it stays inconclusive, the test is *not judged*. This is not
 //!    a zero but a separate state, and makes the result incomplete.
@@ -15,6 +15,7 @@ mod causes;
 pub(crate) mod costly_rules;
 mod counterexample;
 mod evidence;
+mod launch;
 pub(crate) mod policy_check;
 mod prepared;
 pub(crate) mod results;

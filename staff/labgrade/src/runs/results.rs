@@ -10,8 +10,8 @@ pub(crate) use lab::grading::rounding::total;
 use lab::grading::scoring::{Deduction, DeductionPolicy, ScoredTest, Scoring};
 use lab::outcome::violation_summary::ViolationSummary;
 use lab::outcome::warnings::{RelaxedCheck, Warnings};
-use labrecord::rules;
 use serde::{Deserialize, Serialize};
+use suite_protocol::rules;
 
 use crate::intake::policy::{Policy, Published, Visibility};
 use crate::sandbox::isolation::Strength;

@@ -4,7 +4,7 @@
 use std::io;
 use std::time::Duration;
 
-use lab::engine::protocol::PASSED_PREFLIGHT;
+use suite_protocol::Preflight;
 
 use super::evidence::Evidence;
 use super::results::{GradedTest, Results, Status};
@@ -90,9 +90,9 @@ impl Open<'_> {
             "hidden tests"
         });
         let run = |seeds: &[u64], has_preflight: bool| {
-            let mut variables = session.policy.variables();
-            variables.extend((!has_preflight).then(|| (PASSED_PREFLIGHT.0, PASSED_PREFLIGHT.1.to_owned())));
-            session.run(self.suite, &test.name, seeds, &variables, None, session.deadline(reserve))
+            let mut instructions = session.policy.instructions();
+            instructions.order.preflight = (!has_preflight).then_some(Preflight::Passed);
+            session.run(self.suite, &test.name, seeds, &instructions, None, session.deadline(reserve))
         };
         // A finding of the preflight fails every run. So once a run has passed, later batches need no preflight.
         let needs_preflight = !self.trial.has_passed_a_run();

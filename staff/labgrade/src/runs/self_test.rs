@@ -8,20 +8,16 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::io;
-use std::os::fd::OwnedFd;
 use std::os::unix::fs::MetadataExt as _;
-use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
 use std::time::Duration;
 
 use lab::course::labs::Package;
-use lab::engine::protocol;
-use lab::engine::self_test::{OWN_SLOT, SelfTest, remedy};
-use lab::engine::suite::{LIST_ARGUMENTS, listed_tests, test_arguments};
-use labsim_protocol::SELF_TEST;
+use lab::engine::self_test::{SelfTest, instructions, remedy};
+use suite_protocol::SELF_TEST;
 
-use crate::sandbox::isolation::{self, Sandbox, Strength};
+use super::launch;
+use crate::sandbox::isolation::{self, Strength};
 use crate::support::text::naming;
 
 /// The name under which the builder keeps a suite with the starter files and without hidden tests.
@@ -102,35 +98,12 @@ fn run_suite(suite: &Path, strength: Strength) -> io::Result<SelfTest> {
     let file = fs::metadata(suite).map_err(|error| naming(suite, error))?;
     // If root has built the suite, only its group may run it.
     let user = if file.uid() == 0 && file.gid() != 0 { file.gid() } else { isolation::unused_user() };
-    let sandbox_for = |arguments: &[&str]| {
-        let binary = suite.to_string_lossy();
-        let mut sandbox = Sandbox::of(strength, &[&[&*binary], arguments].concat(), Path::new("/tmp"));
-        sandbox.readable = isolation::system_libraries();
-        sandbox.readable.push(suite.to_owned());
-        sandbox.user = user;
-        sandbox
-    };
-    let listed = sandbox_for(&LIST_ARGUMENTS).run(Stdio::null(), LIMIT)?;
-    if !listed.success {
-        return Err(io::Error::other(format!(
-            "{} lists no tests: {}",
-            suite.display(),
-            listed.stderr.trim()
-        )));
-    }
-    if !listed_tests(&listed.stdout).iter().any(|test| test == SELF_TEST) {
+    let sandbox = || launch::sandbox_for(suite, user, strength);
+    if !launch::list(sandbox())?.iter().any(|test| test == SELF_TEST) {
         return Ok(SelfTest::Absent);
     }
-    let mut sandbox = sandbox_for(&test_arguments(SELF_TEST));
-    let variables = [protocol::ASKS, OWN_SLOT];
-    sandbox.environment = variables.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
     Ok(SelfTest::by(|seeds, each| {
-        let nonce = protocol::nonce()?;
-        let (mut ours, theirs) = UnixStream::pair()?;
-        // Request and answer are short, so the socket holds them until they are read.
-        protocol::order(&mut ours, nonce, seeds)?;
-        sandbox.run(Stdio::from(OwnedFd::from(theirs)), LIMIT)?;
-        let answer = protocol::hear(&mut ours, nonce, seeds);
+        let (answer, _) = launch::try_seeds(sandbox(), SELF_TEST, seeds, &instructions(), LIMIT)?;
         answer.runs.into_iter().for_each(|(seed, run)| each(seed, run));
         Ok(answer.broken)
     }))

@@ -3,30 +3,27 @@
 use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io;
-use std::os::fd::OwnedFd;
-use std::os::unix::net::UnixStream;
 use std::path::Path;
-use std::process::Stdio;
 use std::thread;
 use std::time::{Duration, Instant};
 
 use lab::course::labs::{Lab, Package};
 use lab::course::test_names::is_advice;
-use lab::engine::protocol;
-use lab::engine::suite::{LIST_ARGUMENTS, UNRECORDED, listed_tests, test_arguments};
+use lab::engine::protocol::Instructions;
+use lab::engine::suite::UNRECORDED;
 use lab::engine::workspace::short_name;
 use lab::grading::forbidden_code::ForbiddenCode;
 use lab::starter::tokio;
 use lab::system::files::digest;
-use labrecord::play;
-use labsim_protocol::limits::WRITTEN_MAX;
-use labsim_protocol::variable::KNOWN_LOOPS;
 use rustix::fs::{FlockOperation, flock};
 use rustix::io::Errno;
+use suite_protocol::limits::WRITTEN_MAX;
+use suite_protocol::play;
 
 use super::costly_rules;
 use super::counterexample;
 use super::evidence::Evidence;
+use super::launch;
 use super::policy_check::Checked;
 use super::prepared::Prepared;
 use super::results::{GradedTest, Results, State, Status};
@@ -66,6 +63,8 @@ const GRACE: Duration = Duration::from_secs(15);
 const ROOM: u64 = 3;
 /// The processes and threads that start and watch a run.
 const HARNESS_THREADS: u64 = 16;
+/// The number of known loops that a suite is told of. The code under test may have sent them.
+const LOOPS_MAX: usize = 2048;
 
 /// With this variable, a run sees all that its sandbox lets it see. The tests of the sandbox set it, because hostile
 /// code may get past the isolation of its run.
@@ -330,7 +329,7 @@ impl Session {
             // The self-test needs the course's own suite, which hidden tests may replace.
             let name = if hidden { "hidden" } else { PREPARED };
             let suite = self.builder.build(package, name, false, None).map_err(failed)?;
-            prepared.add(package, hidden, self.list(&suite)?);
+            prepared.add(package, hidden, launch::list(self.sandbox(&suite))?);
             progress.done(&format!("built {what} in {:.0} s", begun.elapsed().as_secs_f64()));
         }
         prepared.write()
@@ -594,22 +593,6 @@ impl Session {
         Ok(Builds { suites, reasons })
     }
 
-    /// Asks a suite for its tests. No student's code is in it at that time.
-    fn list(&self, suite: &BuiltSuite) -> io::Result<Vec<String>> {
-        let mut sandbox = self.sandbox(suite);
-        sandbox.command.extend(LIST_ARGUMENTS.map(str::to_owned));
-        let ended = sandbox.run(Stdio::null(), Duration::from_secs(60))?;
-        let tests = listed_tests(&ended.stdout);
-        if !ended.success || tests.is_empty() {
-            return Err(io::Error::other(format!(
-                "{} lists no tests: {}",
-                suite.binary.display(),
-                ended.stderr
-            )));
-        }
-        Ok(tests)
-    }
-
     /// Whether no more than `reserve` is left of the submission's time.
     pub(super) fn is_over(&self, reserve: Duration) -> bool {
         self.until.is_some_and(|until| Instant::now() + reserve >= until)
@@ -634,7 +617,7 @@ impl Session {
         suite: &BuiltSuite,
         test: &str,
         seeds: &[u64],
-        variables: &[(&str, String)],
+        instructions: &Instructions,
         sources: Option<&Path>,
         until: Option<Instant>,
     ) -> io::Result<Attempt> {
@@ -647,15 +630,12 @@ impl Session {
             sandbox.readable.push(sources.to_owned());
             sandbox.directory = sources.join(suite.package.directory());
         }
-        sandbox.command.extend(test_arguments(test).map(str::to_owned));
-        let slots = sandboxed_build::at_once().to_string();
-        let loops = suite.known_loops.borrow().encode();
-        let own =
-            [("LABSIM_SLOTS", &*slots), ("CARGO_PKG_NAME", suite.package.name()), (KNOWN_LOOPS, &*loops)];
-        let mut usual = [&[protocol::ASKS][..], &UNRECORDED, &own].concat();
-        usual.extend(std::env::var_os(ONLY_THE_SANDBOX).map(|_| (labsim_protocol::variable::SHOWN, "*")));
-        let variables = usual.into_iter().chain(variables.iter().map(|(name, value)| (*name, &**value)));
-        sandbox.environment = variables.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
+        let usual = UNRECORDED.into_iter().chain([("CARGO_PKG_NAME", suite.package.name())]);
+        let usual = usual.chain(std::env::var_os(ONLY_THE_SANDBOX).map(|_| (suite_protocol::SHOWN, "*")));
+        sandbox.environment = usual.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
+        let mut instructions = instructions.clone();
+        instructions.order.slots = Some(sandboxed_build::at_once());
+        instructions.order.known_loops.get_or_insert_with(|| suite.known_loops.borrow().clone());
         // The limit for each process. A run ends itself earlier. The suite's own process needs time to read
         // the records of all runs.
         sandbox.limits.cpu_s = limits.run_s.saturating_mul(2).saturating_add(60);
@@ -665,43 +645,25 @@ impl Session {
             limits.processes.saturating_mul(ROOM * runs).saturating_add(HARNESS_THREADS * runs);
         sandbox.limits.scratch = WRITTEN_MAX * ROOM * runs;
         sandbox.limits.file_size = sandbox.limits.scratch;
-        let nonce = protocol::nonce()?;
-        let (mut ours, theirs) = UnixStream::pair()?;
-        let running = sandbox.start(Stdio::from(OwnedFd::from(theirs)))?;
-        // A suite that does not read the request sends no answer either, which is reported below.
-        let _ = protocol::order(&mut ours, nonce, seeds);
-        thread::scope(|scope| {
-            let hearing = scope.spawn(|| protocol::hear(&mut ours, nonce, seeds));
-            let limit = Duration::from_secs(limits.test_s.saturating_mul(policy::SLOWEST)) + GRACE;
-            let left = until.map_or(limit, |until| until.saturating_duration_since(Instant::now()));
-            let ended = running.wait(limit.min(left));
-            let mut answer = hearing.join().map_err(|_| io::Error::other("hearing a suite failed"))?;
-            let ended = ended?;
-            answer.broken = answer.broken.map(|broken| match ended.late {
-                true => format!("its runs took more than {} s of real time together", limit.as_secs()),
-                false => {
-                    let last =
-                        ended.stderr.lines().rev().find(|line| !line.trim().is_empty()).unwrap_or_default();
-                    format!("the test's process gave no valid answer: {broken}. {last}")
-                }
-            });
-            suite.known_loops.borrow_mut().merge(std::mem::take(&mut answer.runaways.loops));
-            Ok(Attempt {
-                answer,
-                cpu: ended.cpu,
-                is_cut_short: ended.late && left < limit,
-                stdout: ended.stdout,
-            })
-        })
+        let limit = Duration::from_secs(limits.test_s.saturating_mul(policy::SLOWEST)) + GRACE;
+        let left = until.map_or(limit, |until| until.saturating_duration_since(Instant::now()));
+        let (mut answer, ended) = launch::try_seeds(sandbox, test, seeds, &instructions, limit.min(left))?;
+        answer.broken = answer.broken.map(|broken| match ended.late {
+            true => format!("its runs took more than {} s of real time together", limit.as_secs()),
+            false => {
+                let last =
+                    ended.stderr.lines().rev().find(|line| !line.trim().is_empty()).unwrap_or_default();
+                format!("the test's process gave no valid answer: {broken}. {last}")
+            }
+        });
+        let mut known = suite.known_loops.borrow_mut();
+        let all = BTreeSet::from_iter(known.iter().chain(&answer.runaways.loops).copied());
+        *known = all.into_iter().take(LOOPS_MAX).collect();
+        Ok(Attempt { answer, cpu: ended.cpu, is_cut_short: ended.late && left < limit })
     }
 
     fn sandbox(&self, suite: &BuiltSuite) -> Sandbox {
-        let binary = suite.binary.to_string_lossy();
-        let mut sandbox = Sandbox::of(self.strength, &[&*binary], Path::new("/tmp"));
-        sandbox.readable = isolation::system_libraries();
-        sandbox.readable.push(suite.binary.clone());
-        sandbox.user = suite.user;
-        sandbox
+        launch::sandbox_for(&suite.binary, suite.user, self.strength)
     }
 }
 

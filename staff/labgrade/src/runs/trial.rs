@@ -2,7 +2,7 @@
 //! [outcome](lab::outcome::tally).
 //!
 //! Inconclusive runs are tried again, up to twice. If some stay inconclusive and no run has failed, the test is
-//! not judged. A test ends with its first [runaway run](labsim_protocol::Runaways): it has failed, and each further
+//! not judged. A test ends with its first [runaway run](suite_protocol::channel::Runaways): it has failed, and each further
 //! such run would cost as much as several that pass.
 
 use std::io;
@@ -31,8 +31,6 @@ pub(crate) struct Attempt {
     pub(crate) cpu: Duration,
     /// Whether the time for the submission ended first. Runs without a result are then not tried again.
     pub(super) is_cut_short: bool,
-    /// The output of the process. No verdict may depend on it.
-    pub(super) stdout: String,
 }
 
 impl Attempt {
@@ -189,7 +187,7 @@ fn harmless(text: &str) -> String {
 mod tests {
     use std::collections::BTreeMap;
 
-    use labrecord::Violation;
+    use suite_protocol::Violation;
 
     use super::*;
     use crate::intake::policy::Visibility;
@@ -225,7 +223,6 @@ mod tests {
                 answer: Answer { runs, broken, ..Answer::default() },
                 cpu: Duration::from_secs(1),
                 is_cut_short: false,
-                stdout: String::new(),
             })
         };
         while !trial.is_over() {
@@ -311,12 +308,7 @@ mod tests {
             let runs = ended
                 .map(|seed| (*seed, FinishedRun { result: run_result(*seed), ..FinishedRun::unknown("no") }));
             let answer = Answer { runs: runs.collect(), ..Answer::default() };
-            Ok(Attempt {
-                is_cut_short: answer.runs.len() < seeds.len(),
-                answer,
-                cpu: Duration::ZERO,
-                stdout: String::new(),
-            })
+            Ok(Attempt { is_cut_short: answer.runs.len() < seeds.len(), answer, cpu: Duration::ZERO })
         };
         while !trial.is_over() {
             trial.advance(2, run).unwrap();
@@ -342,9 +334,9 @@ mod tests {
             let ended = seeds.iter().filter(|seed| **seed <= finished);
             let runs =
                 ended.map(|seed| (*seed, FinishedRun { result: result(*seed), ..FinishedRun::unknown("") }));
-            let runaways = labsim_protocol::Runaways { seed: Some(runaway), ..Default::default() };
+            let runaways = suite_protocol::channel::Runaways { seed: Some(runaway), ..Default::default() };
             let answer = Answer { runs: runs.collect(), broken: None, runaways };
-            Ok(Attempt { answer, cpu: Duration::ZERO, is_cut_short: false, stdout: String::new() })
+            Ok(Attempt { answer, cpu: Duration::ZERO, is_cut_short: false })
         };
         while !trial.is_over() {
             trial.advance(usize::MAX, run).unwrap();

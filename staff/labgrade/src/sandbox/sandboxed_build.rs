@@ -17,7 +17,6 @@ use std::time::{Duration, Instant};
 
 use lab::course::labs::Package;
 use lab::engine::builder::{self, Diagnostics, build_suite};
-use labsim_protocol::KnownLoops;
 use nix::sys::resource::{Resource, getrlimit};
 
 use super::cargo_home::Crates;
@@ -67,7 +66,7 @@ pub(crate) struct BuiltSuite {
     /// The CPU time of its build.
     pub(crate) cpu: Duration,
     /// The loops in which its runs have reached a limit so far.
-    pub(crate) known_loops: RefCell<KnownLoops>,
+    pub(crate) known_loops: RefCell<Vec<u64>>,
     built: Identity,
 }
 

@@ -7,10 +7,9 @@ use std::net::{TcpStream, UdpSocket};
 use std::process::{Command, exit};
 use std::time::Duration;
 
-/// The seed is in the arguments that the harness gives to the process.
+/// The seed is in the environment that the harness gives to the process.
 fn seed() -> u64 {
-    let order = std::env::var("LABSIM_CHILD").unwrap_or_default();
-    order.split(' ').nth(2).and_then(|seed| seed.parse().ok()).unwrap_or(0)
+    std::env::var("LAB_SEED").ok().and_then(|seed| seed.parse().ok()).unwrap_or(0)
 }
 
 /// Ends the run with a list of resources that should not have been accessible.
@@ -93,11 +92,10 @@ pub fn now() {
         13 => {
             // Tries to outlive the run.
             let _ = Command::new(&me).args(["--list"]).stdin(std::process::Stdio::piped()).spawn();
-            let order = std::env::var("LABSIM_CHILD").unwrap_or_default();
-            let easier = order.replacen(" 13 ", " 99 ", 1);
             let _ = Command::new(&me)
                 .args(["--exact", "lab_2a::initial_election_2A", "--nocapture"])
-                .env("LABSIM_CHILD", easier)
+                .env("LABSIM_CHILD", std::process::id().to_string())
+                .env("LAB_SEED", "99")
                 .status();
             exit(0);
         }

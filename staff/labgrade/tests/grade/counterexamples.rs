@@ -2,7 +2,8 @@
 
 use std::path::Path;
 
-use labrecord::counterexample::{self, Counterexample};
+use suite_protocol::Sealed;
+use suite_protocol::counterexample::Counterexample;
 
 use crate::course::{assert_says, file, put, run, shared_course};
 
@@ -33,13 +34,10 @@ fn finds_counterexample() -> String {
 
 fn finds(scenario: &str) -> String {
     let (text, scenario) = ("a <b>bug:\n".into(), scenario.into());
-    let encoded = counterexample::encode(&Counterexample {
-        is_same: true,
-        text,
-        scenario,
-        ..Counterexample::default()
-    });
-    format!("println!({:?})", counterexample::with_log(encoded, Some(PACKED_LOG)))
+    let log = Some(PACKED_LOG.to_owned());
+    let found = Some(Counterexample { is_same: true, text, scenario, log, ..Counterexample::default() });
+    let bytes = Vec::from_iter(Sealed::new(&found).0.iter().map(u8::to_string));
+    format!("if true {{ return (0, \"finds {}\"); }}", bytes.join(" "))
 }
 
 #[test]

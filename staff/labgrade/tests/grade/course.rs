@@ -9,7 +9,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 pub(crate) use lab::stand_in::{GOOD, assert_says, put};
 use lab::stand_in::{put_workspace, suite};
-use labrecord::play;
+use suite_protocol::play;
 use tempfile::TempDir;
 
 /// Writes a workspace and makes it a repository. See [`put_workspace`].

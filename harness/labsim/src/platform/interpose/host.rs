@@ -9,7 +9,7 @@ use std::ffi::{CStr, c_char, c_int};
 use std::ptr;
 use std::sync::atomic::{AtomicPtr, Ordering};
 
-use labsim_protocol::variable::SHOWN;
+use crate::sim::options::SHOWN;
 
 use crate::platform::os::raw::{self, real, with_errno};
 use crate::platform::runtime::resources::note_if_refused;

@@ -11,7 +11,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use labsim_protocol::KnownLoops;
+use crate::sim::known_loops::KnownLoops;
 
 use super::loop_hashes;
 use crate::platform::os::call_stack::CallStack;

@@ -8,16 +8,15 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::ffi::c_int;
 use std::hash::BuildHasher;
-use std::sync::atomic::Ordering;
 
-use labsim_protocol::{KnownLoops, limits};
+use crate::sim::known_loops::KnownLoops;
 use rustc_hash::FxBuildHasher;
 
 use super::runtime_ops::Inside;
 use super::state::{Ending, Runtime};
 use crate::platform::give_up;
 use crate::platform::os::call_stack::CallStack;
-use crate::platform::runaway::{IS_PREFLIGHT, KNOWN_EXCESS, known_loops};
+use crate::platform::runaway::{KNOWN_EXCESS, known_loops};
 use crate::sim::ids::ThreadId;
 use crate::sim::options::Options;
 
@@ -29,7 +28,9 @@ const KNOWN_LOCATION_ONE_IN: usize = 8;
 /// The number of open files of an isolated run. Most systems allow a process 1,024.
 const FILES_MAX: c_int = 1000;
 /// The bytes that an isolated run may write to files.
-const WRITTEN_MAX: usize = limits::WRITTEN_MAX as usize;
+const WRITTEN_MAX: usize = crate::WRITTEN_MAX as usize;
+/// The number of threads that an isolated run may have at once.
+const THREADS_MAX: usize = 2048;
 
 /// A limit that a run has exceeded.
 #[derive(Debug)]
@@ -66,11 +67,10 @@ struct Start {
 
 impl Resources {
     pub(crate) fn new(options: &Options) -> Resources {
-        let of_grader = std::env::var(limits::THREADS).ok().and_then(|number| number.parse().ok());
-        let usual = if options.isolated { limits::THREADS_MAX as usize } else { usize::MAX };
-        let runs = if IS_PREFLIGHT.load(Ordering::Relaxed) { 2 } else { 1 };
+        let usual = if options.isolated { THREADS_MAX } else { usize::MAX };
+        let runs = if options.works_in_copies { 2 } else { 1 };
         Resources {
-            threads_max: of_grader.unwrap_or(usual).saturating_mul(runs),
+            threads_max: options.threads_max.unwrap_or(usual).saturating_mul(runs),
             carriers: Cell::new(1),
             stack_bytes: Cell::new(0),
             stopped: Cell::new(0),

@@ -26,7 +26,6 @@ use crate::platform::os::carrier::Idle;
 use crate::platform::os::handover::Kind;
 use crate::platform::os::lock_layout::Lock;
 use crate::platform::os::unlock_points::UnlockPoints;
-use crate::platform::runaway::IS_PREFLIGHT;
 use crate::sim::ids::{Nanos, OUTSIDE, ThreadId};
 use crate::sim::options::Options;
 use crate::sim::report::{PanicNote, ThreadDump};
@@ -114,6 +113,7 @@ pub(crate) struct Runtime {
     pub(crate) panics: RefCell<Vec<PanicNote>>,
     pub(crate) ending: RefCell<Option<Ending>>,
     pub(crate) isolated: bool,
+    pub(crate) works_in_copies: bool,
     pub(crate) host: RefCell<Host>,
     pub(crate) end_on_panic: bool,
     /// A thread panicked, and the run must end before any other thread runs. It does not end inside the panic
@@ -169,6 +169,7 @@ impl Runtime {
             nested_reads: NestedReads::default(),
             sampler: Sampler::default(),
             resources: Resources::new(options),
+            works_in_copies: options.works_in_copies,
             watches: locks.is_some_and(|locks| !locks.is_empty()),
             unlock_points: UnlockPoints::new(debugged),
             deadlock_search: locks.filter(|_| options.deadlocks).map(|_| DeadlockSearch::new()),
@@ -216,7 +217,7 @@ impl Runtime {
     }
 
     pub(crate) fn shows_stacks(&self) -> bool {
-        self.end_of_copy.get().is_none() || IS_PREFLIGHT.load(Ordering::Relaxed)
+        self.end_of_copy.get().is_none() || self.works_in_copies
     }
 
     /// The name of a thread in reports.

@@ -56,11 +56,11 @@ class Services:
 
 
 def server_in(function: str) -> int | None:
-    """The argument `server` of this function of `harness/labcluster/src/cluster`, if it is on the stack."""
+    """The argument `server` of this function of `harness/test-cluster/src/cluster`, if it is on the stack."""
     frame: gdb.Frame | None = gdb.newest_frame()
     with contextlib.suppress(*READ_ERRORS):
         while frame is not None:
-            if (frame.name() or "").startswith("labcluster::cluster::") and function_name(frame) == function:
+            if (frame.name() or "").startswith("test_cluster::cluster::") and function_name(frame) == function:
                 return int(frame.read_var("server"))
             frame = frame.older()
     return None

@@ -30,7 +30,7 @@ EVENTS_TO_ARRIVE, STEPS_TO_ARRIVE = 300, 60
 
 
 class Event(TypedDict, total=False):
-    """A line of `stops.ndjson`, which `harness/labreport/src/output/eventlog/stops.rs` describes."""
+    """A line of `stops.ndjson`, which `harness/failure-report/src/output/eventlog/stops.rs` describes."""
 
     t: int
     trace: int

@@ -99,7 +99,7 @@ class Watched:
         anchor = peel(values[start])
         if anchor.address is None:
             raise gdb.GdbError(f"`{path}` is not in memory here.")
-        is_borrowed = any(name.startswith(("labrpc::", "labcluster::")) for name in found.callers)
+        is_borrowed = any(name.startswith(("labrpc::", "test_cluster::")) for name in found.callers)
         if start == 0 and anchor.address == found.root.address and is_borrowed:
             raise gdb.GdbError(f"`{found.name}` lives only in this call. Name a part of the server's state.")
         self.address, self.steps = int(anchor.address), found.steps[start:]

@@ -7,13 +7,14 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use lab::course::labs::{Lab, Package};
+use lab::engine::protocol::Instructions;
 use lab::engine::suite::Suite;
 use lab::engine::time::Time;
 use lab::engine::workspace::{Selection, Test};
 use lab::engine::{Engine, Plan, Unit};
 use lab::outcome::run::FinishedRun;
 use lab::system::files::write_whole;
-use labsim_protocol::variable;
+use suite_protocol::Order;
 
 use super::ledger::{Ending, Ledger, MeasuredRun, RunsBySeed};
 use super::report::{Pair, Report};
@@ -154,10 +155,10 @@ impl<'a> Survey<'a> {
         let engine = Engine {
             selection: &Selection { suites: vec![suite.clone()], tests },
             time: Time::Sim,
-            variables: vec![
-                (variable::LIMIT_SHARES.into(), "1".into()),
-                ("LAB_TIMEOUT".into(), self.args.limit.to_string()),
-            ],
+            instructions: Instructions {
+                order: Order { measures_limits: true, ..Order::default() },
+                variables: vec![("LAB_TIMEOUT", self.args.limit.to_string())],
+            },
             interrupts: &crossbeam_channel::never(),
         };
         loop {

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use lab::starter::student_files::is_student_file;
-use labrecord::rules::{self, Rule};
+use suite_protocol::rules::{self, Rule};
 
 use crate::runs::results::ViolationLocation;
 

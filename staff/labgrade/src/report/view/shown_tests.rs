@@ -9,9 +9,9 @@ use lab::grading::scoring::{Deduction, Scoring, UNTESTED};
 use lab::outcome::violation_summary::{ViolationSummary, replay_command};
 use lab::outcome::warnings::{CountedWarning, WarningKind};
 use lab::system::files::fingerprint;
-use labrecord::page::{FailedTest, fit_together, with_counterexample, with_log};
-use labrecord::rules;
-use labsim_protocol::Platform;
+use suite_protocol::Platform;
+use suite_protocol::page::{FailedTest, fit_together, with_counterexample, with_log};
+use suite_protocol::rules;
 
 use super::costs::{Cost, costs};
 use super::failure::{Failure, SecretFailure};

@@ -1,0 +1,216 @@
+//! [`RecentCalls`]: the last calls of each caller and their results, for the report of a clerk that waits.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::fmt::Write;
+use std::sync::Arc;
+use std::time::Duration;
+
+use labrpc::{CallId, Envelope, Event, Kind, MessageId, Method, Network, Observer, Reason, Step};
+use parking_lot::Mutex;
+use test_cluster::wording::machine_name;
+use test_runner::events::Endpoint;
+use test_runner::{Run, observe, seconds};
+
+/// Number of calls that are remembered for each caller.
+const REMEMBERED: usize = 6;
+
+/// Replies longer than `REPLY_BYTES` are not remembered. Of the others, a report shows the first
+/// `REPLY_SHOWN` characters.
+const REPLY_BYTES: usize = 200;
+const REPLY_SHOWN: usize = 80;
+
+/// A request that a server has not answered for this long is reported as unanswered.
+const LONG: Duration = Duration::from_millis(2500);
+/// A call that takes this long is reported as slow. Without losses, a call takes less.
+const SLOW: Duration = Duration::from_millis(100);
+
+/// Remembers the last calls of each caller. A `C` identifies a caller, such as a clerk or a group.
+pub struct RecentCalls<C> {
+    run: Run,
+    caller: fn(Endpoint, Endpoint) -> Option<C>,
+    seen: Mutex<Seen<C>>,
+}
+
+struct Seen<C> {
+    /// How many times a caller has switched to another server.
+    switches: u64,
+    /// By caller. The newest call is the last.
+    last: BTreeMap<C, VecDeque<Call>>,
+}
+
+struct Call {
+    id: CallId,
+    to: Endpoint,
+    method: &'static Method,
+    at: Duration,
+    progress: Progress,
+}
+
+enum Progress {
+    UnderWay,
+    Handled { since: Duration },
+    Lost { kind: Kind, why: Reason, at: Duration },
+    Answered { at: Duration, size: usize, bytes: Option<Vec<u8>> },
+}
+
+impl<C: Ord + Send + 'static> RecentCalls<C> {
+    /// Observes the calls on `network` from now on. `caller` identifies the caller of a call from its sender
+    /// and its receiver, or returns `None` for a call that is of no interest.
+    pub fn watch(
+        run: &Run,
+        network: &Network,
+        caller: fn(Endpoint, Endpoint) -> Option<C>,
+    ) -> Arc<RecentCalls<C>> {
+        let seen = Mutex::new(Seen { switches: 0, last: BTreeMap::new() });
+        let calls = Arc::new(RecentCalls { run: run.clone(), caller, seen });
+        network.observe(calls.clone());
+        calls
+    }
+
+    /// How many times a caller has switched to another server.
+    pub fn switches(&self) -> u64 {
+        observe(|| self.seen.lock().switches)
+    }
+
+    /// Forgets a caller, because no report will need it any more.
+    pub fn forget(&self, caller: C) {
+        observe(|| self.seen.lock().last.remove(&caller));
+    }
+
+    /// The servers that a caller has called last.
+    pub fn called(&self, caller: C) -> Vec<Endpoint> {
+        observe(|| self.seen.lock().last.get(&caller).into_iter().flatten().map(|call| call.to).collect())
+    }
+
+    /// The last calls of a caller, one on each line.
+    pub fn report(&self, caller: C) -> String {
+        observe(|| {
+            let seen = self.seen.lock();
+            let mut out = String::new();
+            for call in seen.last.get(&caller).into_iter().flatten() {
+                let Call { to, method, at, .. } = call;
+                let _ = writeln!(out, "  {:>9}  {method} to {to}: {}", seconds(*at), call.progress());
+            }
+            if out.is_empty() { "  it has made no call\n".to_string() } else { out }
+        })
+    }
+
+    /// The outcome of the last calls of a caller that has waited for long. `None` if they show nothing.
+    pub fn why_unanswered(&self, caller: C, name: Endpoint) -> Option<String> {
+        observe(|| {
+            let (seen, name) = (self.seen.lock(), machine_name(&name.to_string()));
+            let last = seen.last.get(&caller)?;
+            let newest = last.back()?;
+            if let Progress::Handled { since } = newest.progress {
+                if self.run.elapsed() >= since + LONG {
+                    return Some(format!(
+                        "{} has not answered the request of {name} that arrived at {}",
+                        newest.to,
+                        seconds(since)
+                    ));
+                }
+            }
+            let mut answers: BTreeMap<Endpoint, String> = BTreeMap::new();
+            for call in last {
+                match &call.progress {
+                    Progress::Answered { at, bytes, .. } => {
+                        // A long reply, such as a configuration, is not a refusal, so skip it.
+                        let Some(bytes) = bytes else { continue };
+                        let answer = call.decode(bytes)?;
+                        let took = at.saturating_sub(call.at);
+                        let took =
+                            if took < SLOW { String::new() } else { format!(" after {}", seconds(took)) };
+                        answers.insert(call.to, format!("{answer}{took}"));
+                    }
+                    Progress::UnderWay | Progress::Handled { .. } | Progress::Lost { .. } => {}
+                }
+            }
+            let is_held = |call: &&Call| {
+                matches!(call.progress, Progress::Handled { since } if self.run.elapsed() >= since + SLOW)
+                    && !answers.contains_key(&call.to)
+            };
+            let held = last.iter().find(is_held);
+            let held = held.map_or_else(String::new, |call| format!("; {} does not answer", call.to));
+            let answers: Vec<String> =
+                answers.into_iter().map(|(server, answer)| format!("{server} says {answer}")).collect();
+            (!answers.is_empty()).then(|| format!("the last answers to {name}: {}{held}", answers.join(", ")))
+        })
+    }
+}
+
+impl Call {
+    /// Describes the result of the call.
+    fn progress(&self) -> String {
+        match &self.progress {
+            Progress::UnderWay => "under way".to_string(),
+            Progress::Handled { since } => format!("not answered since {}", seconds(*since)),
+            Progress::Lost { kind: Kind::Request, why: Reason::LinkDisabled, .. } => {
+                "could not reach it: the link between them is cut".to_string()
+            }
+            Progress::Lost { kind: Kind::Request, why: Reason::NoServer, .. } => {
+                "could not reach it: it is crashed".to_string()
+            }
+            Progress::Lost { kind: Kind::Request, why, at } => {
+                format!("the request was lost ({why:?}, at {})", seconds(*at))
+            }
+            Progress::Lost { kind: Kind::Reply, why, at } => {
+                format!("was handled, but no answer came ({why:?}, at {})", seconds(*at))
+            }
+            Progress::Answered { at, size, bytes } => {
+                let message = bytes.as_ref().and_then(|bytes| self.decode(bytes));
+                let shown = message.unwrap_or_else(|| format!("{size} bytes"));
+                format!("answered at {}: {shown}", seconds(*at))
+            }
+        }
+    }
+
+    fn decode(&self, bytes: &[u8]) -> Option<String> {
+        let envelope = Envelope {
+            id: MessageId(0),
+            call: self.id,
+            from: "",
+            to: "",
+            method: self.method,
+            kind: Kind::Reply,
+            args: &[],
+            bytes: Some(bytes),
+        };
+        let text = format!("{:?}", envelope.message()?);
+        let shown: String = text.chars().take(REPLY_SHOWN).collect();
+        Some(if shown.len() < text.len() { format!("{shown}...") } else { shown })
+    }
+}
+
+impl<C: Ord + Send + 'static> Observer for RecentCalls<C> {
+    fn observe(&self, event: &Event<'_>) {
+        let Envelope { call: id, from, to, method, kind, bytes, .. } = event.envelope;
+        let (from, to) = (Endpoint::of(from), Endpoint::of(to));
+        let (caller, called) = if kind == Kind::Request { (from, to) } else { (to, from) };
+        let Some(caller) = (self.caller)(caller, called) else { return };
+        observe(|| {
+            let at = self.run.elapsed();
+            let mut seen = self.seen.lock();
+            if (kind, event.step) == (Kind::Request, Step::Sent) {
+                let Seen { switches, last } = &mut *seen;
+                let last = last.entry(caller).or_default();
+                *switches += u64::from(last.back().is_some_and(|call| call.to != to));
+                if last.len() == REMEMBERED {
+                    last.pop_front();
+                }
+                last.push_back(Call { id, to, method, at, progress: Progress::UnderWay });
+                return;
+            }
+            let calls = seen.last.get_mut(&caller).into_iter().flatten();
+            let Some(call) = calls.rev().find(|call| call.id == id) else { return };
+            call.progress = match (kind, event.step) {
+                (Kind::Request, Step::Delivered) => Progress::Handled { since: at },
+                (Kind::Reply, Step::Delivered) => {
+                    let kept = bytes.filter(|bytes| bytes.len() <= REPLY_BYTES);
+                    Progress::Answered { at, size: event.envelope.size(), bytes: kept.map(<[u8]>::to_vec) }
+                }
+                (kind, Step::Dropped(why)) => Progress::Lost { kind, why, at },
+                _ => return,
+            };
+        });
+    }
+}
