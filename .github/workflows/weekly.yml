@@ -104,6 +104,6 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - run: rustup update stable && rustup default stable
-      - run: cargo run -q -p labgrade -- mutants "$NAME" --correct --kv-seeds 100 --first-seed "$((GITHUB_RUN_NUMBER * 1000 + 1))"
+      - run: cargo run -q -p labmutants -- "$NAME" --correct --kv-seeds 100 --first-seed "$((GITHUB_RUN_NUMBER * 1000 + 1))"
         env:
           NAME: ${{ matrix.name }}

@@ -132,7 +132,7 @@ impl Command {
     }
 }
 
-/// Runs `cargo lab` with these arguments. The staff's commands are passed to `labgrade`.
+/// Runs `cargo lab` with these arguments. The staff's commands are passed to their programs.
 pub fn main(arguments: Vec<OsString>) -> ExitCode {
     system::output::until_closed(|| dispatch(arguments))
 }

@@ -1,5 +1,5 @@
-//! Passes the staff's commands to `labgrade`, which exists only in the course's own tree. It needs Linux, so on
-//! other systems it runs in a container.
+//! Passes the staff's commands to `labgrade` and `labmutants`, which exist only in the course's own tree. They need
+//! Linux, so on other systems they run in a container.
 
 use std::ffi::OsString;
 use std::path::Path;
@@ -18,20 +18,23 @@ use crate::starter::{Files, Release, listed};
 use crate::system::become_program;
 use crate::version;
 
-/// The names of the staff's commands.
-pub const COMMANDS: [&str; 7] = ["grade", "batch", "merge", "similarity", "policy", "handout", "mutants"];
+/// The names of the staff's commands in `labgrade`.
+pub const COMMANDS: [&str; 6] = ["grade", "batch", "merge", "similarity", "policy", "handout"];
 
 /// Those of them that run code in the sandbox.
 const WITH_SANDBOX: [&str; 3] = ["grade", "batch", "policy"];
-/// The command that builds and runs `labgrade` in a container.
-const LABGRADE: [&str; 5] = ["cargo", "run", "--quiet", "--package=labgrade", "--"];
 
-/// Runs `labgrade` with these `arguments` in place of this process, with the same streams, signals and exit
-/// code. Returns `None` if the command is not for `labgrade`.
+/// The command that builds and runs a program in a container.
+fn cargo_run(package: &str) -> [&str; 6] {
+    ["cargo", "run", "--quiet", "--package", package, "--"]
+}
+
+/// Runs the staff's program for these `arguments` in place of this process, with the same streams, signals and exit
+/// code. Returns `None` if the command is not for such a program.
 pub fn hand_over(arguments: &[OsString]) -> Option<io::Result<ExitCode>> {
     let mut words = arguments.iter().map(|word| word.to_string_lossy()).skip_while(|word| word == "help");
     let command = words.next()?;
-    let is_staffs = COMMANDS.contains(&&*command);
+    let is_staffs = COMMANDS.contains(&&*command) || command == "mutants";
     // `labgrade` also knows the students' commands, so only it can complete all of them.
     let completes = command == "completions" && cfg!(target_os = "linux") && engine::choice().is_none();
     if !is_staffs && !completes {
@@ -48,15 +51,20 @@ pub fn hand_over(arguments: &[OsString]) -> Option<io::Result<ExitCode>> {
 }
 
 fn start(root: &Path, command: &str, arguments: &[OsString]) -> io::Result<ExitCode> {
+    let (package, arguments): (_, &[OsString]) = match arguments {
+        [first, options @ ..] if first == "mutants" => ("labmutants", options),
+        _ if command == "mutants" => ("labmutants", &["--help".into()]),
+        _ => ("labgrade", arguments),
+    };
     let needs_linux =
         |why: String| io::Error::other(format!("`{command}` needs Linux or a container, and {why}"));
     let engine = match Engine::wanted() {
         Some(engine) => engine.map_err(|why| needs_linux(why.to_string()))?,
-        None if cfg!(target_os = "linux") => return become_labgrade(root, arguments),
+        None if cfg!(target_os = "linux") => return build_and_become(root, package, arguments),
         None => return Err(needs_linux("LAB_CONTAINER is `no`".into())),
     };
     let mut container = Container::of_course(engine, root)?;
-    eprintln!("Running labgrade in a container of {engine}: its first build takes a few minutes.");
+    eprintln!("Running {package} in a container of {engine}: its first build takes a few minutes.");
     if let Some(lab) = lab_to_release(arguments) {
         // Only git outside the container can log in to the course's repository.
         return release(root, lab.as_deref(), || package_from(container, root));
@@ -64,14 +72,15 @@ fn start(root: &Path, command: &str, arguments: &[OsString]) -> io::Result<ExitC
     if WITH_SANDBOX.contains(&command) {
         container.allow_sandbox();
     }
-    container.build_and_run("labgrade", &LABGRADE, arguments)
+    container.build_and_run(package, &cargo_run(package), arguments)
 }
 
 /// Lets the clone's own grader make the package, because this program may be older than the clone.
 fn package_from(mut container: Container, root: &Path) -> io::Result<Files> {
     let place = tempfile::tempdir_in(root.join("target"))?;
     container.bind(place.path(), "/package");
-    let script = format!("{} handout --with-command --out /package/files >/dev/null", LABGRADE.join(" "));
+    let script =
+        format!("{} handout --with-command --out /package/files >/dev/null", cargo_run("labgrade").join(" "));
     if container.run(&["sh", "-c", &script], &[])? != 0 {
         return Err(io::Error::other("the package could not be made, so nothing was pushed; see above"));
     }
@@ -120,26 +129,26 @@ fn check_release(root: &Path, arguments: &[OsString]) -> io::Result<()> {
     }
 }
 
-/// Builds `labgrade` if necessary and runs it in place of this process.
-fn become_labgrade(root: &Path, arguments: &[OsString]) -> io::Result<ExitCode> {
+/// Builds the program of `package` if necessary and runs it in place of this process.
+fn build_and_become(root: &Path, package: &'static str, arguments: &[OsString]) -> io::Result<ExitCode> {
     check_release(root, arguments)?;
     let mut build = Command::new(cargo());
-    build.args(["build", "--quiet", "--package", "labgrade", "--message-format=json-render-diagnostics"]);
+    build.args(["build", "--quiet", "--package", package, "--message-format=json-render-diagnostics"]);
     let build = build.current_dir(root).stdin(Stdio::null()).stdout(Stdio::piped()).spawn()?;
     let (done, built) = mpsc::channel::<()>();
     let note = thread::spawn(move || {
         // Most builds have nothing to do, so print a note only if this one takes long.
         if built.recv_timeout(Duration::from_secs(2)) == Err(RecvTimeoutError::Timeout) {
-            eprintln!("Building labgrade, the staff's program: the first time takes a few minutes.");
+            eprintln!("Building {package}, the staff's program: the first time takes a few minutes.");
         }
     });
     let said = build.wait_with_output()?;
     drop(done);
     let _ = note.join();
     let messages = String::from_utf8_lossy(&said.stdout);
-    let program = messages.lines().find_map(|message| executable(message, "labgrade"));
+    let program = messages.lines().find_map(|message| executable(message, package));
     match program {
         Some(program) if said.status.success() => become_program(Command::new(program).args(arguments)),
-        _ => Err(io::Error::other("labgrade does not build; see above")),
+        _ => Err(io::Error::other(format!("{package} does not build; see above"))),
     }
 }

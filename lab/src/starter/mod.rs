@@ -30,6 +30,7 @@ use crate::course::syllabus::Syllabus;
 /// Packages that not every tree has, each with its directory and its name.
 const OF_COMMAND: (&str, &str) = ("lab", "raft-labs");
 const OF_GRADER: (&str, &str) = ("staff/labgrade", "labgrade");
+const OF_MUTANTS: (&str, &str) = ("staff/labmutants", "labmutants");
 const OF_DOCS: (&str, &str) = ("staff/labdocs", "labdocs");
 const OF_MODEL: (&str, &str) = ("staff/model", "raft-model");
 
@@ -126,13 +127,13 @@ fn fill_in(tree: &mut Files, address: &str) {
 /// The labs with the sources of `cargo lab` but without the solution, so that the command can be installed
 /// from it. Without a [`Release`], these are the labs of all courses.
 pub fn package(course: &Files) -> Result<Files, StarterError> {
-    with_sources(course, &[COMMAND], &[OF_GRADER, OF_DOCS, OF_MODEL])
+    with_sources(course, &[COMMAND], &[OF_GRADER, OF_MUTANTS, OF_DOCS, OF_MODEL])
 }
 
 /// The [`package`] with the sources of the grader, from which its container image is built.
 pub fn for_grader(course: &Files) -> Result<Files, StarterError> {
     let sources = [COMMAND, "staff/labgrade/Cargo.toml", "staff/labgrade/src/"];
-    let mut tree = with_sources(course, &sources, &[OF_DOCS, OF_MODEL])?;
+    let mut tree = with_sources(course, &sources, &[OF_MUTANTS, OF_DOCS, OF_MODEL])?;
     // The staff's settings for Cargo may name programs that the image lacks.
     tree.remove(".cargo/config.toml");
     // The image has no editor, and may lack the network with which rustup would add that editor's components.

@@ -8,7 +8,7 @@ use serde::de::DeserializeOwned;
 pub use suite_protocol::play::read_text;
 
 /// Adds the path of a file to its error.
-pub(crate) fn naming(path: &Path) -> impl Fn(io::Error) -> io::Error {
+pub fn naming(path: &Path) -> impl Fn(io::Error) -> io::Error {
     move |error| io::Error::new(error.kind(), format!("{}: {error}", path.display()))
 }
 

@@ -22,7 +22,13 @@ fn the_release_profile_optimises_all_that_the_labs_use_and_nothing_that_only_the
     let unoptimised = settings.iter().filter(|(_, settings)| settings["opt-level"].as_integer() == Some(0));
     let unoptimised = BTreeSet::from_iter(unoptimised.map(|(name, _)| name.clone()));
 
-    let others = ["--workspace", "--exclude=raft-labs", "--exclude=labgrade", "--exclude=labdocs"];
+    let others = [
+        "--workspace",
+        "--exclude=raft-labs",
+        "--exclude=labgrade",
+        "--exclude=labmutants",
+        "--exclude=labdocs",
+    ];
     let only_of_command = &crates(&["--package=raft-labs"], "normal") - &crates(&others, "normal");
     assert_eq!(&only_of_command - &unoptimised, BTreeSet::new(), "add these to `profile.release.package`");
 

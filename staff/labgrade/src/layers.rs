@@ -8,7 +8,7 @@ use regex_lite::Regex;
 use crate::support::tree::Tree;
 
 /// The files that belong to no folder of the table.
-const OUTSIDE: [&str; 3] = ["main.rs", "layers.rs", "class/mod.rs"];
+const OUTSIDE: [&str; 4] = ["main.rs", "layers.rs", "class/mod.rs", "shared/"];
 
 #[test]
 fn no_folder_imports_from_a_later_one_or_from_main() {
@@ -20,7 +20,8 @@ fn no_folder_imports_from_a_later_one_or_from_main() {
     let sources = Tree::of_directory(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src")).unwrap();
     let mut wrong = Vec::new();
     for (file, text) in &sources.files {
-        let Some(stem) = file.strip_suffix(".rs").filter(|_| !OUTSIDE.contains(&file.as_str())) else {
+        let Some(stem) = file.strip_suffix(".rs").filter(|_| !OUTSIDE.iter().any(|it| file.starts_with(it)))
+        else {
             continue;
         };
         let module = stem.trim_end_matches("/mod").replace('/', "::");

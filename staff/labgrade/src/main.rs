@@ -7,7 +7,6 @@
 //! | `batch`, `merge` | grade a class, on one or several machines | their help |
 //! | `similarity` | lays out a class for detectors of copied code | 0, 2, 3 |
 //! | `handout` | writes the tree that students get | 0, 2 |
-//! | `mutants` | measures the kill matrix: the suites' verdicts on mutants and on correct solutions | its help |
 //!
 //! `labgrade` also has the students' commands, which [`lab::Command`] lists.
 //!
@@ -20,7 +19,6 @@
 //! | folder | job |
 //! |---|---|
 //! | [`support`] | helpers that know nothing of grades |
-//! | [`mutants`] | mutants and the kill matrix; the grader takes only the correct solutions from here |
 //! | [`intake`] | unpacks a submission, and takes the student's files from it |
 //! | [`sandbox`] | the sandbox, and the builds in it |
 //! | [`runs`] | runs the tests over their seeds, and collects the results |
@@ -31,6 +29,8 @@
 //! | [`class::gradebook`] | adjustments, grades by student, and the staff's tables |
 //! | [`commands`] | arguments, output and exit codes |
 //!
+//! The folder `shared` is a library of its own, [`labgrade_shared`], which `labmutants` uses too.
+//!
 //! A new result format is a file in `report/formats`, and a variant of [`report::formats::Format`].
 #![forbid(unsafe_code)]
 
@@ -39,7 +39,6 @@ mod commands;
 mod intake;
 #[cfg(test)]
 mod layers;
-mod mutants;
 mod record;
 mod report;
 mod runs;
@@ -82,7 +81,6 @@ enum Command {
     Similarity(similarity::Args),
     Policy(policy::PolicyArgs),
     Handout(handout::Args),
-    Mutants(mutants::Args),
     #[command(hide = true)]
     Sandbox(isolation::Args),
     #[command(hide = true)]
@@ -106,7 +104,6 @@ fn dispatch() -> ExitCode {
         Command::Similarity(args) => similarity::run(args),
         Command::Policy(args) => policy::run(args),
         Command::Handout(args) => handout::run(args),
-        Command::Mutants(args) => mutants::run(args),
         Command::Sandbox(args) => Ok(isolation::run(args)),
         Command::Unpack(args) => unpack::run(args),
     })

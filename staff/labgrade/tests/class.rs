@@ -14,6 +14,8 @@ mod packing;
 
 use lab::course::labs::Package;
 use lab::course::syllabus::Syllabus;
+use labgrade_shared::records;
+use labgrade_shared::tree::{Scratch, Tree};
 use packing::{Files, packings, zip};
 
 /// The expected result of a submission.
@@ -76,15 +78,12 @@ impl Record {
 
     /// The solution with these changes.
     fn applied(&self) -> Files {
-        let mut labgrade = Command::new(env!("CARGO_BIN_EXE_labgrade"));
-        let patch = labgrade.args(["mutants", "--print", &self.name]).current_dir(root()).output().unwrap();
-        assert!(patch.status.success(), "{}", String::from_utf8_lossy(&patch.stderr));
         let place = tempfile::tempdir().unwrap();
         lay(&student_files(&root()), place.path());
-        fs::write(place.path().join("patch"), patch.stdout).unwrap();
-        let applied =
-            Command::new("git").args(["apply", "patch"]).current_dir(place.path()).status().unwrap();
-        assert!(applied.success(), "{}", self.name);
+        let mut tree = Tree::of_directory(place.path()).unwrap();
+        let patch = records::parse_one(&self.text).and_then(|record| record.diff(&tree));
+        patch.and_then(|patch| tree.apply(&patch)).expect(&self.name);
+        Scratch::open(place.path()).unwrap().hold(&tree).unwrap();
         student_files(place.path())
     }
 }

@@ -29,7 +29,7 @@ fn every_command_builds_the_same_crates() {
     let whole = crates(&["--workspace", "--edges", "normal,build,dev"]);
     let (tests, programs) = ("normal,build,dev", "normal,build");
     let labs = Package::all().map(|package| (package.name(), tests));
-    for (package, edges) in labs.chain([("labgrade", programs)]) {
+    for (package, edges) in labs.chain([("labgrade", programs), ("labmutants", programs)]) {
         for (name, features) in crates(&["--package", package, "--edges", edges]) {
             let others = &whole[&name];
             assert!(

@@ -74,7 +74,7 @@ fn as_block(token: TokenTree) -> Option<Group> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::support::tree::tests::tree;
+    use crate::support::tree::tree;
 
     #[test]
     fn a_mistake_goes_into_each_handler_and_nowhere_else() {

@@ -119,7 +119,7 @@ fn lines(text: &[u8]) -> Vec<Vec<String>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::support::tree::tests::tree;
+    use crate::support::tree::tree;
 
     #[test]
     fn layout_and_comments_do_not_change_the_digest() {

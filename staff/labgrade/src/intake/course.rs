@@ -9,9 +9,9 @@ use lab::course::staff_file;
 use lab::engine::workspace::has_lab;
 use lab::starter::student_files::{self, is_shared_with_solution, is_student_file};
 use lab::starter::{all_trees, package};
+use labgrade_shared::variant::Variant;
 use toml::Value;
 
-use crate::mutants::catalogue::Variant;
 use crate::support::tree::Tree;
 
 /// Files that a build must not see, even in a course that is built from all its files: other solutions, the

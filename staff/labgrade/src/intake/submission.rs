@@ -445,7 +445,7 @@ mod tests {
 
     use super::*;
     use crate::support::packing::{packings, tar, zip};
-    use crate::support::tree::tests::tree;
+    use crate::support::tree::tree;
 
     const ENTRY: &str = "raft/src/lib.rs";
     const GOOD: [(&str, &str); 3] =

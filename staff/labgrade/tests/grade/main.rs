@@ -6,13 +6,10 @@ mod confinement;
 mod counterexamples;
 mod course;
 mod machine;
-mod margins;
-mod mutants;
 mod one;
 #[allow(dead_code)]
 #[path = "../packing/mod.rs"]
 mod packing;
-mod pairs;
 mod points;
 mod questions;
 mod refused_code;

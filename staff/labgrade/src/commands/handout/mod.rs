@@ -267,7 +267,7 @@ mod writing {
         fs::create_dir(&root).unwrap();
         fs::write(root.join("run"), "").unwrap();
         fs::set_permissions(root.join("run"), Permissions::from_mode(0o777)).unwrap();
-        let tree = crate::support::tree::tests::tree(&[("run", "x"), ("a/b", "y")]);
+        let tree = crate::support::tree::tree(&[("run", "x"), ("a/b", "y")]);
         let time = SystemTime::UNIX_EPOCH + Duration::from_secs(1_000_000_000);
         let outs = ["one", "two"].map(|name| directory.path().join(name));
         fs::create_dir(&outs[1]).unwrap();

@@ -1,0 +1,6 @@
+//! Runs `cargo lab mutants` on small courses.
+
+mod course;
+mod margins;
+mod matrix;
+mod pairs;
