@@ -1,3 +1,3 @@
-//! The texts that workers append, from [`service_testbed::kv::appends`].
+//! The texts that workers append.
 
-pub(crate) use service_testbed::kv::appends::*;
+pub(crate) use crate::config::appends::*;

@@ -18,8 +18,14 @@ use std::sync::Arc;
 
 use labtest::{NodeContext, Run, Task, TestName};
 use linearizability::models::KvStore;
+pub(crate) use service_testbed::kv::appends;
+pub(crate) use service_testbed::limits::{RAFT_STATE, THREADS_END};
+pub(crate) use service_testbed::mixed_faults::{kv_operations, replicated_store};
 use service_testbed::scenarios::ReplicatedStore;
-pub(crate) use service_testbed::{AnyServer as Server, ELECTION, End, MessageControl, NO_SNAPSHOTS, Net};
+pub(crate) use service_testbed::scenarios::{never_gives_up, one_partition, remembers_leader};
+pub(crate) use service_testbed::{
+    AnyServer as Server, ELECTION, End, Endpoint, MessageControl, NO_SNAPSHOTS, Net, Round, Stop, scenarios,
+};
 use service_testbed::{Clerks, Setup, Testbed, kv};
 
 pub(crate) use adapter::{Servers, students};
@@ -82,14 +88,14 @@ fn run(name: TestName, seeds: u32, servers: usize, net: Net, max_raft_state: Opt
 /// Runs a test that must fail, and returns its report, or `None` if the test passes. Its files go into the
 /// directory `files`.
 #[inline(always)]
-pub(crate) fn objection<F>(setting: Setting, files: &Path, body: F) -> Option<String>
+pub(crate) fn failure_report<F>(setting: Setting, files: &Path, body: F) -> Option<String>
 where
     F: Fn(&Config) + Send + Sync + 'static,
 {
-    failure_report(TestName::of::<F>(), setting, files, Box::new(body))
+    report_of(TestName::of::<F>(), setting, files, Box::new(body))
 }
 
-fn failure_report(name: TestName, setting: Setting, files: &Path, body: Body) -> Option<String> {
+fn report_of(name: TestName, setting: Setting, files: &Path, body: Body) -> Option<String> {
     labtest::failure_report(name, Some(files.to_path_buf()), move |run| {
         body(&Config::new(run, name, setting))
     })

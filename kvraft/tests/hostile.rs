@@ -6,11 +6,9 @@ use labrpc::{Client, Event, Kind, Method, Observer, RpcError, Step, Threads};
 use labtest::{observe, rules};
 use parking_lot::Mutex;
 use rand::RngExt;
-use service_testbed::Endpoint;
-use service_testbed::limits::THREADS_END;
 
 use crate::config::limits::SAVED;
-use crate::config::{Config, ELECTION, NO_SNAPSHOTS, Net, kv_test};
+use crate::config::{Config, ELECTION, Endpoint, NO_SNAPSHOTS, Net, THREADS_END, kv_test};
 use crate::targeted::{demand_arrival, expect_request};
 
 /// This includes threads that wait for an answer from a majority.

@@ -1,8 +1,7 @@
 //! Lab 3A: a key/value service that clerks see as one server (section 8), without snapshots.
 
-pub(crate) use service_testbed::scenarios::one_partition;
-
 use crate::appends;
+pub(crate) use crate::config::one_partition;
 use crate::config::{Config, NO_SNAPSHOTS, Net, kv_test};
 use crate::load::{self, Load};
 

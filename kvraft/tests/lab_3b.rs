@@ -1,8 +1,6 @@
 //! Lab 3B: the service makes snapshots, so that the log does not grow for ever (section 7).
 
-use service_testbed::scenarios;
-
-use crate::config::{Net, SNAPSHOT_CONTENT, kv_test};
+use crate::config::{Net, SNAPSHOT_CONTENT, kv_test, scenarios};
 use crate::load::{self, Load};
 
 /// Size of the Raft state, in bytes, at which the service makes a snapshot.

@@ -4,10 +4,9 @@
 use std::time::Duration;
 
 use rand::RngExt;
-use service_testbed::{Round, Stop, scenarios};
 
 use crate::appends;
-use crate::config::Config;
+use crate::config::{Config, Round, Stop, scenarios};
 
 const ITERATIONS: usize = 3;
 const ITERATION: Duration = Duration::from_secs(5);

@@ -7,9 +7,10 @@ use std::time::{Duration, Instant};
 use std::{fs, thread};
 
 use labrpc::{Fate, Kind};
-use service_testbed::scenarios::remembers_leader;
 
-use crate::config::{Config, End, NO_SNAPSHOTS, Net, Op, Servers, Setting, Store, objection, students};
+use crate::config::{
+    Config, End, NO_SNAPSHOTS, Net, Op, Servers, Setting, Store, failure_report, remembers_leader, students,
+};
 use crate::lab_3a::{one_key, one_partition};
 use crate::load::{self, Load};
 
@@ -34,9 +35,9 @@ impl FailedRun {
         F: Fn(&Config) + Send + Sync + 'static,
     {
         // Each seed has its own files there.
-        let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join("objections");
+        let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join("failure-reports");
         FailedRun::read(
-            objection(setting, &directory, body).expect("the harness detected nothing"),
+            failure_report(setting, &directory, body).expect("the harness detected nothing"),
             &directory,
         )
     }
@@ -352,9 +353,9 @@ fn a_clerk_may_wait_for_a_server_when_it_is_made() {
         store(Op::Get("find the leader"));
         store
     }
-    let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join("objections");
+    let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join("failure-reports");
     let setting = Setting { servers: 5, net: Net::Reliable, ..with_clerks(finds_leader) };
-    let report = objection(setting, &directory, |cfg| {
+    let report = failure_report(setting, &directory, |cfg| {
         one_partition(cfg);
     });
     assert_eq!(report, None);

@@ -1,9 +1,8 @@
 //! Random mixes of faults and operations.
 
 use labtest::swarm::Fault;
-use service_testbed::mixed_faults::{kv_operations, replicated_store};
 
-use crate::config::{NO_SNAPSHOTS, Net, kv_test};
+use crate::config::{NO_SNAPSHOTS, Net, kv_operations, kv_test, replicated_store};
 
 #[test]
 fn mixed_faults_3A() {

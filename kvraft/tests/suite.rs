@@ -18,6 +18,7 @@ labtest::self_test!();
 mod appends;
 mod config;
 mod contract;
+mod hidden;
 mod hostile;
 mod lab_3a;
 mod lab_3b;

@@ -10,13 +10,12 @@ use std::time::{Duration, Instant};
 use labrpc::{Fate, Kind, Notice};
 use labtest::swarm::ask_each_replica;
 use labtest::{Task, rules};
-use service_testbed::limits::{RAFT_STATE, THREADS_END};
-use service_testbed::scenarios::{never_gives_up, remembers_leader};
 
 use crate::appends;
 use crate::config::limits::SAVED;
 use crate::config::{
-    Config, ELECTION, End, MessageControl, NO_SNAPSHOTS, TestClerk, targeted_test, virtual_test,
+    Config, ELECTION, End, MessageControl, NO_SNAPSHOTS, RAFT_STATE, THREADS_END, TestClerk, never_gives_up,
+    remembers_leader, targeted_test, virtual_test,
 };
 use crate::reads::must_read;
 

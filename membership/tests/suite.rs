@@ -16,6 +16,7 @@ mod advice;
 mod changes;
 mod config;
 mod contract;
+mod hidden;
 mod overlap;
 mod own_tests;
 mod random;

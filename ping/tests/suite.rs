@@ -15,5 +15,6 @@ labtest::self_test!();
 
 mod config;
 mod contract;
+mod hidden;
 mod lab_0;
 mod own_tests;

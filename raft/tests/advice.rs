@@ -6,9 +6,8 @@ use std::time::Duration;
 use labrpc::{Fate, Notice, Priority};
 use labtest::events::Endpoint;
 use labtest::{Rule, panic_message, rules};
-use raft_testbed::Peer;
 
-use crate::config::{Config, ELECTION, advice_test};
+use crate::config::{Config, ELECTION, Peer, advice_test};
 use crate::misuse::panic_in_copy;
 use crate::scene::message::Kind;
 use crate::scene::pattern::{Names, pattern};

@@ -38,7 +38,10 @@ pub(crate) mod limits;
 use std::ops::Deref;
 
 use labtest::{Task, TestName};
-pub(crate) use raft_testbed::{ELECTION, Net, SNAPSHOT_INTERVAL, Server};
+pub(crate) use raft_testbed::{
+    ELECTION, Net, Peer, SNAPSHOT_INTERVAL, Server, Solution, run_own_scenarios, run_random_moves,
+    run_scenario, scene,
+};
 use raft_testbed::{Kind, Setup, Testbed};
 
 pub(crate) use adapter::Adapter;

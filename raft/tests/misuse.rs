@@ -13,9 +13,8 @@ use labrpc::{
 use labtest::events::Endpoint;
 use labtest::{NoAnswer, panic_message, rules, show};
 use parking_lot::Mutex;
-use raft_testbed::Solution;
 
-use crate::config::{Adapter, Config, ELECTION, Net, adapter, limits, raft_test};
+use crate::config::{Adapter, Config, ELECTION, Net, Solution, adapter, limits, raft_test};
 use crate::real_cluster::MAX_COMMAND_BYTES;
 
 /// Enough time for a server to save a snapshot: `snapshot` need not wait for the disk.

@@ -4,12 +4,12 @@
 
 use labtest::TestName;
 
-use crate::config::Adapter;
+use crate::config::{Adapter, run_own_scenarios};
 
 #[test]
 fn own_scenarios() {
     fn name<F: Fn()>(_closure: F) -> TestName {
         TestName::of::<F>()
     }
-    raft_testbed::run_own_scenarios(&Adapter, name(|| ()));
+    run_own_scenarios(&Adapter, name(|| ()));
 }

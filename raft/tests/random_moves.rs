@@ -5,7 +5,7 @@
 
 use labtest::TestName;
 
-use crate::config::Adapter;
+use crate::config::{Adapter, run_random_moves};
 
 #[test]
 fn random_moves_2A() {
@@ -29,5 +29,5 @@ fn random_moves_2D() {
 
 /// The closure gives the test its name, and so its lab.
 fn run<F: Fn()>(legs: u32, _closure: F) {
-    raft_testbed::run_random_moves(&Adapter, TestName::of::<F>(), legs);
+    run_random_moves(&Adapter, TestName::of::<F>(), legs);
 }

@@ -2,13 +2,13 @@
 //! runs them.
 
 use labtest::TestName;
-pub(crate) use raft_testbed::scene::*;
 
-use crate::config::Adapter;
+pub(crate) use crate::config::scene::*;
+use crate::config::{Adapter, run_scenario};
 
 /// Runs the scenario in `text` as a test. `F` gives the test its name.
 pub(crate) fn play<F: Fn()>(_name: F, file: &'static str, text: &'static str) {
-    raft_testbed::run_scenario(&Adapter, TestName::of::<F>(), file, text);
+    run_scenario(&Adapter, TestName::of::<F>(), file, text);
 }
 
 /// Makes a test of each scenario with one of these names.

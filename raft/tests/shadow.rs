@@ -1,1 +1,1 @@
-//! Empty. A course's hidden tests bring a copy of `suite.rs`, and a stored copy may name this module.
+//! Empty. A course's hidden tests may bring a copy of an older `suite.rs`, which names this module.

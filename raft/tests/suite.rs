@@ -1,7 +1,6 @@
 //! The suites of labs 2A to 2D. `cargo test 2A` runs the first.
 //!
-//! A test's name ends in its lab, whichever file it is in. Hidden tests bring their own copy of this file, so the
-//! modules keep their paths.
+//! A test's name ends in its lab, whichever file it is in.
 //!
 //! | tests | content |
 //! |---|---|
@@ -16,6 +15,7 @@
 //! | `watched`, `wire` | check that observing a run does not change it, and how messages are decoded |
 //! | `lapses` | checks that a demand of the harness, or a check of a scenario, lapses with its premise |
 //! | `own_tests`, `play` | your own tests and scenarios, which no grade counts |
+//! | `hidden` | empty, until the grader puts a course's hidden tests there |
 //!
 //! | harness | content |
 //! |---|---|
@@ -39,6 +39,7 @@ mod advice;
 mod config;
 mod contract;
 mod first_steps;
+mod hidden;
 mod lab_2a;
 mod lab_2b;
 mod lab_2c;

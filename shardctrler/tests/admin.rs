@@ -2,4 +2,4 @@
 
 use shardctrler::{Clerk, Config, Refused};
 
-pub(crate) type Admin = service_testbed::shards::Admin<Clerk, Config, Refused>;
+pub(crate) type Admin = crate::config::shards::Admin<Clerk, Config, Refused>;

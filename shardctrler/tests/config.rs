@@ -13,9 +13,11 @@ use std::sync::Arc;
 use labrpc::{Envelope, Fate, Faults, Kind};
 use labtest::{Run, Task, TestName, rules};
 use service_testbed::limits::LEADER;
+pub(crate) use service_testbed::limits::MESSAGE;
+pub(crate) use service_testbed::mixed_faults::STORM;
 use service_testbed::shards::Configurations;
-pub(crate) use service_testbed::{AnyServer as Server, ELECTION};
-use service_testbed::{Endpoint, HeldMessages, Net, Setup, Testbed, Watchdog};
+pub(crate) use service_testbed::{AnyServer as Server, ELECTION, Endpoint, shards};
+use service_testbed::{HeldMessages, Net, Setup, Testbed, Watchdog};
 use shardctrler::{Config as Configuration, SHARDS};
 
 use crate::admin::Admin;

@@ -7,11 +7,10 @@ use labrpc::Faults;
 use labtest::rules;
 use labtest::swarm::{Fault, Operation, Swarm};
 use rand::RngExt;
-use service_testbed::mixed_faults::STORM;
 use shardctrler::SHARDS;
 
 use crate::admin::Admin;
-use crate::config::ctrler_test;
+use crate::config::{STORM, ctrler_test};
 
 /// A clerk, and the number of changes that all clerks were granted.
 type Client = (Admin, Arc<AtomicU64>);

@@ -4,12 +4,12 @@
 
 use labtest::TestName;
 
-use crate::config::play::{LABS, start};
+use crate::config::play::{LABS, run_own_scenarios, start};
 
 #[test]
 fn own_scenarios() {
     fn name<F: Fn()>(_closure: F) -> TestName {
         TestName::of::<F>()
     }
-    service_testbed::play::run_own_scenarios(name(|| ()), LABS, start);
+    run_own_scenarios(name(|| ()), LABS, start);
 }

@@ -18,6 +18,7 @@ mod admin;
 mod config;
 mod configurations;
 mod contract;
+mod hidden;
 mod lab_4a;
 mod mixed_faults;
 mod own_tests;

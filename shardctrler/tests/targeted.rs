@@ -8,12 +8,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use labrpc::{Fate, Faults, Kind, Notice};
 use labtest::{Task, rules};
 use parking_lot::Mutex;
-use service_testbed::Endpoint;
-use service_testbed::limits::MESSAGE;
 use shardctrler::{Refused, SHARDS};
 
 use crate::admin::Admin;
-use crate::config::{Config, ELECTION, SERVERS, ctrler_test, groups};
+use crate::config::{Config, ELECTION, Endpoint, MESSAGE, SERVERS, ctrler_test, groups};
 use crate::configurations::shown;
 
 /// Many groups, with ids in no order. A solution that iterates over a hash map makes different configurations

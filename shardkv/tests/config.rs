@@ -23,12 +23,13 @@ use labrpc::Faults;
 use labtest::{Run, Task, TestName, rules};
 use linearizability::models::KvStore;
 use parking_lot::Mutex;
+pub(crate) use service_testbed::kv::appends;
 use service_testbed::limits::LEADER;
+pub(crate) use service_testbed::limits::OPERATION;
+pub(crate) use service_testbed::mixed_faults::{Client, STORM, kv_operations};
 use service_testbed::shards::Configurations;
-use service_testbed::{
-    Actor, Cast, ClerkHistory, Endpoint, Groups, Partitioning, Setup, Testbed, Watchdog, kv,
-};
-pub(crate) use service_testbed::{AnyServer as Server, NO_SNAPSHOTS, Net};
+use service_testbed::{Actor, Cast, ClerkHistory, Groups, Partitioning, Setup, Testbed, Watchdog, kv};
+pub(crate) use service_testbed::{AnyServer as Server, Endpoint, NO_SNAPSHOTS, Net, Workers};
 use shardctrler::{Config as Configuration, SHARDS};
 
 use adapter::{Admin, CONTRACT, configuration};

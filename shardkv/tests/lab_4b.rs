@@ -6,12 +6,13 @@ use std::time::Duration;
 
 use labtest::{Limit, rules};
 use rand::RngExt;
-use service_testbed::limits::OPERATION;
 use shardctrler::Config as Configuration;
 
 use crate::appends;
 use crate::config::limits::{HEALTHY, SERVED, SPARE_BYTES};
-use crate::config::{Config, GROUPS, NO_SNAPSHOTS, Net, ask_each_shard, members, mit_test, shard_of};
+use crate::config::{
+    Config, GROUPS, NO_SNAPSHOTS, Net, OPERATION, ask_each_shard, members, mit_test, shard_of,
+};
 use crate::load::{Appenders, CLERKS, Keys};
 
 /// The shards do not move. While one of two groups is down, half of the keys are not served, and the others

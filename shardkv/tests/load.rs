@@ -1,10 +1,9 @@
 //! The work of clerks in most tests.
 
 use rand::RngExt;
-use service_testbed::Workers;
 
 use crate::appends;
-use crate::config::{Config, TestClerk};
+use crate::config::{Config, TestClerk, Workers};
 
 /// Number of clerks at once, and number of keys: one in each shard.
 pub(crate) const CLERKS: usize = 10;

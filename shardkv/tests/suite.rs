@@ -15,10 +15,11 @@ static ALLOC: labtest::Alloc = labtest::Alloc;
 
 labtest::self_test!();
 
-use service_testbed::kv::appends;
+use crate::config::appends;
 
 mod config;
 mod contract;
+mod hidden;
 mod lab_4b;
 mod load;
 mod own_tests;

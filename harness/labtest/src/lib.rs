@@ -66,7 +66,14 @@
 
 pub use failure_report::locations::last_handler;
 pub use failure_report::{is_check, timeline_page};
-pub use test_runner::*;
+pub use test_runner::{
+    Alloc, Applied, Applier, ClientHost, Cluster, DEFAULT_SEEDS, Demand, FreshCluster, Incarnation, Limit,
+    LimitTable, NoAnswer, Node, NodeContext, Probe, ProbeCluster, ProbeServer, RULES, RepliesSoFar, Rule,
+    Run, Shadow, Speed, Subject, Task, TestName, Violation, count, events, failure_report, heap_bytes,
+    is_simulated, needs_virtual_time, no_preempt, now, observe, order, panic_message, rules, run, run_named,
+    run_probed, run_seeds, seconds, self_test, servers, shielded, show, skips_optional, swarm, thousands,
+    unsupported, what_if,
+};
 
 // A suite may start its tests through `raft-testbed`, and call no function of this crate.
 labsim::before_main!(failure_report::install);

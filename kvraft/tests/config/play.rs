@@ -2,6 +2,7 @@
 
 use labtest::{Run, TestName};
 use service_testbed::kv::Store as _;
+pub(crate) use service_testbed::play::run_own_scenarios;
 use service_testbed::play::{Lab, RandomMoves, Service, Store, StoreClerk};
 
 use super::{Config, Net, Setting, students};

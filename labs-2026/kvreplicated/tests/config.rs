@@ -11,9 +11,15 @@ mod probe;
 use std::ops::Deref;
 
 use labtest::{Run, TestName};
-use service_testbed::scenarios::ReplicatedStore;
-use service_testbed::versioned::{self, TestClerk, TestClerks};
-pub(crate) use service_testbed::{AnyServer as Server, NO_SNAPSHOTS, Net};
+pub(crate) use service_testbed::mixed_faults::{VERSIONED_OPERATIONS, replicated_store};
+pub(crate) use service_testbed::scenarios::{
+    ReplicatedStore, never_gives_up, one_partition, remembers_leader,
+};
+pub(crate) use service_testbed::versioned::{Tally, keep_writing};
+use service_testbed::versioned::{TestClerk, TestClerks};
+pub(crate) use service_testbed::{
+    AnyServer as Server, ELECTION, NO_SNAPSHOTS, Net, Round, Stop, scenarios, versioned,
+};
 use service_testbed::{MessageControl, Setup, Testbed};
 
 /// Number of seeds for each test, unless the environment sets another.

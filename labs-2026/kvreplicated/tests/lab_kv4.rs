@@ -1,10 +1,11 @@
 //! Lab KV4: the store with versions on several servers, without snapshots.
 
 use kvsingle::{MAX_KEY_BYTES, MAX_VALUE_BYTES};
-use service_testbed::scenarios::{ReplicatedStore, one_partition, remembers_leader};
-use service_testbed::versioned::scenarios;
 
-use crate::config::{NO_SNAPSHOTS, Net, kv_test};
+use crate::config::versioned::scenarios;
+use crate::config::{
+    NO_SNAPSHOTS, Net, ReplicatedStore, kv_test, never_gives_up, one_partition, remembers_leader,
+};
 use crate::load::{self, Load};
 
 /// A put takes effect at the key's version, and only there. The clerk remembers the leader.
@@ -65,9 +66,7 @@ fn lost_replies_KV4() {
 #[test]
 fn clerks_never_give_up_KV4() {
     labtest::needs_virtual_time("the outage is long");
-    kv_test(3, Net::Near, NO_SNAPSHOTS, |cfg| {
-        service_testbed::scenarios::never_gives_up(cfg, [cfg.clerk(), cfg.clerk()])
-    });
+    kv_test(3, Net::Near, NO_SNAPSHOTS, |cfg| never_gives_up(cfg, [cfg.clerk(), cfg.clerk()]));
 }
 
 /// Requests and replies are lost.

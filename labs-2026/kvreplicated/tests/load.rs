@@ -3,11 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use service_testbed::scenarios::{self, ReplicatedStore};
-use service_testbed::versioned::{Tally, keep_writing};
-use service_testbed::{ELECTION, Round, Stop};
-
-use crate::config::Config;
+use crate::config::{Config, ELECTION, ReplicatedStore, Round, Stop, Tally, keep_writing, scenarios};
 
 const ROUNDS: usize = 3;
 

@@ -1,8 +1,6 @@
 //! Random mixes of faults and operations.
 
-use service_testbed::mixed_faults::{VERSIONED_OPERATIONS, replicated_store};
-
-use crate::config::{NO_SNAPSHOTS, Net, kv_test};
+use crate::config::{NO_SNAPSHOTS, Net, VERSIONED_OPERATIONS, kv_test, replicated_store};
 
 #[test]
 fn mixed_faults_KV4() {

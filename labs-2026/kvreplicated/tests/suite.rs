@@ -15,6 +15,7 @@ labtest::self_test!();
 
 mod config;
 mod contract;
+mod hidden;
 mod lab_4c;
 mod lab_kv4;
 mod load;

@@ -5,9 +5,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use kvsharded::SHARDS;
 use labrpc::Priority;
-use service_testbed::Endpoint;
 
-use crate::config::{Config, NO_SNAPSHOTS, group_of, member, targeted_test};
+use crate::config::{Config, Endpoint, NO_SNAPSHOTS, group_of, member, targeted_test};
 use crate::load::Keys;
 use crate::targeted::loses_against_same_change;
 

@@ -23,9 +23,13 @@ use kvsharded::{Config as Configuration, Gid};
 use labtest::{Run, Task, TestName, rules};
 use parking_lot::Mutex;
 use service_testbed::limits::LEADER;
-use service_testbed::versioned::{self, TestClerk, TestClerks};
-use service_testbed::{Actor, Cast, Endpoint, Groups, Partitioning, Setup, Testbed};
-pub(crate) use service_testbed::{AnyServer as Server, NO_SNAPSHOTS, Net};
+pub(crate) use service_testbed::mixed_faults::STORM;
+use service_testbed::versioned::TestClerks;
+pub(crate) use service_testbed::versioned::{PutError, Tally, TestClerk, keep_writing};
+use service_testbed::{Actor, Cast, Groups, Partitioning, Setup, Testbed};
+pub(crate) use service_testbed::{
+    AnyServer as Server, ELECTION, Endpoint, NO_SNAPSHOTS, Net, Workers, versioned,
+};
 
 use controller::Controllers;
 pub(crate) use controller::{Background, TestController};

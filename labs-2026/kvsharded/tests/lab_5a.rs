@@ -4,11 +4,9 @@
 
 use kvsharded::{Config as Configuration, Gid, SHARDS};
 use labtest::{rules, thousands};
-use service_testbed::Workers;
-use service_testbed::versioned::TestClerk;
 
 use crate::config::limits::{GETS_IN_MOVES, GETS_IN_OUTAGE, SHARD_DELETED, SNAPSHOT_GROWTH};
-use crate::config::{Config, NO_SNAPSHOTS, Net, empty_test, members, sharded_test};
+use crate::config::{Config, NO_SNAPSHOTS, Net, TestClerk, Workers, empty_test, members, sharded_test};
 use crate::load::{Keys, Writers};
 
 /// The pause between two changes, in milliseconds.

@@ -6,11 +6,11 @@ use kvsharded::{ConfigError, Gid, SHARDS};
 use labtest::rules;
 use labtest::swarm::Operation;
 use rand::rngs::StdRng;
-use service_testbed::Workers;
-use service_testbed::mixed_faults::STORM;
 
 use crate::config::limits::REPLACED_CONTROLLER;
-use crate::config::{Config, NO_SNAPSHOTS, Net, SNAPSHOTS, TestController, random_successor, sharded_test};
+use crate::config::{
+    Config, NO_SNAPSHOTS, Net, SNAPSHOTS, STORM, TestController, Workers, random_successor, sharded_test,
+};
 use crate::lab_5b::{replace_controller, replace_stuck_controller};
 use crate::load::{Keys, Writers};
 

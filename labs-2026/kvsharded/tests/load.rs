@@ -4,10 +4,8 @@ use std::time::Duration;
 
 use kvsharded::{Gid, SHARDS, shard_of};
 use labtest::{Task, rules};
-use service_testbed::Workers;
-use service_testbed::versioned::{Tally, TestClerk, keep_writing};
 
-use crate::config::Config;
+use crate::config::{Config, Tally, TestClerk, Workers, keep_writing};
 
 /// Keys of this shard that begin with `prefix`.
 pub(crate) fn keys_in(shard: usize, prefix: &str) -> impl Iterator<Item = String> {

@@ -3,9 +3,8 @@
 use kvsharded::{Gid, SHARDS};
 use labtest::swarm::{Operation, warn_of_growth};
 use rand::RngExt;
-use service_testbed::mixed_faults::STORM;
 
-use crate::config::{Config, Net, SNAPSHOTS, members, random_successor, server_names, sharded_test};
+use crate::config::{Config, Net, SNAPSHOTS, STORM, members, random_successor, server_names, sharded_test};
 use crate::load::Keys;
 
 const CHANGE: Operation<Config> =

@@ -19,6 +19,7 @@ mod advice;
 mod config;
 mod contract;
 mod each_step;
+mod hidden;
 mod lab_5a;
 mod lab_5b;
 mod lab_5c;

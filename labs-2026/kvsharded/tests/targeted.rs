@@ -10,12 +10,11 @@ use kvsingle::{MAX_KEY_BYTES, MAX_VALUE_BYTES};
 use labrpc::{Fate, Kind, Notice};
 use labtest::{Task, no_preempt, rules};
 use parking_lot::Mutex;
-use service_testbed::versioned::{PutError, TestClerk, scenarios};
-use service_testbed::{ELECTION, Endpoint};
 
+use crate::config::versioned::scenarios;
 use crate::config::{
-    CONSTANT_SNAPSHOTS, Config, Counted, NO_SNAPSHOTS, Net, Resume, SNAPSHOTS, empty_test, group_of, member,
-    members, sharded_test, targeted_test,
+    CONSTANT_SNAPSHOTS, Config, Counted, ELECTION, Endpoint, NO_SNAPSHOTS, Net, PutError, Resume, SNAPSHOTS,
+    TestClerk, empty_test, group_of, member, members, sharded_test, targeted_test,
 };
 use crate::load::{Keys, keys_in};
 

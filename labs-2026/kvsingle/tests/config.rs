@@ -11,9 +11,12 @@ use std::ops::Deref;
 
 use kvsingle::{Clerk, KvClient, KvServer, KvService};
 use labtest::{Probe, Run, TestName};
-pub(crate) use service_testbed::Net;
-use service_testbed::versioned::{self, TestClerk, TestClerks};
+pub(crate) use service_testbed::mixed_faults::{Client, VERSIONED_OPERATIONS};
+pub(crate) use service_testbed::scenarios::never_gives_up;
+pub(crate) use service_testbed::versioned::{PutError, Tally, keep_writing};
+use service_testbed::versioned::{TestClerk, TestClerks};
 use service_testbed::{Actor, AnyServer, Cast, MessageControl, Setup, Testbed, versioned_store};
+pub(crate) use service_testbed::{Net, PATIENCE, Workers, versioned};
 
 pub(crate) use locks::{Answers, Locks, TestLock};
 

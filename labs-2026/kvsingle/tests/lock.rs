@@ -5,9 +5,8 @@ use std::time::Duration;
 use kvsingle::{Lock, LockError, MAX_KEY_BYTES};
 use labtest::events::Suspect;
 use labtest::rules;
-use service_testbed::{PATIENCE, Workers};
 
-use crate::config::{Answers, Config, Locks, Net, lock_test};
+use crate::config::{Answers, Config, Locks, Net, PATIENCE, Workers, lock_test};
 
 /// A free lock is acquired and released.
 #[test]

@@ -3,9 +3,8 @@
 use std::time::Duration;
 
 use labtest::swarm::{Fault, Operation, Swarm, warn_of_growth};
-use service_testbed::mixed_faults::{Client, VERSIONED_OPERATIONS};
 
-use crate::config::{Answers, Locks, Net, TestLock, lock_test};
+use crate::config::{Answers, Client, Locks, Net, TestLock, VERSIONED_OPERATIONS, lock_test};
 
 /// This server never fails, and its requests are neither late nor copied.
 const FAULTS: &[Fault] = &[Fault::Loss, Fault::LostKind, Fault::UnreachableGroup];

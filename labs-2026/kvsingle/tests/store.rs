@@ -6,11 +6,10 @@ use std::time::Duration;
 use kvsingle::{Clerk, KvClient, MAX_KEY_BYTES, MAX_VALUE_BYTES};
 use labrpc::Faults;
 use labtest::rules;
-use service_testbed::Workers;
-use service_testbed::versioned::{PutError, Tally, keep_writing, scenarios};
 
 use crate::config::limits::MEMORY;
-use crate::config::{Config, Net, server_test};
+use crate::config::versioned::scenarios;
+use crate::config::{Config, Net, PutError, Tally, Workers, keep_writing, never_gives_up, server_test};
 
 /// A put creates a key with version 0, and with no other.
 #[test]
@@ -157,7 +156,7 @@ fn lost_replies_KV2() {
 #[test]
 fn clerks_never_give_up_KV2() {
     labtest::needs_virtual_time("the outage is long");
-    server_test(Net::Near, |cfg| service_testbed::scenarios::never_gives_up(cfg, [cfg.clerk(), cfg.clerk()]));
+    server_test(Net::Near, |cfg| never_gives_up(cfg, [cfg.clerk(), cfg.clerk()]));
 }
 
 /// Each put of a single clerk takes effect once, whichever messages are lost.

@@ -15,6 +15,7 @@ labtest::self_test!();
 
 mod config;
 mod contract;
+mod hidden;
 mod lock;
 mod mixed_faults;
 mod own_tests;

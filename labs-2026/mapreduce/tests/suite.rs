@@ -15,6 +15,7 @@ labtest::self_test!();
 
 mod config;
 mod contract;
+mod hidden;
 mod lab_mr1;
 mod own_tests;
 mod stragglers;

@@ -16,6 +16,8 @@ use parking_lot::Mutex;
 use raft::{RaftClient, RaftService};
 use rsm::Rsm;
 use service_testbed::limits::LEADER;
+pub(crate) use service_testbed::limits::THREADS_END;
+pub(crate) use service_testbed::mixed_faults::STORM;
 use service_testbed::{AnyServer, Net, Setup, Testbed, raft_decoder};
 pub(crate) use service_testbed::{ELECTION, NO_SNAPSHOTS};
 

@@ -11,10 +11,9 @@ use labrpc::{Fate, Kind, Priority};
 use labtest::events::Suspect;
 use labtest::rules;
 use rsm::{MAX_OP_BYTES, SubmitError};
-use service_testbed::limits::THREADS_END;
 
 use crate::config::limits::{CATCH_UP, IDLE_STATE, REFUSAL};
-use crate::config::{ALL, Config, ELECTION, NO_SNAPSHOTS, Submit, rsm_test};
+use crate::config::{ALL, Config, ELECTION, NO_SNAPSHOTS, Submit, THREADS_END, rsm_test};
 
 /// Size of the Raft state, in bytes, at which the library makes a snapshot.
 const MAX_RAFT_STATE: usize = 1000;

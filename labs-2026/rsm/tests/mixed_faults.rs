@@ -4,10 +4,9 @@ use std::cell::RefCell;
 
 use labtest::swarm::{Fault, Moment, Swarm};
 use rand::seq::IndexedRandom;
-use service_testbed::mixed_faults::STORM;
 
 use crate::config::limits::SUBMIT;
-use crate::config::{ALL, Submit, rsm_test};
+use crate::config::{ALL, STORM, Submit, rsm_test};
 
 const MAX_RAFT_STATE: Option<usize> = Some(500);
 

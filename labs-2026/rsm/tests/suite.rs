@@ -16,6 +16,7 @@ labtest::self_test!();
 mod advice;
 mod config;
 mod contract;
+mod hidden;
 mod lab_rsm4;
 mod mixed_faults;
 mod own_tests;

@@ -2,6 +2,7 @@
 
 use labrpc::Faults;
 use labtest::{Run, TestName};
+pub(crate) use service_testbed::play::run_own_scenarios;
 use service_testbed::play::{Control, Lab, RandomMoves, Service, Sharding, Store};
 use service_testbed::shards::{Configuration, Configurations};
 use shardctrler::SHARDS;

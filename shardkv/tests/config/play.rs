@@ -2,6 +2,7 @@
 
 use labtest::{Run, TestName};
 use service_testbed::kv::Store as _;
+pub(crate) use service_testbed::play::run_own_scenarios;
 use service_testbed::play::{Control, Lab, RandomMoves, Service, Sharding, Store, StoreClerk};
 use service_testbed::shards::Configurations;
 use shardctrler::SHARDS;

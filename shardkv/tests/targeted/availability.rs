@@ -5,11 +5,10 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use labrpc::{Fate, Kind, Notice};
 use labtest::{Task, rules};
-use service_testbed::Endpoint;
 
 use super::{KEY, two_groups};
 use crate::config::limits::{SERVED, SLOWDOWN, WAITING_CALLS};
-use crate::config::{End, GROUPS, NO_SNAPSHOTS, Net, shard_of, shard_test};
+use crate::config::{End, Endpoint, GROUPS, NO_SNAPSHOTS, Net, shard_of, shard_test};
 use crate::lab_4b::{check_served, keys_of};
 
 /// A shard that does not move is served as fast as ever while others move without end. A group that is down

@@ -4,10 +4,9 @@ use labtest::swarm::{Fault, Operation, Swarm, ask_each_replica, warn_of_growth};
 use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
-use service_testbed::mixed_faults::{Client, STORM, kv_operations};
 use shardctrler::SHARDS;
 
-use crate::config::{Config, GROUPS, Net, Server, shard_test};
+use crate::config::{Client, Config, GROUPS, Net, STORM, Server, kv_operations, shard_test};
 use crate::load::Appenders;
 
 /// The changes of a client that knows which groups have joined. One group always stays.

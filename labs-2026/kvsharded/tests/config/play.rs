@@ -4,6 +4,7 @@ use std::cell::Cell;
 
 use kvsharded::{Config as Configuration, ConfigError, SHARDS, shard_of};
 use labtest::{Run, TestName};
+pub(crate) use service_testbed::play::run_own_scenarios;
 use service_testbed::play::{
     Administrator, Change, Control, Lab, RandomMoves, Service, Sharding, Store, StoreClerk,
 };

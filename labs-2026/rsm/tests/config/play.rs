@@ -1,6 +1,7 @@
 //! The lab of this suite and its servers, for scenarios, random moves and counterexamples.
 
 use labtest::{Run, TestName};
+pub(crate) use service_testbed::play::run_own_scenarios;
 use service_testbed::play::{Lab, RandomMoves, Service, Store, StoreClerk};
 
 use super::Config;

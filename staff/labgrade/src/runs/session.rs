@@ -376,8 +376,8 @@ impl Session {
         }
         if new.is_empty() && directory.is_dir() && !Tree::of_directory(&directory)?.files.is_empty() {
             return refused(
-                "these files add no test. Name each new file by a `mod` in a suite.rs there, and give each test a \
-                 name that the course's own tests do not have"
+                "these files add no test. Write the tests in hidden.rs there, or in its modules, and give each \
+                 test a name that the course's own tests do not have"
                     .into(),
             );
         }

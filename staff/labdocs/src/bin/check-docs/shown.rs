@@ -102,7 +102,7 @@ fn mistake(sandbox: &Sandbox) -> Result<(), String> {
     if is_same { Ok(()) } else { Err(format!("with mutant 24, `{stress}` prints:\n{output}")) }
 }
 
-/// The page on policies shows a hidden test in Rust, and the commands that add it to the suite. The grader must find
+/// The page on policies shows a hidden test in Rust, and the command that makes its directory. The grader must find
 /// that test, and the solution must pass it.
 fn hidden_test(sandbox: &Sandbox) -> Result<(), String> {
     const POLICY: &str = "labs = ['2A']\nonly = ['seven_servers_2A']\nhidden = 'hidden'\nseeds.derived = 0\n";
@@ -112,7 +112,7 @@ fn hidden_test(sandbox: &Sandbox) -> Result<(), String> {
         page.split_once("\n## Hidden tests\n").ok_or("the page has no section on hidden tests")?;
     let test = *blocks(section, "rust").first().ok_or("the page shows no test")?;
     sandbox.run(&Page::parse(&path, section).script().join(" && "))?;
-    for (name, text) in [("course/hidden/raft/tests/ours.rs", test), ("course/policy.toml", POLICY)] {
+    for (name, text) in [("course/hidden/raft/tests/hidden.rs", test), ("course/policy.toml", POLICY)] {
         fs::write(sandbox.clone.join(name), text).map_err(|error| format!("{name}: {error}"))?;
     }
     sandbox.run("cargo lab policy check course/policy.toml").map(drop)
