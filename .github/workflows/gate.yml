@@ -1,5 +1,5 @@
-# Everything that must pass before a change lands. System and compiler are fixed, because a new lint or library would
-# otherwise fail every change. The workflows `weekly` and `systems` try the newest ones.
+# Everything that must pass before a change lands. In the first job, system and compiler are fixed, because a new lint or
+# library would otherwise fail every change. The workflow `weekly` tries the newest ones.
 name: gate
 on:
   pull_request:
@@ -21,4 +21,32 @@ jobs:
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run
       # These build harness and suites once more, which does not fit the time of `.ci/run` on slow cores.
-      - run: make check_mutants check_solutions UNLIKE=plain
+      - run: make check ONLY="mutants solutions" SOLUTIONS=plain
+  # Runs a lab on the three systems that students use: in virtual time on Linux, and in real time on the others, because
+  # these runners have no container.
+  systems:
+    if: github.event.repository.visibility == 'public' || vars.RUN_CHECKS == 'true'
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [ubuntu-latest, macos-latest, windows-latest]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 60
+    env:
+      LAB_CONTAINER: "no"
+    steps:
+      - uses: actions/checkout@v7
+      - run: rustup update stable && rustup default stable
+      - run: cargo test 2A
+      - run: cargo install --locked --path lab
+      - run: cargo lab run 2A
+  # The staff's packages may ask for a newer compiler than the students'.
+  oldest_rust:
+    if: github.event.repository.visibility == 'public' || vars.RUN_CHECKS == 'true'
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/checkout@v7
+      - run: |
+          oldest=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml)
+          rustup toolchain install --profile minimal "$oldest"
+          cargo "+$oldest" check --workspace --all-targets --locked --exclude labgrade --exclude labdocs --exclude labmutants

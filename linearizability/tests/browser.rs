@@ -1,4 +1,4 @@
-//! Tests the page in a real browser, which is started headless: `make check_browser`. `CHROMIUM` names the
+//! Tests the page in a real browser, which is started headless: `make check ONLY=browser`. `CHROMIUM` names the
 //! program [default: `chromium`].
 
 use std::path::{Path, PathBuf};

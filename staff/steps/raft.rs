@@ -1,6 +1,6 @@
 //! A Raft peer as a student might write it: the starter's file, completed in the order of `raft/steps`.
 //!
-//! `make check_steps` puts it into the starter tree and stops it after each step, to check that the tests of
+//! `make check ONLY=steps` puts it into the starter tree and stops it after each step, to check that the tests of
 //! a step pass when the step is done, and not before. `STEP=2B.3` is the peer after the third step of lab 2B.
 //! Without `STEP` the peer is complete.
 

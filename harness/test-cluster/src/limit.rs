@@ -52,8 +52,8 @@ impl Limit {
     pub const ELECTION: Limit =
         Limit::time("election", Duration::from_secs(5), ["electing a leader", "选出领导者"]);
 
-    /// A limit of time. `name` is a word or two for `make margins`. `subject` is a noun phrase for guides and warnings,
-    /// in English and in Chinese, such as "electing a leader".
+    /// A limit of time. `name` is a word or two for the survey of margins. `subject` is a noun phrase for guides
+    /// and warnings, in English and in Chinese, such as "electing a leader".
     pub const fn time(name: &'static str, time: Duration, subject: Bilingual) -> Limit {
         Limit { name, amount: time.as_nanos() as u64, is_time: true, subject }
     }
@@ -75,7 +75,7 @@ impl Limit {
         Limit { amount: self.amount.saturating_add(allowance), ..self }
     }
 
-    /// The name by which `make margins` lists it.
+    /// The name by which `make survey WHAT=margins` lists it.
     pub const fn name(&self) -> &'static str {
         self.name
     }

@@ -1,4 +1,4 @@
-// Measures how long pages take to open and to move: `make measure_page CHROMIUM=program PAGES="/a.html /b.html"`.
+// Measures how long pages take to open and to move: `make bench WHAT=page CHROMIUM=program PAGES="/a.html /b.html"`.
 //
 // Opens each page five times, each time in a new browser, and prints the median and the slowest time. Processor time is that of
 // the page's main thread. Then it moves the timeline as a reader would: it zooms out to the whole run and in again, drags, steps

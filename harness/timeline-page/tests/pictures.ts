@@ -1,6 +1,6 @@
 // Takes the pictures of the documentation: `make screenshots`.
 //
-// They show real runs. `make picture_logs` records their logs in docs/runs, and staff/mutants/picture_logs says which
+// They show real runs. staff/mutants/picture_logs records their logs in docs/runs, and says which
 // test, seed and known bug each log has. A new recording has other times, so positions are found by their events.
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";

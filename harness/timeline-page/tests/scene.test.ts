@@ -15,7 +15,7 @@ const skip = program ? false : "CHROMIUM is not set; no page was opened";
 
 const LAPTOP = { width: 1366, height: 768 }, PHONE = { width: 360, height: 740 };
 const stored = (path: string) => gunzipSync(readFileSync(path)).toString();
-/** `make picture_logs` records these logs again. */
+/** `staff/mutants/picture_logs record` records these logs again. */
 const SERVICES = readdirSync("tests/logs/services").map(name => name.split(".")[0]!);
 const service = (name: string) => stored(`tests/logs/services/${name}.ndjson.gz`);
 const mistake = (name: string) => stored(`tests/logs/cases/${name}.ndjson.gz`);

@@ -3,7 +3,7 @@
 //! take the same time with any log, and a restart should grow no faster than the log.
 //!
 //! Each figure comes from a process of its own, so that it includes no other memory. Run it with
-//! `make bench_growth`.
+//! `make bench WHAT=growth`.
 #![forbid(unsafe_code)]
 
 use std::sync::Arc;

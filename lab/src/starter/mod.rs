@@ -5,7 +5,7 @@
 //! files contain a [`Release`], then tree, package and image have only its labs.
 //!
 //! No manifest or module in the tree may refer to a file that is left out, or `cargo fmt` and editors fail
-//! there. `make check_handout` checks this.
+//! there. `make check ONLY=handout` checks this.
 
 pub(crate) mod allow_list;
 pub(crate) mod checksums;

@@ -1,5 +1,5 @@
 //! Runs `cargo lab` as on a system without virtual time, with a stand-in for the container engine.
-//! `make check_container` uses a real one.
+//! `make check ONLY=container` uses a real one.
 
 use std::fs;
 use std::io::{BufRead as _, BufReader};

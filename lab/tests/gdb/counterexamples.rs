@@ -1,5 +1,5 @@
-//! From a failed test to its report and its counterexample. These tests need no gdb: `make check_counterexamples` runs
-//! them.
+//! From a failed test to its report and its counterexample. These tests need no gdb:
+//! `make check ONLY=counterexamples` runs them.
 
 mod service;
 

@@ -1,7 +1,7 @@
 //! Damaged encodings: decoding gives the same value as `bincode`, or an error with an offset inside the
 //! input.
 //!
-//! `make test_fresh` tries other damage, and more of it.
+//! `make check ONLY=codec` tries other damage, and more of it.
 
 use std::fmt::Debug;
 

@@ -1,4 +1,4 @@
-//! Properties of drawn values. The seed is fixed; `make test_fresh` sets another through `LABCODEC_SEED`.
+//! Properties of drawn values. The seed is fixed; `make check ONLY=codec` sets another through `LABCODEC_SEED`.
 
 use bincode::Options;
 use labcodec::{DecodeError, EncodeError, Limits, decode, decode_stream, encode, encode_into};

@@ -1,5 +1,5 @@
 //! Grades hostile submissions. Each must get the right verdict within its time. This is slow, because it
-//! builds the labs' real suites: `make check_attacks`.
+//! builds the labs' real suites: `make check ONLY=attacks`.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -164,7 +164,10 @@ fn verdict(results: &Value) -> String {
 #[test]
 fn every_attack_ends_in_the_right_verdict_in_every_sandbox() {
     let is_root = rustix::process::geteuid().is_root();
-    assert!(!is_root || std::env::var_os(HOME).is_some(), "as root, run this test by `make check_attacks`");
+    assert!(
+        !is_root || std::env::var_os(HOME).is_some(),
+        "as root, run this test by `make check ONLY=attacks`"
+    );
     let wrong = Vec::from_iter(sandboxes().iter().flat_map(|sandbox| wrong_verdicts(sandbox)));
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }

@@ -1,7 +1,7 @@
 //! Grades a realistic class: correct solutions, mutants and starter files, packed in the ways people use,
 //! and files that are not solutions. One command grades it and is interrupted twice. Afterwards every row
 //! must exist, and every correct solution must have full marks. This builds the labs' real suites for each
-//! submission: `make check_class N=40`, or with all tests of some labs `make check_class N=40 ALL_OF=2A,2B`.
+//! submission: `make check ONLY=class N=40`. Add `ALL_OF=2A,2B` for all tests of these labs.
 
 use std::collections::BTreeMap;
 use std::env;

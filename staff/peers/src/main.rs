@@ -6,7 +6,7 @@
 //! implementations take turns, and the table shows the median of each. The number in brackets is the
 //! throughput of the labs' Raft divided by that of the implementation.
 //!
-//! Run it with `make bench_peers`, or here with `cargo run --release -- [seconds per round]`.
+//! Run it with `make bench WHAT=peers`, or here with `cargo run --release -- [seconds per round]`.
 #![forbid(unsafe_code)]
 
 mod cluster;

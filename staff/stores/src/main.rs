@@ -4,7 +4,7 @@
 //! tasks: each writes a value of 64 bytes under one of 1,000 keys, waits for the answer, and writes the next. They ask
 //! the leader. Rounds take turns, and the table shows medians and how many times as many writes the labs' store does.
 //!
-//! `make bench_stores`, or `cargo run --release -- [seconds per round]` here. `etcd` must be in the path, and
+//! `make bench WHAT=stores`, or `cargo run --release -- [seconds per round]` here. `etcd` must be in the path, and
 //! `target/release/labserve` built.
 #![forbid(unsafe_code)]
 

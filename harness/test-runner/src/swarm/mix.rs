@@ -108,7 +108,7 @@ impl Subject for Mix {
         self.with(|state| format!("{} of faults and operations", crate::count(state.meetings.len(), "pair")))
     }
 
-    /// Logs every pair, including those that never met. `make pairs` adds the lines of many seeds.
+    /// Logs every pair, including those that never met. `make survey WHAT=faults` adds the lines of many seeds.
     fn shut_down(&self) {
         self.with(|State { strengths, meetings, .. }| {
             for &one in strengths.keys() {

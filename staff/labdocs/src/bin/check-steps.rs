@@ -1,4 +1,4 @@
-//! `make check_steps`: checks the promises of `raft/steps` for labs 2A to 2D.
+//! `make check ONLY=steps`: checks the promises of `raft/steps` for labs 2A to 2D.
 //!
 //! It puts `staff/steps/raft.rs`, a solution that stops after a given step, into the students' tree. After
 //! each step, the step's tests must pass. The first test of the next step must fail with the promised

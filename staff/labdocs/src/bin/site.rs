@@ -2,7 +2,7 @@
 //! to step through.
 //!
 //! The guides explain these runs, and their pictures come from the same event logs. A new site replaces the
-//! last one only if it has no broken links. An argument names another folder in `target`, as for `make book`.
+//! last one only if it has no broken links. An argument names another folder in `target`.
 #![forbid(unsafe_code)]
 
 use std::error::Error;

@@ -1,6 +1,6 @@
 //! Checks each `cargo` and `make` command in the documentation: everything that it names must exist.
 //!
-//! `make check_docs` runs the commands themselves, because they build and test for minutes.
+//! `make check ONLY=docs` runs the commands themselves, because they build and test for minutes.
 
 use std::process::Command;
 
@@ -19,7 +19,7 @@ fn problem(command: &str, tests: &[String]) -> Option<String> {
     }
 }
 
-/// `make -n` checks whether a target exists, without running anything.
+/// `make -n` checks whether a target and the names of its recipes exist, without running anything.
 fn make(arguments: &[&str]) -> Option<String> {
     let made = Command::new("make").arg("-n").args(arguments).current_dir(root()).output().expect("make");
     (!made.status.success()).then(|| String::from_utf8_lossy(&made.stderr).into_owned())
@@ -35,12 +35,12 @@ fn cargo(subcommand: &str, arguments: &[&str], tests: &[String]) -> Option<Strin
         _ if subcommand.starts_with('+') => return cargo(arguments.first()?, &arguments[1..], tests),
         // The second is the alias that builds the command from this repository.
         "lab" | "labs" => return lab(own),
-        // This installs other people's programs, or is checked by `make check_handout`.
+        // This installs other people's programs, or is checked by `make check ONLY=handout`.
         "install" | "uninstall" | "add" => return None,
-        // `make check_publish` runs these.
+        // `make check ONLY=publish` runs these.
         "binstall" | "publish" => return None,
         "fetch" if own.first() == Some(&"--locked") => return None,
-        // The reader's own unit test, which `make check_handout` runs.
+        // The reader's own unit test, which `make check ONLY=handout` runs.
         "test" if own == ["half_is_no_majority"] => return None,
         "test" | "bench" | "nextest" | "run" | "doc" | "build" | "check" | "clean" | "clippy" | "fmt" => {}
         _ => return Some(format!("is there a `cargo {subcommand}`?")),
@@ -111,6 +111,8 @@ fn unknown_commands_and_options_are_found() {
         "cargo test 2B",
         "LAB_RUNS=5 cargo test basic_agree -- --nocapture",
         "make test_2b",
+        "make check ONLY=page",
+        "make check_attacks",
         "cargo lab mutants",
         "cargo lab LAB_RUNS=5 run",
     ] {
@@ -121,6 +123,8 @@ fn unknown_commands_and_options_are_found() {
         "cargo test -p none",
         "cargo tset 2B",
         "make no_such",
+        "make check ONLY=no_such",
+        "make bench_no_such",
         "cargo test 2B -- --exact no_such_2B",
         "cargo lab dance",
         "cargo lab LAB_RUNS=5 dance",

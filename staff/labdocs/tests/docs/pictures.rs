@@ -1,6 +1,6 @@
 //! Checks that the pictures, and the reports that are quoted beside them, come from the logs in `docs/runs`.
 //!
-//! Whether today's code still writes such logs takes many builds to find out. `make check_pictures` does that.
+//! Whether today's code still writes such logs takes many builds to find out. `make check ONLY=pictures` does that.
 
 use std::fs;
 use std::process::Command;

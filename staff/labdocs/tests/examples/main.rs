@@ -52,7 +52,8 @@ fn drawings_show_their_runs() {
             }
         }
     }
-    let remedy = "`make check_examples NEW_DRAWINGS=1` draws them again. Then read the text around them.";
+    let remedy =
+        "`make check ONLY=examples NEW_DRAWINGS=1` draws them again. Then read the text around them.";
     assert!(problems.is_empty(), "{}\n{remedy}", problems.join("\n"));
 }
 

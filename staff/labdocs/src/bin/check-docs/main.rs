@@ -1,4 +1,4 @@
-//! `make check_docs`: runs the commands of the README and the guides in a fresh clone, as a reader would.
+//! `make check ONLY=docs`: runs the commands of the README and the guides in a fresh clone, as a reader would.
 //!
 //! The blocks of a page are a script: its lines run in order, and a `cd` holds for the lines after it. Commands
 //! that the page only mentions run afterwards, each at the top of the clone. Output is compared with what the
@@ -64,7 +64,7 @@ fn conclude() -> ExitCode {
         }
         Ok(failed) => {
             println!(
-                "\nTo check the pages that failed again: make check_docs PAGES=\"{}\"",
+                "\nTo check the pages that failed again: make check ONLY=docs PAGES=\"{}\"",
                 failed.join(" ")
             );
             ExitCode::FAILURE

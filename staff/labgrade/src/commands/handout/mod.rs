@@ -43,7 +43,7 @@ use crate::support::tree::Tree;
   cargo lab handout --out ../my-raft --lab 2          without the key/value service
   cargo lab handout --out ../my-labs --course 2026    MIT's present labs
   cargo lab handout --release 2                       releases lab 2 at the address in course.toml
-  make check_handout                                  see that it holds what it promises: some minutes")]
+  make check ONLY=handout                             see that it holds what it promises: some minutes")]
 pub(crate) struct Args {
     /// A directory that does not exist yet or is empty
     #[arg(long, value_name = "DIR", required_unless_present = "release")]
