@@ -1,16 +1,17 @@
 """Plants mutants in a clone of any commit, and runs its tests. The scripts here and in `../benches` share it."""
 
 import csv
+import json
 import os
 import random
 import re
 import resource
-import shutil
 import subprocess
 import sys
 import tempfile
 from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import cache
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -35,6 +36,18 @@ class Bug:
 
 def call(directory: Path, *command: str | Path, stdin: str = "") -> str:
     return subprocess.run(command, cwd=directory, check=True, input=stdin, stdout=subprocess.PIPE, text=True).stdout
+
+
+def built(tree: Path, *arguments: str) -> str:
+    """Runs Cargo, and returns the program that it has built last."""
+    messages = call(tree, "cargo", *arguments, "--quiet", "--message-format", "json-render-diagnostics")
+    return [str(path) for line in messages.splitlines() if (path := json.loads(line).get("executable"))][-1]
+
+
+@cache
+def helper() -> str:
+    """The program of `staff/labmutants` that converts records and variants into patches, and starts scenarios."""
+    return built(ROOT, "build", "--profile", "tools", "--package", "labmutants", "--bin", "mutant-helper")
 
 
 def cpu_s_of_children() -> float:
@@ -131,52 +144,16 @@ class Clone:
         call(self.tree, "git", "clean", "--quiet", "-fd")
         if solution != "reference":
             variant = variants(self.tree).get(solution) or sys.exit(f"{self.commit} has no variant {solution}")
-            if variant.is_dir():
-                self.replace_sources(variant)
-            else:
-                self.apply(solution, variant.read_text(encoding="utf-8"))
-        if solution == "tokio":
-            call(self.tree, "cargo", "add", "--quiet", "--package", "raft", "tokio")
+            call(self.tree, "git", "apply", stdin=call(self.tree, helper(), "variant", variant))
         call(self.tree, "git", "add", "--all")
-
-    def replace_sources(self, variant: Path) -> None:
-        """Gives each crate of a variant its `src`, with the starter files that `variant.txt` names and changes."""
-        about = (variant / "variant.txt").read_text(encoding="utf-8")
-        starters = {}
-        for name in re.findall(r"[\w/-]+\.rs", "".join(re.findall(r"(?m)^Starter files:.*(?:\n .*)*", about))):
-            own = self.tree / "staff/handout" / name
-            starters[name] = (own if own.exists() else self.tree / name).read_bytes()
-        for sources in variant.rglob("src"):
-            replaced = self.tree / sources.relative_to(variant)
-            shutil.rmtree(replaced)
-            shutil.copytree(sources, replaced, copy_function=shutil.copyfile)
-        for name, text in starters.items():
-            (self.tree / name).write_bytes(text)
-        if "\n--- a/" in about:
-            call(self.tree, "git", "apply", "--unidiff-zero", variant / "variant.txt")
-
-    def apply(self, name: str, text: str) -> None:
-        """Applies a patch or a record. Doing this here saves a build of the grader."""
-        patch, *changes = text.split("\nIn: ")
-        if not changes:
-            call(self.tree, "git", "apply", stdin=patch)
-        edits = []
-        for file, *diff in map(str.splitlines, changes):
-            old, new = ("".join(f"\n{it[1:]}" for it in diff if it.startswith((" ", sign))) + "\n" for sign in "-+")
-            code = "\n" + (self.tree / file).read_text(encoding="utf-8")
-            if code.count(old) != 1:
-                sys.exit(f"{name}: {file} has these lines {code.count(old)} times, not once:{old}")
-            edits.append((code.index(old), file, old[1:], new[1:]))
-        # All positions refer to the unchanged files.
-        for at, file, old, new in sorted(edits, reverse=True):
-            code = (self.tree / file).read_text(encoding="utf-8")
-            (self.tree / file).write_text(code[:at] + new + code[at + len(old) :], encoding="utf-8")
 
     def plant(self, bug: Bug) -> list[Line]:
         """Returns the changed lines. A deletion counts as the line that follows it."""
         self.use(bug.name.partition("@")[2] or "reference")
         # The commit's own version of a bug fits its sources.
-        self.apply(bug.name, self.bugs.get(bug.name, bug).text)
+        text = self.bugs.get(bug.name, bug).text
+        patch = call(self.tree, helper(), "record", stdin=text) if "\nIn: " in text else text
+        call(self.tree, "git", "apply", stdin=patch)
         changed: list[Line] = []
         for part in call(self.tree, "git", "diff", "--unified=0", "--no-prefix").split("\n+++ ")[1:]:
             for start, count in re.findall(r"(?m)^@@ \S+ \+(\d+),?(\d*) @@", part):

@@ -49,7 +49,7 @@ impl Variant {
     /// - `NAME.patch`: a header, and these changes as a diff.
     /// - A directory `NAME`, with the header in `variant.txt`, and its own `raft/src` or the sources of another
     ///   lab. A diff after that header changes the starter files that it names.
-    fn read(root: &Path, path: &Path, solution: &Tree) -> io::Result<Result<Variant, String>> {
+    pub fn read(root: &Path, path: &Path, solution: &Tree) -> io::Result<Result<Variant, String>> {
         let is_directory = path.is_dir();
         let text = fs::read_to_string(if is_directory { path.join("variant.txt") } else { path.to_owned() })?;
         let text = match as_patch(path, text, solution) {
