@@ -14,7 +14,7 @@ use labgrade_shared::variant::Variant;
 use serde::Deserialize;
 
 use super::habit::Habit;
-use super::scratch_build::REFERENCE;
+use super::solution::REFERENCE;
 use crate::variants;
 
 /// `draw-7` is the name of the combination that seed 7 draws.

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use lab::engine::workspace::short_name;
 
-use super::trial::CorrectTrial;
+use super::trial::correct::CorrectTrial;
 
 /// The share of its runs in which a test should meet its precondition, in percent.
 const WANTED_PERCENT: u64 = 90;
@@ -62,7 +62,7 @@ pub(super) fn summary<'a>(variants: impl Iterator<Item = (&'a str, &'a RunsByTes
 
 #[cfg(test)]
 mod tests {
-    use super::super::trial::Control;
+    use super::super::trial::correct::Control;
     use super::*;
 
     #[test]

@@ -11,7 +11,7 @@ use labgrade_shared::records;
 use labgrade_shared::tree::Tree;
 use labgrade_shared::variant::{entries, stem};
 
-use super::scratch_build::REFERENCE;
+use super::solution::REFERENCE;
 
 pub(super) struct Habit {
     pub(super) name: String,

@@ -1,16 +1,29 @@
 //! `cargo lab mutants`: runs the suites on mutants, which have one planted bug each, and on correct solutions.
+//!
+//! | modules | job |
+//! |---|---|
+//! | [`catalogue`], [`habit`], [`variants`] | read the mutants, habits and correct variants |
+//! | [`combiner`], [`planting`] | put them together into a [`solution`] |
+//! | [`bench`](mod@bench), [`trusted_build`] | build it in a scratch copy |
+//! | [`trial`] | runs the suites on it |
+//! | [`store`], [`sources`] | keep each result until its sources change |
+//! | [`matrix`], [`table`], [`exercised`] | the kill matrix, which is the default |
+//! | [`margins`], [`pairs`], [`generated`] | the surveys, each with an option of its name |
 
 mod args;
+mod bench;
 mod catalogue;
 mod combiner;
 mod exercised;
 mod generated;
 mod habit;
 mod margins;
+mod matrix;
 mod pairs;
 mod planting;
-mod scratch_build;
+mod solution;
 mod sources;
+mod store;
 mod table;
 mod trial;
 mod trusted_build;
@@ -27,10 +40,11 @@ use lab::system::files::write_whole;
 use labgrade_shared::tree::{Tree, fingerprint};
 
 use args::Args;
+use bench::Bench;
 use catalogue::{Catalogue, Mutant, SolutionKind};
 use combiner::Combiner;
 use planting::Forms;
-use scratch_build::{Bench, REFERENCE, Solution};
+use solution::{REFERENCE, Solution};
 use table::{Line, Table};
 
 fn main() -> ExitCode {

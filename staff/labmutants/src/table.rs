@@ -9,8 +9,10 @@ use serde::{Deserialize, Serialize};
 
 use super::catalogue::SolutionKind;
 use super::exercised::{self, RunsByTest};
-use super::scratch_build::{REFERENCE, Solution};
-use super::trial::{CorrectTrial, Done, Measurement, Off, Role, SeedBudget, WARNING};
+use super::solution::{REFERENCE, Solution};
+use super::trial::correct::CorrectTrial;
+use super::trial::mutant::{Off, Role, SeedBudget};
+use super::trial::{Done, Measurement, WARNING};
 
 /// The number of seeds within which a suite should detect a safety bug.
 const SOON: u32 = 3;
@@ -27,7 +29,8 @@ pub(super) struct Line {
     /// The first test that failed. Empty if none did.
     pub(super) test: String,
     /// The rule that the test named, or otherwise its message.
-    pub(super) objection: String,
+    #[serde(rename = "objection")]
+    pub(super) reason: String,
     pub(super) seeds: Option<u32>,
     pub(super) cpu_s: Option<f64>,
     /// For a mutant, the number of seeds after which other labs detect it. For a correct variant, the number
@@ -62,7 +65,7 @@ impl Line {
             Measurement::Mutant(Done { done: trial }) => {
                 if let Some(kill) = trial.first_kill() {
                     line.test = short_name(&kill.test).into();
-                    line.objection = kill.failure.rule.as_ref().unwrap_or(&kill.failure.headline).clone();
+                    line.reason = kill.failure.rule.as_ref().unwrap_or(&kill.failure.headline).clone();
                     line.seeds = Some(kill.seeds);
                     line.cpu_s = Some((kill.cpu_s * 100.0).round() / 100.0);
                 }
@@ -81,7 +84,7 @@ impl Line {
             Measurement::Correct(Done { done: trial }) => {
                 if let Some(false_positive) = trial.false_positives.first() {
                     line.test = short_name(&false_positive.test).into();
-                    line.objection.clone_from(&false_positive.failure.headline);
+                    line.reason.clone_from(&false_positive.failure.headline);
                 }
                 line.cpu_s = Some(trial.cpu_s.round());
                 line.labs = extent(trial);
@@ -130,12 +133,12 @@ impl Line {
             (SolutionKind::Equivalent, true) => "silent",
             (SolutionKind::Equivalent, false) => "DETECTED",
             (_, true) => "SURVIVED",
-            (_, false) if self.objection == WARNING => "warned",
+            (_, false) if self.reason == WARNING => "warned",
             (_, false) => "killed",
         };
         let result = match (self.seeds, self.cpu_s) {
             (Some(seed), Some(cpu_s)) => {
-                format!("seed {seed}, {cpu_s:.2} s CPU, {}: {}", self.test, self.objection)
+                format!("seed {seed}, {cpu_s:.2} s CPU, {}: {}", self.test, self.reason)
             }
             _ => tried,
         };
@@ -234,8 +237,8 @@ impl Table {
         }
 
         page += "\n## What stands out\n\n";
-        for Line { name, test, objection, .. } in correct.iter().filter(|line| !line.test.is_empty()) {
-            page += &format!("- {name} is correct, but {test} fails it: {}\n", cell(objection));
+        for Line { name, test, reason, .. } in correct.iter().filter(|line| !line.test.is_empty()) {
+            page += &format!("- {name} is correct, but {test} fails it: {}\n", cell(reason));
         }
         page += &format!(
             "Safety bugs that pass {SOON} seeds unnoticed:\n\n\
@@ -284,13 +287,13 @@ impl Table {
 
 /// The number of mutants that fail a test within this many seeds.
 fn killed(lines: &[&Line], within: u32) -> usize {
-    let failed = lines.iter().filter(|line| line.objection != WARNING);
+    let failed = lines.iter().filter(|line| line.reason != WARNING);
     failed.filter(|line| line.seeds.is_some_and(|seeds| seeds <= within)).count()
 }
 
 /// The number of mutants that only get the warning that their record expects.
 fn warned(lines: &[&Line]) -> usize {
-    lines.iter().filter(|line| line.objection == WARNING).count()
+    lines.iter().filter(|line| line.reason == WARNING).count()
 }
 
 /// The number of tests and seeds in each lab.
@@ -338,7 +341,7 @@ mod tests {
             line("odd", SolutionKind::Correct, None),
         ]);
         table.0[0].missed_without = "votes_2A one-vote".into();
-        table.0[1].objection = WARNING.into();
+        table.0[1].reason = WARNING.into();
         table.0[4].test = "votes_2A".into();
         let page = page(&table);
         for part in [

@@ -7,7 +7,7 @@ use lab::course::labs::{Lab, Package};
 use labgrade_shared::tree::Tree;
 use labgrade_shared::variant::{Variant, all_graded};
 
-use crate::scratch_build::REFERENCE;
+use crate::solution::REFERENCE;
 
 /// A solution without a file of its own.
 pub(crate) fn new(name: &str, differs_in: String, labs: Vec<Lab>, tree: Tree) -> Variant {

@@ -5,10 +5,11 @@ use std::io;
 
 use lab::engine::suite::Suite;
 use labgrade_shared::progress::ProgressLine;
-use labgrade_shared::tree::{Scratch, Tree, fingerprint};
+use labgrade_shared::tree::{Scratch, Tree};
 
 use super::super::args::Args;
-use super::super::scratch_build::{Bench, GRADE_SEEDS, Solution};
+use super::super::bench::{Bench, GRADE_SEEDS};
+use super::super::solution::Solution;
 use super::super::sources::Sources;
 use super::super::trial::Runnable;
 use super::hunt::Hunt;
@@ -36,8 +37,8 @@ impl<'a> SubjectBench<'a> {
     ) -> Self {
         let packages = subject.labs.iter().map(|lab| lab.package()).collect();
         let sources = Sources::new(&bench.reference).fingerprint(&subject.tree, &packages);
-        let how = format!("{sources} {:?} {} {}", subject.labs, args.first_seed, bench.compiler);
-        SubjectBench { bench, args, subject, reasons, key: fingerprint([how.as_bytes()]) }
+        let key = bench.key(sources, &format!("{:?} {}", subject.labs, args.first_seed));
+        SubjectBench { bench, args, subject, reasons, key }
     }
 
     /// Gives each mutant that the command line asks for a result.
@@ -88,8 +89,8 @@ impl<'a> SubjectBench<'a> {
     fn next_seed(&self, change: &Change, results: &Results) -> Option<u32> {
         let Some(stored) = results.get(&change.name).filter(|_| !self.args.fresh) else { return Some(1) };
         // A complaint is always checked against the present tests, which may have been written for it.
-        let is_accepted = self.args.known && self.reasons.complaint(&change.name, &stored.fate).is_none();
-        match stored.fate {
+        let is_accepted = self.args.known && self.reasons.complaint(&change.name, &stored.result).is_none();
+        match stored.result {
             _ if stored.key != self.key => (!is_accepted).then_some(1),
             Fate::Survived { seeds } => (seeds < self.seeds(change)).then_some(seeds + 1),
             Fate::Undecided(_) => Some(1),
@@ -135,7 +136,7 @@ impl<'a> SubjectBench<'a> {
     }
 
     fn build(&self, tree: Tree, scratch: &mut Scratch) -> io::Result<Result<Vec<Suite>, String>> {
-        self.bench.build(&Solution::unlisted("generated", tree, &self.subject.labs), scratch)
+        self.bench.build(&Solution::unlisted("generated", Ok(tree), &self.subject.labs), scratch)
     }
 
     fn runnable(&self, suites: Vec<Suite>) -> Runnable {

@@ -17,11 +17,12 @@ use lab::system::files::naming;
 use labgrade_shared::tree::Scratch;
 
 use super::args::Args;
+use super::bench::Bench;
 use super::combiner::Combiner;
-use super::scratch_build::Bench;
+use super::store::Stored;
 use bench::SubjectBench;
 use reasons::Reasons;
-use results::{Fate, Results, Stored};
+use results::{Fate, Results};
 use subject::Subject;
 
 const HEADER: &str = "\
@@ -44,8 +45,9 @@ pub(super) fn run(bench: &Bench<'_>, combiner: &Combiner, args: &Args) -> io::Re
         subject_bench.try_all(&mut results)?;
         let names =
             subject.changes.iter().map(|change| change.name.as_str()).filter(|name| args.asks_for(name));
-        let tried: Vec<(&str, &Stored)> = names.filter_map(|name| Some((name, results.get(name)?))).collect();
-        complaints.extend(tried.iter().filter_map(|(name, stored)| reasons.complaint(name, &stored.fate)));
+        let tried: Vec<(&str, &Stored<Fate>)> =
+            names.filter_map(|name| Some((name, results.get(name)?))).collect();
+        complaints.extend(tried.iter().filter_map(|(name, stored)| reasons.complaint(name, &stored.result)));
         earlier += tried.iter().filter(|(_, stored)| stored.key != subject_bench.key).count();
         rows.extend((!tried.is_empty()).then(|| row(subject, &tried, &reasons)));
     }
@@ -60,10 +62,10 @@ pub(super) fn run(bench: &Bench<'_>, combiner: &Combiner, args: &Args) -> io::Re
     Ok(ExitCode::from(u8::from(!complaints.is_empty())))
 }
 
-fn row(subject: &Subject, tried: &[(&str, &Stored)], reasons: &Reasons) -> String {
+fn row(subject: &Subject, tried: &[(&str, &Stored<Fate>)], reasons: &Reasons) -> String {
     let [mut unviable, mut killed, mut harmless, mut others] = [0; 4];
     for (name, stored) in tried {
-        match stored.fate {
+        match stored.result {
             Fate::Unviable => unviable += 1,
             Fate::Killed { .. } => killed += 1,
             Fate::Survived { .. } if reasons.has(name) => harmless += 1,

@@ -1,12 +1,13 @@
-//! [`Results`]: what has become of each mutant, stored after each one so that an interrupted run can continue.
+//! [`Results`]: the fate of each mutant, stored after each one so that an interrupted run can continue.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::{fmt, fs, io};
+use std::{fmt, io};
 
 use lab::outcome::verdict::FailedSeed;
-use lab::system::files::write_whole;
 use serde::{Deserialize, Serialize};
+
+use crate::store::{self, Stored};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -36,40 +37,32 @@ impl fmt::Display for Fate {
     }
 }
 
-#[derive(Serialize, Deserialize)]
-pub(super) struct Stored {
-    /// A fingerprint of the sources and the settings.
-    pub(super) key: u64,
-    pub(super) fate: Fate,
-}
-
 /// The results of all mutants by name, also those from earlier sources.
 pub(super) struct Results {
     path: PathBuf,
-    stored: BTreeMap<String, Stored>,
+    stored: BTreeMap<String, Stored<Fate>>,
 }
 
 impl Results {
     /// Reads the file at `path`. If it is missing or damaged, there are no results.
     pub(super) fn read(path: PathBuf) -> Results {
-        let stored = fs::read(&path).ok().and_then(|json| serde_json::from_slice(&json).ok());
-        Results { path, stored: stored.unwrap_or_default() }
+        Results { stored: store::read(&path).unwrap_or_default(), path }
     }
 
-    pub(super) fn get(&self, mutant: &str) -> Option<&Stored> {
+    pub(super) fn get(&self, mutant: &str) -> Option<&Stored<Fate>> {
         self.stored.get(mutant)
     }
 
     /// The test that has killed this mutant, perhaps in earlier sources.
     pub(super) fn killer(&self, mutant: &str) -> Option<&str> {
-        match &self.get(mutant)?.fate {
+        match &self.get(mutant)?.result {
             Fate::Killed { test, .. } => Some(test),
             _ => None,
         }
     }
 
     pub(super) fn store(&mut self, mutant: &str, key: u64, fate: Fate) -> io::Result<()> {
-        self.stored.insert(mutant.to_owned(), Stored { key, fate });
-        write_whole(&self.path, serde_json::to_string_pretty(&self.stored)?)
+        self.stored.insert(mutant.to_owned(), Stored { key, result: fate });
+        store::write(&self.path, &self.stored)
     }
 }

@@ -7,7 +7,7 @@ use lab::course::labs::{Lab, Package};
 use labgrade_shared::tree::{Scratch, Tree};
 
 use super::super::combiner::Combiner;
-use super::super::scratch_build::REFERENCE;
+use super::super::solution::REFERENCE;
 use super::hunt::Leads;
 use super::listing::{self, Change};
 use super::results::Results;

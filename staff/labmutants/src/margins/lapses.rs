@@ -14,7 +14,7 @@ use labgrade_shared::variant::Variant;
 use super::report::Report;
 use super::survey::{Scope, Survey};
 use crate::args::Args;
-use crate::scratch_build::Bench;
+use crate::bench::Bench;
 
 /// The tests to run on one solution, by their short names.
 pub(crate) struct Request<'a> {

@@ -2,21 +2,16 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::{fs, io};
 
 use lab::outcome::run::FinishedRun;
 use lab::outcome::verdict::TestVerdict;
 use lab::outcome::warnings::WarningKind;
-use lab::system::files::write_whole;
 use serde::{Deserialize, Serialize};
 
-#[derive(Default, Serialize, Deserialize)]
-pub(super) struct Ledger {
-    /// A fingerprint of the sources and the settings.
-    pub(super) key: u64,
-    /// Every test of the suite, by its full name. Empty before the first build.
-    pub(super) tests: BTreeMap<String, RunsBySeed>,
-}
+use crate::store::{self, Stored};
+
+/// Every test of the suite, by its full name. Empty before the first build.
+pub(super) type Ledger = Stored<BTreeMap<String, RunsBySeed>>;
 
 pub(super) type RunsBySeed = BTreeMap<u64, MeasuredRun>;
 
@@ -65,26 +60,20 @@ impl MeasuredRun {
     }
 }
 
-impl Ledger {
-    /// Reads the runs that need not be repeated with the sources of `key`. With `accepts_earlier`, these include the
-    /// exercised runs of other sources. A file that cannot be read counts as empty.
-    pub(super) fn read(path: &Path, key: u64, accepts_earlier: bool) -> Ledger {
-        let stored = fs::read(path).ok().and_then(|bytes| serde_json::from_slice::<Ledger>(&bytes).ok());
-        let mut ledger = stored.filter(|ledger| ledger.key == key || accepts_earlier).unwrap_or_default();
-        for runs in ledger.tests.values_mut() {
-            runs.retain(|_, run| {
-                run.is_earlier |= ledger.key != key;
-                match run.ending {
-                    Ending::Exercised => !run.is_earlier || accepts_earlier,
-                    Ending::NotExercised(_) | Ending::FalsePositive(_) => !run.is_earlier,
-                    Ending::Inconclusive(_) => false,
-                }
-            });
-        }
-        Ledger { key, ..ledger }
+/// Reads the runs that need not be repeated with the sources of `key`. With `accepts_earlier`, these include the
+/// exercised runs of other sources.
+pub(super) fn read(path: &Path, key: u64, accepts_earlier: bool) -> Ledger {
+    let stored = store::read::<Ledger>(path);
+    let mut ledger = stored.filter(|ledger| ledger.key == key || accepts_earlier).unwrap_or_default();
+    for runs in ledger.result.values_mut() {
+        runs.retain(|_, run| {
+            run.is_earlier |= ledger.key != key;
+            match run.ending {
+                Ending::Exercised => !run.is_earlier || accepts_earlier,
+                Ending::NotExercised(_) | Ending::FalsePositive(_) => !run.is_earlier,
+                Ending::Inconclusive(_) => false,
+            }
+        });
     }
-
-    pub(super) fn write(&self, path: &Path) -> io::Result<()> {
-        write_whole(path, serde_json::to_string(self)?)
-    }
+    Ledger { key, ..ledger }
 }

@@ -13,8 +13,8 @@ use labgrade_shared::progress::ProgressLine;
 use labgrade_shared::variant::Variant;
 
 use super::args::Args;
+use super::bench::Bench;
 use super::combiner::Combiner;
-use super::scratch_build::Bench;
 use crate::variants;
 use report::Report;
 use survey::{Scope, Survey};

@@ -19,11 +19,13 @@ use labgrade_shared::tree::fingerprint;
 use labgrade_shared::variant::Variant;
 use suite_protocol::Order;
 
-use super::ledger::{Ending, Ledger, MeasuredRun, RunsBySeed};
+use super::ledger::{self, Ending, Ledger, MeasuredRun, RunsBySeed};
 use super::report::{Pair, Report};
 use crate::args::Args;
-use crate::scratch_build::{Bench, Solution};
+use crate::bench::Bench;
+use crate::solution::Solution;
 use crate::sources::Sources;
+use crate::store;
 
 /// It increases when a ledger records more about a run, so that older runs are made again.
 const LEDGER_VERSION: u32 = 2;
@@ -66,16 +68,16 @@ impl<'a> Survey<'a> {
         // The names of all parts can be too long for a file.
         let id = format!("{:016x}", fingerprint([solution.differs_in.as_bytes()]));
         let file = self.bench.out.join("margins").join(&id).join(format!("{}.json", package.name()));
-        let mut ledger = Ledger::read(&file, self.key(scope), self.args.known);
+        let mut ledger = ledger::read(&file, self.key(scope), self.args.known);
         if scope.is_fresh {
             ledger
-                .tests
+                .result
                 .iter_mut()
                 .filter(|(test, _)| self.is_asked(scope, test))
                 .for_each(|(_, runs)| runs.clear());
         }
         let mut recorder = Recorder::new(&solution.name, ledger, file, progress);
-        if recorder.ledger.tests.is_empty() || !self.missing(scope, &recorder.ledger).is_empty() {
+        if recorder.ledger.result.is_empty() || !self.missing(scope, &recorder.ledger).is_empty() {
             progress.doing(&title);
             let mut buildable = Solution::correct(solution.clone());
             buildable.name = id;
@@ -93,7 +95,7 @@ impl<'a> Survey<'a> {
             suite.remove();
             progress.print(&format!("ran       {title}: {} (built in {build_s:.1} s)", recorder.cost()));
         }
-        for (test, mut runs) in recorder.ledger.tests {
+        for (test, mut runs) in recorder.ledger.result {
             if self.is_asked(scope, &test) {
                 let seeds = self.seeds(scope, &runs);
                 runs.retain(|seed, _| seeds.contains(seed));
@@ -106,9 +108,7 @@ impl<'a> Survey<'a> {
     /// A fingerprint of everything that the runs depend on.
     fn key(&self, scope: &Scope<'a, '_>) -> u64 {
         let sources = self.sources.fingerprint(&scope.solution.tree, &[scope.package].into());
-        fingerprint([
-            format!("{LEDGER_VERSION} {sources} {} {}", self.args.limit, self.bench.compiler).as_bytes()
-        ])
+        self.bench.key(sources, &LEDGER_VERSION.to_string())
     }
 
     fn is_asked(&self, scope: &Scope<'_, '_>, test: &str) -> bool {
@@ -133,7 +133,7 @@ impl<'a> Survey<'a> {
     /// The runs that the ledger lacks. The tests are numbered in its order.
     fn missing(&self, scope: &Scope<'_, '_>, ledger: &Ledger) -> VecDeque<Unit> {
         let mut units = VecDeque::new();
-        for (test, (name, runs)) in ledger.tests.iter().enumerate() {
+        for (test, (name, runs)) in ledger.result.iter().enumerate() {
             if self.is_asked(scope, name) {
                 let seeds = Vec::from_iter(self.seeds(scope, runs).filter(|seed| !runs.contains_key(seed)));
                 units.extend(seeds.chunks(UNIT_SEEDS).map(|seeds| Unit { test, seeds: seeds.to_vec() }));
@@ -149,9 +149,9 @@ impl<'a> Survey<'a> {
             Vec::from_iter(Lab::all().filter(|lab| lab.package() == scope.package).flat_map(tests_of));
         // The ledger and the selection must have the same tests in the same order.
         tests.sort_by_key(|test| test.name.clone());
-        let mut stored = std::mem::take(&mut recorder.ledger.tests);
+        let mut stored = std::mem::take(&mut recorder.ledger.result);
         let with_runs = |test: &Test| (test.name.clone(), stored.remove(&test.name).unwrap_or_default());
-        recorder.ledger.tests = tests.iter().map(with_runs).collect();
+        recorder.ledger.result = tests.iter().map(with_runs).collect();
         let engine = Engine {
             selection: &Selection { suites: vec![suite.clone()], tests },
             time: Time::Sim,
@@ -199,7 +199,7 @@ impl<'a> Recorder<'a> {
     /// The CPU time of the new runs, and the test that took most of it.
     fn cost(&self) -> String {
         let mut text = format!("{:.1} s CPU", self.cpu.values().sum::<Duration>().as_secs_f64());
-        let tests = self.ledger.tests.keys().enumerate();
+        let tests = self.ledger.result.keys().enumerate();
         if let Some((cpu, name)) = tests.filter_map(|(test, name)| Some((self.cpu.get(&test)?, name))).max() {
             text += &format!(", {:.1} s of it in {name}", cpu.as_secs_f64());
         }
@@ -208,7 +208,7 @@ impl<'a> Recorder<'a> {
 
     fn save(&mut self) -> io::Result<()> {
         self.saved_at = Instant::now();
-        self.ledger.write(&self.file)
+        store::write(&self.file, &self.ledger)
     }
 }
 
@@ -218,7 +218,7 @@ impl Plan for Recorder<'_> {
     }
 
     fn ran(&mut self, test: usize, seed: u64, run: FinishedRun) -> io::Result<()> {
-        let (test, runs) = self.ledger.tests.iter_mut().nth(test).expect("the ledger has every test");
+        let (test, runs) = self.ledger.result.iter_mut().nth(test).expect("the ledger has every test");
         let measured = MeasuredRun::of(seed, &run);
         if let Ending::FalsePositive(headline) = &measured.ending {
             let solution = self.solution;

@@ -44,7 +44,7 @@ impl Killers {
     fn kills(&self, mutant: Forms<'_>, solution: &Variant) -> impl Iterator<Item = &Line> {
         self.0.get(mutant.name()).into_iter().flatten().filter(|line| {
             let variant = line.name.split_once('@').map(|(_, variant)| variant);
-            speaks_of(variant, solution) && !line.test.is_empty() && line.objection != WARNING
+            speaks_of(variant, solution) && !line.test.is_empty() && line.reason != WARNING
         })
     }
 }

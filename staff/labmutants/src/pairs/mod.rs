@@ -17,11 +17,12 @@ use lab::system::files::write_whole;
 use labgrade_shared::variant::Variant;
 
 use super::args::Args;
+use super::bench::Bench;
 use super::catalogue::{Catalogue, SolutionKind};
 use super::combiner::Combiner;
 use super::margins::lapses::{Lapses, Request};
 use super::planting::Forms;
-use super::scratch_build::{Bench, Solution};
+use super::solution::Solution;
 use crate::variants;
 use killers::Killers;
 use report::{Origin, Outcome, Report, Row};

@@ -7,10 +7,10 @@ use labgrade_shared::variant::Variant;
 
 use super::listed::{self, Listed};
 use crate::args::Args;
+use crate::bench::Bench;
 use crate::catalogue::Catalogue;
 use crate::combiner::Combiner;
 use crate::planting::Forms;
-use crate::scratch_build::Bench;
 use crate::variants;
 
 pub(super) struct Selection<'a> {

@@ -153,7 +153,7 @@ fn a_run_with_more_seeds_continues_the_last_one() {
     };
     assert_says(&odd(0, &["--seeds", "1"]), &["passed    odd: 2A: 1 x 1, 3A: 1 x 1"]);
     // Pretend that seed 2 was tried. It must not be tried again.
-    let known = file(root, "target/mutants/matrix/odd.json").replacen("\"seeds\": 1", "\"seeds\": 2", 1);
+    let known = file(root, "target/mutants/matrix/odd.json").replacen("\"seeds\":1", "\"seeds\":2", 1);
     put(root, "target/mutants/matrix/odd.json", &known);
     assert_says(&odd(0, &["--seeds", "3"]), &["passed    odd: 2A: 1 x 3, 3A: 1 x 1"]);
     let false_positive = "false positive: odd: lab::holds_2A with seed 2: it does not hold";

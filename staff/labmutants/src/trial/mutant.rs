@@ -1,16 +1,18 @@
-//! Runs suites on one solution: on a wrong one until a test fails, on a correct one over all seeds.
+//! Runs the suites on a mutant until a test fails.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::io;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use lab::course::labs::{Lab, Package};
-use lab::engine::suite::{RunOptions, Seeds, Suite, TestResult};
+use lab::course::labs::Lab;
+use lab::engine::suite::Seeds;
 use lab::engine::workspace::short_name;
 use lab::outcome::verdict::{FailedSeed, TestVerdict};
 use serde::{Deserialize, Serialize};
 use suite_protocol::is_watched;
+
+use super::RunTests;
 
 /// How many seeds a mutant gets in each lab.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,24 +29,6 @@ pub(crate) struct SeedBudget {
     pub(crate) every_test: bool,
     /// Additional seeds in its own lab, without the only test or the only oracle that detected it.
     pub(crate) turns: u32,
-}
-
-/// The result of a solution, as it is stored.
-#[derive(Clone, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub(crate) enum Measurement {
-    Mutant(Done<MutantTrial>),
-    Correct(Done<CorrectTrial>),
-    /// The patch does not apply or the code does not compile, for this reason.
-    Unbuilt(String),
-    /// The tests cannot run, for this reason.
-    Broken(String),
-}
-
-/// The result of suites that could run.
-#[derive(Clone, Serialize, Deserialize)]
-pub(crate) struct Done<T> {
-    pub(crate) done: T,
 }
 
 /// The reason why a lab's suite is tried.
@@ -133,97 +117,6 @@ impl MutantTrial {
     pub(crate) fn first_kill(&self) -> Option<&Kill> {
         self.labs.iter().find(|lab| lab.role == Role::Own)?.kills.first()
     }
-}
-
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub(crate) struct CorrectTrial {
-    /// The time for building the suites, in seconds.
-    pub(crate) build_s: f64,
-    pub(crate) labs: Vec<Control>,
-    /// User and system time, in seconds.
-    pub(crate) cpu_s: f64,
-    #[serde(rename = "accusations")]
-    pub(crate) false_positives: Vec<FalsePositive>,
-    /// For each test that has any, the number of runs that passed without meeting its precondition.
-    #[serde(default)]
-    pub(crate) untested: BTreeMap<String, u64>,
-    /// Descriptions of inconclusive runs.
-    pub(crate) troubles: Vec<String>,
-    /// The output of the first test that failed.
-    #[serde(skip)]
-    pub(crate) report: Option<String>,
-}
-
-/// The tests and seeds of one lab for a correct solution.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Control {
-    pub(crate) lab: Lab,
-    pub(crate) tests: Vec<String>,
-    /// The number of seeds for each test, unless it failed earlier.
-    pub(crate) seeds: u32,
-}
-
-/// A test that failed for a correct solution.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct FalsePositive {
-    pub(crate) test: String,
-    #[serde(flatten)]
-    pub(crate) failure: FailedSeed,
-}
-
-/// Runs one test over some seeds. The real implementation uses [`Suite::run`].
-pub(crate) trait RunTests {
-    fn tests_of(&self, lab: Lab) -> Vec<&str>;
-
-    /// Runs the test, with this rule's oracle switched off.
-    fn run_test(&self, test: &str, seeds: Seeds, without: Option<&str>) -> io::Result<TestResult>;
-}
-
-/// The variable that tells the harness which rule's oracle to switch off.
-pub(crate) const WITHOUT: &str = "LAB_WITHOUT";
-
-/// Built suites, with the options for running them.
-pub(crate) struct Runnable {
-    pub(crate) suites: Vec<Suite>,
-    pub(crate) options: RunOptions,
-    /// Only tests whose names contain one of these texts run, if there are any.
-    pub(crate) only: Vec<String>,
-    /// A warning with these words counts as a failure.
-    pub(crate) warning: Option<String>,
-}
-
-/// The kill matrix shows this in place of a rule, if a warning has reported the bug.
-pub(super) const WARNING: &str = "warning";
-
-impl RunTests for Runnable {
-    fn tests_of(&self, lab: Lab) -> Vec<&str> {
-        let suite = self.suites.iter().find(|suite| suite.package() == lab.package());
-        let is_wanted =
-            |test: &&str| self.only.is_empty() || self.only.iter().any(|part| test.contains(part));
-        suite.into_iter().flat_map(|suite| suite.of(lab)).filter(is_wanted).collect()
-    }
-
-    fn run_test(&self, test: &str, seeds: Seeds, without: Option<&str>) -> io::Result<TestResult> {
-        let suite = self.suites.iter().find(|suite| suite.has(test));
-        let mut options = self.options.clone();
-        options.variables.extend(without.map(|rule| (WITHOUT, rule.to_owned())));
-        let suite = suite.ok_or_else(|| io::Error::other(format!("no suite has {test}")))?;
-        Ok(fail_if_warned(suite.run(test, seeds, &options)?, self.warning.as_deref()))
-    }
-}
-
-fn fail_if_warned(mut result: TestResult, words: Option<&str>) -> TestResult {
-    let warning = result.warnings.iter().find(|it| words.is_some_and(|words| it.text.contains(words)));
-    if let (Some(warning), TestVerdict::Passed) = (warning, &result.verdict) {
-        let failure = FailedSeed {
-            seed: warning.seed,
-            rule: Some(WARNING.into()),
-            headline: warning.text.clone(),
-            taught_rule: None,
-        };
-        (result.output, result.verdict) = (warning.text.clone(), TestVerdict::Failed(failure));
-    }
-    result
 }
 
 /// Runs the suites of `labs`, which must kill the mutant, and those of later labs.
@@ -370,133 +263,15 @@ fn stages(seeds: RangeInclusive<u32>) -> impl Iterator<Item = RangeInclusive<u32
     })
 }
 
-/// The number of seeds that every test of a lab gets before the next lab has its turn.
-const ROUND: u32 = 50;
-
-/// Runs the suites of `labs` on a correct solution. Every test starts with `first_seed` and gets the number
-/// of seeds that `seeds` returns for its crate, or stops at its first failure. Continues where `trial` ended.
-/// Calls `on_round` with the results after each lab's round.
-pub(crate) fn try_correct(
-    on: &impl RunTests,
-    labs: &[Lab],
-    first_seed: u64,
-    seeds: impl Fn(Package) -> u32,
-    mut trial: CorrectTrial,
-    mut on_round: impl FnMut(&CorrectTrial) -> io::Result<()>,
-) -> io::Result<CorrectTrial> {
-    if trial.labs.is_empty() {
-        let tests = |lab| on.tests_of(lab).into_iter().map(str::to_owned).collect();
-        trial.labs = labs.iter().map(|&lab| Control { lab, tests: tests(lab), seeds: 0 }).collect();
-    }
-    // Further seeds would give the same result for these tests.
-    let mut settled: BTreeSet<String> =
-        trial.false_positives.iter().map(|failed| failed.test.clone()).collect();
-    let left = |lab: &Control| seeds(lab.lab.package()).saturating_sub(lab.seeds);
-    let behind = |labs: &[Control]| {
-        let unfinished = (0..labs.len()).filter(|&place| left(&labs[place]) > 0);
-        unfinished.min_by_key(|&place| labs[place].seeds)
-    };
-    while let Some(place) = behind(&trial.labs) {
-        let lab = trial.labs[place].clone();
-        let seeds = Seeds { first: first_seed + u64::from(lab.seeds), count: left(&lab).min(ROUND) };
-        for test in lab.tests {
-            if settled.contains(&test) {
-                continue;
-            }
-            let outcome = on.run_test(&test, seeds, None)?;
-            trial.cpu_s += outcome.cpu.as_secs_f64();
-            if outcome.untested_runs > 0 {
-                *trial.untested.entry(test.clone()).or_default() += outcome.untested_runs;
-            }
-            match outcome.verdict {
-                TestVerdict::Passed => continue,
-                TestVerdict::Failed(failure) => {
-                    if trial.false_positives.is_empty() {
-                        trial.report = Some(outcome.output);
-                    }
-                    trial.false_positives.push(FalsePositive { test: test.clone(), failure });
-                }
-                TestVerdict::Unknown(why) => trial.troubles.push(format!("{test}, {seeds}: {why}")),
-            }
-            settled.insert(test);
-        }
-        trial.labs[place].seeds += seeds.count;
-        on_round(&trial)?;
-    }
-    Ok(trial)
-}
-
 #[cfg(test)]
 mod tests {
-    use std::cell::RefCell;
-
-    use lab::outcome::warnings::{CountedWarning, WarningKind};
     use suite_protocol::WATCHED;
 
+    use super::super::fake::{Fake, NEVER, labs};
     use super::*;
 
-    /// Tests that fail from a given seed on. The test `silent` is always inconclusive.
-    struct Fake {
-        failing_seeds: Vec<(&'static str, u64)>,
-        ran: RefCell<Vec<(String, u64, u32)>>,
-    }
-
-    impl Fake {
-        fn new(failing_seeds: &[(&'static str, u64)]) -> Fake {
-            Fake { failing_seeds: failing_seeds.to_vec(), ran: RefCell::default() }
-        }
-    }
-
-    impl RunTests for Fake {
-        fn tests_of(&self, lab: Lab) -> Vec<&str> {
-            self.failing_seeds.iter().map(|(test, _)| *test).filter(|test| lab.has(test)).collect()
-        }
-
-        fn run_test(&self, test: &str, seeds: Seeds, without: Option<&str>) -> io::Result<TestResult> {
-            self.ran.borrow_mut().push((test.to_owned(), seeds.first, seeds.count));
-            let (_, failing) = self.failing_seeds.iter().find(|(name, _)| *name == test).unwrap();
-            let rule = test.starts_with("watched").then(|| WATCHED[0].to_owned());
-            let mut seeds = seeds.first..seeds.first + u64::from(seeds.count);
-            let seed =
-                seeds.find(|seed| seed >= failing).filter(|_| rule.is_none() || without != rule.as_deref());
-            let verdict = match seed {
-                _ if test.starts_with("silent") => TestVerdict::Unknown("it hangs".into()),
-                Some(seed) => {
-                    TestVerdict::Failed(FailedSeed { seed, rule, headline: "no".into(), taught_rule: None })
-                }
-                None => TestVerdict::Passed,
-            };
-            let (output, untested_runs) = (format!("{test} speaks"), u64::from(test == "b_2A"));
-            Ok(TestResult {
-                verdict,
-                cpu: Duration::from_secs(1),
-                output,
-                untested_runs,
-                warnings: Vec::new(),
-            })
-        }
-    }
-
-    const NEVER: u64 = u64::MAX;
     const BUDGET: SeedBudget =
         SeedBudget { first_seed: 1, seeds: 10, listed: 10, above: 0, every_test: false, turns: 0 };
-
-    fn labs(names: &[&str]) -> Vec<Lab> {
-        names.iter().map(|name| name.parse().unwrap()).collect()
-    }
-
-    #[test]
-    fn only_the_expected_warning_is_a_kill() {
-        let mut passed =
-            Fake::new(&[("a_2A", NEVER)]).run_test("a_2A", Seeds { first: 1, count: 9 }, None).unwrap();
-        let (kind, text) = (WarningKind::Suspicious, "it is slow".to_owned());
-        passed.warnings.push(CountedWarning { kind, text, runs: 1, seed: 7 });
-        let seed = |words| match fail_if_warned(passed.clone(), words).verdict {
-            TestVerdict::Failed(failure) => Some(failure.seed),
-            _ => None,
-        };
-        assert_eq!([None, Some("fast"), Some("slow")].map(seed), [None, None, Some(7)]);
-    }
 
     #[test]
     fn stages_double_and_cover_each_seed_once() {
@@ -505,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn the_pursuit_ends_with_the_stage_of_the_first_kill() {
+    fn the_search_ends_with_the_stage_of_the_first_kill() {
         let fake = Fake::new(&[("a_2B", NEVER), ("b_2B", 4), ("c_2B", 3), ("d_2A", 1)]);
         let trial = try_mutant(&fake, &labs(&["2B"]), BUDGET).unwrap();
         let [lab] = &trial.labs[..] else { panic!("{trial:?}") };
@@ -574,48 +349,5 @@ mod tests {
         assert_eq!(trial.troubles, ["silent_2A, seed 1: it hangs"]);
         let trial = try_mutant(&Fake::new(&[]), &labs(&["2A"]), BUDGET).unwrap();
         assert_eq!(trial.troubles, ["lab 2A has no tests"]);
-    }
-
-    #[test]
-    fn false_positives_are_found_in_all_labs_asked_for() {
-        let fake =
-            Fake::new(&[("a_2A", NEVER), ("b_3B", 7), ("silent_2B", 1), ("unit_test", 1), ("c_2C", 1)]);
-        let seeds = |package| if package == Package::named("raft").unwrap() { 9 } else { 8 };
-        let labs = labs(&["2A", "2B", "3B"]);
-        let trial = try_correct(&fake, &labs, 1, seeds, CorrectTrial::default(), |_| Ok(())).unwrap();
-        let tried: Vec<_> = trial.labs.iter().map(|it| (it.lab.name(), it.tests.len(), it.seeds)).collect();
-        assert_eq!((tried, trial.cpu_s), (vec![("2A", 1, 9), ("2B", 1, 9), ("3B", 1, 8)], 3.0));
-        let false_positives: Vec<_> =
-            trial.false_positives.iter().map(|failed| (failed.test.as_str(), failed.failure.seed)).collect();
-        assert_eq!(false_positives, [("b_3B", 7)]);
-        assert_eq!(trial.troubles, ["silent_2B, seeds 1 to 9: it hangs"]);
-    }
-
-    #[test]
-    fn an_interrupted_trial_continues() {
-        let failing = [("a_2A", 70), ("b_2A", NEVER), ("c_2B", NEVER), ("silent_2B", 1)];
-        let labs = labs(&["2A", "2B"]);
-        let whole = Fake::new(&failing);
-        let all = try_correct(&whole, &labs, 11, |_| 120, CorrectTrial::default(), |_| Ok(())).unwrap();
-        let rounds = all.labs.iter().map(|lab| lab.seeds).collect::<Vec<_>>();
-        assert_eq!((rounds, all.false_positives.len(), all.troubles.len()), (vec![120, 120], 1, 1));
-        assert_eq!(all.untested, [("b_2A".to_owned(), 3)].into(), "one in each round");
-
-        for interrupted_after in 1..6 {
-            let fake = Fake::new(&failing);
-            let (mut saves, mut kept) = (0, CorrectTrial::default());
-            let on_round = |trial: &CorrectTrial| {
-                (saves, kept) = (saves + 1, trial.clone());
-                if saves == interrupted_after { Err(io::Error::other("killed")) } else { Ok(()) }
-            };
-            try_correct(&fake, &labs, 11, |_| 120, CorrectTrial::default(), on_round).unwrap_err();
-            let rest = try_correct(&fake, &labs, 11, |_| 120, kept, |_| Ok(())).unwrap();
-            assert_eq!((&rest.labs, &rest.false_positives), (&all.labs, &all.false_positives));
-            let ran = |fake: &Fake| {
-                let ran = fake.ran.borrow().clone();
-                ran.into_iter().filter(|(test, ..)| !test.starts_with("silent")).collect::<Vec<_>>()
-            };
-            assert_eq!(ran(&fake), ran(&whole), "no seed is left out or tried twice");
-        }
     }
 }
